@@ -1,4 +1,5 @@
-/* family.h - the words that core and drivers share of an instance and its copies (core/copy.h). */
+/* family.h - the words that core and drivers share of an instance and its copies
+ * (core/replication/group.h). */
 #ifndef HF_BASE_FAMILY_H
 #define HF_BASE_FAMILY_H
 
@@ -23,6 +24,9 @@ enum hf_copy_data {
     HF_DATA_REWIND,  /* undo what the primary lacks; copy everything if that fails */
     HF_DATA_SURVEY,  /* start nothing, and report HF_SAID_HOLDS_* until cancelled */
     HF_DATA_CREATE,  /* of a primary: create a database if the directory is empty */
+    /* Follow with data that the primary contains, and build an empty or half-built directory. If it
+       has diverged, change nothing and report HF_SAID_FORKED. Since format 4. */
+    HF_DATA_COMPARE,
     HF_DATA_WAYS
 };
 
@@ -33,7 +37,7 @@ enum hf_copy_data {
 #define HF_SAID_PROVED(k)                                                                          \
     (HF_SAID_OF(k) << 4)                       /* it is seen to be waited for, and has all before  \
                                                 */
-#define HF_SAID_SILENT(k) (HF_SAID_OF(k) << 8) /* commits wait for it in vain */
+#define HF_SAID_SILENT(k) (HF_SAID_OF(k) << 8) /* it is awaited, behind, and makes no progress */
 #define HF_SAID_IN_FORCE (UINT64_C(1) << 12)   /* the server waits for exactly those it was told */
 #define HF_SAID_DEFIED (UINT64_C(1) << 13)     /* a setting of its own keeps it from waiting */
 #define HF_SAID_OTHER_SITE (UINT64_C(1) << 14) /* that one was promoted, and serves */
@@ -56,8 +60,13 @@ enum hf_copy_data {
     (UINT64_C(1) << 27) /* survey: a stopped database that is not a replica */
 #define HF_SAID_HOLDS_REPLICA (UINT64_C(1) << 28) /* survey: a stopped replica */
 #define HF_SAID_FORMER_BACK                                                                        \
-    (UINT64_C(1) << 29) /* the disk of the former primary responds again                           \
-                         */
+    (UINT64_C(1) << 29)                         /* the disk of the former primary responds again   \
+                                                 */
+#define HF_SAID_INTERRUPTED (UINT64_C(1) << 30) /* set by the core: HF_SAID_IN_FORCE has lapsed */
+#define HF_SAID_LAGS(k) (UINT64_C(1) << (44 + (k))) /* it makes progress, but does not keep up */
+/* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
+ */
+#define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */

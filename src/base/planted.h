@@ -193,6 +193,13 @@
     X(SWITCHOVER_UNVERIFIED, 0, "a switchover promotes a replica that lacks the last record")      \
     X(CREATED_UNSURVEYED, 0, "a database is created before every node has reported its data")      \
     X(ANY_MEMBER_ELECTED, 0, "a member that is not synchronized is elected")                       \
+    X(ONE_VOTE_ELECTS, 0, "one detached voter decides an election under quorum commit")            \
+    X(ADDED_BEFORE_DURABLE, 0, "a new voter confirms commits before its vote is durable")          \
+    X(RELEASED_UNPROVED, 0, "a voter is removed before the others have its commits")               \
+    X(LAGGING_STAYS_SAFE, 0, "a lagging voter stays synchronized after an election")               \
+    X(ASYNCHRONOUS_AWAITED, 0, "commits wait for an asynchronous member")                          \
+    X(REWOUND_WITHOUT_PROOF, 0, "a member is rewound after an unproved promotion")                 \
+    X(LATER_PROOF_COUNTS, 0, "a proved promotion hides an earlier unproved one")                   \
     X(FURTHEST_IGNORED, 0, "an election ignores how much log the members have")                    \
     X(RESTARTED_TRUSTED, 0, "a restarted member is elected without a comparison")                  \
     X(CRASHED_PRIMARY_TRUSTED, 0, "a crashed primary restarts without an election")                \

@@ -5,7 +5,7 @@
 #include "core/actions.h"
 #include "core/early.h"
 #include "core/inside.h"
-#include "core/local_copy.h"
+#include "core/replication/local.h"
 
 struct hf_action *hf_emit(struct hf_core *core, enum hf_action_type type)
 {

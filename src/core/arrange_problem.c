@@ -11,13 +11,13 @@
 #include "core/arrange.h"
 #include "core/arrange_impl.h"
 #include "core/case.h"
-#include "core/copy.h"
 #include "core/demand.h"
 #include "core/early.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/group.h"
 #include "core/times.h"
 
 /* What runs must not be stopped for others that are just as important, only for more important. */

@@ -3,7 +3,6 @@
 #include "base/planted.h"
 #include "core/arrange.h"
 #include "core/case.h"
-#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/demand.h"
 #include "core/early.h"
@@ -15,6 +14,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/path.h"
+#include "core/replication/decide.h"
 
 static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too);
 

@@ -1,12 +1,12 @@
 /* decide_maintenance.c - the coordinator's part of maintenance mode and of requested restarts. */
 #include <string.h>
 
-#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/decide.h"
 
 /* Entering the mode during a failover would discard the proof that a replica has every commit. */
 static bool is_in_transition(const struct hf_core *core, uint16_t i)

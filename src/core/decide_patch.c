@@ -13,12 +13,12 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/case.h"
-#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/lacks.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/decide.h"
 #include "core/request.h"
 
 #define SERVES_MS 3000u    /* the canary is watched for so long */
@@ -359,7 +359,7 @@ static void returning(const struct turn *t)
         struct hf_case v = hf_case_of(t->core, t->core->order[k], t->proposal);
         uint8_t home = (uint8_t)(v.state->patch_home - 1u);
         if (hf_spec_is_group(v.spec) && home < HF_NODES_MAX && !is_late(t)) {
-            struct hf_family f = hf_family_of(t->core, v.i, t->proposal);
+            struct hf_replication f = hf_replication_of(t->core, v.i, t->proposal);
             if (hf_switch_over(&f, home, HF_REASON_PATCH_HOME))
                 return;
             may_pass |= f.lead->owner != home;

@@ -14,13 +14,13 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
-#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/path.h"
 #include "core/power.h"
+#include "core/replication/decide.h"
 #include "core/times.h"
 
 #define NO_LEVEL HF_FENCING_MAX

@@ -4,7 +4,6 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/case.h"
-#include "core/decide_copy.h"
 #include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/inside.h"
@@ -13,6 +12,7 @@
 #include "core/node_set.h"
 #include "core/path.h"
 #include "core/remove.h"
+#include "core/replication/decide.h"
 #include "core/request.h"
 #include "core/stage.h"
 #include "core/witness_state.h"
@@ -226,6 +226,7 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_PROMOTE:
     case HF_VERB_DEMOTE:
     case HF_VERB_RECOPY:
+    case HF_VERB_FAILOVER:
         decide_on_instance(core, head, proposal, &change);
         break;
     case HF_VERB_MAINTENANCE_ON:

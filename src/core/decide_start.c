@@ -11,7 +11,6 @@
 #include "core/actions.h"
 #include "core/boot.h"
 #include "core/case.h"
-#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/early.h"
 #include "core/heir.h"
@@ -22,6 +21,7 @@
 #include "core/node_set.h"
 #include "core/path.h"
 #include "core/power.h"
+#include "core/replication/decide.h"
 #include "core/times.h"
 
 static bool same_rejections(const struct hf_takeover *takeover, const struct hf_change *change)

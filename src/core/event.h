@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/copy.h"
 #include "core/limits.h"
 #include "core/patch.h"
 #include "core/reason.h"
+#include "core/replication/group.h"
 #include "core/spec.h"
 
 /* A configuration of the ring, as corosync names it. */
@@ -138,6 +138,7 @@ enum hf_verb {
     HF_VERB_MAINTENANCE_ON, /* instance, or HF_INSTANCE_NONE for all */
     HF_VERB_MAINTENANCE_OFF,
     HF_VERB_RESTART,
+    HF_VERB_FAILOVER, /* instance = a synchronized replica, or a replicated instance; format 4 */
     HF_VERBS
 };
 

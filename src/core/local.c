@@ -17,11 +17,11 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
-#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/path.h"
+#include "core/replication/local.h"
 #include "core/size.h"
 
 #define UNREACHED_STOP_MS 4000u /* for stopping what no client reaches, at most */

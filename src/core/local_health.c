@@ -19,9 +19,9 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
-#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/maintenance.h"
+#include "core/replication/local.h"
 #include "core/times.h"
 
 /* A key watch that is silent so long has lost its disk: an array may take 10 s to change its

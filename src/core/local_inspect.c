@@ -13,9 +13,9 @@
 #include "core/actions.h"
 #include "core/inside.h"
 #include "core/local.h"
-#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/maintenance.h"
+#include "core/replication/local.h"
 
 #define INSPECT_MS 10000u
 #define USUAL_MS 1000u /* it takes less where it can come to its end */

@@ -6,10 +6,10 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
-#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/network.h"
 #include "core/power.h"
+#include "core/replication/local.h"
 
 #define DISK_RETRY_MS 500u
 

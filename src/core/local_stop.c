@@ -16,8 +16,8 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
-#include "core/local_copy.h"
 #include "core/local_health.h"
+#include "core/replication/local.h"
 
 #define HANDOVER_MS 5000u /* the old owner keeps the address at most so long */
 

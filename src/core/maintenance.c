@@ -47,7 +47,7 @@ bool hf_maintenance_differs(const struct hf_state *state, uint16_t named, bool o
 }
 
 /* A primary that is started manually might not wait for its replicas. They stay in the synchronous
- * set, but must be proved again before an automatic promotion. */
+ * set, but must be proved again before an automatic promotion. Format 4 has HF_COPY_DISTRUST. */
 static void distrust_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
 {
     struct hf_copy_state *copy = &state->instances[i].copy;
@@ -75,7 +75,7 @@ bool hf_maintenance_apply(struct hf_state *state, const struct hf_change *change
                 mode_after(one->maintenance, named, change->phase == HF_MAINTENANCE_ON);
         else if (i == named)
             one->maintenance = HF_MAINTENANCE_OFF;
-        if (change->phase == HF_MAINTENANCE_ON)
+        if (change->phase == HF_MAINTENANCE_ON && state->format < HF_FORMAT_FOURTH)
             distrust_replica(state, i, wall_ms);
         if (one->copy.count) /* invalidates the primary's earlier observations */
             one->copy.order = state->index;

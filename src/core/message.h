@@ -124,7 +124,7 @@ struct hf_report {
     uint64_t yields;            /* it holds nothing by this permission (heir_order), 0 = none */
     uint16_t patience_ms;       /* so long its owner may stand still */
     uint64_t copy_said;         /* of a member of a family: HF_SAID_*, */
-    uint64_t copy_order;        /* and of what (local_copy.c) */
+    uint64_t copy_order;        /* and of what (replication/local.c) */
     uint64_t gave_way;          /* nothing of it serves here, since it was told so (turn_order) */
     uint64_t copy_position;     /* in a switchover: final (primary) or applied (replica) */
     uint64_t stamp;             /* data stamp that is on all of its disks */

@@ -86,7 +86,7 @@ struct hf_early {
     bool no_path; /* not dead: it lost its path to the disk */
 };
 
-/* Of a member of a family (local_copy.c). */
+/* Of a member of a family (replication/local.c). */
 struct hf_local_copy {
     uint8_t role, addressed; /* enum hf_copy_role: of its engine; by which it has its addresses */
     uint64_t said;

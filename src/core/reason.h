@@ -273,10 +273,9 @@
       "%n did not finish this step within %d s; the step might still be running")                  \
     X(PATCH_NOT_BACK, "patch-not-back", "%n did not rejoin the cluster within %d s")               \
     X(PATCH_NOT_SERVED, "patch-not-served", "%i failed to run on %n after the update")             \
-    X(COPY_SAFE, "copy-safe",                                                                      \
-      "the replica has every commit that %i acknowledged, and new commits wait for it")            \
+    X(COPY_SAFE, "copy-safe", "the replica is synchronized and confirms the commits of %i")        \
     X(COPY_SILENT, "copy-silent",                                                                  \
-      "the replica is not keeping up, so commits on %i no longer wait for it")                     \
+      "the replica is not responding, so commits on %i no longer wait for it")                     \
     X(COPY_OFFLINE, "copy-offline",                                                                \
       "the replica was taken offline, so commits on %i no longer wait for it")                     \
     X(COPY_SPARE, "copy-spare", "%i no longer needs this replica to be synchronous")               \
@@ -363,7 +362,15 @@
     X(IN_MAINTENANCE, "in-maintenance", "%i is in maintenance mode")                               \
     X(REQUESTED_RESTART, "requested-restart", "an administrator requested a restart")              \
     X(UPGRADE_UNFINISHED, "upgrade-unfinished",                                                    \
-      "this command requires all nodes to have been upgraded to this Holdfast version")
+      "this command requires all nodes to have been upgraded to this Holdfast version")            \
+    X(PROMOTED_UNPROVED, "promoted-unproved",                                                      \
+      "the member is now the primary, but too few members were compared to rule out that it was "  \
+      "restored from a snapshot")                                                                  \
+    X(COPY_COMPARE, "copy-compare",                                                                \
+      "the member replicates from %i if that has all its commits; otherwise its data is retained") \
+    X(REQUESTED_FAILOVER, "requested-failover", "an administrator forced a failover")              \
+    X(NEVER_PROMOTED, "never-promoted",                                                            \
+      "the member of %i on %n is configured as delayed or never promoted")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -103,7 +103,7 @@ void hf_node_forget(struct hf_state *state, uint8_t node)
         state->hash ^= hf_hash_instance_spec(state, i) ^ hf_hash_instance(state, i);
     }
     if (members)
-        hf_families_switched(state, state->wall_ms);
+        hf_replication_reconfigure(state, state->wall_ms);
 }
 
 /*

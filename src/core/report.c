@@ -13,10 +13,10 @@
 #include "core/inside.h"
 #include "core/lacks.h"
 #include "core/local.h"
-#include "core/local_copy.h"
 #include "core/network.h"
 #include "core/node_set.h"
 #include "core/power.h"
+#include "core/replication/local.h"
 #include "core/report.h"
 
 #define REPORT_DELAY_MS 150u /* steps of a start are told together */

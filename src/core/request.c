@@ -71,6 +71,8 @@ static struct hf_reason check_now(const struct hf_core *core,
         return hf_reason_make(HF_REASON_CONFIG_BUSY);
     if (request->verb == HF_VERB_APPLY)
         return hf_format_hinders(core, hf_spec_format(request->spec));
+    if (request->verb == HF_VERB_FAILOVER && core->state.format < HF_FORMAT_FOURTH)
+        return hf_reason_make(HF_REASON_UPGRADE_UNFINISHED);
     if (request->verb >= HF_VERB_MAINTENANCE_ON && request->verb <= HF_VERB_RESTART &&
         core->state.format < HF_FORMAT_THIRD)
         return hf_reason_make(HF_REASON_UPGRADE_UNFINISHED);

@@ -100,7 +100,7 @@ struct hf_recovery_spec {
     bool warm;          /* what the engine has in memory is read again after a start */
 };
 
-/* Copies (copy.h). A copy states follows and delay_ms; all else is its source's. */
+/* Copies (replication/group.h). A copy states follows and delay_ms; all else is its source's. */
 struct hf_copies_spec {
     uint16_t follows;     /* the slot of its source, plus one; 0 = it is no copy */
     uint8_t required;     /* so many are waited for, once it has had them, even in vain */
@@ -111,6 +111,10 @@ struct hf_copies_spec {
     char site[HF_ADDRESS_MAX];     /* the address of the same database in another cluster */
     bool site_copy;                /* it begins as the copy of that */
     char reader[HF_ADDRESS_MAX];   /* virtual IP address that follows the replica role; "" = none */
+    /* Since format 4. */
+    bool quorum;         /* root: a commit needs `required` replicas, or one, instead of all */
+    bool asynchronous;   /* member: commits never wait for it */
+    bool never_promoted; /* member: only an administrator can promote it, if no primary runs */
 };
 
 #define HF_ADDRESSES_MAX 8U /* virtual IP addresses of an instance */
@@ -182,7 +186,7 @@ struct hf_instance_spec {
     uint16_t together_with[HF_RELATIONS_MAX];
     uint8_t companion_count;
     struct hf_companion_spec companions[HF_COMPANIONS_MAX];
-    char description[HF_DESCRIPTION_MAX]; /* for people; since format 4 */
+    char description[HF_DESCRIPTION_MAX]; /* for people; since format 5 */
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

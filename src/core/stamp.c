@@ -6,12 +6,13 @@
 #include "core/case.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/replication/rule.h"
 
 /* A replica that is not synchronized promises nothing: it catches up or is rebuilt. */
 uint64_t hf_stamp_expected(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *instance = &state->instances[i];
-    bool may_lag = instance->copy.role == HF_COPY_FOLLOWS && instance->copy.stand != HF_STAND_SAFE;
+    bool may_lag = instance->copy.role == HF_COPY_FOLLOWS && !hf_stand_votes(instance->copy.stand);
     return may_lag ? 0 : instance->stamp.value;
 }
 

@@ -347,7 +347,7 @@ static bool apply_config(struct hf_state *state, const struct hf_change *change,
         if (state->spec.instances[i].name[0] || staged->instances[i].name[0])
             switch_instance(state, (uint16_t)i, staged, wall_ms);
     }
-    hf_families_switched(state, wall_ms);
+    hf_replication_reconfigure(state, wall_ms);
     state->config_version++;
     hf_state_remember(state, change, wall_ms, HF_NODE_NONE, state->config_version);
     return true;

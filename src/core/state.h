@@ -13,11 +13,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/copy.h"
 #include "core/format.h"
 #include "core/lifecycle.h"
 #include "core/patch.h"
 #include "core/reason.h"
+#include "core/replication/group.h"
 #include "core/spec.h"
 #include "core/stamp.h"
 #include "core/versions.h"
@@ -69,7 +69,7 @@ struct hf_instance_state {
     uint64_t failovers[HF_FAILOVERS_KEPT]; /* wall clock of the latest failovers it caused */
     struct hf_takeover takeover;
     char detail[HF_PATH_MAX];        /* what the driver said of the last failure, "" = nothing */
-    uint32_t owners_had;             /* how often it got an owner; since format 4 */
+    uint32_t owners_had;             /* how often it got an owner; since format 5 */
     uint64_t measured[HF_RESOURCES]; /* what it needs, where nothing is stated; 0 = not known */
     uint8_t companions_down;         /* set of its companions that do not run where it is */
     uint8_t heir;   /* may take it over before that is decided, or HF_NODE_NONE (early_power.c) */

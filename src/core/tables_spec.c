@@ -196,7 +196,7 @@ static const struct hf_field instance_rows[] = {
     HF_LIST(I, 25, HF_FIELD_U16, apart_from, apart_count),
     HF_LIST(I, 26, HF_FIELD_U16, together_with, together_count),
     HF_STRUCTS(I, 50, companions, companion_count, &companion_table),
-    HF_TEXT_SINCE(4, I, 27, description),
+    HF_TEXT_SINCE(5, I, 27, description),
     /* Behind all that the first release knows, and left out unless stated. */
     HF_U32(I, 53, recovery.within_ms),
     HF_ROW(I, 54, HF_FIELD_BOOL, recovery.warm, 1, 1),
@@ -215,6 +215,9 @@ static const struct hf_field instance_rows[] = {
     HF_STRUCTS_SINCE(3, I, 133, addresses.agents, addresses.agent_count, &address_agent_table),
     HF_U8_SINCE(2, I, 90, ship),
     HF_U8_SINCE(3, I, 160, storage),
+    HF_BOOL_SINCE(4, I, 161, copies.quorum),
+    HF_BOOL_SINCE(4, I, 162, copies.asynchronous),
+    HF_BOOL_SINCE(4, I, 163, copies.never_promoted),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

@@ -52,7 +52,7 @@ static const struct hf_field instance_rows[] = {
     HF_LIST(I, 14, HF_FIELD_U64, failovers, failover_count),
     HF_STRUCT(I, 15, takeover, &takeover_table),
     HF_TEXT(I, 16, detail),
-    HF_U32_SINCE(4, I, 17, owners_had),
+    HF_U32_SINCE(5, I, 17, owners_had),
     HF_FIXED(I, 45, HF_FIELD_U64, measured),
     HF_U8(I, 50, companions_down),
     HF_NODE(I, 55, heir),
@@ -93,6 +93,11 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(3, I, 94, stamp.refused),
     HF_BOOL_SINCE(3, I, 95, stamp.relocated),
     HF_U8_SINCE(3, I, 96, maintenance),
+    HF_U8_SINCE(4, I, 161, copy.slack),
+    HF_U32_SINCE(4, I, 162, copy.history.term),
+    HF_U64_SINCE(4, I, 163, copy.history.position),
+    HF_BOOL_SINCE(4, I, 164, copy.history.unproved),
+    HF_BOOL_SINCE(4, I, 165, copy.history.had_data),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

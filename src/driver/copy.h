@@ -16,9 +16,10 @@
 #define HF_SITE_INDEX HF_SHARED_MEMBERS_MAX
 
 struct hf_driver_copy {
-    uint8_t role;                     /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
-    uint8_t data;                     /* enum hf_copy_data */
-    uint8_t count, self, awaited;     /* members; which it is; set of those that commits wait for */
+    uint8_t role;                 /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
+    uint8_t data;                 /* enum hf_copy_data */
+    uint8_t count, self, awaited; /* members; which it is; set of those that commits wait for */
+    uint8_t slack;                /* a commit waits for all but this many of the awaited members */
     char members[HF_MEMBERS_MAX][64]; /* a-z, 0-9 and _ */
     uint64_t edition;                 /* of a copy: what its disk is to hold */
     uint32_t delay_ms;

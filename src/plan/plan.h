@@ -34,7 +34,7 @@ struct hf_plan_node {
     uint8_t measured; /* bit = enum hf_resource: not stated, and placement ignores it */
 };
 
-/* What an instance is in its family (core/copy.h). */
+/* What an instance is in its family (core/replication/group.h). */
 struct hf_plan_copy {
     uint16_t family; /* 0, or the number of its root plus one */
     bool disks;      /* of any instance: it has some */

@@ -45,7 +45,7 @@ static void put_action(struct hf_writer_buf *out, const struct hf_action *action
     if (action->copy.role) {
         hf_write_u8(out, action->copy.role);
         hf_write_u8(out, action->copy.awaited);
-        hf_write_u8(out, action->copy.silence);
+        hf_write_u8(out, (uint8_t)(action->copy.slack << 1 | action->copy.silence));
     }
 }
 
@@ -121,7 +121,9 @@ bool hf_get_action(struct hf_log_result *result, struct hf_log_action *ret)
     if (flags & ACTION_COPY) {
         action->copy.role = hf_read_u8(in);
         action->copy.awaited = hf_read_u8(in);
-        action->copy.silence = hf_read_u8(in);
+        uint8_t packed = hf_read_u8(in);
+        action->copy.silence = packed & 1;
+        action->copy.slack = packed >> 1;
     }
     return !in->bad;
 }

@@ -81,6 +81,7 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_MAINTENANCE_ON] = "maintenance-on",
     [HF_VERB_MAINTENANCE_OFF] = "maintenance-off",
     [HF_VERB_RESTART] = "restart",
+    [HF_VERB_FAILOVER] = "failover",
 };
 
 static const char *word(const char *const *list, unsigned count, unsigned number)

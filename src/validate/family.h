@@ -1,4 +1,4 @@
-/* family.h - who is a copy of whom, by the file alone (core/copy.h). */
+/* family.h - who is a copy of whom, by the file alone (core/replication/group.h). */
 #ifndef HF_VALIDATE_FAMILY_H
 #define HF_VALIDATE_FAMILY_H
 

@@ -4,7 +4,8 @@
 enum way { BY_NOTHING, BY_SITE, BY_PERSON, BY_PERSON_NO_LOSS, BY_ITSELF };
 
 /* A replica monitors the primary's disk only from a possible owner of the primary
- * (core/local_copy.c). A replica that is not placed yet could start on any of its own owners. */
+ * (core/replication/local.c). A replica that is not placed yet could start on any of its own
+ * owners. */
 static bool monitors_disk(const struct hf_plan_instance *replica,
                           const struct hf_plan_instance *primary)
 {

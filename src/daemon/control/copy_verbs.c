@@ -1,7 +1,7 @@
 /*
  * copy_verbs.c - promote, demote and recopy, as people hear of them.
  *
- * The core decides (core/decide_copy_request.c). What it would refuse is foreseen here, so that
+ * The core decides (core/replication/request.c). What it would refuse is foreseen here, so that
  * nobody types a loss in vain; what it cannot know is judged only here: how much would be lost, and
  * how the other site is.
  */
@@ -182,7 +182,7 @@ static json_t *promote_crashed(struct ask *ask)
 }
 
 /* Only a verified switchover proves that a synchronized replica also has the commits that did not
- * wait for it (finish_switchover in core/decide_promotion.c). */
+ * wait for it (finish_switchover in core/replication/promotion.c). */
 static json_t *promotion_caveats(const struct ask *ask)
 {
     json_t *list = hf_copies_caveats(ask->input, ask->i);

@@ -1,4 +1,4 @@
-/* copies.h - what people are told of families (core/copy.h), by the state and
+/* copies.h - what people are told of families (core/replication/group.h), by the state and
  * daemon/modules/replica_stats. */
 #ifndef HF_DAEMON_STATUS_COPIES_H
 #define HF_DAEMON_STATUS_COPIES_H

@@ -1,8 +1,8 @@
 /* failover.c - the last failover from a silent node: what it took, beside what was expected and
  * wanted, and how much of it was patience. */
 #include "base/strbuf.h"
-#include "core/copy.h"
 #include "core/patience.h"
+#include "core/replication/group.h"
 #include "daemon/measure/recovery_target.h"
 #include "daemon/status/past.h"
 #include "daemon/status/status.h"

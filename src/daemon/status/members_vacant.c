@@ -1,5 +1,5 @@
 /* members_vacant.c - explains why a replicated instance has no primary. The rules themselves are in
- * core/decide_election.c. */
+ * core/replication/election.c. */
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/warning.h"

@@ -99,6 +99,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     }
     copy->role = action->copy.role ? action->copy.role : (uint8_t)hf_copy_acts_as(state, i);
     copy->awaited = action->copy.awaited;
+    copy->slack = action->copy.slack;
     copy->silence = action->copy.silence;
     copy->switchover = hf_copy_switchover(state, i) != 0;
     copy->data = own->data;

@@ -1,4 +1,5 @@
-/* family.h - what drivers are told of an instance that has copies, or is one (core/copy.h). */
+/* family.h - what drivers are told of an instance that has copies, or is one
+ * (core/replication/group.h). */
 #ifndef HF_DAEMON_STEPS_FAMILY_H
 #define HF_DAEMON_STEPS_FAMILY_H
 

@@ -21,7 +21,7 @@ static inline void world_family(struct hf_state *state)
     state->spec.instances[MSGBOX].copies.preferred = 1;
     *copy = state->instances[MSGBOX];
     copy->owner = copy->takeover.to = DB2;
-    hf_families_switched(state, WORLD_NOW_MS - 500000);
+    hf_replication_reconfigure(state, WORLD_NOW_MS - 500000);
     copy->copy.made = copy->copy.was_safe = true;
     copy->copy.stand = HF_STAND_SAFE;
 }

@@ -76,7 +76,7 @@ static int begin(void **unused)
         state->instances[i].wanted = i != ORDERS;
         state->nodes[i].up = i < state->node_end;
     }
-    hf_families_switched(state, WORLD_NOW_MS);
+    hf_replication_reconfigure(state, WORLD_NOW_MS);
     input = world_input(state);
     input.view.expected = input.view.votes;
     return 0;

@@ -164,7 +164,7 @@ static void one_of_several_replicas_has_the_reader_address(void **unused)
     (void)snprintf(state->spec.instances[MSGBOX].copies.reader, HF_ADDRESS_MAX, "10.77.0.110");
     state->spec.instances[SSO].copies.follows = MSGBOX + 1;
     state->instances[SSO] = state->instances[COPY];
-    hf_families_switched(state, WORLD_NOW_MS);
+    hf_replication_reconfigure(state, WORLD_NOW_MS);
     expect_reader("standby");
     state->instances[COPY].phase = HF_STOPPING;
     expect_reader(second);

@@ -1,13 +1,12 @@
 /*
- * local_copy.c - a member of a family that runs here.
+ * local.c - manages a member of a replication group on this node.
  *
- * Happy path: it is started as what the state says. A primary has a stream that makes its server
- * wait for the stated copies, and says how each of them is; a copy one that says whether it can
- * follow, and while it is safe one that looks at the primary's disk. A copy that was promoted is
- * told so in place, and then gets the address. Failure modes: a stream ends - it is begun again,
- * and until then nothing is said; the promotion fails - it is started again, as a primary.
+ * A primary has a driver stream that enforces the commit rule and observes the replicas. A replica
+ * has one that observes replication, and on shared disks one that watches the primary's disk. A
+ * stream that ends is restarted, and counts as observing nothing until then. A replica is promoted
+ * in place and then gets the virtual IP address; if that fails, it restarts as the primary.
  */
-#include "core/local_copy.h"
+#include "core/replication/local.h"
 
 #include "base/planted.h"
 #include "core/actions.h"
@@ -17,11 +16,12 @@
 #include "core/local.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/rule.h"
 
-#define RETRY_MS 500u
-#define LOOK_MS 50u          /* of a primary at its copies */
-#define SOURCE_LOOK_MS 100u  /* at the primary's disk */
-#define FORMER_LOOK_MS 2000u /* at the former primary's */
+#define RETRY_MS 500U
+#define LOOK_MS 50U          /* polling interval for replicas */
+#define SOURCE_LOOK_MS 100U  /* for the primary's disk */
+#define FORMER_LOOK_MS 2000U /* for the former primary's disk */
 #define TROUBLES                                                                                   \
     (HF_SAID_OTHER_SITE | HF_SAID_LOG_GONE | HF_SAID_FORKED | HF_SAID_AHEAD | HF_SAID_FOREIGN |    \
      HF_SAID_NO_REPLAY)
@@ -31,8 +31,8 @@ static const struct hf_copy_state *root_of(const struct hf_core *core, uint16_t 
     return &core->state.instances[hf_copy_root(&core->state, i)].copy;
 }
 
-/* Corosync has a quorum also with nodes whose daemons are away: a daemon that was cut off, and
- * meets only such, goes on with what it knew. */
+/* Corosync also counts nodes whose daemons are down, so a daemon can have quorum with an old state.
+ */
 static bool may_be_outdated(const struct hf_core *core, uint16_t i)
 {
     return !hf_enough_nodes(hf_up_nodes(core), hf_state_voters(&core->state)) &&
@@ -40,26 +40,27 @@ static bool may_be_outdated(const struct hf_core *core, uint16_t i)
            core->local[hf_copy_root(&core->state, i)].copy.forced_epoch != core->state.epoch;
 }
 
-/* Who begins before it is decided, or among too few, may have missed that a copy became safe. */
-static uint8_t awaited_at_start(const struct hf_core *core, uint16_t i)
+/* A primary that may have missed decisions waits for every replica that could be a voter. */
+static struct hf_commit_rule rule_at_start(const struct hf_core *core, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned awaited = hf_copy_awaited(&core->state, i);
+    struct hf_commit_rule rule = hf_rule_for_commits(&core->state, i);
     if (HF_PLANTED(START_WAITS_FOR_NONE))
-        return 0;
+        return (struct hf_commit_rule){0};
     bool early = hf_early(core, i) && !HF_PLANTED(EARLY_TRUSTS_STATE);
     if (!hf_copy_wanted(&core->state, i) || !(early || may_be_outdated(core, i)))
-        return (uint8_t)awaited;
+        return rule;
     for (unsigned k = 0, count = hf_copy_members(&core->state, i, members); k < count; k++) {
-        const struct hf_instance_spec *spec = &core->state.spec.instances[members[k]];
-        if (members[k] != i && !spec->copies.delay_ms && !hf_spec_is_group(spec))
-            awaited |= 1u << k;
+        if (members[k] != i && hf_copy_may_be_awaited(&core->state, members[k]) &&
+            !hf_spec_is_group(&core->state.spec.instances[members[k]]))
+            rule.members |= (uint8_t)(1U << k);
     }
-    return (uint8_t)awaited;
+    rule.needed = (uint8_t)hf_count_bits(rule.members);
+    return rule;
 }
 
-/* What is said is of this: a primary's word of the family as it stands, a copy's of its data and
- * its source. */
+/* What observations refer to: the group's order for a primary, and its data and source for a
+ * replica. */
 static uint64_t subject(const struct hf_core *core, uint16_t i, uint8_t role)
 {
     return role == HF_COPY_PRIMARY ? root_of(core, i)->order : hf_copy_subject(&core->state, i);
@@ -95,8 +96,12 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     }
     bool begins =
         step == HF_STEP_ENGINE_START || (step == HF_STEP_PROMOTE && may_be_outdated(core, i));
-    if (ret.role == HF_COPY_PRIMARY)
-        ret.awaited = begins ? awaited_at_start(core, i) : hf_copy_awaited(&core->state, i);
+    if (ret.role == HF_COPY_PRIMARY) {
+        struct hf_commit_rule rule =
+            begins ? rule_at_start(core, i) : hf_rule_for_commits(&core->state, i);
+        ret.awaited = rule.members;
+        ret.slack = hf_rule_slack(rule);
+    }
     return ret;
 }
 
@@ -111,7 +116,7 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
 {
     struct hf_local *local = &core->local[i];
     if (role == HF_COPY_PRIMARY && may_be_outdated(core, i))
-        return; /* its server is let off nobody */
+        return; /* the commit rule must not be relaxed */
     /* The decision that ends this wait is not synced, so the server may already be the primary.
      * With a replica's settings it would acknowledge commits alone. */
     if (role == HF_COPY_FOLLOWS && core->state.instances[i].copy.turn == HF_TURN_PROMOTED &&
@@ -133,7 +138,7 @@ static uint32_t patience_ms(const struct hf_core *core, uint16_t i)
     return stated ? stated : core->state.spec.cluster.disk_silence_ms;
 }
 
-/* An error counts at once, unless the file asks for patience. */
+/* An I/O error counts immediately, unless copies.patience is set. */
 static void judge_source(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
@@ -171,7 +176,7 @@ static void watch_source(struct hf_core *core, uint16_t i)
         judge_source(core, i);
 }
 
-/* Clients never reach what does not take their writes yet. */
+/* The server gets the virtual IP address only after it accepts writes. */
 static bool become(struct hf_core *core, uint16_t i, uint8_t role)
 {
     struct hf_local *local = &core->local[i];
@@ -198,7 +203,7 @@ bool hf_local_copy_run(struct hf_core *core, uint16_t i)
     uint8_t role = (uint8_t)hf_copy_acts_as(&core->state, i);
     if (role == HF_COPY_NONE && core->local[i].copy.role == HF_COPY_NONE)
         return true;
-    /* An older state would let the server off a copy that is safe in the newest. */
+    /* An older state could have a weaker commit rule than elections rely on. */
     if (!hf_may_act(core) || hf_early(core, i))
         return role == core->local[i].copy.role && copy->turn != HF_TURN_PROMOTED;
     bool is = become(core, i, role);
@@ -217,7 +222,7 @@ void hf_local_copy_unwatch(struct hf_core *core, uint16_t i)
     copy->source_gone = copy->former_back = false;
 }
 
-/* Whether its promotion came to its end nobody knows, and to repeat one does no harm. */
+/* A promotion may have been interrupted, and repeating it is harmless. */
 void hf_local_copy_adopted(struct hf_core *core, uint16_t i)
 {
     struct hf_local_copy *copy = &core->local[i].copy;
@@ -253,6 +258,16 @@ void hf_local_copy_stopped(struct hf_core *core, uint16_t i, const struct hf_eve
     core->local[i].copy.position = step->position;
 }
 
+/* In maintenance mode, a primary that stops confirming its rule may have been restarted by hand. */
+static uint64_t with_interruption(const struct hf_core *core, uint16_t i, uint64_t said)
+{
+    uint64_t before = core->local[i].copy.said;
+    bool interrupted = before & HF_SAID_INTERRUPTED || before & ~said & HF_SAID_IN_FORCE;
+    bool watched = core->state.format >= HF_FORMAT_FOURTH &&
+                   core->state.instances[i].maintenance != HF_MAINTENANCE_OFF;
+    return interrupted && watched ? said | HF_SAID_INTERRUPTED : said;
+}
+
 void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
@@ -261,7 +276,7 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
     if (step->id != *id)
         return;
     if (id == &local->copy.id) {
-        say(local, ok && step->more ? step->found : 0);
+        say(local, with_interruption(core, i, ok && step->more ? step->found : 0));
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         if (ok && compared && step->position > local->copy.position) {
             local->copy.position = step->position;

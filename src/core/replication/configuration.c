@@ -1,12 +1,13 @@
 /*
- * state_family.c - families and another configuration: who may leave one, and who is in it then.
+ * configuration.c - checks and applies changes to the members of replication groups.
  *
- * The file says who follows whom as it was on the first day, and stays right whoever was promoted
- * since. So it cannot be used to get around the safe set, or to start what was superseded.
+ * cluster.yaml names the original primary, and stays valid after any promotion. A new
+ * configuration can therefore neither bypass the commit rule nor start a former primary.
  */
 #include <string.h>
 
 #include "core/hash.h"
+#include "core/replication/history.h"
 #include "core/state.h"
 
 static struct hf_reason because_of(enum hf_reason_code code, uint16_t i)
@@ -35,7 +36,7 @@ static bool same_place(const struct hf_instance_spec *from, const struct hf_inst
     return same;
 }
 
-/* Of one that is in a family now. */
+/* i is a member of a group now. */
 static enum hf_reason_code against_member(const struct hf_state *state, const struct hf_spec *to,
                                           uint16_t i)
 {
@@ -80,7 +81,7 @@ static bool is_source(const struct hf_spec *to, uint16_t i, uint16_t root)
            count <= HF_COPIES_MAX;
 }
 
-struct hf_reason hf_families_against(const struct hf_state *state, const struct hf_spec *to)
+struct hf_reason hf_replication_check_config(const struct hf_state *state, const struct hf_spec *to)
 {
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_state *one = &state->instances[i];
@@ -113,10 +114,16 @@ static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
     begin(state, i, HF_COPY_FOLLOWS, wall_ms);
     if (!hf_copy_is_replicated(state, i))
         return;
-    if (state->instances[hf_copy_root(state, i)].copy.term)
-        state->instances[i].wanted = state->instances[hf_copy_leader(state, i)].wanted;
-    else
-        state->instances[i].copy.data = HF_DATA_SURVEY;
+    struct hf_instance_state *one = &state->instances[i];
+    if (!state->instances[hf_copy_root(state, i)].copy.term) {
+        one->copy.data = HF_DATA_SURVEY;
+        return;
+    }
+    one->wanted = state->instances[hf_copy_leader(state, i)].wanted;
+    /* A node that returns after a forced quorum can have the only copy of a commit. */
+    if (state->format >= HF_FORMAT_FOURTH)
+        one->copy.data = HF_DATA_COMPARE;
+    hf_history_doubt(state, &one->copy);
 }
 
 /* The instance is new, or its `storage` has changed while it was offline. */
@@ -141,7 +148,7 @@ static bool is_listed(const struct hf_copy_state *root, uint16_t i)
     return false;
 }
 
-/* One whose copies are gone stays a primary until its server has let go of them. */
+/* A primary without replicas keeps its role until its server has stopped waiting for them. */
 static void gather(struct hf_state *state, uint16_t r, uint64_t wall_ms)
 {
     const struct hf_copies_spec *spec = &state->spec.instances[r].copies;
@@ -167,7 +174,7 @@ static void gather(struct hf_state *state, uint16_t r, uint64_t wall_ms)
     root->unsure &= spec->site[0] != '\0';
 }
 
-/* A copy that follows nobody any more is an instance like any other. */
+/* A replica without engine.follows becomes an ordinary instance. */
 static void leave(struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_spec *spec = &state->spec.instances[i];
@@ -186,7 +193,7 @@ static uint64_t hash_all(const struct hf_state *state)
     return hash;
 }
 
-void hf_families_switched(struct hf_state *state, uint64_t wall_ms)
+void hf_replication_reconfigure(struct hf_state *state, uint64_t wall_ms)
 {
     bool any = false;
     for (uint16_t i = 0; i < state->instance_end; i++) {

@@ -1,12 +1,11 @@
-/* decide_switchover.c - a replicated instance moves by a switchover to the member on that node. */
-#include "core/actions.h"
-#include "core/decide_copy.h"
+/* switchover.c - a replicated instance moves by a switchover to the member on that node. */
 #include "core/decide_patch.h"
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/replication/decide.h"
 #include "core/tiebreak.h"
 
 #define AFTER_ROLLBACK_MS 30000U
@@ -28,18 +27,20 @@ static bool keeps_up(const struct hf_core *core, uint16_t i)
     if (!primary || !hf_member_runs(core, i) || primary->copy_said & HF_SAID_SILENT(k))
         return false;
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
-    return (copy->stand == HF_STAND_SAFE && copy->proof == HF_PROOF_HOLDS) ||
+    bool current = hf_rule_guarantees(&core->state, i) || !(primary->copy_said & HF_SAID_LAGS(k));
+    return (copy->stand == HF_STAND_SAFE && copy->proof == HF_PROOF_HOLDS && current) ||
            primary->copy_said & HF_SAID_NEAR(k);
 }
 
 /* On a drained node the old primary stays stopped, so the other members must satisfy `required`. */
-static bool leaves_enough(const struct hf_core *core, uint16_t leader)
+static bool leaves_enough(const struct hf_core *core, uint16_t target)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
     unsigned running = 0;
-    for (unsigned k = 1, count = hf_copy_members(state, leader, members); k < count; k++)
+    for (unsigned k = 1, count = hf_copy_members(state, target, members); k < count; k++)
         running += hf_member_runs(core, members[k]) &&
+                   (members[k] == target || hf_copy_may_be_awaited(state, members[k])) &&
                    !state->nodes[state->instances[members[k]].owner].drained;
     return running > state->spec.instances[members[0]].copies.required;
 }
@@ -59,6 +60,9 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
         reason.code = HF_REASON_IN_TRANSITION;
     else if (target == leader)
         reason.code = HF_REASON_ALREADY_THERE;
+    else if (state->spec.instances[target].copies.never_promoted ||
+             state->spec.instances[target].copies.delay_ms)
+        reason.code = HF_REASON_NEVER_PROMOTED;
     else if (!(hf_up_nodes(core) & hf_bit(node)))
         reason.code = HF_REASON_NODE_DOWN;
     else if (state->nodes[node].drained)
@@ -67,67 +71,65 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
         reason.code = HF_REASON_NODE_QUARANTINED;
     else if (hf_network_worse(core, reason.instance, node))
         reason.code = HF_REASON_NETWORK_BAD;
-    else if (!keeps_up(core, target) || !leaves_enough(core, leader) || !hf_group_can_record(core))
+    else if (!keeps_up(core, target) || !leaves_enough(core, target) || !hf_group_can_record(core))
         reason.code = HF_REASON_NO_REPLICA_READY;
     return reason;
 }
 
+/* An asynchronous member becomes the primary only if an administrator names it. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint8_t nodes[HF_NODES_MAX], from = state->instances[hf_copy_leader(state, i)].owner;
     for (unsigned k = 0, count = hf_owners_order(state, hf_copy_root(state, i), from, nodes);
          k < count; k++) {
-        if (hf_switchover_obstacle(core, i, nodes[k]).code == HF_REASON_NONE)
+        if (hf_switchover_obstacle(core, i, nodes[k]).code == HF_REASON_NONE &&
+            hf_copy_may_vote(state, hf_copy_member_on(state, i, nodes[k])))
             return nodes[k];
     }
     return HF_NODE_NONE;
 }
 
-struct hf_change hf_switchover_change(const struct hf_family *f, uint8_t node,
+struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t node,
                                       enum hf_reason_code code)
 {
-    uint16_t target = hf_copy_member_on(&f->core->state, f->leader, node);
-    struct hf_change change = hf_family_change(f->leader, HF_COPY_GIVE_WAY, code, target);
-    change.reason.node = code == HF_REASON_DRAINED ? f->lead->owner : node;
+    uint16_t target = hf_copy_member_on(&g->core->state, g->leader, node);
+    struct hf_change change = hf_replication_change(g->leader, HF_COPY_GIVE_WAY, code, target);
+    change.reason.node = code == HF_REASON_DRAINED ? g->lead->owner : node;
     change.number = target;
     change.flags = HF_FLAG_PLANNED;
     return change;
 }
 
-static bool was_rolled_back(const struct hf_family *f)
+static bool was_rolled_back(const struct hf_replication *g)
 {
-    struct hf_core *core = f->core;
-    const struct hf_takeover *last = &f->lead->takeover;
-    uint64_t until = last->decided_ms + AFTER_ROLLBACK_MS;
-    if (last->cause.code != HF_REASON_SWITCHOVER_UNDONE || core->wall_ms >= until ||
-        core->wall_ms < last->decided_ms)
-        return false;
-    hf_wake_at(core, core->now_ms + (until - core->wall_ms));
-    return true;
+    const struct hf_takeover *last = &g->lead->takeover;
+    return last->cause.code == HF_REASON_SWITCHOVER_UNDONE &&
+           !hf_replication_elapsed(g, last->decided_ms, AFTER_ROLLBACK_MS);
 }
 
-bool hf_switch_over(const struct hf_family *f, uint8_t node, enum hf_reason_code code)
+bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code)
 {
-    if (node == HF_NODE_NONE || was_rolled_back(f) ||
-        hf_switchover_obstacle(f->core, f->leader, node).code != HF_REASON_NONE)
+    if (node == HF_NODE_NONE || was_rolled_back(g) ||
+        hf_switchover_obstacle(g->core, g->leader, node).code != HF_REASON_NONE ||
+        !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
         return false;
-    struct hf_change change = hf_switchover_change(f, node, code);
-    return hf_family_propose(f, &change, true);
+    struct hf_change change = hf_switchover_change(g, node, code);
+    return hf_replication_propose(g, &change, true);
 }
 
-bool hf_decide_switchover(const struct hf_family *f)
+bool hf_decide_switchover(const struct hf_replication *g)
 {
-    struct hf_case group = hf_case_of(f->core, f->members[0], f->proposal);
-    if (f->lead->phase != HF_ONLINE)
+    struct hf_case group = hf_case_of(g->core, g->members[0], g->proposal);
+    if (g->lead->phase != HF_ONLINE)
         return false;
-    if (f->core->state.nodes[f->lead->owner].drained)
-        return hf_switch_over(f, hf_switchover_target(f->core, f->leader), HF_REASON_DRAINED);
-    if (hf_patch_moves_alone(&f->core->state) || !hf_case_may_fail_back(&group))
+    if (g->core->state.nodes[g->lead->owner].drained)
+        return hf_switch_over(g, hf_switchover_target(g->core, g->leader), HF_REASON_DRAINED);
+    if (hf_patch_moves_alone(&g->core->state) || !hf_case_may_fail_back(&group))
         return false;
     for (unsigned p = 0;
-         p < group.spec->preferred_count && group.spec->preferred[p] != f->lead->owner; p++) {
-        if (hf_switch_over(f, group.spec->preferred[p], HF_REASON_FAILBACK))
+         p < group.spec->preferred_count && group.spec->preferred[p] != g->lead->owner; p++) {
+        if (hf_switch_over(g, group.spec->preferred[p], HF_REASON_FAILBACK))
             return true;
     }
     return false;

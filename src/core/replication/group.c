@@ -1,5 +1,5 @@
-/* copy.c - who is what in a family, by the state. */
-#include "core/copy.h"
+/* group.c - queries about a replication group. */
+#include "core/replication/group.h"
 
 #include "base/planted.h"
 #include "core/state.h"
@@ -13,8 +13,8 @@ uint16_t hf_copy_root(const struct hf_state *state, uint16_t i)
 uint16_t hf_copy_leader(const struct hf_state *state, uint16_t i)
 {
     uint16_t root = hf_copy_root(state, i);
-    const struct hf_copy_state *family = &state->instances[root].copy;
-    return family->lead ? family->copies[family->lead - 1] : root;
+    const struct hf_copy_state *group = &state->instances[root].copy;
+    return group->lead ? group->copies[group->lead - 1] : root;
 }
 
 uint16_t hf_copy_meant(const struct hf_state *state, uint16_t i)
@@ -25,10 +25,10 @@ uint16_t hf_copy_meant(const struct hf_state *state, uint16_t i)
 unsigned hf_copy_members(const struct hf_state *state, uint16_t i, uint16_t ret[HF_MEMBERS_MAX])
 {
     ret[0] = hf_copy_root(state, i);
-    const struct hf_copy_state *family = &state->instances[ret[0]].copy;
-    for (unsigned c = 0; c < family->count; c++)
-        ret[c + 1] = family->copies[c];
-    return family->count + 1u;
+    const struct hf_copy_state *group = &state->instances[ret[0]].copy;
+    for (unsigned c = 0; c < group->count; c++)
+        ret[c + 1] = group->copies[c];
+    return group->count + 1U;
 }
 
 enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i)
@@ -88,8 +88,9 @@ uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t i)
         bool counts =
             one->copy.role == HF_COPY_KEPT || (one->copy.role == HF_COPY_FOLLOWS && one->wanted);
         unsigned rank =
-            1u + (one->wanted && node->up && !node->drained) + (one->phase == HF_ONLINE);
-        if (outside && counts && rank > best_rank) {
+            1U + (one->wanted && node->up && !node->drained) + (one->phase == HF_ONLINE);
+        rank = 2 * rank + hf_copy_may_vote(state, members[k]);
+        if (outside && counts && hf_copy_may_be_awaited(state, members[k]) && rank > best_rank) {
             best = members[k];
             best_rank = rank;
         }
@@ -114,8 +115,9 @@ uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t i)
     unsigned awaited = 0;
     for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
         uint8_t stand = state->instances[members[k]].copy.stand;
-        if (stand != HF_STAND_OUT && !(stand == HF_STAND_LEAVING && HF_PLANTED(OUT_BEFORE_DURABLE)))
-            awaited |= 1u << k;
+        if (stand == HF_STAND_NAMED || stand == HF_STAND_SAFE ||
+            (stand == HF_STAND_LEAVING && !HF_PLANTED(OUT_BEFORE_DURABLE)))
+            awaited |= 1U << k;
     }
     return (uint8_t)awaited;
 }
@@ -124,6 +126,22 @@ unsigned hf_copy_wanted(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copies_spec *spec = &state->spec.instances[hf_copy_root(state, i)].copies;
     return spec->required > spec->preferred ? spec->required : spec->preferred;
+}
+
+bool hf_copy_may_be_awaited(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copies_spec *spec = &state->spec.instances[i].copies;
+    return !spec->delay_ms && (!spec->asynchronous || HF_PLANTED(ASYNCHRONOUS_AWAITED));
+}
+
+bool hf_copy_may_vote(const struct hf_state *state, uint16_t i)
+{
+    return hf_copy_may_be_awaited(state, i) && !state->spec.instances[i].copies.never_promoted;
+}
+
+bool hf_copy_has_data(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].copy.made || state->instances[i].copy.history.had_data;
 }
 
 bool hf_copy_has_address(const struct hf_state *state, uint16_t i)
@@ -182,8 +200,10 @@ const char *hf_copy_role_word(uint8_t role)
     return role < HF_COPY_ROLES ? words[role] : "unknown";
 }
 
+/* JSON has one word for a replica that joins, and one for a replica that leaves. */
 const char *hf_copy_stand_word(uint8_t stand)
 {
-    static const char *const words[HF_STANDS] = {"out", "named", "safe", "leaving"};
+    static const char *const words[HF_STANDS] = {"out",     "named", "safe",
+                                                 "leaving", "named", "leaving"};
     return stand < HF_STANDS ? words[stand] : "unknown";
 }

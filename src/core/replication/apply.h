@@ -1,0 +1,37 @@
+/* apply.h - shared by the files that apply HF_CHANGE_COPY. */
+#ifndef HF_CORE_REPLICATION_APPLY_H
+#define HF_CORE_REPLICATION_APPLY_H
+
+#include "core/state.h"
+
+struct hf_group_update {
+    struct hf_state *state;
+    const struct hf_change *change;
+    uint64_t wall_ms;
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count;
+    struct hf_copy_state *root;
+    struct hf_instance_state *one; /* the member that the change names */
+};
+
+/* apply.c */
+/* Has the effect of `online` or `offline`. */
+void hf_update_want(const struct hf_group_update *g, struct hf_instance_state *instance,
+                    bool wanted);
+/* The caller adjusts the slack. */
+void hf_update_stand(const struct hf_group_update *g, struct hf_copy_state *copy, uint8_t to);
+void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state *instance,
+                      enum hf_copy_data data);
+void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *instance);
+/* Only for a moment without a primary, when no commit can be acknowledged. */
+void hf_update_empty_set(const struct hf_group_update *g);
+
+/* apply_promotion.c. Those that return a value return false for an invalid change. */
+void hf_update_end_turn(struct hf_copy_state *copy);
+bool hf_update_give_way(const struct hf_group_update *g);
+void hf_update_stay(const struct hf_group_update *g);
+bool hf_update_promote(const struct hf_group_update *g);
+bool hf_update_vacate(const struct hf_group_update *g);
+bool hf_update_adopt(const struct hf_group_update *g);
+
+#endif

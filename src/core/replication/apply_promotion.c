@@ -1,0 +1,254 @@
+/* apply_promotion.c - applies the decisions that change a group's primary. */
+#include "base/planted.h"
+#include "core/case.h"
+#include "core/replication/apply.h"
+#include "core/replication/history.h"
+#include "core/replication/rule.h"
+#include "core/times.h"
+
+/* An administrator has chosen this site, whatever the other site does. */
+static void take_from_site(const struct hf_group_update *g)
+{
+    g->root->site_ms = g->wall_ms;
+    g->root->unsure = false;
+}
+
+static bool is_replicated(const struct hf_group_update *g)
+{
+    return g->root->role == HF_COPY_GROUP;
+}
+
+/* The group remembers why its primary went, for the next primary's takeover record. */
+static void note_cause(const struct hf_group_update *g)
+{
+    struct hf_instance_state *group = &g->state->instances[g->members[0]];
+    uint16_t code = g->change->reason.code;
+    group->takeover.cause = g->change->reason;
+    group->takeover.noticed_ms = g->change->noticed_ms ? g->change->noticed_ms : g->wall_ms;
+    group->takeover.from = hf_member_node(&g->state->spec.instances[g->change->instance]);
+    if (hf_reason_is_failure(code) || code == HF_REASON_SWITCHOVER_UNDONE) /* delays a failback */
+        hf_push_time(group->failovers, &group->failover_count, HF_FAILOVERS_KEPT, g->wall_ms);
+}
+
+bool hf_update_give_way(const struct hf_group_update *g)
+{
+    struct hf_copy_state *copy = &g->one->copy;
+    bool member = false;
+    for (unsigned k = 0; k < g->count; k++)
+        member |= g->members[k] == g->change->number && g->members[k] != g->change->instance;
+    if (!member || copy->turn != HF_TURN_NONE)
+        return false;
+    if (copy->role != HF_COPY_PRIMARY)
+        take_from_site(g);
+    copy->turn = HF_TURN_GIVES_WAY;
+    copy->turn_order = g->state->index;
+    copy->successor = (uint16_t)g->change->number;
+    copy->planned = g->change->flags & HF_FLAG_PLANNED;
+    copy->asked = g->change->flags & HF_FLAG_ON;
+    copy->forced = g->change->flags & HF_FLAG_FORCED;
+    copy->was_wanted = g->one->wanted;
+    hf_update_want(g, g->one, false);
+    if (!is_replicated(g))
+        return true;
+    note_cause(g);
+    if (copy->planned && !hf_stand_votes(g->state->instances[copy->successor].copy.stand))
+        g->state->instances[copy->successor].copy.stand = HF_STAND_NAMED;
+    return true;
+}
+
+void hf_update_end_turn(struct hf_copy_state *copy)
+{
+    copy->turn = HF_TURN_NONE;
+    copy->turn_order = copy->successor = 0;
+    copy->planned = copy->asked = copy->was_wanted = copy->forced = false;
+}
+
+void hf_update_stay(const struct hf_group_update *g)
+{
+    if (is_replicated(g))
+        note_cause(g);
+    hf_update_want(g, g->one, g->one->copy.was_wanted);
+    hf_update_end_turn(&g->one->copy);
+}
+
+static void supersede(const struct hf_group_update *g, struct hf_instance_state *old)
+{
+    bool follows = old->copy.planned;
+    bool rejoins = old->copy.forked && !old->copy.asked && g->state->format >= HF_FORMAT_THIRD;
+    hf_update_end_turn(&old->copy);
+    if (follows) {
+        hf_update_follow(g, old, HF_DATA_ADOPT);
+        hf_update_want(g, old, true);
+    } else {
+        hf_update_keep(g, old);
+        old->copy.data = rejoins ? HF_DATA_REWIND : old->copy.data;
+    }
+    old->reason = g->change->choice;
+}
+
+/* A running server is promoted in place, which counts as another start attempt. */
+static void serve(const struct hf_group_update *g, uint16_t from, uint64_t noticed_ms)
+{
+    struct hf_instance_state *one = g->one;
+    one->copy.role = HF_COPY_PRIMARY;
+    one->copy.turn = g->change->flags & HF_FLAG_FORCED ? HF_TURN_NONE : HF_TURN_PROMOTED;
+    one->copy.data = HF_DATA_SPARE;
+    one->copy.since_ms = g->wall_ms;
+    one->copy.made = true;
+    one->copy.disk_bad = false;
+    hf_update_want(g, one, true);
+    if (one->owner == HF_NODE_NONE || one->goal != HF_GOAL_RUN)
+        return;
+    struct hf_change change = *g->change;
+    change.noticed_ms = noticed_ms;
+    change.choice = hf_reason_node(HF_REASON_PROMOTED_IN_PLACE, one->owner);
+    change.choice.instance = from;
+    hf_takeover_start(&one->takeover, &change, one->owner, g->wall_ms);
+    one->takeover.to = one->owner;
+    one->attempt++;
+    one->phase = one->phase == HF_ONLINE ? HF_RECOVERING : one->phase;
+    one->since_ms = g->wall_ms;
+}
+
+static bool promote_shared(const struct hf_group_update *g)
+{
+    uint16_t i = g->change->instance, leader = hf_copy_leader(g->state, i);
+    struct hf_instance_state *old = &g->state->instances[leader];
+    bool forced = g->state->format >= HF_FORMAT_FOURTH && g->change->flags & HF_FLAG_FORCED;
+    bool proved = g->one->copy.stand == HF_STAND_SAFE && !forced;
+    if (g->one->copy.role == HF_COPY_PRIMARY)
+        return false;
+    if (leader == i)
+        take_from_site(g);
+    uint64_t noticed_ms = leader != i ? old->takeover.noticed_ms : 0;
+    hf_update_empty_set(g);
+    for (unsigned k = 0; k < g->count; k++) {
+        if (g->members[k] == i)
+            g->root->lead = (uint8_t)k;
+    }
+    g->root->term++;
+    hf_history_record(g->state, g->change, proved);
+    if (leader != i)
+        supersede(g, old);
+    serve(g, leader, noticed_ms >= g->wall_ms - 3600000 ? noticed_ms : g->wall_ms);
+    return true;
+}
+
+/* ---- Replicated instances ---- */
+
+bool hf_update_vacate(const struct hf_group_update *g)
+{
+    if (!is_replicated(g) || g->one->copy.role != HF_COPY_PRIMARY)
+        return false;
+    note_cause(g);
+    hf_update_follow(g, g->one, HF_DATA_ADOPT);
+    hf_update_stand(g, &g->one->copy, HF_STAND_SAFE);
+    g->one->copy.proof = HF_PROOF_LAPSED;
+    g->root->term++;
+    if (g->change->flags & HF_FLAG_ON && g->change->number < HF_INSTANCES_MAX) {
+        g->root->asked = true;
+        g->root->successor = (uint16_t)g->change->number;
+    }
+    return true;
+}
+
+/* After a promotion with accepted loss, the former primary retains its data. */
+static void follow_elected(const struct hf_group_update *g, unsigned k, uint16_t former)
+{
+    struct hf_instance_state *one = &g->state->instances[g->members[k]];
+    bool led = g->members[k] == former, planned = one->copy.planned;
+    bool voted = hf_stand_votes(one->copy.stand);
+    bool wanted = one->copy.turn == HF_TURN_GIVES_WAY ? one->copy.was_wanted : one->wanted;
+    one->stamp.older_ms = 0;
+    one->stamp.accept_older = false;
+    if (voted && g->change->number >> k & 1) {
+        one->copy.stand = g->root->slack ? one->copy.stand : (uint8_t)HF_STAND_SAFE;
+        return;
+    }
+    bool named = g->change->number >> (HF_MEMBERS_MAX + k) & 1;
+    hf_update_stand(g, &one->copy, named ? HF_STAND_NAMED : HF_STAND_OUT);
+    hf_update_end_turn(&one->copy);
+    struct hf_reason why = hf_reason_make(HF_REASON_SUPERSEDED);
+    why.instance = g->change->instance;
+    if ((led || (voted && g->state->format < HF_FORMAT_FOURTH)) &&
+        g->change->reason.code == HF_REASON_PROMOTED_UNSAFE) {
+        hf_update_keep(g, one);
+        one->reason = why;
+    } else if (led && (one->owner == HF_NODE_NONE || one->goal == HF_GOAL_STOP)) {
+        bool rewinds = hf_history_judge(g->state, former, HF_SAID_FORKED) == HF_REJOIN_REWIND ||
+                       g->state->format < HF_FORMAT_FOURTH;
+        enum hf_copy_data data = rewinds ? HF_DATA_REWIND : HF_DATA_COMPARE;
+        hf_update_follow(g, one, planned ? HF_DATA_ADOPT : data);
+        hf_update_want(g, one, wanted);
+        why.code = rewinds ? HF_REASON_COPY_REWIND : HF_REASON_COPY_COMPARE;
+        why.code = planned ? (uint16_t)HF_REASON_FOLLOWS_NOW : why.code;
+        one->reason = why;
+    }
+}
+
+static void require_replicas(const struct hf_group_update *g)
+{
+    unsigned needed = hf_rule_for_commits(g->state, g->members[0]).needed;
+    for (; needed < g->state->spec.instances[g->members[0]].copies.required; needed++) {
+        uint16_t i = hf_copy_substitute(g->state, g->members[0]);
+        if (i != HF_INSTANCE_NONE && !HF_PLANTED(NEW_PRIMARY_ALONE))
+            g->state->instances[i].copy.stand = HF_STAND_NAMED;
+    }
+}
+
+/* A switchover keeps a quorum rule: the former primary has every commit and takes over the
+ * target's vote. After any other promotion, commits wait for all remaining voters at first. */
+static bool elect(const struct hf_group_update *g)
+{
+    uint16_t former = hf_copy_leader(g->state, g->members[0]), code = g->change->reason.code;
+    struct hf_copy_state *old = &g->state->instances[former].copy;
+    const struct hf_takeover *vacancy = &g->state->instances[g->members[0]].takeover;
+    if (g->one->copy.role == HF_COPY_PRIMARY || g->one->copy.role == HF_COPY_GROUP)
+        return false;
+    g->root->term++;
+    g->root->slack = old->planned ? g->root->slack : 0;
+    hf_update_end_turn(g->root);
+    hf_history_record(g->state, g->change, code == HF_REASON_PROMOTED);
+    for (unsigned k = 1; k < g->count; k++) {
+        if (g->members[k] == g->change->instance)
+            g->root->lead = (uint8_t)k;
+        else
+            follow_elected(g, k, former);
+    }
+    if (g->root->slack && hf_stand_votes(g->one->copy.stand)) {
+        hf_update_stand(g, old, g->one->copy.stand);
+        old->proof = HF_PROOF_LAPSED;
+    }
+    if (code == HF_REASON_PROMOTED_UNSAFE && g->state->format >= HF_FORMAT_FOURTH) {
+        g->one->stamp.value = 0; /* the administrator has accepted older data */
+        g->one->stamp.refused = false;
+    }
+    hf_update_stand(g, &g->one->copy, HF_STAND_OUT);
+    g->one->copy.proof = HF_PROOF_LAPSED;
+    serve(g, former, vacancy->noticed_ms);
+    g->one->takeover.cause = vacancy->cause;
+    g->one->takeover.from = vacancy->from;
+    require_replicas(g);
+    return true;
+}
+
+bool hf_update_promote(const struct hf_group_update *g)
+{
+    return is_replicated(g) ? elect(g) : promote_shared(g);
+}
+
+bool hf_update_adopt(const struct hf_group_update *g)
+{
+    if (!is_replicated(g) || g->root->term || g->one->copy.role != HF_COPY_FOLLOWS)
+        return false;
+    for (unsigned k = 1; k < g->count; k++) {
+        g->state->instances[g->members[k]].copy.data = HF_DATA_SPARE;
+        g->root->lead = g->members[k] == g->change->instance ? (uint8_t)k : g->root->lead;
+    }
+    g->root->term++;
+    g->one->copy.role = HF_COPY_PRIMARY;
+    g->one->copy.turn = HF_TURN_PROMOTED;
+    g->one->copy.made = true;
+    g->one->copy.data = g->change->flags & HF_FLAG_ON ? HF_DATA_CREATE : HF_DATA_SPARE;
+    return true;
+}

@@ -1,0 +1,369 @@
+/*
+ * decide.c - chooses the next change for each replication group, one at a time:
+ *
+ * the cluster had a cold start -> ask the other site
+ * a promotion is in progress   -> its next step (promotion.c)
+ * the primary has failed       -> an election (vacancy.c), or a promotion on shared disks
+ * a replica cannot replicate   -> rewind, rebuild or retain it (history.c)
+ * otherwise                    -> adjust the commit rule (sync_set.c)
+ */
+#include "core/replication/decide.h"
+
+#include <string.h>
+
+#include "base/planted.h"
+#include "core/actions.h"
+#include "core/decision.h"
+#include "core/inside.h"
+#include "core/maintenance.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+#include "core/replication/history.h"
+#include "core/request.h"
+
+#define UNSEEN_MS 3000U /* for a primary to confirm its commit rule in maintenance mode */
+
+struct hf_replication hf_replication_of(struct hf_core *core, uint16_t i,
+                                        struct hf_proposal *proposal)
+{
+    struct hf_replication g = {.core = core, .proposal = proposal};
+    g.count = hf_copy_members(&core->state, i, g.members);
+    g.leader = hf_copy_leader(&core->state, i);
+    g.replicated = hf_copy_is_replicated(&core->state, i);
+    g.spec = &core->state.spec.instances[g.members[0]].copies;
+    g.root = &core->state.instances[g.members[0]].copy;
+    g.lead = &core->state.instances[g.leader];
+    return g;
+}
+
+struct hf_change hf_replication_change(uint16_t i, enum hf_copy_change what,
+                                       enum hf_reason_code code, uint16_t other)
+{
+    struct hf_change change = hf_change_make(HF_CHANGE_COPY, code);
+    change.instance = i;
+    change.phase = (uint8_t)what;
+    change.reason.instance = other;
+    return change;
+}
+
+bool hf_replication_propose(const struct hf_replication *g, const struct hf_change *change,
+                            bool stop)
+{
+    struct hf_case v = hf_case_of(g->core, change->instance, g->proposal);
+    hf_propose(g->proposal, change);
+    if (stop && v.state->owner != HF_NODE_NONE)
+        hf_case_stop(&v, &change->reason, HF_NODE_NONE, change->noticed_ms);
+    return true;
+}
+
+bool hf_replication_is_durable(const struct hf_replication *g)
+{
+    return (g->replicated ? hf_group_is_recorded : hf_is_durable)(g->core, g->root->order);
+}
+
+bool hf_replication_waited(const struct hf_replication *g, enum hf_replication_wait what,
+                           uint32_t ms)
+{
+    struct hf_gave_way *wait = &g->core->gave_way[g->members[0]];
+    uint64_t key = g->root->order << 3 | what;
+    if (wait->wait_key != key || wait->wait_ms < g->core->quorum_since_ms)
+        wait->wait_ms = g->core->now_ms;
+    wait->wait_key = key;
+    wait->waiting = true;
+    if (g->core->now_ms < wait->wait_ms + ms)
+        hf_wake_at(g->core, wait->wait_ms + ms);
+    return g->core->now_ms >= wait->wait_ms + ms;
+}
+
+bool hf_replication_elapsed(const struct hf_replication *g, uint64_t since_ms, uint32_t ms)
+{
+    struct hf_core *core = g->core;
+    if (core->wall_ms >= since_ms + ms || core->wall_ms < since_ms)
+        return true;
+    hf_wake_at(core, core->now_ms + (since_ms + ms - core->wall_ms));
+    return false;
+}
+
+bool hf_member_outranks(const struct hf_replication *g, uint16_t first, uint16_t second)
+{
+    const struct hf_instance_spec *specs = g->core->state.spec.instances;
+    const struct hf_instance_spec *root = &specs[g->members[0]];
+    if (!g->replicated)
+        return hf_spec_priority(&specs[first]) > hf_spec_priority(&specs[second]);
+    for (unsigned p = 0; p < root->preferred_count; p++) {
+        if (root->preferred[p] == hf_member_node(&specs[second]))
+            return false;
+        if (root->preferred[p] == hf_member_node(&specs[first]))
+            return true;
+    }
+    return false;
+}
+
+const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    const struct hf_report *report = &core->reports[i];
+    bool from_owner = state->owner != HF_NODE_NONE && core->report_node[i] == state->owner &&
+                      hf_up_nodes(core) & hf_bit(state->owner);
+    return from_owner && report->generation == state->generation &&
+                   report->attempt == state->attempt
+               ? report
+               : NULL;
+}
+
+uint64_t hf_replica_observed(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_copy_state *copy = &g->core->state.instances[i].copy;
+    const struct hf_report *report = hf_member_report(g->core, i);
+    bool current = report && copy->role == HF_COPY_FOLLOWS &&
+                   report->copy_order == hf_copy_subject(&g->core->state, i);
+    return current ? report->copy_said : 0;
+}
+
+/* A primary that has lost its disk finds its replicas silent, just when they are needed. */
+uint64_t hf_primary_observed(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    bool serves = report && report->phase == HF_ONLINE && g->lead->goal == HF_GOAL_RUN &&
+                  g->lead->copy.role == HF_COPY_PRIMARY && !(report->flags & HF_REPORT_NO_PATH);
+    return serves && (report->copy_order == g->root->order || HF_PLANTED(OLD_PROOF_COUNTS))
+               ? report->copy_said
+               : 0;
+}
+
+static bool keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code)
+{
+    struct hf_change change = hf_replication_change(i, HF_COPY_KEEP, code, g->leader);
+    if (hf_member_report(g->core, i))
+        memcpy(change.text, hf_member_report(g->core, i)->text, sizeof(change.text));
+    return hf_replication_propose(g, &change, true);
+}
+
+static bool restart(const struct hf_replication *g, uint16_t i, enum hf_copy_change what,
+                    enum hf_reason_code code)
+{
+    struct hf_change change = hf_replication_change(i, what, code, g->leader);
+    return hf_replication_propose(g, &change, true);
+}
+
+static bool decide_on_former(const struct hf_replication *g)
+{
+    uint16_t i = hf_copy_rejoiner(&g->core->state, g->leader);
+    return i != HF_INSTANCE_NONE && hf_member_runs(g->core, g->leader) &&
+           hf_member_report(g->core, g->leader)->copy_said & HF_SAID_FORMER_BACK &&
+           hf_history_judge(&g->core->state, i, HF_SAID_FORKED) == HF_REJOIN_REWIND &&
+           restart(g, i, HF_COPY_REWIND, HF_REASON_COPY_REWIND);
+}
+
+static enum hf_reason_code why_kept(const struct hf_replication *g, uint16_t i, uint64_t said)
+{
+    if (said & HF_SAID_AHEAD && !hf_history_predates_restore(&g->core->state, i))
+        return HF_REASON_COPY_AHEAD;
+    return said & (HF_SAID_FORKED | HF_SAID_AHEAD) ? HF_REASON_COPY_FORKED : HF_REASON_COPY_FOREIGN;
+}
+
+static bool record_following(const struct hf_replication *g, unsigned k)
+{
+    const struct hf_copy_state *copy = &g->core->state.instances[g->members[k]].copy;
+    if (!(copy->history.term || copy->history.unproved) || copy->role != HF_COPY_FOLLOWS ||
+        !copy->made || !(hf_primary_observed(g) & (HF_SAID_NEAR(k) | HF_SAID_PROVED(k))))
+        return false;
+    struct hf_change change =
+        hf_replication_change(g->members[k], HF_COPY_FOLLOWED, HF_REASON_NONE, g->leader);
+    return hf_replication_propose(g, &change, false);
+}
+
+static bool decide_on_data(const struct hf_replication *g, unsigned k)
+{
+    uint16_t i = g->members[k];
+    uint64_t said = hf_replica_observed(g, i);
+    /* Retaining it would release the commits that wait for it, which only an administrator may do.
+     */
+    if (said & HF_SAID_CRASH_UNSAFE && g->spec->required &&
+        g->core->state.instances[i].copy.stand != HF_STAND_OUT && !HF_PLANTED(CRASH_RELEASES))
+        return false;
+    switch (hf_history_judge(&g->core->state, i, said)) {
+    case HF_REJOIN_FOLLOW:
+        return record_following(g, k);
+    case HF_REJOIN_COMPARE:
+        return restart(g, i, HF_COPY_COMPARE, HF_REASON_COPY_COMPARE);
+    case HF_REJOIN_REWIND:
+        return restart(g, i, HF_COPY_REWIND, HF_REASON_COPY_REWIND);
+    case HF_REJOIN_REBUILD:
+        return restart(g, i, HF_COPY_ANEW, HF_REASON_COPY_ANEW);
+    case HF_REJOIN_KEEP:
+        return keep(g, i, why_kept(g, i, said));
+    }
+    return false;
+}
+
+/* After a cold start, the other site has to confirm that it was not promoted. */
+static bool decide_to_doubt(const struct hf_replication *g)
+{
+    const struct hf_core *core = g->core;
+    if (!g->spec->site[0])
+        return false;
+    if (core->cold) /* the time of the cold start is not decided yet */
+        return g->proposal->count;
+    struct hf_change change =
+        hf_replication_change(g->leader, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE);
+    change.number = core->cold_ms;
+    return core->cold_ms && core->cold_ms != g->root->cold_ms && !HF_PLANTED(SITE_NOT_ASKED) &&
+           hf_replication_propose(g, &change, false);
+}
+
+static bool decide_on_site(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    if (!g->spec->site[0] || g->lead->copy.role != HF_COPY_PRIMARY || !report)
+        return false;
+    if (report->copy_said & HF_SAID_OTHER_SITE && report->copy_order == g->root->order)
+        return keep(g, g->leader, HF_REASON_OTHER_SITE_SERVES);
+    struct hf_change change =
+        hf_replication_change(g->leader, HF_COPY_SURE, HF_REASON_NONE, HF_INSTANCE_NONE);
+    return g->root->unsure && report->phase == HF_ONLINE &&
+           hf_replication_propose(g, &change, false);
+}
+
+static bool is_alone(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    if (g->count > 1 || g->spec->site[0] || !report || report->copy_order != g->root->order ||
+        !(report->copy_said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED)))
+        return false;
+    struct hf_change change =
+        hf_replication_change(g->leader, HF_COPY_ALONE, HF_REASON_NONE, HF_INSTANCE_NONE);
+    return hf_replication_propose(g, &change, false);
+}
+
+/* A survey, a build or a rewind cannot switch to another primary, so it starts again. A replica
+ * on a drained node stops once no commit waits for it. */
+static bool stop_member(const struct hf_replication *g, uint16_t i)
+{
+    struct hf_case v = hf_case_of(g->core, i, g->proposal);
+    const struct hf_report *report = hf_member_report(g->core, i);
+    if (!report || v.state->goal != HF_GOAL_RUN || v.state->copy.role != HF_COPY_FOLLOWS)
+        return false;
+    bool outdated = !v.state->copy.made && report->phase == HF_RECOVERING &&
+                    report->copy_order != hf_copy_subject(&g->core->state, i);
+    bool drained =
+        g->core->state.nodes[v.state->owner].drained && v.state->copy.stand == HF_STAND_OUT;
+    struct hf_reason why =
+        hf_reason_node(drained ? HF_REASON_DRAINED : HF_REASON_WAITS_FOR, v.state->owner);
+    why.instance = g->members[0];
+    if (outdated || drained)
+        hf_case_stop(&v, &why, HF_NODE_NONE, 0);
+    return outdated || drained;
+}
+
+/* Data is discarded, and the synchronous set shrinks, only while the primary serves. */
+static bool decide_replicated(const struct hf_replication *g)
+{
+    bool vacant = g->lead->copy.role != HF_COPY_PRIMARY;
+    if (vacant ? hf_decide_election(g) : hf_decide_vacancy(g))
+        return true;
+    bool serves = !vacant && hf_member_runs(g->core, g->leader);
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        const struct hf_copy_state *copy = &g->core->state.instances[i].copy;
+        if (!vacant && copy->role == HF_COPY_FOLLOWS && copy->made &&
+            hf_history_predates_restore(&g->core->state, i))
+            return keep(g, i, HF_REASON_COPY_FORKED);
+        if (stop_member(g, i) || (serves && decide_on_data(g, k)))
+            return true;
+    }
+    return serves && (hf_decide_sync_set(g) || hf_decide_switchover(g));
+}
+
+/* In maintenance mode, an administrator can start a primary that does not wait for replicas. That
+ * takes a running node on which the managed server has stopped, or cannot be observed. */
+static bool may_be_unmanaged(const struct hf_replication *g)
+{
+    const struct hf_core *core = g->core;
+    const struct hf_report *report = hf_member_report(core, g->leader);
+    uint64_t said = hf_primary_observed(g);
+    uint8_t node =
+        g->replicated ? hf_member_node(&core->state.spec.instances[g->leader]) : g->lead->owner;
+    if (said & HF_SAID_INTERRUPTED)
+        return true;
+    if (node == HF_NODE_NONE || !(core->quorum.nodes & hf_bit(node)) ||
+        !hf_rule_for_elections(&core->state, g->leader).members)
+        return false;
+    if (g->lead->phase != HF_ONLINE || (report && report->flags & HF_REPORT_NEEDS_RESTART))
+        return true;
+    return !(said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED)) &&
+           hf_replication_waited(g, HF_WAIT_UNSEEN_PRIMARY, UNSEEN_MS);
+}
+
+/* Roles and data stay as they are, but commits must not wait for a replica that was stopped. */
+static bool decide_in_maintenance(const struct hf_replication *g)
+{
+    for (unsigned k = 1; g->replicated && k < g->count; k++) {
+        if (stop_member(g, g->members[k]))
+            return true;
+    }
+    if (g->lead->copy.role != HF_COPY_PRIMARY)
+        return false;
+    if (g->core->state.format >= HF_FORMAT_FOURTH && may_be_unmanaged(g) &&
+        !HF_PLANTED(MANUAL_PRIMARY_TRUSTED)) {
+        struct hf_change change =
+            hf_replication_change(g->leader, HF_COPY_DISTRUST, HF_REASON_NONE, HF_INSTANCE_NONE);
+        return hf_replication_propose(g, &change, false);
+    }
+    for (unsigned k = 0; k < g->count; k++) {
+        if (record_following(g, k))
+            return true;
+    }
+    return decide_on_site(g) || (hf_member_runs(g->core, g->leader) && hf_decide_sync_set(g));
+}
+
+static bool decide(const struct hf_replication *g)
+{
+    if (decide_to_doubt(g))
+        return true;
+    if (g->lead->copy.turn != HF_TURN_NONE)
+        return hf_decide_turn(g);
+    if (hf_in_maintenance(&g->core->state, g->leader))
+        return decide_in_maintenance(g);
+    if (g->replicated)
+        return decide_replicated(g);
+    if (decide_on_site(g) || is_alone(g) || decide_on_former(g))
+        return true;
+    for (unsigned k = 0; k < g->count; k++) {
+        bool compares = g->core->state.instances[g->members[k]].copy.data == HF_DATA_COMPARE;
+        if ((compares && stop_member(g, g->members[k])) || decide_on_data(g, k))
+            return true;
+    }
+    return hf_decide_promotion(g) || hf_decide_sync_set(g);
+}
+
+bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal)
+{
+    bool any = false;
+    for (uint16_t i = 0; i < core->state.instance_end && proposal->count < 100; i++) {
+        if (core->state.instances[i].copy.role == HF_COPY_NONE ||
+            core->state.spec.instances[i].copies.follows)
+            continue;
+        struct hf_replication g = hf_replication_of(core, i, proposal);
+        core->gave_way[i].waiting = false;
+        any |= decide(&g);
+        if (!core->gave_way[i].waiting)
+            core->gave_way[i].wait_key = 0;
+    }
+    return any;
+}
+
+uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    uint16_t leader = hf_copy_leader(state, i);
+    if (hf_copy_is_vacant(state, i))
+        return copy->made || copy->data == HF_DATA_SURVEY ? (uint16_t)HF_INSTANCE_NONE
+                                                          : hf_copy_root(state, i);
+    if (hf_copy_is_replicated(state, i) && copy->turn == HF_TURN_PROMOTED)
+        return hf_copy_root(state, i);
+    bool needs = copy->role == HF_COPY_FOLLOWS && (!copy->made || copy->data == HF_DATA_ADOPT);
+    return needs && leader != i && state->instances[leader].phase != HF_ONLINE
+               ? leader
+               : (uint16_t)HF_INSTANCE_NONE;
+}

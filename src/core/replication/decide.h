@@ -1,0 +1,96 @@
+/* decide.h - the coordinator's decisions for one replication group (group.h). */
+#ifndef HF_CORE_REPLICATION_DECIDE_H
+#define HF_CORE_REPLICATION_DECIDE_H
+
+#include "core/case.h"
+#include "core/replication/rule.h"
+
+struct hf_replication {
+    struct hf_core *core;
+    struct hf_proposal *proposal;
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count;
+    uint16_t leader;
+    bool replicated;
+    const struct hf_copies_spec *spec; /* of the root */
+    const struct hf_copy_state *root;
+    const struct hf_instance_state *lead; /* the leader's state */
+};
+
+/* The hf_decide_* functions return true if they proposed a change. */
+
+/* decide.c */
+struct hf_replication hf_replication_of(struct hf_core *core, uint16_t i,
+                                        struct hf_proposal *proposal);
+struct hf_change hf_replication_change(uint16_t i, enum hf_copy_change what,
+                                       enum hf_reason_code code, uint16_t other);
+/* Proposes the change and returns true. With `stop`, also stops its instance. */
+bool hf_replication_propose(const struct hf_replication *g, const struct hf_change *change,
+                            bool stop);
+/* The owner's report about the member's current start, or NULL. */
+const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i);
+/* Current HF_SAID_* observations of a replica's driver; and of the primary's, while it serves. */
+uint64_t hf_replica_observed(const struct hf_replication *g, uint16_t i);
+uint64_t hf_primary_observed(const struct hf_replication *g);
+/* Whether the group's latest decision is durable. */
+bool hf_replication_is_durable(const struct hf_replication *g);
+/* Whether the first member has a higher configured priority than the second. */
+bool hf_member_outranks(const struct hf_replication *g, uint16_t first, uint16_t second);
+
+enum hf_replication_wait {
+    HF_WAIT_STRAGGLER = 1,
+    HF_WAIT_ABSENT,
+    HF_WAIT_LAST_REPLICA,
+    HF_WAIT_SILENT_VOTER,
+    HF_WAIT_UNSEEN_PRIMARY,
+};
+/* Whether every decision round has asked this for `ms`. Otherwise the core wakes at that time. A
+ * group has one wait at a time, and each decision restarts it. */
+bool hf_replication_waited(const struct hf_replication *g, enum hf_replication_wait what,
+                           uint32_t ms);
+/* Whether `ms` have passed since a wall clock time. Otherwise the core wakes when they have. */
+bool hf_replication_elapsed(const struct hf_replication *g, uint64_t since_ms, uint32_t ms);
+
+/* If this proposes anything, all other decisions wait until that is applied. */
+bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal);
+/* The member that must be online before this one starts, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i);
+
+/* sync_set.c */
+bool hf_decide_sync_set(const struct hf_replication *g);
+
+/* promotion.c */
+bool hf_decide_turn(const struct hf_replication *g);
+bool hf_decide_promotion(const struct hf_replication *g);
+/* Whether a promotion waits until that lost node is fenced. */
+bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node);
+
+/* vacancy.c and election.c: a replicated instance with a primary; and without one. */
+bool hf_decide_vacancy(const struct hf_replication *g);
+/* Whether enough voters are running to replace the primary. */
+bool hf_election_is_possible(const struct hf_replication *g);
+bool hf_decide_election(const struct hf_replication *g);
+
+/* switchover.c; i is a replicated instance or one of its members. */
+bool hf_member_runs(const struct hf_core *core, uint16_t i);
+struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, uint8_t node);
+uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i);
+struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t node,
+                                      enum hf_reason_code code);
+/* Proposes a switchover unless there is an obstacle. */
+bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code);
+/* For a drain or a failback. */
+bool hf_decide_switchover(const struct hf_replication *g);
+
+/* core/decide_request.c: `online` or `offline` for one instance. */
+void hf_decide_wanted(const struct hf_case *v, const struct hf_head *head,
+                      struct hf_change *change);
+
+/* request.c: a command for a member. Returns false if it is decided as for any other instance. */
+bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
+                            struct hf_change *change);
+/* Proposes what must accompany the change that answers a command. */
+void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
+                             const struct hf_change *change, struct hf_proposal *proposal);
+
+#endif

@@ -1,0 +1,223 @@
+/*
+ * election.c - chooses the primary of a replicated instance: the first one from a survey of the
+ * data directories, and later ones from the voters.
+ *
+ * An election does not wait for the old primary. That server can acknowledge nothing once
+ * n - k + 1 voters have detached, and the furthest of them has every acknowledged commit.
+ */
+#include "base/planted.h"
+#include "core/decision.h"
+#include "core/inside.h"
+#include "core/node_set.h"
+#include "core/owners.h"
+#include "core/replication/decide.h"
+#include "core/tiebreak.h"
+
+#define STRAGGLER_MS 400U /* for a running member to report its position */
+#define ABSENT_MS 10000U  /* for other nodes to boot, if the result is not proved */
+
+static const struct hf_instance_state *state_of(const struct hf_replication *g, uint16_t i)
+{
+    return &g->core->state.instances[i];
+}
+
+static uint8_t node_of(const struct hf_replication *g, uint16_t i)
+{
+    return hf_member_node(&g->core->state.spec.instances[i]);
+}
+
+/* Returns the members in the order of owners.preferred. */
+static unsigned by_preference(const struct hf_replication *g, uint16_t ret[HF_MEMBERS_MAX])
+{
+    uint8_t nodes[HF_NODES_MAX];
+    unsigned count = 0, end = hf_owners_order(&g->core->state, g->members[0], HF_NODE_NONE, nodes);
+    for (unsigned n = 0; n < end; n++) {
+        uint16_t i = hf_copy_member_on(&g->core->state, g->members[0], nodes[n]);
+        if (i != HF_INSTANCE_NONE)
+            ret[count++] = i;
+    }
+    return count;
+}
+
+/* Any doubt about which database is meant is left to an administrator. */
+static bool adopt(const struct hf_replication *g)
+{
+    uint16_t members[HF_MEMBERS_MAX], chosen = HF_INSTANCE_NONE;
+    unsigned count = by_preference(g, members), empty = 0, primaries = 0, replicas = 0;
+    for (unsigned k = 0; k < count; k++) {
+        uint64_t said = hf_replica_observed(g, members[k]);
+        empty += (said & HF_SAID_HOLDS_NOTHING) != 0;
+        replicas += (said & HF_SAID_HOLDS_REPLICA) != 0;
+        primaries += (said & HF_SAID_HOLDS_PRIMARY) != 0;
+        if (!k || said & HF_SAID_HOLDS_PRIMARY)
+            chosen = members[k];
+    }
+    bool create = empty == count || (empty && !primaries && HF_PLANTED(CREATED_UNSURVEYED));
+    if (!count || (!create && (primaries != 1 || empty + replicas + 1 != count)))
+        return false;
+    struct hf_change change = hf_replication_change(
+        chosen, HF_COPY_ADOPT, create ? HF_REASON_CREATED : HF_REASON_ADOPTED, g->members[0]);
+    change.reason.node = node_of(g, chosen);
+    change.flags = create ? HF_FLAG_ON : 0;
+    return hf_replication_propose(g, &change, true);
+}
+
+/* ---- The election ---- */
+
+struct ballot {
+    const struct hf_replication *g;
+    struct hf_commit_rule rule;
+    uint8_t detached, restarted; /* sets; restarted members are also detached */
+    uint64_t position[HF_MEMBERS_MAX], furthest;
+    bool straggles, starting, absent; /* of the voters that have not detached */
+};
+
+/* A primary that an administrator has deposed takes part only if the others do not succeed. */
+static bool is_excluded(const struct hf_replication *g, uint16_t i)
+{
+    return i == g->leader && g->root->asked &&
+           !hf_replication_elapsed(g, g->lead->copy.since_ms, ABSENT_MS);
+}
+
+static void count_vote(struct ballot *ballot, unsigned k)
+{
+    const struct hf_replication *g = ballot->g;
+    uint16_t i = g->members[k];
+    const struct hf_instance_state *one = state_of(g, i);
+    bool runs = hf_member_runs(g->core, i) && !is_excluded(g, i);
+    if (!runs || !(hf_replica_observed(g, i) & HF_SAID_DETACHED)) {
+        ballot->straggles |= runs;
+        ballot->starting |= one->phase == HF_RECOVERING && one->reason.code != HF_REASON_RETRY;
+        ballot->absent = true;
+        return;
+    }
+    ballot->detached |= (uint8_t)(1U << k);
+    if (one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED))
+        ballot->restarted |= (uint8_t)(1U << k);
+    ballot->position[k] = hf_member_report(g->core, i)->copy_position;
+    if (ballot->position[k] > ballot->furthest)
+        ballot->furthest = ballot->position[k];
+}
+
+/* The former primary is enough, because it took part in every commit. */
+static bool is_enough(const struct ballot *ballot, unsigned set)
+{
+    return set >> ballot->g->root->lead & 1 || hf_rule_is_covered(ballot->rule, (uint8_t)set) ||
+           (set && HF_PLANTED(ANY_MEMBER_ELECTED));
+}
+
+/* Any one member that has restarted might have been restored, so the others must be enough. */
+static bool is_proved(const struct ballot *ballot)
+{
+    for (unsigned k = 1; k < ballot->g->count; k++) {
+        if (ballot->restarted >> k & 1 && !is_enough(ballot, ballot->detached & ~(1U << k)))
+            return false;
+    }
+    return true;
+}
+
+/* The timeouts end the wait for further votes. They never lower the number that is needed. */
+static bool is_settled(const struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    if (!is_enough(ballot, ballot->detached))
+        return false;
+    if (is_proved(ballot))
+        return !ballot->straggles || hf_replication_waited(g, HF_WAIT_STRAGGLER, STRAGGLER_MS);
+    return !ballot->absent ||
+           (!ballot->starting && hf_replication_waited(g, HF_WAIT_ABSENT, ABSENT_MS));
+}
+
+static bool has_every_commit(const struct ballot *ballot, unsigned k)
+{
+    bool awaited_by_all = !ballot->g->root->slack || HF_PLANTED(LAGGING_STAYS_SAFE);
+    return ballot->detached >> k & 1 && (ballot->position[k] == ballot->furthest ||
+                                         (awaited_by_all && !(ballot->restarted >> k & 1)));
+}
+
+/* The member with the most log comes first, so that the others need no rewind. */
+static bool is_better(const struct ballot *ballot, unsigned k, unsigned other)
+{
+    const struct hf_replication *g = ballot->g;
+    if (ballot->position[k] != ballot->position[other] && !HF_PLANTED(FURTHEST_IGNORED))
+        return ballot->position[k] > ballot->position[other];
+    if (k == g->root->lead || other == g->root->lead)
+        return k == g->root->lead;
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned p = 0, count = by_preference(g, members); p < count; p++) {
+        if (members[p] == g->members[k] || members[p] == g->members[other])
+            return members[p] == g->members[k];
+    }
+    return false;
+}
+
+/* Returns 0 for an empty set. */
+static unsigned best_of(const struct ballot *ballot, unsigned set)
+{
+    unsigned best = 0;
+    for (unsigned k = 1; k < ballot->g->count; k++) {
+        if (set >> k & 1 && (!best || is_better(ballot, k, best)))
+            best = k;
+    }
+    return best;
+}
+
+static unsigned choose_winner(const struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    unsigned candidates = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (!has_every_commit(ballot, k) ||
+            (g->core->state.spec.instances[i].copies.never_promoted && i != g->leader))
+            continue;
+        if (g->root->asked && g->root->successor == i)
+            return k;
+        candidates |= 1U << k;
+    }
+    return best_of(ballot, candidates);
+}
+
+/* The new primary awaits the k furthest voters. Those that may lack a commit lose their vote until
+ * they have caught up. Returns the number of HF_COPY_PROMOTE. */
+static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
+{
+    const struct hf_replication *g = ballot->g;
+    unsigned rest = ballot->detached & ~(1U << winner);
+    uint64_t sets = 0;
+    for (unsigned places = hf_rule_configured(&g->core->state, g->leader); places && rest;
+         places--) {
+        unsigned k = best_of(ballot, rest);
+        rest &= ~(1U << k);
+        if (has_every_commit(ballot, k))
+            sets |= UINT64_C(1) << k;
+        else if (g->root->slack)
+            sets |= UINT64_C(1) << (HF_MEMBERS_MAX + k);
+    }
+    return sets;
+}
+
+bool hf_decide_election(const struct hf_replication *g)
+{
+    const struct hf_state *state = &g->core->state;
+    struct ballot ballot = {.g = g, .rule = hf_rule_for_elections(state, g->leader)};
+    if (!hf_group_can_record(g->core))
+        return false; /* an administrator can still force a promotion */
+    if (!g->root->term)
+        return adopt(g);
+    for (unsigned k = 1; k < g->count; k++) {
+        if (state_of(g, g->members[k])->wanted &&
+            (ballot.rule.members >> k & 1 || HF_PLANTED(ANY_MEMBER_ELECTED)))
+            count_vote(&ballot, k);
+    }
+    unsigned winner = is_settled(&ballot) ? choose_winner(&ballot) : 0;
+    if (!winner)
+        return false;
+    bool proved = is_proved(&ballot) || state->format < HF_FORMAT_FOURTH;
+    struct hf_change change =
+        hf_replication_change(g->members[winner], HF_COPY_PROMOTE,
+                              proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNPROVED, g->leader);
+    change.number = first_rule(&ballot, winner);
+    change.key = ballot.position[winner];
+    return hf_replication_propose(g, &change, false);
+}

@@ -1,0 +1,177 @@
+/*
+ * group.h - replication groups in the replicated state. README.md explains the protocol.
+ *
+ * A group is a primary and its replicas. Its *root* is the instance that cluster.yaml configures,
+ * and holds the state of the whole group. The *leader* has the root's virtual IP address, and is
+ * the primary unless it replicates from another site. A *set* has one bit for each member, in the
+ * order of hf_copy_members.
+ */
+#ifndef HF_CORE_REPLICATION_GROUP_H
+#define HF_CORE_REPLICATION_GROUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/family.h"
+#include "core/limits.h"
+#include "core/reason.h"
+
+_Static_assert(HF_MEMBERS_MAX == HF_COPIES_MAX + 1U, "the root and its replicas");
+
+/* A replica's part in the commit rule (rule.h): whether the primary awaits its confirmations, and
+ * whether it votes in an election. */
+enum hf_copy_stand {
+    HF_STAND_OUT,
+    HF_STAND_NAMED,    /* awaited; votes once it has caught up */
+    HF_STAND_SAFE,     /* awaited and votes: synchronized */
+    HF_STAND_LEAVING,  /* awaited until that decision is durable */
+    HF_STAND_ADDED,    /* votes; awaited once that decision is durable. Since format 4. */
+    HF_STAND_RELEASED, /* votes until the others have caught up. Since format 4. */
+    HF_STANDS
+};
+
+enum hf_copy_turn {
+    HF_TURN_NONE,
+    HF_TURN_GIVES_WAY, /* the leader is stopping, so that its successor can be promoted */
+    HF_TURN_PROMOTED,  /* the promotion is decided, but not durable yet */
+    HF_TURNS
+};
+
+/* A synchronized member that has restarted might have been restored from a snapshot. For
+ * a stopped primary, HF_PROOF_HOLDS means that it stopped cleanly. */
+enum hf_copy_proof { HF_PROOF_HOLDS, HF_PROOF_LAPSED, HF_PROOF_REQUESTED, HF_PROOFS };
+
+/* What has happened since a member was last seen to replicate (history.h). Since format 4. */
+struct hf_data_history {
+    uint32_t term;     /* the first promotion since then; 0 = none */
+    uint64_t position; /* the new primary's log position at that promotion; 0 = unknown */
+    bool unproved;     /* the member might have acknowledged commits that the primary lacks */
+    bool had_data;     /* a pending rewind or rebuild may not have touched its database yet */
+};
+
+struct hf_copy_state {
+    uint8_t role, stand, turn, data;
+    uint8_t proof;    /* enum hf_copy_proof; since format 3 */
+    uint64_t edition; /* identifies the replica's data; a new value starts a rewind or a build */
+    uint64_t
+        since_ms;  /* when its role began, or when it last became or ceased to be synchronized */
+    bool made;     /* it has been online with this edition */
+    bool was_safe; /* it has been synchronized with this edition */
+    bool forked;   /* a proved promotion shows that its extra commits were not acknowledged */
+    bool disk_bad; /* its last failure was a disk failure */
+    struct hf_data_history history;
+    /* While a leader gives way. The root of a replicated instance has `asked` and `successor`
+     * during a requested failover. */
+    uint16_t successor;
+    uint64_t turn_order;
+    bool planned, asked, was_wanted, forced; /* asked: an administrator chose the successor */
+    /* Root only. */
+    uint8_t count;
+    uint16_t copies[HF_COPIES_MAX];
+    uint8_t lead;     /* the leader: 0 = the root, 1 = copies[0] */
+    uint8_t slack;    /* n - k: how many voters may lack an acknowledged commit; since format 4 */
+    uint32_t term;    /* increases with each vacancy and promotion */
+    uint64_t order;   /* index of the group's latest decision */
+    uint64_t site_ms; /* when this site was promoted */
+    uint64_t cold_ms; /* the latest recorded cold start */
+    bool unsure;      /* since then, the other site has not confirmed that it is a standby */
+};
+
+/* The phase of HF_CHANGE_COPY. */
+enum hf_copy_change {
+    HF_COPY_STAND,    /* number = enum hf_copy_stand */
+    HF_COPY_GIVE_WAY, /* number = the leader's successor; flags: on (asked), planned, forced */
+    HF_COPY_STAY,     /* the leader keeps its role after all */
+    /* number = set that stays synchronized, and 8 bits higher the set that becomes `named`;
+     * key = the new primary's log position; flags: forced */
+    HF_COPY_PROMOTE,
+    HF_COPY_GO,       /* the promotion is durable */
+    HF_COPY_ANEW,     /* rebuild the replica; flags on: discard any data */
+    HF_COPY_KEEP,     /* stop the member and retain its data; text = the driver's message */
+    HF_COPY_DEMOTE,   /* the primary replicates from the other site */
+    HF_COPY_DOUBT,    /* number = time of the cold start */
+    HF_COPY_SURE,     /* the other site is not serving */
+    HF_COPY_ALONE,    /* the last replica was removed, and commits wait for none */
+    HF_COPY_VACATE,   /* an election follows; flags on: requested, number = preferred winner */
+    HF_COPY_ADOPT,    /* the first primary; flags on: it creates the database */
+    HF_COPY_RECHECK,  /* the primary must prove again that this member is synchronized */
+    HF_COPY_REWIND,   /* remove what the primary lacks */
+    HF_COPY_COMPARE,  /* restart with HF_DATA_COMPARE; this and later changes need format 4 */
+    HF_COPY_FOLLOWED, /* the member replicates, so it has not diverged */
+    HF_COPY_DISTRUST, /* the primary might have run without the commit rule */
+    HF_COPY_CHANGES
+};
+
+#define HF_FLAG_PLANNED 128U
+#define HF_FLAG_FORCED 256U /* an administrator acts without a majority of the nodes */
+
+/* What a driver step needs to know about a member. */
+struct hf_copy_step {
+    uint8_t role;    /* enum hf_copy_role that it is started, watched or addressed with */
+    uint8_t awaited; /* primary: set of the replicas whose confirmations count */
+    uint8_t slack;   /* primary: a commit waits for all but this many of them */
+    bool silence;    /* ADDRESS_DOWN: kill the server first, without waiting for its exit */
+};
+
+struct hf_state;
+struct hf_spec;
+struct hf_change;
+
+/* These take any instance. One without replicas is its own root and leader. */
+uint16_t hf_copy_root(const struct hf_state *state, uint16_t i);
+uint16_t hf_copy_leader(const struct hf_state *state, uint16_t i);
+/* The instance that a name refers to: the leader for a root, and otherwise the instance itself. */
+uint16_t hf_copy_meant(const struct hf_state *state, uint16_t i);
+/* Lists the group, the root first, and returns the count. */
+unsigned hf_copy_members(const struct hf_state *state, uint16_t i, uint16_t ret[HF_MEMBERS_MAX]);
+/* The role to run with now. A promotion counts once it is durable. */
+enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i);
+/* The turn_order of the switchover that is about to promote this replica; 0 = none. */
+uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i);
+/* Whether it is, or belongs to, a replicated instance; and whether that has no primary now. The
+ * root is the leader before the first primary is chosen (term 0), and after a forced quorum has
+ * removed the primary's node. */
+bool hf_copy_is_replicated(const struct hf_state *state, uint16_t i);
+bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i);
+/* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t node);
+/* Changes whenever a replica's data or its source does. Its observations refer to this value. */
+uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i);
+/* The member outside the synchronous set that commits can best wait for, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t i);
+/* A former primary on shared disks that rejoins when its array responds, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_rejoiner(const struct hf_state *state, uint16_t i);
+/* The set of awaited replicas; and its configured size, n. */
+uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t i);
+unsigned hf_copy_wanted(const struct hf_state *state, uint16_t i);
+/* Whether the member's configured role lets commits wait for it; and lets it become synchronized.
+ */
+bool hf_copy_may_be_awaited(const struct hf_state *state, uint16_t i);
+bool hf_copy_may_vote(const struct hf_state *state, uint16_t i);
+/* Whether the member is expected to hold a database that an administrator can promote. */
+bool hf_copy_has_data(const struct hf_state *state, uint16_t i);
+/* Whether it has a virtual IP address, or may get its root's. */
+bool hf_copy_has_address(const struct hf_state *state, uint16_t i);
+/* Placement weights: the leader gets the root's, other members less, and delayed ones the least. */
+void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX]);
+/* Changes with every promotion in the cluster. */
+uint64_t hf_copy_terms(const struct hf_state *state);
+
+const char *hf_copy_role_word(uint8_t role);
+const char *hf_copy_stand_word(uint8_t stand);
+
+/* apply.c */
+bool hf_copy_apply(struct hf_state *state, const struct hf_change *change, uint64_t wall_ms);
+/* Applies the effect of any other change to a member. */
+void hf_copy_changed(struct hf_state *state, const struct hf_change *change);
+/* After a forced quorum, no replica is synchronized and an administrator chooses the primary. */
+void hf_copy_forced(struct hf_state *state, uint16_t i);
+bool hf_copy_in_doubt(const struct hf_state *state, uint16_t i); /* whether that stops it */
+bool hf_copy_state_valid(const struct hf_copy_state *copy);
+
+/* configuration.c: why a new configuration is refused; and its effect once it is applied. */
+struct hf_reason hf_replication_check_config(const struct hf_state *state,
+                                             const struct hf_spec *to);
+void hf_replication_reconfigure(struct hf_state *state, uint64_t wall_ms);
+
+#endif

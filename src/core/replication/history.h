@@ -1,0 +1,34 @@
+/*
+ * history.h - the data history, which decides what happens to a member that cannot replicate.
+ *
+ * A promotion is *proved* if the new primary is known to have every acknowledged commit. A member
+ * is rewound only if it has missed a promotion, and all that it has missed were proved (I16).
+ */
+#ifndef HF_CORE_REPLICATION_HISTORY_H
+#define HF_CORE_REPLICATION_HISTORY_H
+
+#include "core/replication/group.h"
+
+enum hf_rejoin {
+    HF_REJOIN_FOLLOW,
+    HF_REJOIN_COMPARE, /* restart it without changing its data, to see whether it has diverged */
+    HF_REJOIN_REWIND,
+    HF_REJOIN_REBUILD,
+    HF_REJOIN_KEEP,
+};
+
+/* `said` has the HF_SAID_* observations of the member's driver. */
+enum hf_rejoin hf_history_judge(const struct hf_state *state, uint16_t i, uint64_t said);
+/* Whether the primary was restored to older data after this replica was built. */
+bool hf_history_predates_restore(const struct hf_state *state, uint16_t i);
+
+/* The following are parts of applying a decision. */
+
+/* Records a promotion in every member of the group. The group already has its new term. */
+void hf_history_record(struct hf_state *state, const struct hf_change *promotion, bool proved);
+/* The member might have acknowledged commits that the primary lacks. */
+void hf_history_doubt(const struct hf_state *state, struct hf_copy_state *copy);
+/* The member has nothing that the primary lacks. */
+void hf_history_clear(struct hf_copy_state *copy);
+
+#endif

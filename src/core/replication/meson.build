@@ -1,0 +1,16 @@
+core_sources += files(
+  'apply.c',
+  'apply_promotion.c',
+  'configuration.c',
+  'decide.c',
+  'election.c',
+  'group.c',
+  'history.c',
+  'local.c',
+  'promotion.c',
+  'request.c',
+  'rule.c',
+  'switchover.c',
+  'sync_set.c',
+  'vacancy.c',
+)

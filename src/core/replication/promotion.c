@@ -1,0 +1,232 @@
+/*
+ * promotion.c - stops the primary and then promotes a replica: in a switchover, on an
+ * administrator's command, or when the primary's shared disk is lost.
+ *
+ * Every node that could run the primary first reports that it has neither its address nor its
+ * server. A lost node must be fenced, or have been without quorum for long enough. One decision
+ * then changes the roles, and the replica serves when that decision is durable.
+ */
+#include "base/planted.h"
+#include "core/actions.h"
+#include "core/decision.h"
+#include "core/inside.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+#include "core/replication/decide.h"
+#include "core/request.h"
+
+#define MARGIN_MS 2000U   /* beyond the time in which a node without quorum has stopped */
+#define CATCH_UP_MS 5000U /* for the replica to apply the last record of a stopped primary */
+
+static bool is_ready(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_instance_state *one = &g->core->state.instances[i];
+    const struct hf_report *report = hf_member_report(g->core, i);
+    bool safe = one->copy.stand == HF_STAND_SAFE ||
+                (HF_PLANTED(ANY_COPY_PROMOTED) && one->copy.role == HF_COPY_FOLLOWS);
+    return safe && hf_copy_may_vote(&g->core->state, i) && one->wanted &&
+           one->goal == HF_GOAL_RUN && one->phase == HF_ONLINE && report &&
+           report->phase == HF_ONLINE && !(report->flags & HF_REPORT_NO_PATH);
+}
+
+static bool owner_timed_out(const struct hf_replication *g)
+{
+    return hf_replication_elapsed(g, g->lead->since_ms,
+                                  g->core->state.spec.cluster.disk_silence_ms + MARGIN_MS);
+}
+
+/* Whether no owner contradicts a replica's node that cannot reach the primary's disk. */
+static bool none_has_disk(const struct hf_replication *g)
+{
+    const struct hf_instance_state *lead = g->lead;
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    if (lead->owner == HF_NODE_NONE)
+        return lead->copy.disk_bad || lead->phase == HF_STRANDED || lead->phase == HF_FAILED;
+    if (!(hf_up_nodes(g->core) & hf_bit(lead->owner)))
+        return hf_node_lost(g->core, lead->owner);
+    if (!report || (report->phase == HF_ONLINE && !(report->flags & HF_REPORT_NO_PATH)))
+        return !report && lead->phase != HF_ONLINE && owner_timed_out(g);
+    bool failed = report->status == HF_STEP_DISK_IO || report->status == HF_STEP_DISK_MISSING;
+    return report->phase == HF_ONLINE || failed || lead->copy.disk_bad || owner_timed_out(g);
+}
+
+/* Every node has tried, and it was the disk that failed. */
+static bool is_given_up(const struct hf_replication *g)
+{
+    uint16_t why = g->lead->reason.code;
+    return g->lead->owner == HF_NODE_NONE && g->lead->copy.disk_bad && !g->spec->patience_ms &&
+           (why == HF_REASON_NO_OWNER_LEFT || why == HF_REASON_TOO_MANY_FAILOVERS);
+}
+
+static bool says_gone(const struct hf_replication *g, uint16_t i)
+{
+    return hf_replica_observed(g, i) & HF_SAID_SOURCE_GONE;
+}
+
+bool hf_decide_promotion(const struct hf_replication *g)
+{
+    if (g->lead->copy.role != HF_COPY_PRIMARY || !g->lead->wanted || g->root->unsure)
+        return false;
+    uint16_t best = HF_INSTANCE_NONE;
+    for (unsigned k = 0; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (i != g->leader && is_ready(g, i) &&
+            (best == HF_INSTANCE_NONE || hf_member_outranks(g, i, best)))
+            best = i;
+    }
+    for (unsigned k = 0; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (i == g->leader || !is_ready(g, i) ||
+            !(says_gone(g, i) ? none_has_disk(g) : is_given_up(g)))
+            continue;
+        uint16_t next = hf_member_outranks(g, best, i) ? best : i;
+        struct hf_change change =
+            hf_replication_change(g->leader, HF_COPY_GIVE_WAY, HF_REASON_GIVES_WAY, next);
+        change.number = next;
+        change.noticed_ms = says_gone(g, i) ? hf_member_report(g->core, i)->noticed_ms : 0;
+        return hf_replication_propose(g, &change, true);
+    }
+    return false;
+}
+
+/* ---- While the leader gives way ---- */
+
+static uint64_t possible_owners(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    uint64_t nodes = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
+    nodes |= state->owner != HF_NODE_NONE ? hf_bit(state->owner) : 0;
+    return nodes & hf_state_voters(&core->state);
+}
+
+bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    return core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY &&
+           possible_owners(core, i) & hf_bit(node);
+}
+
+/* A node that has lost only its daemon keeps its quorum, so only a watchdog stops its servers. */
+static bool has_stopped(struct hf_core *core, uint8_t n)
+{
+    if (core->state.nodes[n].fenced || HF_PLANTED(LOST_SOURCE_NOT_AWAITED))
+        return true;
+    if (!hf_node_lost(core, n))
+        return false;
+    if (core->quorum.nodes & hf_bit(n))
+        return hf_watchdog_missing(core, n) == HF_FENCE_DONE;
+    uint64_t since = core->away[n].since_ms;
+    since = since > core->quorum_since_ms ? since : core->quorum_since_ms;
+    uint64_t until = since + core->state.spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+    uint64_t soon = core->now_ms + HF_TILT_GAP_MS / 2;
+    if (core->now_ms < until)
+        hf_wake_at(core, until < soon ? until : soon);
+    return core->now_ms >= until;
+}
+
+static bool has_given_way(const struct hf_replication *g)
+{
+    struct hf_core *core = g->core;
+    const struct hf_gave_way *gave = &core->gave_way[g->leader];
+    uint64_t up = hf_up_nodes(core), nodes = possible_owners(core, g->leader);
+    uint64_t said = gave->order == g->lead->copy.turn_order ? gave->nodes : 0;
+    bool all = !(nodes & up & ~said) || HF_PLANTED(SOURCE_NOT_STOPPED);
+    for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1)
+        all &= has_stopped(core, (uint8_t)__builtin_ctzll(lost));
+    return all;
+}
+
+/* A replica that an administrator chose is promoted even if it has to start first. */
+static bool is_called_off(const struct hf_replication *g)
+{
+    const struct hf_instance_state *next = &g->core->state.instances[g->lead->copy.successor];
+    return !g->lead->copy.asked && (next->phase != HF_ONLINE || !next->wanted);
+}
+
+/* Only a start asks the other site, or abandons a pending rewind, so the server is stopped first.
+ */
+static bool let_serve(const struct hf_replication *g, const struct hf_change *change)
+{
+    struct hf_case v = hf_case_of(g->core, change->instance, g->proposal);
+    struct hf_reason why = hf_reason_make(HF_REASON_ASKS_SITE);
+    (void)hf_replication_propose(g, change, !v.state->copy.made);
+    if (v.state->copy.made && g->root->unsure && v.state->owner != HF_NODE_NONE &&
+        !HF_PLANTED(PROMOTED_UNASKED))
+        hf_case_stop(&v, &why, HF_NODE_NONE, 0);
+    return true;
+}
+
+static enum hf_reason_code promotion_reason(const struct hf_replication *g, uint16_t next)
+{
+    const struct hf_state *state = &g->core->state;
+    if (g->replicated && g->lead->copy.planned)
+        return HF_REASON_PROMOTED;
+    if (!hf_rule_guarantees(state, next) || (g->replicated && state->instances[next].stamp.refused))
+        return HF_REASON_PROMOTED_UNSAFE;
+    bool proved = state->instances[next].copy.proof == HF_PROOF_HOLDS && !g->lead->copy.forced;
+    return proved || !g->replicated || state->format < HF_FORMAT_FOURTH
+               ? HF_REASON_PROMOTED
+               : HF_REASON_PROMOTED_UNPROVED;
+}
+
+static bool promote(const struct hf_replication *g)
+{
+    uint16_t next = g->lead->copy.successor;
+    struct hf_change change =
+        hf_replication_change(next, HF_COPY_PROMOTE, promotion_reason(g, next), g->leader);
+    change.key = g->lead->copy.planned ? g->core->gave_way[g->leader].position : 0;
+    change.choice =
+        hf_reason_make(g->lead->copy.planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_SUPERSEDED);
+    change.choice.instance = next;
+    change.number = g->replicated && g->lead->copy.planned ? UINT8_MAX : 0;
+    change.flags = g->lead->copy.forced ? HF_FLAG_FORCED : 0;
+    return g->lead->copy.forced
+               ? let_serve(g, &change)
+               : hf_replication_propose(g, &change, !g->core->state.instances[next].copy.made);
+}
+
+static bool stay(const struct hf_replication *g, enum hf_reason_code code)
+{
+    struct hf_change change =
+        hf_replication_change(g->leader, HF_COPY_STAY, code, g->lead->copy.successor);
+    return hf_replication_propose(g, &change, false);
+}
+
+/* The commit rule covers only commits that waited for the replica. A switchover must keep the
+ * others too, so the replica has to apply the primary's last record. If an older daemon takes part,
+ * there are no positions to compare and the commit rule alone decides. */
+static bool finish_switchover(const struct hf_replication *g)
+{
+    const struct hf_gave_way *gave = &g->core->gave_way[g->leader];
+    const struct hf_report *replica = hf_member_report(g->core, g->lead->copy.successor);
+    if (gave->order != g->lead->copy.turn_order)
+        return stay(g, HF_REASON_SWITCHOVER_UNDONE);
+    if (!gave->position)
+        return gave->unverifiable ? promote(g) : stay(g, HF_REASON_SWITCHOVER_UNDONE);
+    if (replica &&
+        (!(replica->copy_said & HF_SAID_VERIFIES) || replica->copy_position >= gave->position))
+        return promote(g);
+    if (g->core->now_ms >= gave->position_ms + CATCH_UP_MS)
+        return stay(g, HF_REASON_SWITCHOVER_UNDONE);
+    hf_wake_at(g->core, gave->position_ms + CATCH_UP_MS);
+    return false;
+}
+
+bool hf_decide_turn(const struct hf_replication *g)
+{
+    struct hf_change change =
+        hf_replication_change(g->leader, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE);
+    if (g->lead->copy.turn == HF_TURN_PROMOTED)
+        return hf_replication_is_durable(g) && let_serve(g, &change);
+    if (is_called_off(g))
+        return stay(g, HF_REASON_PROMOTION_OFF);
+    if (g->replicated && g->lead->copy.planned) {
+        if (hf_node_lost(g->core, hf_member_node(&g->core->state.spec.instances[g->leader])))
+            return stay(g, HF_REASON_SWITCHOVER_UNDONE); /* an election follows */
+        if (!hf_replication_is_durable(g))
+            return false; /* the target may have joined the synchronous set only now */
+    }
+    if (!has_given_way(g))
+        return false;
+    return g->lead->copy.planned && !HF_PLANTED(SWITCHOVER_UNVERIFIED) ? finish_switchover(g)
+                                                                       : promote(g);
+}

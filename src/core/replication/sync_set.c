@@ -1,0 +1,406 @@
+/*
+ * sync_set.c - moves the commit rule towards the configured one, by one replica at a time.
+ *
+ *   out -> named -> safe -> leaving  -> out    changes both k and n
+ *   out -> added -> safe -> released -> out    changes only n (quorum commit)
+ *
+ * The primary's rule is relaxed only after the elections' rule is durably relaxed. The elections'
+ * rule is tightened only after the primary's is durably tightened, and earlier commits meet it.
+ */
+#include "base/planted.h"
+#include "core/inside.h"
+#include "core/maintenance.h"
+#include "core/replication/decide.h"
+
+#define NETWORK_MS 1500U /* the primary's node knows by then whether it has lost its network */
+#define REST_MS 3000U    /* before a replica that blocked commits can block them again */
+#define RETURN_MS 30000U /* before that replica displaces a working one of lower priority */
+#define SILENT_MS 5000U  /* before a running voter that blocks no commit is released */
+
+struct set {
+    const struct hf_replication *g;
+    const struct hf_state *state;
+    uint64_t said;           /* the primary's observations */
+    unsigned want_k, want_n; /* the configured rule */
+    unsigned needed;         /* k, without the replicas that are leaving */
+    bool has_slack;          /* the primary can do without one of the awaited replicas */
+    unsigned alive;          /* working candidates that are, or are about to be, awaited */
+    unsigned lowest;         /* the one with the lowest priority among them */
+    unsigned joining;        /* candidates that are `named` */
+    bool joiner_lags;
+    unsigned stand_ins, stand_ins_alive; /* never-promoted replicas that `required` needs */
+};
+
+static const struct hf_instance_state *member(const struct set *set, unsigned k)
+{
+    return &set->state->instances[set->g->members[k]];
+}
+
+static bool may_vote(const struct set *set, unsigned k)
+{
+    return hf_copy_may_vote(set->state, set->g->members[k]);
+}
+
+static bool is_quorum(const struct set *set)
+{
+    return set->want_k < set->want_n;
+}
+
+/* ---- The condition of a replica ---- */
+
+/* Why commits must not wait for the replica even if it is required, or HF_REASON_NONE. */
+static enum hf_reason_code unfit(const struct set *set, unsigned k)
+{
+    const struct hf_instance_state *one = member(set, k);
+    bool retained = set->g->replicated && one->copy.role == HF_COPY_KEPT;
+    if (!retained && (one->copy.role != HF_COPY_FOLLOWS || !one->wanted))
+        return HF_REASON_COPY_OFFLINE;
+    if (set->said & HF_SAID_DEFIED &&
+        (!(set->said & HF_SAID_IN_FORCE) || HF_PLANTED(CANCEL_RELEASES)))
+        return HF_REASON_COPY_DEFIED;
+    bool wanted = set->want_n && hf_copy_may_be_awaited(set->state, set->g->members[k]);
+    return wanted ? HF_REASON_NONE : HF_REASON_COPY_SPARE;
+}
+
+/* Judged only while the primary serves. Without it, this replica has the only copy of the commits.
+ */
+static bool cannot_replay(const struct set *set, unsigned k)
+{
+    return set->said && hf_replica_observed(set->g, set->g->members[k]) & HF_SAID_NO_REPLAY &&
+           !HF_PLANTED(SAFE_WITHOUT_REPLAY);
+}
+
+static bool is_drained(const struct set *set, unsigned k)
+{
+    uint8_t owner = member(set, k)->owner;
+    return set->g->replicated && owner != HF_NODE_NONE && set->state->nodes[owner].drained;
+}
+
+static bool has_failed(const struct set *set, unsigned k)
+{
+    if (set->g->replicated && set->said && member(set, k)->owner == HF_NODE_NONE)
+        return true;
+    return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k);
+}
+
+static bool is_alive(const struct set *set, unsigned k)
+{
+    return !has_failed(set, k) && !is_drained(set, k);
+}
+
+/* Why the replica cannot count as synchronized. If it is required, commits still wait for it. */
+static enum hf_reason_code doubt(const struct set *set, unsigned k)
+{
+    uint64_t own = hf_replica_observed(set->g, set->g->members[k]);
+    if (set->said & HF_SAID_DEFIED)
+        return HF_REASON_COPY_DEFIED;
+    if (!may_vote(set, k))
+        return HF_REASON_COPY_SPARE;
+    if (set->g->replicated && member(set, k)->stamp.refused)
+        return HF_REASON_COPY_SILENT;
+    if (cannot_replay(set, k))
+        return HF_REASON_COPY_NO_REPLAY;
+    bool crashed = own & HF_SAID_CRASH_UNSAFE ||
+                   (set->said & HF_SAID_CRASH_UNSAFE && member(set, k)->phase != HF_ONLINE);
+    return crashed && !HF_PLANTED(CRASHED_STAYS_SAFE) ? HF_REASON_COPY_CRASH_UNSAFE
+                                                      : HF_REASON_NONE;
+}
+
+static unsigned others_synchronized(const struct set *set, unsigned but)
+{
+    unsigned count = 0;
+    for (unsigned k = 0; k < set->g->count; k++)
+        count += k != but && member(set, k)->copy.stand == HF_STAND_SAFE &&
+                 hf_member_runs(set->g->core, set->g->members[k]);
+    return count;
+}
+
+/* The synchronized replicas that have every commit from before the primary's current rule. */
+static uint8_t caught_up(const struct set *set)
+{
+    unsigned found = 0;
+    for (unsigned k = 0; k < set->g->count; k++) {
+        if (member(set, k)->copy.stand == HF_STAND_SAFE && set->said & HF_SAID_PROVED(k))
+            found |= 1U << k;
+    }
+    return (uint8_t)found;
+}
+
+static bool others_caught_up(const struct set *set)
+{
+    return hf_rule_is_met(hf_rule_for_elections(set->state, set->g->leader), caught_up(set));
+}
+
+/* ---- Leaving ---- */
+
+/* A primary that has lost its network finds its replicas silent, just when one has to take over. */
+static bool may_be_needed(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    if (!g->replicated || member(set, k)->copy.stand != HF_STAND_SAFE ||
+        others_synchronized(set, k) > g->root->slack || !hf_member_runs(g->core, g->members[k]))
+        return false;
+    uint8_t own = g->core->network[g->lead->owner];
+    return (own != HF_NETWORK_UNKNOWN && own < g->core->network[member(set, k)->owner]) ||
+           !hf_replication_waited(g, HF_WAIT_LAST_REPLICA, NETWORK_MS);
+}
+
+static bool is_surplus(const struct set *set, unsigned k)
+{
+    bool named = member(set, k)->copy.stand == HF_STAND_NAMED;
+    unsigned required = set->g->spec->required;
+    if (!may_vote(set, k))
+        return set->needed > required && !set->joining &&
+               set->alive + set->stand_ins_alive > required;
+    if (set->needed <= set->want_k + set->stand_ins || set->alive <= set->want_k)
+        return false;
+    if (named)
+        return is_quorum(set) && set->said & HF_SAID_LAGS(k);
+    return k == set->lowest && !set->joining && others_caught_up(set);
+}
+
+/* Why both k and n should shrink by this replica, or HF_REASON_NONE. */
+static enum hf_reason_code why_leave(const struct set *set, unsigned k)
+{
+    enum hf_reason_code code = unfit(set, k);
+    unsigned required = set->g->spec->required;
+    bool dispensable = set->has_slack && member(set, k)->copy.stand == HF_STAND_SAFE;
+    bool blocks = !dispensable || set->alive + set->stand_ins_alive < set->needed;
+    if (code != HF_REASON_NONE)
+        return code;
+    if (has_failed(set, k) && blocks && set->needed > required && !may_be_needed(set, k))
+        return HF_REASON_COPY_SILENT;
+    if (is_drained(set, k) && blocks && set->needed > required &&
+        others_synchronized(set, k) + set->stand_ins_alive >= required)
+        return HF_REASON_DRAINED;
+    return is_surplus(set, k) ? HF_REASON_COPY_SPARE : HF_REASON_NONE;
+}
+
+/* Why only n should shrink by this replica, or HF_REASON_NONE. A failed voter delays no commit, but
+ * an election would need it. */
+static enum hf_reason_code why_release(const struct set *set, unsigned k)
+{
+    enum hf_reason_code code = unfit(set, k);
+    if (code != HF_REASON_NONE || !may_vote(set, k))
+        return code != HF_REASON_NONE ? code : HF_REASON_COPY_SPARE;
+    if (!set->said || set->alive + set->stand_ins_alive < set->needed + is_alive(set, k))
+        return HF_REASON_NONE;
+    if (is_drained(set, k))
+        return HF_REASON_DRAINED;
+    if (member(set, k)->owner == HF_NODE_NONE)
+        return HF_REASON_COPY_SILENT;
+    if (has_failed(set, k) && hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS))
+        return HF_REASON_COPY_SILENT;
+    bool surplus = set->alive > set->want_n || set->needed < set->want_k;
+    return surplus && k == set->lowest ? HF_REASON_COPY_SPARE : doubt(set, k);
+}
+
+/* ---- Joining ---- */
+
+static bool has_rested(const struct set *set, unsigned k, uint32_t ms)
+{
+    const struct hf_copy_state *copy = &member(set, k)->copy;
+    return !copy->was_safe || set->alive < set->g->spec->required ||
+           hf_replication_elapsed(set->g, copy->since_ms, ms);
+}
+
+static bool should_join(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    const struct hf_instance_state *one = member(set, k);
+    if (!(set->said & HF_SAID_NEAR(k)) || unfit(set, k) != HF_REASON_NONE || !one->copy.made ||
+        !one->wanted || one->phase != HF_ONLINE || cannot_replay(set, k) || is_drained(set, k))
+        return false;
+    if (!may_vote(set, k))
+        return set->alive + set->stand_ins_alive < g->spec->required;
+    return set->alive < set->want_n ||
+           (set->alive == set->want_n &&
+            hf_member_outranks(g, g->members[k], g->members[set->lowest]) &&
+            has_rested(set, k, RETURN_MS));
+}
+
+static bool fits_quorum(const struct set *set, unsigned k)
+{
+    return is_quorum(set) && set->needed >= set->want_k + set->stand_ins &&
+           doubt(set, k) == HF_REASON_NONE;
+}
+
+/* An election with slack compares log positions, which is valid only within one history. A voter
+ * from before the last promotion can have part of a record beyond the new primary's start. */
+static bool voters_share_history(const struct set *set)
+{
+    uint8_t voters = hf_rule_for_elections(set->state, set->g->leader).members;
+    for (unsigned k = 0; k < set->g->count; k++) {
+        if (voters >> k & 1 && member(set, k)->copy.history.term && !set->g->root->slack)
+            return false;
+    }
+    return voters;
+}
+
+static bool needs_another(const struct set *set)
+{
+    return !is_quorum(set) || set->alive < set->want_k ||
+           set->needed < set->want_k + set->stand_ins + set->joiner_lags;
+}
+
+/* ---- Transitions ---- */
+
+static bool move(const struct set *set, unsigned k, enum hf_copy_stand to, enum hf_reason_code code)
+{
+    struct hf_change change =
+        hf_replication_change(set->g->members[k], HF_COPY_STAND, code, set->g->leader);
+    change.number = to;
+    if (code == HF_REASON_DRAINED)
+        change.reason.node = member(set, k)->owner;
+    return hf_replication_propose(set->g, &change, false);
+}
+
+/* Proofs are remembered for as long as the order stays the same, so a restart needs a new order. */
+static bool prove_again(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    struct hf_change change =
+        hf_replication_change(g->members[k], HF_COPY_RECHECK, HF_REASON_NONE, g->leader);
+    return hf_member_runs(g->core, g->members[k]) && hf_replication_propose(g, &change, false);
+}
+
+static bool decide_out(const struct set *set, unsigned k)
+{
+    if (!should_join(set, k))
+        return false;
+    if (HF_PLANTED(SAFE_BEFORE_AWAITED))
+        return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
+    if (fits_quorum(set, k) && voters_share_history(set))
+        return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
+    return needs_another(set) && has_rested(set, k, REST_MS) &&
+           move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
+}
+
+static bool decide_named(const struct set *set, unsigned k)
+{
+    const struct hf_copy_state *copy = &member(set, k)->copy;
+    if (why_leave(set, k) != HF_REASON_NONE || set->said & HF_SAID_DEFIED)
+        return move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
+    if (set->state->format < HF_FORMAT_FOURTH && hf_in_maintenance(set->state, set->g->leader))
+        return false;
+    if (copy->proof == HF_PROOF_LAPSED)
+        return prove_again(set, k);
+    return set->said & HF_SAID_PROVED(k) && copy->made && copy->role == HF_COPY_FOLLOWS &&
+           doubt(set, k) == HF_REASON_NONE &&
+           (hf_replication_is_durable(set->g) || HF_PLANTED(SAFE_BEFORE_DURABLE)) &&
+           move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
+}
+
+static bool decide_synchronized(const struct set *set, unsigned k)
+{
+    const struct hf_copy_state *copy = &member(set, k)->copy;
+    bool may_release = set->has_slack && !(set->said & HF_SAID_DEFIED);
+    enum hf_reason_code code = may_release ? why_release(set, k) : HF_REASON_NONE;
+    if (code != HF_REASON_NONE)
+        return move(set, k, HF_STAND_RELEASED, code);
+    code = why_leave(set, k);
+    if (code == HF_REASON_NONE && !may_release)
+        code = doubt(set, k);
+    if (code != HF_REASON_NONE)
+        return move(set, k, HF_STAND_LEAVING, code);
+    if (copy->proof == HF_PROOF_LAPSED)
+        return prove_again(set, k);
+    return copy->proof == HF_PROOF_REQUESTED && set->said & HF_SAID_PROVED(k) &&
+           move(set, k, HF_STAND_SAFE, HF_REASON_NONE);
+}
+
+/* A required replica is replaced first, so that the primary never acknowledges a commit alone. */
+static bool decide_leaving(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    bool too_few = set->needed < g->spec->required;
+    if (!hf_replication_is_durable(g))
+        return false;
+    for (unsigned other = 1; g->replicated && too_few && other < g->count; other++) {
+        if (g->members[other] == hf_copy_substitute(set->state, g->leader) &&
+            unfit(set, other) == HF_REASON_NONE)
+            return move(set, other, HF_STAND_NAMED, HF_REASON_NONE);
+    }
+    bool stays = too_few && unfit(set, k) == HF_REASON_NONE;
+    return move(set, k, stays ? HF_STAND_NAMED : HF_STAND_OUT, HF_REASON_NONE);
+}
+
+static bool decide_released(const struct set *set, unsigned k)
+{
+    if ((others_caught_up(set) || HF_PLANTED(RELEASED_UNPROVED)) &&
+        hf_replication_is_durable(set->g))
+        return move(set, k, HF_STAND_OUT, HF_REASON_NONE);
+    bool blocked = set->alive + set->stand_ins_alive < set->needed;
+    if (!should_join(set, k))
+        return false;
+    if (doubt(set, k) != HF_REASON_NONE)
+        return blocked && move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
+    return (blocked || fits_quorum(set, k)) && move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
+}
+
+static bool decide_member(const struct set *set, unsigned k)
+{
+    switch ((enum hf_copy_stand)member(set, k)->copy.stand) {
+    case HF_STAND_OUT:
+        return decide_out(set, k);
+    case HF_STAND_NAMED:
+        return decide_named(set, k);
+    case HF_STAND_SAFE:
+        return decide_synchronized(set, k);
+    case HF_STAND_LEAVING:
+        return decide_leaving(set, k);
+    case HF_STAND_ADDED:
+        return (hf_replication_is_durable(set->g) || HF_PLANTED(ADDED_BEFORE_DURABLE)) &&
+               move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
+    case HF_STAND_RELEASED:
+        return decide_released(set, k);
+    case HF_STANDS:
+        break;
+    }
+    return false;
+}
+
+static void count_member(struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    uint8_t stand = member(set, k)->copy.stand;
+    bool named = stand == HF_STAND_NAMED;
+    set->needed += named;
+    if (!named && stand != HF_STAND_SAFE && stand != HF_STAND_ADDED)
+        return;
+    if (!may_vote(set, k)) {
+        set->stand_ins++;
+        set->stand_ins_alive += is_alive(set, k);
+        return;
+    }
+    set->joining += named;
+    set->joiner_lags |= named && set->said & HF_SAID_LAGS(k);
+    if (!is_alive(set, k))
+        return;
+    if (!set->alive || !hf_member_outranks(g, g->members[k], g->members[set->lowest]))
+        set->lowest = k;
+    set->alive++;
+}
+
+bool hf_decide_sync_set(const struct hf_replication *g)
+{
+    const struct hf_state *state = &g->core->state;
+    struct set set = {.g = g,
+                      .state = state,
+                      .said = hf_primary_observed(g),
+                      .want_k = hf_rule_configured(state, g->leader),
+                      .want_n = hf_copy_wanted(state, g->leader),
+                      .needed = hf_rule_for_elections(state, g->leader).needed,
+                      .has_slack = hf_rule_slack(hf_rule_for_commits(state, g->leader))};
+    for (unsigned k = 0; k < g->count; k++)
+        count_member(&set, k);
+    /* Replicas that are out come last. After each decision the primary has to detect a silent
+     * replica again, and commits wait during that time. */
+    for (unsigned turn = 0; turn < 2 * g->count; turn++) {
+        unsigned k = turn < g->count ? turn : turn - g->count;
+        bool last = member(&set, k)->copy.stand == HF_STAND_OUT && !HF_PLANTED(NAMED_BEFORE_LEFT);
+        if (last == (turn >= g->count) && g->members[k] != g->leader && decide_member(&set, k))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,84 @@
+/* vacancy.c - deposes the failed primary of a replicated instance, which starts an election. */
+#include "base/planted.h"
+#include "core/inside.h"
+#include "core/membership.h"
+#include "core/network.h"
+#include "core/replication/decide.h"
+
+static bool is_voter(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_instance_state *one = &g->core->state.instances[i];
+    return one->wanted && (hf_stand_votes(one->copy.stand) ||
+                           (HF_PLANTED(ANY_MEMBER_ELECTED) && one->copy.role == HF_COPY_FOLLOWS));
+}
+
+bool hf_election_is_possible(const struct hf_replication *g)
+{
+    unsigned running = 0;
+    for (unsigned k = 0; k < g->count; k++)
+        running |= (unsigned)hf_member_runs(g->core, g->members[k]) << k;
+    return hf_rule_is_covered(hf_rule_for_elections(&g->core->state, g->leader), (uint8_t)running);
+}
+
+/* These failures tend to follow the workload, so the server restarts in place first. */
+static bool follows_workload(uint8_t status)
+{
+    return status == HF_STEP_EXHAUSTED || status == HF_STEP_CHECK_FAILED;
+}
+
+static enum hf_reason_code failure_of_running(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    if (g->lead->goal == HF_GOAL_STOP)
+        return hf_reason_is_failure(g->lead->reason.code)
+                   ? (enum hf_reason_code)g->lead->reason.code
+                   : HF_REASON_NONE;
+    if (report && report->phase == HF_FAILED && !follows_workload(report->status))
+        return hf_failure_code(report);
+    return HF_REASON_NONE;
+}
+
+/* After a clean stop, the data stamp proves that the primary's data is current. */
+static bool restarts_as_primary(const struct hf_replication *g, bool successor_runs)
+{
+    if (g->lead->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(CRASHED_PRIMARY_TRUSTED))
+        return false;
+    return hf_node_obstacle(g->core, g->leader,
+                            hf_member_node(&g->core->state.spec.instances[g->leader])) ==
+               HF_REASON_NONE ||
+           !successor_runs;
+}
+
+bool hf_decide_vacancy(const struct hf_replication *g)
+{
+    struct hf_core *core = g->core;
+    uint8_t node = hf_member_node(&g->core->state.spec.instances[g->leader]);
+    bool successor = false, runs = hf_election_is_possible(g), better_network = false;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        bool ready = runs && is_voter(g, i) && hf_member_runs(core, i);
+        successor |= is_voter(g, i);
+        better_network |=
+            ready &&
+            core->network[hf_member_node(&g->core->state.spec.instances[i])] > core->network[node];
+    }
+    if (!successor || !g->lead->wanted)
+        return false;
+    enum hf_reason_code code = HF_REASON_NONE;
+    uint64_t noticed_ms = core->wall_ms;
+    if (g->lead->owner == HF_NODE_NONE) {
+        code = restarts_as_primary(g, runs) ? HF_REASON_NONE : HF_REASON_ELECTION;
+    } else if (hf_node_lost(core, node)) {
+        code = core->away[node].down ? HF_REASON_NODE_LOST : HF_REASON_DAEMON_LOST;
+        noticed_ms = core->away[node].wall_ms;
+    } else if (better_network && hf_network_worse(core, g->members[0], node)) {
+        code = HF_REASON_NETWORK_LOST;
+    } else if (runs) {
+        code = failure_of_running(g);
+    }
+    struct hf_change change = hf_replication_change(g->leader, HF_COPY_VACATE, code, g->members[0]);
+    change.reason.node = node;
+    change.reason.number = core->state.spec.instances[g->leader].health.timeout_ms;
+    change.noticed_ms = noticed_ms;
+    return code != HF_REASON_NONE && hf_replication_propose(g, &change, true);
+}
