@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "config/check.h"
+#include "config/replicated.h"
 
 static const struct hf_yaml *follows_at(const struct hf_reader *r, unsigned i)
 {
@@ -56,9 +57,9 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
 {
     const struct hf_instance_spec *copy = &r->spec->instances[i],
                                   *source = &r->spec->instances[root];
-    static const char *const of_source[] = {"required",      "preferred",    "credentials",
-                                            "patience",      "follows_site", "site",
-                                            "reader_address"};
+    static const char *const of_source[] = {"required",       "preferred",    "credentials",
+                                            "patience",       "follows_site", "site",
+                                            "reader_address", "commit"};
     if (root == i || source->copies.follows) {
         hf_fault(r, follows_at(r, i),
                  "engine.follows refers to %s, which is itself a replica.\n"
@@ -160,6 +161,17 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
                  "  Use a witness disk, a third node, or `copies: {preferred: 0}`.");
 }
 
+static void check_rule(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *one = &r->spec->instances[i];
+    if (one->copies.quorum && !hf_replicated_allows_quorum(one))
+        hf_fault(r, copies_at(r, i, "commit"),
+                 "`commit: quorum` is not supported %s.\n  Remove copies.commit.",
+                 hf_spec_is_group(one)
+                     ? "for this engine, which has only one replica"
+                     : "on shared disks, where a replica is promoted without an election");
+}
+
 void hf_check_copies(struct hf_reader *r)
 {
     uint16_t copies[HF_INSTANCES_MAX] = {0}, prompt[HF_INSTANCES_MAX] = {0};
@@ -175,10 +187,11 @@ void hf_check_copies(struct hf_reader *r)
             prompt[one->copies.follows - 1]++;
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!r->instances[i] || r->spec->instances[i].copies.follows ||
-            hf_spec_is_group(&r->spec->instances[i]))
+        if (!r->instances[i] || r->spec->instances[i].copies.follows)
             continue;
         hf_reader_enter(r, "instance", r->spec->instances[i].name);
-        check_source(r, i, copies[i], prompt[i]);
+        check_rule(r, i);
+        if (!hf_spec_is_group(&r->spec->instances[i]))
+            check_source(r, i, copies[i], prompt[i]);
     }
 }

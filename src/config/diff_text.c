@@ -9,6 +9,14 @@ void hf_config_effect_text(const struct hf_config_change *change, struct hf_strb
     switch (change->effect) {
     case HF_EFFECT_NONE:
         hf_strbuf_add(out, "nothing restarts");
+        if (change->key && strcmp(change->key, "copies.commit") == 0)
+            hf_strbuf_add(
+                out,
+                strcmp(change->to, "quorum") == 0
+                    ? "; commits wait only for the fastest replicas, so losing the primary and a "
+                      "replica together can lose commits and prevent an automatic failover"
+                    : "; every synchronized replica has every commit, so the slowest replica "
+                      "delays all commits");
         break;
     case HF_EFFECT_MAY_MOVE:
         hf_strbuf_addf(out,

@@ -50,7 +50,9 @@ static void add_default(const struct walk *walk, const struct hf_key *key, const
     bool map = key->kind == HF_KIND_MAP || key->kind == HF_KIND_INSTANCES;
     if (key->required)
         return;
-    if (!map)
+    if (key->varies)
+        hf_strbuf_add(out, key->varies);
+    else if (!map)
         hf_kind_format(&walk->spec, key, entity, out);
     if (out->length == 0 && key->unset)
         hf_strbuf_add(out, key->unset);

@@ -4,6 +4,7 @@
 #include "base/pages.h"
 #include "config/alerts.h"
 #include "config/check.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
 #include "config/poolers.h"
 
@@ -57,7 +58,15 @@ int hf_config_parse(const char *file_name, const char *text, size_t length,
                     const struct hf_spec *current, struct hf_spec *ret_spec,
                     struct hf_config_errors *errors)
 {
-    struct hf_reader reader = {.file_name = file_name, .errors = errors, .current = current};
+    return hf_config_parse_for(0, file_name, text, length, current, ret_spec, errors);
+}
+
+int hf_config_parse_for(uint16_t format, const char *file_name, const char *text, size_t length,
+                        const struct hf_spec *current, struct hf_spec *ret_spec,
+                        struct hf_config_errors *errors)
+{
+    struct hf_reader reader = {
+        .file_name = file_name, .errors = errors, .current = current, .format = format};
     return parse(&reader, text, length, ret_spec);
 }
 

@@ -19,6 +19,7 @@ struct hf_reader {
     const struct hf_engine *engine; /* its row, that of no kind where it is not known */
     char where[HF_NAME_MAX + 16];   /* "instance main", "" = the cluster */
     char path[HF_READER_PATH_MAX];  /* "health.timeout" */
+    uint16_t format;                /* the state format in use; 0 = unknown */
     bool in_force;                  /* the text is what a cluster has */
     bool failed;                    /* no memory */
     const struct hf_yaml *root;

@@ -10,6 +10,7 @@
 #include "base/match.h"
 #include "config/check.h"
 #include "config/replicated.h"
+#include "core/format.h"
 
 #define RETRY_MS 60000U
 
@@ -29,6 +30,29 @@ void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance
     defaults->failure.retry_ms = RETRY_MS;
 }
 
+bool hf_replicated_allows_quorum(const struct hf_instance_spec *instance)
+{
+    return hf_spec_is_group(instance) && !hf_engine(instance->engine.type)->one_copy;
+}
+
+/* The same instance in the current configuration, or NULL if it is not replicated there. */
+static const struct hf_instance_spec *existing(const struct hf_reader *r, const char *name)
+{
+    uint16_t i = r->current ? hf_spec_find_instance(r->current, name) : HF_INSTANCE_NONE;
+    return i != HF_INSTANCE_NONE && hf_spec_is_group(&r->current->instances[i])
+               ? &r->current->instances[i]
+               : NULL;
+}
+
+static bool defaults_to_quorum(const struct hf_reader *r, const struct hf_instance_spec *instance)
+{
+    const struct hf_instance_spec *before = existing(r, instance->name);
+    if (!hf_replicated_allows_quorum(instance))
+        return false;
+    return before ? before->copies.quorum
+                  : r->format >= HF_FORMAT_FOURTH && count_members(r->spec, instance) > 2;
+}
+
 static void apply_defaults(struct hf_reader *r, unsigned i)
 {
     struct hf_instance_spec *instance = &r->spec->instances[i];
@@ -36,6 +60,8 @@ static void apply_defaults(struct hf_reader *r, unsigned i)
     struct hf_copies_spec configured = instance->copies;
     uint32_t retry_ms = instance->failure.retry_ms;
     hf_replicated_defaults(r->spec, instance, instance);
+    if (!hf_yaml_get(copies, "commit"))
+        instance->copies.quorum = defaults_to_quorum(r, instance);
     if (hf_yaml_get(copies, "required"))
         instance->copies.required = configured.required;
     if (hf_yaml_get(copies, "preferred"))

@@ -8,4 +8,6 @@
 void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
                             struct hf_instance_spec *defaults);
 
+bool hf_replicated_allows_quorum(const struct hf_instance_spec *instance);
+
 #endif

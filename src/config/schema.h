@@ -84,6 +84,7 @@ struct hf_key {
     unsigned engines;           /* the key is for those with one of these traits; 0 = all */
     enum hf_config_effect effect;
     const char *unset;   /* what holds when it is not stated and no default value stands for it */
+    const char *varies;  /* for the reference: a default that depends on other keys */
     const char *beyond;  /* text, list: what to do with what is too long; NULL = shorten it */
     const char *example; /* for the sample file */
     const char *doc;     /* one line */

@@ -5,11 +5,25 @@
 
 enum { SECOND = 1000, HOUR = 3600 * SECOND };
 
+static const char *const commit_names[] = {"all", "quorum", NULL};
+
 const struct hf_key hf_copies_keys[] = {
+    {.name = "commit",
+     .kind = HF_KIND_CHOICE,
+     COPIES(quorum),
+     .choices = commit_names,
+     .varies = "quorum for a new replicated PostgreSQL instance with three or more members, "
+               "otherwise all",
+     .engines = HF_CAN_COPY,
+     .example = "all",
+     .doc = "whether a commit waits for all synchronous replicas, or for any copies.required of "
+            "them (at least one). `quorum` needs PostgreSQL with replicated storage. If the key is "
+            "omitted, an existing instance keeps its rule"},
     {.name = "required",
      .kind = HF_KIND_NUMBER,
      COPIES(required),
      .unset = "0",
+     .varies = "1 for replicated storage with three or more synchronous members, otherwise 0",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
@@ -20,6 +34,8 @@ const struct hf_key hf_copies_keys[] = {
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),
      .unset = "1",
+     .varies =
+         "2 for replicated storage with three or more synchronous, promotable members, otherwise 1",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",

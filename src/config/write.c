@@ -2,14 +2,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "config/commit_rule.h"
 #include "config/kind.h"
 #include "config/replicated.h"
 #include "config/text.h"
+#include "core/format.h"
 
 /* A specification that nothing was done to: what a value is compared with. */
 struct writer {
     const struct hf_spec *spec;
     struct hf_strbuf *out;
+    uint16_t format;
+    const struct hf_yaml *original; /* the instances of the text that is rewritten, or NULL */
     struct hf_cluster_spec cluster;
     struct hf_node_spec node;
     struct hf_instance_spec instance;
@@ -64,11 +68,20 @@ static void write_nodes(struct writer *w)
     }
 }
 
+static bool states_rule(const struct writer *w, const struct hf_instance_spec *instance)
+{
+    const struct hf_yaml *copies = hf_yaml_get(hf_yaml_get(w->original, instance->name), "copies");
+    return hf_replicated_allows_quorum(instance) &&
+           (w->format >= HF_FORMAT_FOURTH || hf_yaml_get(copies, "commit"));
+}
+
 static void write_instance(struct writer *w, const struct hf_instance_spec *instance)
 {
     unsigned engine_is = hf_engine(instance->engine.type)->is;
     hf_instance_spec_init(&w->instance);
     hf_replicated_defaults(w->spec, instance, &w->instance);
+    if (states_rule(w, instance))
+        w->instance.copies.quorum = !instance->copies.quorum;
     hf_strbuf_add(w->out, "  ");
     hf_text_quote(w->out, instance->name);
     hf_strbuf_add(w->out, ":\n");
@@ -92,13 +105,16 @@ static void write_instances(struct writer *w)
     }
 }
 
-int hf_config_write(const struct hf_spec *spec, struct hf_strbuf *out)
+static int write_spec(const struct hf_spec *spec, uint16_t format, const struct hf_yaml *original,
+                      struct hf_strbuf *out)
 {
     struct writer *w = calloc(1, sizeof(*w));
     if (!w)
         return -ENOMEM;
     w->spec = spec;
     w->out = out;
+    w->format = format;
+    w->original = original;
     hf_cluster_spec_init(&w->cluster);
     hf_node_spec_init(&w->node);
     for (const struct hf_key *key = hf_cluster_keys; key->name; key++)
@@ -110,4 +126,28 @@ int hf_config_write(const struct hf_spec *spec, struct hf_strbuf *out)
             write_key(w, "", key, &spec->cluster, &w->cluster, 0);
     free(w);
     return hf_strbuf_ok(out) ? 0 : -ENOMEM;
+}
+
+int hf_config_write(const struct hf_spec *spec, struct hf_strbuf *out)
+{
+    return write_spec(spec, 0, NULL, out);
+}
+
+int hf_config_write_for(uint16_t format, const struct hf_spec *spec, struct hf_strbuf *out)
+{
+    return write_spec(spec, format, NULL, out);
+}
+
+int hf_config_rewrite(const struct hf_spec *spec, const char *text, size_t length,
+                      struct hf_strbuf *out)
+{
+    struct hf_yaml_document *document = NULL;
+    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
+    int r = errors ? hf_yaml_load("", text, length, errors, &document) : -ENOMEM;
+    free(errors);
+    if (r != 0)
+        return r < 0 ? r : -EINVAL;
+    r = write_spec(spec, 0, hf_yaml_get(hf_yaml_root(document), "instances"), out);
+    hf_yaml_free(document);
+    return r;
 }

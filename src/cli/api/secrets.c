@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/pages.h"
 #include "cli/api/api.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
 #include "daemon/words/reply.h"
 
@@ -120,8 +121,9 @@ static json_t *rewrite(json_t *request, const struct hf_spec *active, struct wor
         return refusal;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    if (hf_config_write(&work->edited, &out) < 0 || !hf_strbuf_ok(&out) ||
-        json_object_set_new(request, "text", json_string(out.data)) < 0)
+    if (hf_config_rewrite(&work->edited, json_string_value(text), json_string_length(text), &out) <
+            0 ||
+        !hf_strbuf_ok(&out) || json_object_set_new(request, "text", json_string(out.data)) < 0)
         return hf_api_no_memory();
     return NULL;
 }

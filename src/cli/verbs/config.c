@@ -26,14 +26,14 @@ struct differences {
     bool failed;
 };
 
-static int of_file(const char *name, struct side *ret)
+static int of_file(const char *name, const struct hf_spec *current, struct side *ret)
 {
     size_t length = 0;
     char *text = hf_read_file(VERB, name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
     ret->name = hf_read_file_name(name);
-    int code = hf_spec_of_text(VERB, ret->name, text, length, &ret->spec);
+    int code = hf_spec_of_change(VERB, ret->name, text, length, current, &ret->spec);
     free(text);
     return code;
 }
@@ -129,9 +129,9 @@ static int diff(const struct hf_options *options)
     struct side to = {0};
     if (two && strcmp(options->arguments[1], "-") == 0 && strcmp(options->arguments[2], "-") == 0)
         return hf_answer_usage(VERB, "only one of the two files can be standard input");
-    int code = two ? of_file(options->arguments[1], &from) : of_cluster(&from);
+    int code = two ? of_file(options->arguments[1], NULL, &from) : of_cluster(&from);
     if (code == HF_EXIT_OK)
-        code = of_file(options->arguments[two ? 2 : 1], &to);
+        code = of_file(options->arguments[two ? 2 : 1], from.spec, &to);
     if (code == HF_EXIT_OK && from.hidden) {
         (void)hf_config_hide_secrets(to.spec);
         (void)fputs(

@@ -314,7 +314,8 @@ static int finish(struct command *command, bool existed)
 
 static int add_instance(struct command *command, struct hf_strbuf *selected)
 {
-    if (!hf_create_select(&command->job, command->current, command->spec, command->slot, selected))
+    if (!hf_create_select(&command->job, command->current, command->spec, command->slot,
+                          command->file.text, command->file.length, selected))
         return refuse(command);
     if (!command->options.yes &&
         !hf_create_check_rest(&command->job, command->current, command->spec)) {

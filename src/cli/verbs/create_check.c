@@ -2,6 +2,7 @@
 
 #include "base/theirs.h"
 #include "cli/setup/disks.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
 #include "validate/facts.h"
 #include "validate/volumes.h"
@@ -26,7 +27,7 @@ static void drop_relations(const bool *omitted, uint16_t *slots, uint8_t *count)
 }
 
 bool hf_create_select(struct hf_provision *job, const struct hf_spec *current, struct hf_spec *spec,
-                      uint16_t slot, struct hf_strbuf *out)
+                      uint16_t slot, const char *text, size_t length, struct hf_strbuf *out)
 {
     bool omitted[HF_INSTANCES_MAX], any = false;
     struct hf_instance_spec *own = &spec->instances[slot];
@@ -52,7 +53,8 @@ bool hf_create_select(struct hf_provision *job, const struct hf_spec *current, s
         if (omitted[i] || (one->copies.follows && omitted[one->copies.follows - 1]))
             one->name[0] = '\0';
     }
-    return !any || hf_config_write(spec, out) == 0 || hf_provision_fail(job, "out of memory");
+    return !any || hf_config_rewrite(spec, text, length, out) == 0 ||
+           hf_provision_fail(job, "out of memory");
 }
 
 static void list_unrelated(const struct hf_config_change *change, void *out)

@@ -10,7 +10,7 @@
 
 /* Writes spec to out without its other new instances. Writes nothing if it has none. */
 bool hf_create_select(struct hf_provision *job, const struct hf_spec *current, struct hf_spec *spec,
-                      uint16_t slot, struct hf_strbuf *out);
+                      uint16_t slot, const char *text, size_t length, struct hf_strbuf *out);
 
 /* Checks that spec changes nothing in current, other than relations and replication settings. */
 bool hf_create_check_rest(struct hf_provision *job, const struct hf_spec *current,

@@ -8,6 +8,7 @@
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "base/warning_code.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
 #include "daemon/checks/fence_files.h"
 #include "daemon/module/module.h"
@@ -94,8 +95,8 @@ static json_t *parse(const struct hf_state *state, const struct hf_control_reque
     json_t *answer = NULL;
     if (!errors || !apply->spec || !apply->changes)
         answer = hf_control_error("out-of-memory", "this node is out of memory", NULL);
-    else if (hf_config_parse(request->file_name, request->text, request->text_length, &state->spec,
-                             apply->spec, errors) ||
+    else if (hf_config_parse_for(state->format, request->file_name, request->text,
+                                 request->text_length, &state->spec, apply->spec, errors) ||
              hf_config_check_members(request->file_name, request->text, request->text_length,
                                      &state->spec, errors))
         answer = bad_file(errors);

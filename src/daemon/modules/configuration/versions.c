@@ -5,6 +5,7 @@
 
 #include "base/pages.h"
 #include "base/strbuf.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
 #include "core/node_set.h"
 #include "daemon/checks/subnets.h"
@@ -101,12 +102,12 @@ static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, ui
     bool hidden = hide && hf_config_hide_secrets(spec);
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    if (hf_config_write(spec, &text) < 0 || !hf_strbuf_ok(&text))
+    if (hf_config_write_for(state->format, spec, &text) < 0 || !hf_strbuf_ok(&text))
         return NULL;
     struct hf_strbuf HF_STRBUF_CLEANUP masked;
     hf_strbuf_init(&masked);
     if (!hide && hf_config_hide_secrets(spec) &&
-        (hf_config_write(spec, &masked) < 0 || !hf_strbuf_ok(&masked)))
+        (hf_config_write_for(state->format, spec, &masked) < 0 || !hf_strbuf_ok(&masked)))
         return NULL;
     return hf_control_ok(json_pack("{s:o, s:o, s:b, s:I, s:I}", "text", hf_control_text(text.data),
                                    "masked", hf_control_text(masked.length ? masked.data : NULL),
