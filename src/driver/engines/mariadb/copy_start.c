@@ -249,7 +249,7 @@ static bool compare_history(struct start *start)
 static bool can_keep_data(const struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    return request->copy.replicated && request->copy.data == HF_DATA_REWIND &&
+    return request->copy.replicated && request->copy.data != HF_DATA_SPARE &&
            start->history == HF_BINLOG_CONTAINED &&
            !hf_mariadb_has_file(&request->engine, HF_MARIADB_RELAY ".index") &&
            hf_mariadb_is_crash_safe(&request->engine);
@@ -265,7 +265,8 @@ static bool rejoin(struct start *start)
             start, HF_SAID_FOREIGN,
             "the data directory contains a different database, or its binary log is unreadable");
     if (start->history == HF_BINLOG_DIVERGED && start->request->copy.data != HF_DATA_REWIND)
-        return fail(start, HF_SAID_FOREIGN,
+        return fail(start,
+                    start->request->copy.data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FOREIGN,
                     "the replica has transactions that the primary does not have");
     return can_keep_data(start) ? hf_copy_data_note(start->request, &start->error) == 0
                                 : make(start);
@@ -423,6 +424,7 @@ static bool prepare(struct start *start)
     if (member && has_data && request->copy.made)
         return fail(start, HF_SAID_FORKED, "the data directory was replaced");
     if ((request->copy.data == HF_DATA_REWIND && has_data && !request->copy.made) ||
+        (request->copy.data == HF_DATA_COMPARE && has_data) ||
         (request->copy.data == HF_DATA_SPARE && member && is_copy))
         return rejoin(start);
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)

@@ -74,6 +74,12 @@ void hf_postgresql_untag_timeline(const struct hf_driver_request *request);
 uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request,
                                uint64_t *ret_segment_bytes);
 
+/* ---- copy_compare.c ---- */
+
+/* Returns 0 if the source has all local WAL, -EAGAIN if the caller must ask again, or -ERANGE with
+ * an error that says where the two diverge. The source's connection must be open. */
+int hf_postgresql_compare(struct hf_source *source, struct hf_error *error);
+
 /* ---- copy_attach.c ---- */
 
 /* Points a running member at copy.source. Returns true when the caller should monitor it, with any

@@ -208,20 +208,31 @@ static bool rejoin(struct start *start)
     return false;
 }
 
-/* WAL from before the adoption may hold acknowledged commits, so it is never rewound. */
-static bool adopt_standby(struct start *start)
+/* Fails with `said` unless the primary has all local WAL. Leaves the connection open. */
+static bool is_contained(struct start *start, uint64_t said)
 {
-    uint64_t fork = 0, end = hf_postgresql_wal_end(start->request, &(uint64_t){0});
-    if (!connect_to_same_database(start))
-        return false;
-    enum hf_lineage lineage = hf_postgresql_lineage(&start->source, &fork);
-    if (lineage == HF_LINEAGE_UNKNOWN)
-        return fail(start, 0, start->source.text);
-    if (end && (lineage != HF_LINEAGE_ANCESTOR || end > fork))
-        return fail(start, HF_SAID_FOREIGN, "the standby has WAL that the primary does not have");
-    if (hf_postgresql_import_config(start->request, &start->error) < 0)
+    while (connect_to_same_database(start)) {
+        hf_postgresql_drop_partial_switch(start->request);
+        hf_postgresql_forget_timelines(&start->request->engine);
+        int r = hf_postgresql_compare(&start->source, &start->error);
+        if (r != -EAGAIN)
+            return r == 0 || fail(start, said, start->error.text);
+        hf_source_close(&start->source);
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return false;
+}
+
+/* The data may come from a server that was set up without Holdfast. */
+static bool adopt(struct start *start, enum hf_copy_found found)
+{
+    const struct hf_driver_request *request = start->request;
+    if (found != HF_FOUND_OWN || !request->copy.replicated)
+        return become_copy(start);
+    if (hf_postgresql_import_config(request, &start->error) < 0)
         return fail(start, 0, start->error.text);
-    hf_postgresql_drop_former_slot(start->request, &start->source);
+    if (hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
+        hf_postgresql_drop_former_slot(request, &start->source);
     return become_copy(start);
 }
 
@@ -260,9 +271,11 @@ static bool prepare_copy(struct start *start)
                         "the data directory was replaced, or promoted outside Holdfast");
         if (request->copy.data == HF_DATA_REWIND)
             return rejoin(start);
+        if (request->copy.data == HF_DATA_COMPARE)
+            return is_contained(start, HF_SAID_FORKED) && adopt(start, found);
         if (member && request->copy.data == HF_DATA_SPARE && found == HF_FOUND_OWN &&
             hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
-            return adopt_standby(start);
+            return is_contained(start, HF_SAID_FOREIGN) && adopt(start, found);
     }
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,
