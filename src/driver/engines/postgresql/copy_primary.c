@@ -1,12 +1,13 @@
 /*
- * copy_primary.c - the stream of a primary: its server waits for exactly the stated copies.
+ * copy_primary.c - makes a primary enforce the commit rule, and reports on its replicas.
  *
- * Happy path: the setting is written and reloaded. That a copy is waited for is *seen*, not
- * assumed: the server has the setting, and each sender its place in it; a commit is caught waiting
- * (until the checkpointer has taken the setting in, none does, which may be seconds); two more are
- * released, so that every sender has been round its loop; then the copy has all log up to there.
- * Failure modes: a copy has not got within half a second what was on the disk -> it is silent. The
- * setting does not take, or synchronous_commit is off -> defied. No answer -> nothing is said.
+ * Normal sequence: write and reload synchronous_standby_names, then observe that it is in effect.
+ * A commit must be seen waiting, because none waits until the checkpointer has read the setting.
+ * Each WAL sender must be past its last use of the old setting. A replica that has flushed all WAL
+ * up to that moment is HF_SAID_PROVED.
+ * Failure modes: an awaited replica is behind and does not advance -> HF_SAID_SILENT; it advances
+ * too slowly -> HF_SAID_LAGS; the setting is overridden or synchronous_commit is off ->
+ * HF_SAID_DEFIED; the server does not answer -> nothing is reported.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -16,6 +17,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -28,12 +30,21 @@
 #define ACCESS_MS 5000u
 
 enum { POSITION, TRANSACTIONS, SYSTEM, INCLUDED, IN_FORCE, WAITS, RUNS_MS, FIRST_OTHER };
-enum { STREAMS, FLUSHED, PRIORITY, EACH };
+enum { SENDER, STREAMS, SENT, WRITTEN, FLUSHED, REPLAYED, SLOT, PRIORITY, EACH };
+enum { FOR_NOTHING, FOR_FLUSH, FOR_REPLAY }; /* values of WAITS */
 
 struct other {
-    uint64_t due, due_ms; /* it is to have so much, since then */
-    uint64_t steady_ms;   /* it keeps up since; 0 = it does not */
-    bool cut_off;
+    struct hf_copy_progress received;
+    struct hf_copy_progress confirmed; /* the position that commits wait for */
+    uint64_t steady_ms;                /* it keeps up since; 0 = it does not */
+};
+
+struct proof {
+    bool caught, released;         /* a commit was seen waiting; our own has then returned */
+    uint64_t sent[HF_MEMBERS_MAX]; /* by each WAL sender, after it was told to reload */
+    uint8_t reloaded;              /* members whose WAL sender cannot use an older rule */
+    uint64_t position;             /* no later commit is acknowledged under an older rule */
+    uint8_t members;               /* those that have flushed up to there */
 };
 
 struct lead {
@@ -46,12 +57,33 @@ struct lead {
     uint64_t facts[FIRST_OTHER + EACH * HF_MEMBERS_MAX];
     struct other other[HF_MEMBERS_MAX];
     uint64_t reloaded_ms, site_ms, access_ms;
-    bool was_in_force, caught, superseded;
+    bool was_in_force, superseded;
     bool changed; /* this stream has given the server another set to wait for */
     char raised[HF_DRIVER_TEXT_MAX];
-    unsigned released;
-    uint64_t proved_from; /* who has the log up to here has all that was ever acknowledged */
+    struct proof proof;
 };
+
+/* The system identifier and WAITS. A setting for our own role or database hides the server's value,
+ * which then has to be read from the command line or the files. */
+static const char settings_question[] =
+    "SET LOCAL synchronous_commit TO DEFAULT; "
+    "SELECT concat_ws(' ', system_identifier::numeric + CASE WHEN system_identifier < 0 THEN "
+    "2::numeric ^ 64 ELSE 0 END::numeric(21), CASE WHEN level !~* '^(on|true|yes|1|remote_apply)$' "
+    "THEN 0 WHEN level ~* 'apply' OR EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) "
+    "line "
+    "WHERE line ~* '^synchronous_commit=remote_apply') THEN 2 ELSE 1 END) "
+    "FROM pg_control_system(), (SELECT coalesce((SELECT split_part(line, '=', 2) FROM "
+    "pg_db_role_setting, unnest(setconfig) line WHERE setrole = 0 AND setdatabase = 0 AND "
+    "line ~* '^synchronous_commit='), CASE WHEN source !~ 'user|database|global' THEN setting END, "
+    "substring(pg_read_file('postmaster.opts') FROM '(?i).*synchronous.commit=([a-z_01]+)'), "
+    "(SELECT f.setting FROM pg_file_settings f WHERE lower(f.name) = s.name AND error IS NULL "
+    "ORDER BY seqno DESC LIMIT 1), boot_val) FROM pg_settings s "
+    "WHERE name = 'synchronous_commit' OFFSET 0) server(level)";
+
+static const uint64_t *facts_of(const struct lead *lead, unsigned k)
+{
+    return &lead->facts[FIRST_OTHER + EACH * k];
+}
 
 static const char *name_of(const struct hf_driver_copy *copy, unsigned k)
 {
@@ -73,8 +105,10 @@ static void compose(struct lead *lead)
         "now() - greatest(pg_postmaster_start_time(), to_timestamp(nullif(split_part("
         "current_setting('holdfast.began', true), ' ', 1), '')::float8 / 1000))) * 1000)::bigint & "
         "2147483647, (SELECT string_agg("
-        "concat_ws(' ', (r.state = 'streaming' IS TRUE)::int, coalesce(greatest(r.flush_lsn, "
-        "s.restart_lsn) - '0/0', 0), coalesce(r.sync_priority, 0)), ' ' ORDER BY k) FROM "
+        "concat_ws(' ', coalesce(r.pid, 0), (r.state = 'streaming' IS TRUE)::int, "
+        "coalesce(r.sent_lsn - '0/0', 0), coalesce(r.write_lsn - '0/0', 0), "
+        "coalesce(r.flush_lsn - '0/0', 0), coalesce(r.replay_lsn - '0/0', 0), "
+        "coalesce(s.restart_lsn - '0/0', 0), coalesce(r.sync_priority, 0)), ' ' ORDER BY k) FROM "
         "unnest(ARRAY[",
         awaited);
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
@@ -87,6 +121,8 @@ static void compose(struct lead *lead)
 
 static bool ask(struct lead *lead, const char *statement)
 {
+    if (!lead->main.pg)
+        return false;
     enum hf_answer answer = hf_connection_ask(&lead->main, statement, hf_monotonic_ms() + ASK_MS);
     if (answer == HF_ANSWER_YES)
         return true;
@@ -110,8 +146,7 @@ static bool connect_to(struct lead *lead)
     bool reloads = !changed || hf_postgresql_signal(lead->request, SIGHUP);
     if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
         return false;
-    if (changed || lead->facts[WAITS])
-        lead->reloaded_ms = 0;
+    lead->reloaded_ms = 0;
     hf_postgresql_limits_tell(&lead->main, lead->raised, sizeof(lead->raised));
     return lead->main.pg && (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
            ask(lead, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE "
@@ -122,18 +157,22 @@ static bool connect_to(struct lead *lead)
 /* What hardly changes is asked once a second. */
 static bool look(struct lead *lead, bool all)
 {
+    struct hf_strbuf HF_STRBUF_CLEANUP row; /* too long for main.value */
     char statement[96];
-    if (all && (!ask(lead, "SELECT concat_ws(' ', system_identifier::numeric + CASE WHEN "
-                           "system_identifier < 0 THEN 2::numeric ^ 64 ELSE 0 END::numeric(21), "
-                           "(reset_val IN ('on', 'remote_apply'))::int) FROM pg_control_system(), "
-                           "pg_settings WHERE name = 'synchronous_commit'") ||
-                sscanf(lead->main.value, "%" SCNu64 " %" SCNu64, &lead->facts[SYSTEM],
-                       &lead->facts[WAITS]) != 2))
+    hf_strbuf_init(&row);
+    if (all &&
+        (!ask(lead, settings_question) || sscanf(lead->main.value, "%" SCNu64 " %" SCNu64,
+                                                 &lead->facts[SYSTEM], &lead->facts[WAITS]) != 2))
         return false;
     (void)snprintf(statement, sizeof(statement), "EXECUTE look(%" PRIu64 ", %" PRIu64 ")",
                    lead->facts[SYSTEM], lead->facts[WAITS]);
-    return ask(lead, statement) &&
-           hf_pace_numbers(lead->main.value, lead->facts, FIRST_OTHER + EACH * HF_MEMBERS_MAX);
+    lead->main.rows = &row;
+    bool answered = ask(lead, statement) && hf_strbuf_ok(&row) && row.length;
+    lead->main.rows = NULL;
+    if (!answered)
+        return false;
+    row.data[row.length - 1] = '\0';
+    return hf_pace_numbers(row.data, lead->facts, FIRST_OTHER + EACH * HF_MEMBERS_MAX);
 }
 
 static const char *defiance(const struct lead *lead)
@@ -157,9 +196,8 @@ static uint64_t judge_setting(struct lead *lead, uint64_t now_ms)
         lead->was_in_force = true;
         return HF_SAID_IN_FORCE;
     }
-    lead->caught = false;
-    lead->released = 0;
-    lead->proved_from = 0;
+    lead->proof = (struct proof){0};
+    hf_connection_close(&lead->probe);
     if (!lead->reloaded_ms && !lead->was_in_force && ask(lead, "SELECT pg_reload_conf()"))
         lead->reloaded_ms = now_ms;
     if (!lead->was_in_force && now_ms < lead->reloaded_ms + TAKES_MS)
@@ -169,90 +207,159 @@ static uint64_t judge_setting(struct lead *lead, uint64_t now_ms)
     return HF_SAID_DEFIED;
 }
 
-/* The sender of a copy whose node died would keep its slot from the next one. */
-static void cut_off(struct lead *lead, unsigned k)
+static bool commit_waits(struct lead *lead)
 {
-    char statement[192];
-    (void)snprintf(statement, sizeof(statement),
-                   "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE "
-                   "slot_name = '%s'",
-                   name_of(&lead->request->copy, k));
-    lead->other[k].cut_off = lead->main.pg && ask(lead, statement);
+    return ask(lead,
+               "SELECT 1 FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep' LIMIT 1") &&
+           lead->main.value[0];
+}
+
+/* The flushed WAL can end within a record, which no replica can replay yet. */
+static uint64_t replayable(struct lead *lead)
+{
+    uint64_t furthest = 0, position = lead->facts[POSITION];
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        if (facts_of(lead, k)[REPLAYED] > furthest)
+            furthest = facts_of(lead, k)[REPLAYED];
+    }
+    return furthest && furthest < position && !commit_waits(lead) ? furthest : position;
+}
+
+static void track(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    const uint64_t *facts = facts_of(lead, k);
+    struct other *other = &lead->other[k];
+    uint64_t position = lead->facts[POSITION];
+    uint64_t flushed = facts[FLUSHED] ? facts[FLUSHED] : facts[SLOT];
+    uint64_t written = facts[WRITTEN] > flushed ? facts[WRITTEN] : flushed;
+    /* Each new rule begins another stream. A replica that is gone has had its time in the last. */
+    bool gone = lead->changed && !other->received.polled_ms && !facts[SENDER] && flushed < position;
+    lead->reply.copies.of[k].streams = facts[STREAMS];
+    lead->reply.copies.of[k].behind = flushed && flushed < position ? position - flushed : 0;
+    hf_copy_progress_note(&other->received, position, flushed, written + flushed,
+                          gone ? now_ms - SILENT_MS : now_ms);
+    if (lead->facts[WAITS] == FOR_REPLAY && facts[SENDER])
+        hf_copy_progress_note(&other->confirmed,
+                              lead->request->copy.awaited >> k & 1 ? replayable(lead) : position,
+                              facts[REPLAYED], facts[REPLAYED], now_ms);
+    else
+        other->confirmed = other->received;
+    if (!facts[STREAMS] || !facts[FLUSHED] || other->received.lag_ms >= SILENT_MS)
+        other->steady_ms = 0;
+    else if (!other->steady_ms)
+        other->steady_ms = now_ms;
 }
 
 static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
 {
-    const uint64_t *facts = &lead->facts[FIRST_OTHER + EACH * k];
-    struct other *other = &lead->other[k];
-    uint64_t position = lead->facts[POSITION];
-    bool awaited = lead->request->copy.awaited >> k & 1;
-    lead->reply.copies.of[k].streams = facts[STREAMS];
-    lead->reply.copies.of[k].behind =
-        facts[FLUSHED] && facts[FLUSHED] < position ? position - facts[FLUSHED] : 0;
-    if (facts[FLUSHED] >= other->due) {
-        /* Each new set begins another stream: one that is gone has had its time in the last. Not so
-         * in the first after a start, however long the recovery was. */
-        bool gone = lead->changed && !other->due_ms && !facts[STREAMS] && facts[FLUSHED] < position;
-        other->due = position;
-        other->due_ms = gone ? now_ms - SILENT_MS : now_ms;
-        other->cut_off = false;
-    }
-    /* After its start they have to find it first. */
-    uint64_t grace_ms = lead->request->copy.replicated ? PROMOTED_MS : 3 * SILENT_MS;
-    bool late = now_ms >= other->due_ms + SILENT_MS && lead->facts[RUNS_MS] > grace_ms;
-    if (late || !facts[STREAMS])
-        other->steady_ms = 0;
-    else if (!other->steady_ms)
-        other->steady_ms = now_ms;
-    if (k >= lead->request->copy.count)
+    const struct hf_driver_copy *copy = &lead->request->copy;
+    const struct other *other = &lead->other[k];
+    const uint64_t *facts = facts_of(lead, k);
+    track(lead, k, now_ms);
+    if (k >= copy->count)
         return 0;
-    if (awaited && hf_copy_is_held(other->due_ms, now_ms))
-        lead->reply.copies.held |= (uint8_t)(1u << k);
-    if (late && awaited && !other->cut_off)
-        cut_off(lead, k);
-    bool proved = awaited && lead->proved_from && facts[FLUSHED] >= lead->proved_from;
-    return (other->steady_ms && now_ms >= other->steady_ms + STEADY_MS ? HF_SAID_NEAR(k) : 0) |
-           (late && awaited ? HF_SAID_SILENT(k) : 0) | (proved ? HF_SAID_PROVED(k) : 0);
+    bool awaited = copy->awaited >> k & 1;
+    /* After a start, the replicas have to find the primary first. */
+    bool found = lead->facts[RUNS_MS] > (copy->replicated ? PROMOTED_MS : 3 * SILENT_MS);
+    bool silent = awaited && found && now_ms >= other->confirmed.moved_ms + SILENT_MS;
+    bool lags = facts[SENDER] && other->confirmed.lag_ms >= SILENT_MS;
+    bool near = other->steady_ms && now_ms >= other->steady_ms + STEADY_MS &&
+                other->received.measured && (other->confirmed.measured || lags);
+    if (awaited && lead->proof.position && facts[FLUSHED] >= lead->proof.position)
+        lead->proof.members |= (uint8_t)(1U << k);
+    if (silent)
+        return HF_SAID_SILENT(k) | (lead->proof.members >> k & 1 ? HF_SAID_PROVED(k) : 0);
+    return (near ? HF_SAID_NEAR(k) : 0) | (lags ? HF_SAID_LAGS(k) : 0) |
+           (lead->proof.members >> k & 1 ? HF_SAID_PROVED(k) : 0);
 }
 
-static bool all_in_place(const struct lead *lead)
+/* The members that have recently stopped, if the rule cannot be met without them. */
+static uint8_t find_held(struct lead *lead, uint64_t now_ms)
 {
-    uint8_t awaited = lead->request->copy.awaited;
-    for (unsigned k = 0, place = 0; k < HF_MEMBERS_MAX; k++) {
-        const uint64_t *facts = &lead->facts[FIRST_OTHER + EACH * k];
-        if (awaited >> k & 1 && (!facts[STREAMS] || facts[PRIORITY] != ++place))
-            return false;
+    const struct hf_driver_copy *copy = &lead->request->copy;
+    unsigned stopped = 0, held = 0;
+    for (unsigned k = 0; k < copy->count; k++) {
+        uint64_t moved_ms = lead->other[k].confirmed.moved_ms;
+        if (!(copy->awaited >> k & 1))
+            continue;
+        stopped += now_ms >= moved_ms + HF_COPY_HELD_MS;
+        held |= (unsigned)hf_copy_is_held(moved_ms, now_ms) << k;
     }
-    return awaited;
+    return held && stopped > copy->slack && commit_waits(lead) ? (uint8_t)held : 0;
 }
 
-/* Commits of its own that write a little log, and leave nothing. */
-static void prove(struct lead *lead, uint64_t until_ms)
+static bool can_commit(const struct lead *lead)
+{
+    const struct hf_driver_copy *copy = &lead->request->copy;
+    unsigned missing = 0;
+    for (unsigned k = 0; k < copy->count; k++)
+        missing += copy->awaited >> k & 1 && !facts_of(lead, k)[STREAMS];
+    return copy->awaited && missing <= copy->slack;
+}
+
+/* Commits a transaction that writes a little WAL and leaves nothing, until one is seen to wait. */
+static void probe(struct lead *lead, uint64_t until_ms)
 {
     static const char commit[] = "BEGIN READ WRITE; SET LOCAL synchronous_commit = on; "
                                  "SELECT lo_unlink(lo_create(0)); COMMIT";
+    struct proof *proof = &lead->proof;
     if (!lead->probe.pg &&
         !hf_postgresql_own_session(lead->request, &lead->probe, until_ms + ASK_MS))
         return;
-    while (lead->released < 3 && lead->main.pg && hf_monotonic_ms() < until_ms) {
+    while (!proof->released && lead->main.pg && hf_monotonic_ms() < until_ms) {
         enum hf_answer answer =
-            hf_connection_ask(&lead->probe, commit, lead->caught ? until_ms : 0);
+            hf_connection_ask(&lead->probe, commit, proof->caught ? until_ms : 0);
         if (answer == HF_ANSWER_ERROR) {
             hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->probe.text);
             hf_connection_close(&lead->probe);
             return;
         }
-        lead->released += lead->caught && answer == HF_ANSWER_YES;
-        if (!lead->caught && answer == HF_ANSWER_NOT_YET)
-            lead->caught = ask(lead, "SELECT 1 FROM pg_stat_get_activity(NULL) WHERE wait_event = "
-                                     "'SyncRep' LIMIT 1") &&
-                           lead->main.value[0];
+        proof->released = proof->caught && answer == HF_ANSWER_YES;
+        if (!proof->caught && answer == HF_ANSWER_NOT_YET)
+            proof->caught = commit_waits(lead);
     }
-    if (lead->released < 3 || !lead->main.pg ||
-        !ask(lead, "SELECT pg_current_wal_flush_lsn() - '0/0'"))
+}
+
+/* Each WAL sender with a priority releases commits by its own copy of the setting. Its loop
+ * reloads, reads confirmations, sends and sleeps. Once it has been signalled and then sends or
+ * sleeps, it therefore reloads before the next confirmation. That needs no answer from its replica.
+ */
+static bool has_reloaded(struct lead *lead, unsigned k)
+{
+    const uint64_t *facts = facts_of(lead, k);
+    struct proof *proof = &lead->proof;
+    char sleeps[128];
+    (void)snprintf(sleeps, sizeof(sleeps),
+                   "SELECT 1 FROM pg_stat_get_activity(%" PRIu64
+                   ") WHERE wait_event = 'WalSenderMain'",
+                   facts[SENDER]);
+    if (!facts[PRIORITY] || (proof->sent[k] && proof->sent[k] != facts[SENT]) ||
+        (ask(lead, sleeps) && lead->main.value[0]))
+        proof->reloaded |= (uint8_t)(1U << k);
+    proof->sent[k] = facts[SENT];
+    return proof->reloaded >> k & 1;
+}
+
+/* The postmaster has signalled all WAL senders by the time it accepts the probe's connection. */
+static void prove(struct lead *lead, uint64_t until_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP position;
+    bool reloaded = true;
+    hf_strbuf_init(&position);
+    probe(lead, until_ms);
+    if (!lead->proof.released || !look(lead, false))
         return;
-    (void)hf_pace_numbers(lead->main.value, &lead->proved_from, 1);
-    hf_connection_close(&lead->probe);
+    /* A WAL sender that belongs to no member must not count at all. */
+    hf_strbuf_add(&position, "SELECT pg_current_wal_flush_lsn() - '0/0' WHERE NOT EXISTS (SELECT "
+                             "FROM pg_stat_get_wal_senders() WHERE sync_priority > 0");
+    for (unsigned k = 0; k < lead->request->copy.count; k++) {
+        reloaded &= has_reloaded(lead, k);
+        hf_strbuf_addf(&position, " AND pid <> %" PRIu64, facts_of(lead, k)[SENDER]);
+    }
+    hf_strbuf_add(&position, ")");
+    if (reloaded && hf_strbuf_ok(&position) && ask(lead, position.data) &&
+        hf_pace_numbers(lead->main.value, &lead->proof.position, 1))
+        hf_connection_close(&lead->probe);
 }
 
 /* One that follows does not serve. */
@@ -291,9 +398,6 @@ static uint64_t one_round(struct lead *lead, bool all)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
     uint8_t spared = 0;
-    /* A session keeps the synchronous_commit of its role or database even after a RESET. */
-    if (!lead->facts[WAITS] && (all || !(lead->reply.copies.said & HF_SAID_DEFIED)))
-        hf_connection_close(&lead->main);
     all |= !lead->main.pg;
     lead->reply.copies.held = 0;
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
@@ -306,10 +410,11 @@ static uint64_t one_round(struct lead *lead, bool all)
         said |= k == copy->self ? 0 : judge_other(lead, k, now_ms);
         spared |= (uint8_t)((copy->awaited >> k & 1 && lead->other[k].steady_ms) << k);
     }
+    lead->reply.copies.held = find_held(lead, now_ms);
     /* Else it would be named, and let go, for ever: each time a new stream begins to judge. */
     for (unsigned k = 0; k < HF_MEMBERS_MAX && !(said & HF_SAID_IN_FORCE); k++)
         said &= ~HF_SAID_NEAR(k);
-    if (said & HF_SAID_IN_FORCE && !lead->proved_from && all_in_place(lead))
+    if (said & HF_SAID_IN_FORCE && !lead->proof.position && can_commit(lead))
         prove(lead, now_ms + 40);
     if (all && lead->main.pg && copy->replicated)
         maintain_access(lead, now_ms);

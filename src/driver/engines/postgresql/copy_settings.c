@@ -22,7 +22,8 @@
 
 void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX])
 {
-    int used = snprintf(ret, HF_AWAITED_MAX, "FIRST %d ", __builtin_popcount(copy->awaited));
+    int used = snprintf(ret, HF_AWAITED_MAX, "%s %d ", copy->slack ? "ANY" : "FIRST",
+                        __builtin_popcount(copy->awaited) - copy->slack);
     for (unsigned k = 0; k < copy->count; k++) {
         if (copy->awaited >> k & 1)
             used += snprintf(ret + used, HF_AWAITED_MAX - (size_t)used, "%s%.63s%s",
