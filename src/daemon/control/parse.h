@@ -55,6 +55,7 @@ struct hf_control_request {
     bool all;
     bool storage_only;
     bool refuse_older;
+    bool failover;
     char lose[HF_NAME_MAX]; /* "" = not given */
     struct hf_control_patch patch;
     char mark[HF_NAME_MAX]; /* "" = not given */

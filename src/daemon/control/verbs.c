@@ -63,6 +63,8 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
                        "the data loss to accept, exactly as returned by a dry run"},
     [HF_GIVEN_REFUSE_OLDER] = {"refuse_older", HF_VALUE_FLAG, 0,
                                "fail instead of starting on older or replaced data"},
+    [HF_GIVEN_FAILOVER] = {"failover", HF_VALUE_FLAG, 0,
+                           "kill the running primary and fail over to a synchronized replica"},
 };
 
 #define WAITING (HF_GIVEN(FORCE) | HF_GIVEN(FOLLOW))

@@ -52,6 +52,7 @@ enum hf_control_field {
     HF_GIVEN_ANYWAY,
     HF_GIVEN_LOSE,
     HF_GIVEN_REFUSE_OLDER,
+    HF_GIVEN_FAILOVER,
     HF_CONTROL_FIELDS
 };
 
