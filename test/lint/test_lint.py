@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 LINT = Path(__file__).resolve().parents[2] / "tools" / "lint"
 MODULES = LINT.parents[1] / "node_modules"
@@ -52,6 +53,10 @@ class Lint(unittest.TestCase):
         install = f"#!/bin/sh\ntouch asked; ln -sfn '{MODULES}' node_modules\n"
         self.write("tools/install-javascript", install).chmod(0o755)
         shutil.copy(LINT, self.tree / "tools")
+        self.write("tools/checking/passes.py", (LINT.parent / "checking/passes.py").read_text())
+        self.write(".gitignore", "/tools/checking\n")
+        self.cache = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.cache)))
         self.git("init", "--quiet")
         self.git("add", ".")
 
@@ -170,6 +175,72 @@ class Lint(unittest.TestCase):
                               env={**os.environ, "HOLDFAST_BUILD": self.build.name})
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stdout, r"new\.c:2:.*clang-analyzer-unix\.Malloc")
+
+    def tool(self, *argv):
+        return subprocess.run(argv, cwd=self.tree, text=True, capture_output=True,
+                              env={**os.environ, "HOLDFAST_BUILD": self.build.name}).stdout
+
+    def spy(self, program, version=""):
+        """Wraps a linter, and returns a file that gets one line for each run."""
+        real, wrapper, runs = Path("/usr/bin", program).resolve(), self.cache / program, self.cache / "runs"
+        if not wrapper.exists():
+            (self.cache / "clang").symlink_to(real.with_name("clang"))
+            os.environ["PATH"] = f"{self.cache}:{os.environ['PATH']}"
+        wrapper.write_text(f'#!/bin/sh\n[ "$1" = --version ] && echo {version} || echo >>{runs}\nexec {real} "$@"\n')
+        wrapper.chmod(0o755)
+        runs.write_text("")
+        return runs
+
+    def division(self):
+        """A source whose correctness depends on a header that it includes indirectly."""
+        shutil.copy(LINT.parents[1] / ".clang-tidy", self.tree)
+        self.write("src/a/a.c", '#include "b/outer.h"\nint share(int all) { return all / PARTS; }\n')
+        self.write("src/b/outer.h", '#include "inner.h"\n')
+        Path(self.build.name, "compile_commands.json").write_text(json.dumps(
+            [{"directory": str(self.tree), "file": "src/a/a.c", "command": "ccache cc -Isrc -c src/a/a.c"}]))
+        return self.write("src/b/inner.h", "#define PARTS 2\n")
+
+    def assert_cached_until_a_header_changes(self, program, finding, *argv):
+        self.division()
+        runs = self.spy(program)
+        self.assertIn(" 0 failed", self.tool(*argv))
+        self.tree = shutil.copytree(self.tree, self.cache / "another checkout")
+        header = self.division()
+        self.assertIn(" 0 failed", self.tool(*argv))
+        self.assertEqual(runs.read_text(), "\n", "another checkout reuses the pass")
+        header.write_text("#define PARTS 0\n")
+        self.assertIn(finding, self.tool(*argv))
+        self.assertIn(finding, self.tool(*argv), "a failure is not cached")
+        self.division()
+        self.spy(program, "newer")
+        self.assertIn(" 0 failed", self.tool(*argv))
+        self.assertEqual(runs.read_text(), "\n", "another version runs again")
+
+    def test_warm_clang_tidy_finds_an_error_in_a_header(self):
+        self.assert_cached_until_a_header_changes("clang-tidy", "core.DivideZero", "tools/lint", "src/a/a.c")
+
+    def test_warm_cppcheck_finds_an_error_in_a_header(self):
+        for name in ("static-checks", "cppcheck.h", "cppcheck-suppressions"):
+            shutil.copy(LINT.with_name(name), self.tree / "tools")
+        self.assert_cached_until_a_header_changes("cppcheck", "zerodiv", "tools/static-checks", "cppcheck")
+
+    def test_warm_run_sees_comments_and_configuration(self):
+        header, text = self.division(), "#define PARTS 2\n#define UNUSED(x) x * 2 // NOLINT\n"
+        header.write_text(text)
+        self.assertIn("c_lint: ok", self.tool("tools/lint"))
+        header.write_text(text.replace("NOLINT", "double"))
+        self.assertIn("bugprone-macro-parentheses", self.tool("tools/lint"))
+        header.write_text(text)
+        self.write(".clang-tidy", "{Checks: llvm-header-guard, WarningsAsErrors: '*'}")
+        self.assertIn("llvm-header-guard", self.tool("tools/lint"))
+
+    def test_warm_mypy_sees_an_imported_module(self):
+        self.write("lib/greeting.py", GREETING)
+        self.write("lib/between.py", "from greeting import greet\n")
+        self.write("new/run", PROGRAM + "from between import greet\n\ngreet('a')\n")
+        self.assertIn("python_types: ok", self.tool("tools/lint", "new"))
+        self.write("lib/greeting.py", GREETING.replace("name: str", "name: bytes"))
+        self.assertIn("new/run:4: arg-type", self.tool("tools/lint", "new"))
 
     @unittest.skipUnless(MODULES.exists(), "needs eslint and tsc: tools/install-javascript")
     def test_javascript(self):
