@@ -6,10 +6,10 @@
 # make deb            build the Debian packages into build/deb
 # make rpm            build the RPM packages into build/rpm
 # make check-builds   build on Debian 11, with gcc 14, with clang and for arm64; ENTRY=... selects some
-# make demo           show a failover; KEEP=1 leaves the cluster running
+# make demo           show a failover on shared disks, or with STORAGE=replicated; KEEP=1 leaves the cluster running
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
-# make check-full     run all tests; RESUME=1 continues an interrupted run
+# make check-full     run all tests; PART=next runs the next part of under an hour, RESUME=1 all remaining jobs
 # make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
 # make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
@@ -40,6 +40,7 @@ $(if $(filter shared replicated,$(STORAGE)),,$(error STORAGE must be shared or r
 DIR = $(abspath $(BUILD))
 COMPILE = tools/build $(DIR) $(MESON_OPTIONS)
 IN_LAB = HOLDFAST_BUILD=$(DIR) HOLDFAST_INSTALL=$(DIR)/stage/usr/local
+CHECK_OPTIONS = $(if $(filter-out 0 no false,$(RESUME)),--resume) $(if $(filter-out 0 no false,$(PART)),--part)
 LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
@@ -81,18 +82,18 @@ docs:
 check:
 	@tools/install-packages $(LAB_PACKAGES) check
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK_OPTIONS) $(CHECK)
 
 .PHONY: check-versions
 check-versions:
 	@tools/install-packages $(LAB_PACKAGES) check
-	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) \
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(CHECK_OPTIONS) \
 		$(or $(addprefix engine-versions/,$(ENTRY)),engine-versions)
 
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full patroni
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(CHECK_OPTIONS) $(CHECK)
 
 stage:
 	@tools/install-packages $(LAB_PACKAGES)

@@ -123,16 +123,19 @@ class Ending(InDirectory):
 
 
 class Runs(InDirectory):
-    def check(self, scripts, resume=False, source="one", ci="", needs=""):
+    def check(self, scripts, resume=False, source="one", ci="", needs="", slots=1, **more):
         """Returns the exit status, the last line, and the jobs that ran."""
         ran = self.directory / "ran"
         ran.write_text("")
-        jobs = [Job(name, ["sh", "-c", f"echo {name} >>{ran}; {script}"], needs=needs)
+        version = self.directory / "source"
+        version.write_text(source)
+        jobs = [Job(name, ["sh", "-c", f"echo {name} >>{ran}; {script}"], needs=needs, slots=slots)
                 for name, script in scripts.items()]
         run = runpy.run_path(str(SOURCE / "tools/check"))["run"]
-        with (mock.patch.dict(run.__globals__, source_version=lambda: source, why_not=lambda _: "no root"),
+        with (mock.patch.dict(run.__globals__, source_version=version.read_text, why_not=lambda _: "no root"),
               mock.patch.dict(os.environ, CI=ci), redirect_stdout(io.StringIO()) as output):
-            status = run(jobs, self.directory, resume)
+            status = run(jobs, self.directory, resume, **more)
+        self.full_pass = "Full pass" in output.getvalue()
         return status, output.getvalue().splitlines()[-1], sorted(ran.read_text().split())
 
     def test_resume(self):
@@ -141,9 +144,28 @@ class Runs(InDirectory):
             record.write('{"job": "c", "sou')
         good = dict.fromkeys("abc", "true")
         self.assertEqual(self.check(good, True), (1, "2 passed, 1 failed", ["c"]), "a failure is not retried")
-        self.assertEqual(self.check(good, True, "two"), (0, "3 passed, 0 failed", ["b"]))
+        self.assertEqual(self.check(good), (0, "3 passed, 0 failed", ["a", "b", "c"]))
         self.assertEqual(self.check({"a": "true"}), (0, "1 passed, 0 failed", ["a"]))
         self.assertEqual(self.check(good, True), (0, "3 passed, 0 failed", []), "one area leaves the others recorded")
+
+    def test_parts_pass_only_on_one_source(self):
+        def part(source):
+            status, _, ran = self.check(dict.fromkeys("abc", "true"), True, source, slots=SLOTS, everything=True,
+                                        part_s=0)
+            return status, *ran, self.full_pass
+        self.assertEqual([part(source) for source in ("one", "one", "two", "two", "two", "two")],
+                         [(3, "a", False), (3, "b", False), (3, "a", False), (3, "b", False), (0, "c", True),
+                          (0, True)])
+
+    def test_sources_change_during_a_run(self):
+        self.assertEqual(self.check({"a": f"printf two >{self.directory}/source"}, everything=True)[0], 3)
+        self.assertFalse(self.full_pass)
+        self.assertEqual(self.check({"a": "true"}, True)[2], ["a"], "undoing the change does not revive the result")
+
+    def test_no_full_pass_with_a_failure_a_skip_or_a_selection(self):
+        for script, everything in (("false", True), ("exit 77", True), ("true", False)):
+            self.check({"a": "true", "b": script}, everything=everything)
+            self.assertFalse(self.full_pass, script)
 
     def test_only_expected_skips_pass_in_ci(self):
         skips = {"a": "exit 77", "unit/test_driver_watchdog:real": "exit 77"}

@@ -83,6 +83,7 @@ def simulator(full: bool) -> Iterator[Job]:
         yield job("small-worlds", "worlds", "small", 2)
     yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
+    yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
     yield job("replicated-stories", "copies", "--replicated", "--stories")
     yield job("fixed-module-seeds", "modules", "--seeds", 300)
     yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")

@@ -1,5 +1,6 @@
 """Runs jobs in parallel within the host's capacity, and ends them on a timeout or an interruption."""
 
+import math
 import os
 import select
 import signal
@@ -63,8 +64,12 @@ def execute(job: Job, log: Path, lab: str, stop: threading.Event) -> list[Result
     return results_of(job, process.returncode, lines, seconds)
 
 
-def run_all(jobs: list[Job], logs: Path, finished: Callable[[Job, list[Result]], None]) -> None:
-    """Starts each job as soon as it fits, in the given order. An interrupted job gets no result."""
+def run_all(jobs: list[Job], logs: Path, finished: Callable[[Job, list[Result]], None],
+            last_start: float = math.inf) -> None:
+    """Starts each job as soon as it fits, in the given order, until the monotonic time `last_start`.
+
+    The first jobs start in any case. An interrupted job gets no result.
+    """
     waiting, stop = list(jobs), threading.Event()
     running: dict[Future[list[Result]], Job] = {}
     with ThreadPoolExecutor(SLOTS) as pool:
@@ -77,5 +82,7 @@ def run_all(jobs: list[Job], logs: Path, finished: Callable[[Job, list[Result]],
                         running[pool.submit(execute, job, log_of(logs, job.name), lab, stop)] = job
                 for future in wait(running, return_when=FIRST_COMPLETED).done:
                     finished(running.pop(future), future.result())
+                if time.monotonic() > last_start:
+                    waiting.clear()
         finally:
             stop.set()
