@@ -86,6 +86,7 @@ def outage(servers: Managed, kind: str, seconds: int) -> float:
 
 def take_turn(name: str, args: argparse.Namespace, folder: str, results: Results) -> None:
     world = ReplicatedWorld(os.environ.get("LAB", "compare"), folder, args.install, 3, YAML)
+    world.own_disks = False     # Loop devices would distort the throughput.
     servers = CONTENDERS[name](world)
     kinds = [kind for kind in results if kind == "throughput" or isinstance(servers, Managed)]
     if not kinds:

@@ -10,24 +10,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from support.cluster import TOLERANT
-from support.replicated import ADDRESS, DEADLINE_S, YAML, Replicated, ReplicatedWorld
+from support.replicated import ADDRESS, DEADLINE_S, DISK, YAML, Replicated, ReplicatedWorld
 from support.writers import TABLE, Writers
 from holdfast_lab import places, wait_until
 
 NODES = ("db1", "db2", "db3")
-DISK = "/srv/disk"
-MOUNT = """#!/bin/sh -e
-exec 9> /run/disk.lock
-flock 9
-if ! mountpoint -q {disk}; then
-    mount --mkdir {device} {disk}
-    for name in postgresql holdfast corosync; do
-        [ -d {disk}/$name ] || cp -a /var/lib/$name {disk}
-        mount --bind {disk}/$name /var/lib/$name
-    done
-fi
-exec "$@" 9>&-
-"""
 # The default limits stop a node or server that fails several times an hour. Here one fails every few seconds.
 NO_QUARANTINE = "quarantine: {failures: 0}\n"
 NO_LIMITS = "    failure: {restarts: unlimited, failovers: unlimited, retry: 2s}\n"
@@ -41,20 +28,18 @@ class SoakCluster:
     def __init__(self, name: str, folder: str, install: str | None, tolerant: bool) -> None:
         self.world = ReplicatedWorld(name, folder, install, len(NODES), YAML)
         self.world.yaml += NO_QUARANTINE + (TOLERANT if tolerant else "")
+        self.world.disk_size = "1G"
         self.lab = self.world.lab
         self.orders = Replicated(self.world, more=NO_LIMITS)
 
     @contextmanager
     def nodes(self) -> Iterator[None]:
-        with self.lab.up(len(NODES), luns=len(NODES), lun_size="1G", install=self.world.install, on_host=True):
+        self.world.bring_up(bare=True)
+        with self.lab:
             self.writers = Writers(self.lab, PAUSE_S)
             yield
 
     def create(self) -> None:
-        for lun, node in enumerate(self.lab.nodes, 1):
-            node.put(MOUNT.format(disk=DISK, device=self.lab.device(lun)), "/root/with-disk", 0o755)
-            node.run(f"mkfs.ext4 -q {self.lab.device(lun)} && /root/with-disk sync -f {DISK} && "
-                     "cd /etc/lab/services && sed -i 's,^exec ,exec /root/with-disk ,' corosync holdfastd")
         self.world.form_cluster()
         self.orders.begin()
         for name in NODES:

@@ -110,6 +110,8 @@ static void boot(const struct identity *self)
     settle_files(self);
     if (!self->native)
         boot_kernel(self);
+    if (access(LAB_BOOT_SCRIPT, X_OK) == 0 && system(LAB_BOOT_SCRIPT) != 0)
+        give_up(LAB_BOOT_SCRIPT);
     note("%s is up", self->name);
     supervisor_run();
 }

@@ -20,6 +20,7 @@ enum {
 #define LAB_PROGRAM "/usr/sbin/lab-node"
 #define LAB_CONTROL "/run/lab/control"
 #define LAB_SERVICES "/etc/lab/services"
+#define LAB_BOOT_SCRIPT "/etc/lab/boot" /* optional; runs before any service */
 #define LAB_ENABLED "/etc/lab/enabled"
 #define LAB_INSTALLED "/etc/lab/installed" /* names the folder; see Node.install */
 

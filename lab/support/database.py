@@ -76,7 +76,8 @@ def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
 
 def unpack(node, directory, subnet="10.77.0.0/24", settings=SETTINGS):
     """Put an empty database in a local directory."""
-    node.run(["sh", "-ec", f"install -d -o postgres -m 700 {directory}; tar -xzm -C {directory} --strip-components=1"],
+    node.run(["sh", "-ec", f"install -d -o postgres -m 700 {directory}; tar -xzm -C {directory} --strip-components=1; "
+              f"sync -f {directory}"],
              timeout=180, stdin=_empty_database(subnet, settings, node.lab.has_systemd))
 
 

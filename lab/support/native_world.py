@@ -11,7 +11,7 @@ SWITCH = "/etc/holdfast/switch.conf"
 DISKS = 6
 
 
-def _connect_switch(world: World) -> None:
+def connect_switch(world: World) -> None:
     switch = "".join(f"[{node.name}]\nplug={node.name}\n" for node in world.lab.nodes)
     for node in world.lab.nodes:
         node.put(switch, SWITCH, 0o600)
@@ -23,7 +23,7 @@ class QuickWorld(World):
     def _lab_up(self) -> None:
         self.yaml = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{self.yaml}"
         self.lab.up(self.size, install=self.install, on_host=True)
-        _connect_switch(self)
+        connect_switch(self)
 
 
 class NativeWorld(World):
@@ -37,7 +37,7 @@ class NativeWorld(World):
     def bring_up(self, bare: bool = False) -> None:
         self.lab.up(self.size, luns=DISKS, lun_size=self.disk_size, install=self.install, on_host=True)
         try:
-            _connect_switch(self)
+            connect_switch(self)
             with ThreadPoolExecutor() as side_by_side:
                 formed = side_by_side.submit(self.cluster.init)
                 self.equip()

@@ -1,5 +1,8 @@
 """A world for `storage: replicated`: native nodes with local directories and no fence device.
 
+Each node keeps its databases and its cluster state on its own loop device, so a power cut loses unsynced writes.
+A scenario that changes files there must run `sync -f` if the change has to survive a power cut.
+
     orders = Replicated(world).begin()
     with orders.rows() as client:
         world.lab.power_off(orders.primary())
@@ -24,20 +27,39 @@ DATA = f"{HOME}/orders"
 ADDRESS = "10.77.0.100"
 DEADLINE_S = 120
 TRUST = "host all postgres 10.77.0.0/24 trust"
+DISK = "/srv/disk"
+MOUNT = """#!/bin/sh -e
+mount --mkdir -o noinit_itable {device} {disk}
+for name in postgresql mysql holdfast corosync; do
+    [ -d {disk}/$name ] || cp -a /var/lib/$name {disk}
+    mount --bind {disk}/$name /var/lib/$name
+done
+"""
 
 
 class ReplicatedWorld(World):
     """Between scenarios all nodes are in service, and there is no instance and no data."""
 
+    disk_size = "4G"
+    own_disks = True        # False uses the host's file system, where unsynced writes survive a power cut.
+
     def bring_up(self, bare: bool = False) -> None:
-        self.lab.up(self.size, luns=1, lun_size="16M", install=self.install, on_host=True)
+        """Node N has LUN N. One more LUN is free for a shared disk."""
+        self.lab.up(self.size, luns=self.size + 1, lun_size=self.disk_size, install=self.install, on_host=True)
         try:
+            if self.own_disks:
+                self._create_disks()
             if not bare:
                 self.form_cluster()
         except BaseException:
             keep(self.lab, "bring-up")
             self.lab.down()
             raise
+
+    def _create_disks(self) -> None:
+        for lun, node in enumerate(self.lab.nodes, 1):
+            node.put(MOUNT.format(disk=DISK, device=self.lab.device(lun)), "/etc/lab/boot", 0o755)
+            node.run(f"mkfs.ext4 -q -E lazy_journal_init=1 {self.lab.device(lun)} && /etc/lab/boot && sync -f {DISK}")
 
     def form_cluster(self) -> None:
         for count, node in enumerate(self.lab.nodes, 1):
@@ -59,7 +81,7 @@ class ReplicatedWorld(World):
                 self.cluster.run("db1", "resume", node["name"])
         self.cluster.apply(self.yaml, "db1", "--yes")
         for node in self.lab.nodes:
-            node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders")
+            node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders && sync -f {HOME}")
 
 
 class ReplicatedPairWorld(ReplicatedWorld):
@@ -71,15 +93,15 @@ class ReplicatedPairWorld(ReplicatedWorld):
 
 
 class Replicated:
-    """The PostgreSQL instance `orders`. `more` has further lines of its configuration."""
+    """A PostgreSQL instance. `more` has further lines of its configuration."""
 
-    def __init__(self, world: World, address: str | None = ADDRESS, more: str = "") -> None:
+    def __init__(self, world: World, address: str | None = ADDRESS, more: str = "", name: str = "orders") -> None:
         self.world, self.cluster, self.lab = world, world.cluster, world.lab
-        self.address, self.more = address, more
+        self.address, self.more, self.name = address, more, name
 
     def yaml(self) -> str:
         address = f"    address: {self.address}\n" if self.address else ""
-        return (f"{self.world.yaml}instances:\n  orders:\n    engine: {{type: postgresql, data: {DATA}}}\n"
+        return (f"{self.world.yaml}instances:\n  {self.name}:\n    engine: {{type: postgresql, data: {DATA}}}\n"
                 f"    storage: replicated\n{address}{self.more}")
 
     def begin(self, node: str = "db1") -> "Replicated":
@@ -93,7 +115,7 @@ class Replicated:
         """Their status by node, as the node `asked` or any other has it."""
         status = self.cluster.status(asked) or {"instances": []}
         return {member["name"].partition("@")[2]: member for instance in status["instances"]
-                for member in instance.get("members") or [instance] if member["name"].startswith("orders@")}
+                for member in instance.get("members") or [instance] if member["name"].startswith(f"{self.name}@")}
 
     def wait_healthy(self, replicas: int | None = None, but: str | None = None) -> str:
         """Wait for a primary with so many synchronized replicas (default: all), none on `but`. Returns its node."""
@@ -127,9 +149,10 @@ class Replicated:
         self.lab[node].run(f"kill -KILL $(head -1 {DATA}/postmaster.pid)")
 
     @contextmanager
-    def rows(self) -> Iterator[RowClient]:
+    def rows(self, kind: type[RowClient] = RowClient) -> Iterator[RowClient]:
         """A client that commits through the virtual IP address. No acknowledged row may be lost."""
-        client = RowClient(self.lab, self.address, self.world.folder, 10, rest_ms=self.world.rest_ms)
+        rest_ms = self.world.rest_ms if kind is RowClient else 0
+        client = kind(self.lab, self.address, self.world.folder, 10, rest_ms=rest_ms)
         try:
             client.wait_rows(30, DEADLINE_S)
             yield client
@@ -137,5 +160,5 @@ class Replicated:
         except BaseException:
             client.process.kill()
             raise
-        found = client.finish()
+        found = self.world.checked[self.name] = client.finish()
         expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")

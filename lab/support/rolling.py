@@ -38,6 +38,12 @@ def expect_runs(world: World, node: str, product: str) -> None:
     expect(running.split()[0] == program, f"{node} runs {product}")
 
 
+def uses_newest_format(world: World) -> bool:
+    """All nodes support the same state format, and the cluster has switched to it."""
+    status = world.cluster.status("db1")
+    return bool(status) and {node["speaks"] for node in status["nodes"]} == {status["cluster"]["format"]}
+
+
 def check(world: World, node: str, wanted: int, named: str) -> None:
     """Expects this exit code. `named` is the command that is advised next, or the id of a failed check."""
     done = world.cluster.attempt("db1", "upgrade-check", node, "--json")

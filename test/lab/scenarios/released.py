@@ -160,11 +160,6 @@ def _upgrade(world, released, today):
     _in_place(world, "db2", today)
 
 
-def _newest_format(world):
-    status = world.cluster.status("db1")
-    return {n["speaks"] for n in status["nodes"]} == {status["cluster"]["format"]}
-
-
 def test_released_version_is_upgraded(world):
     released, today = rolling.release(RELEASE), world.lab.config()["install"]
     with world.other_version():
@@ -175,7 +170,7 @@ def test_released_version_is_upgraded(world):
             for node in NODES:
                 rolling.expect_runs(world, node, today)
                 _expect_kept(world, node, kept)
-            wait_until(lambda: _newest_format(world), SOON_S, "the newest format that all speak is in use")
+            wait_until(lambda: rolling.uses_newest_format(world), SOON_S, "the newest format that all speak is in use")
             world.cluster.run("db2", "config", "rollback", str(kept[1][-1][0]), "--yes")
             same = world.cluster.attempt("db1", "config", "diff", "-", stdin=first)
             expect(same.rc == 0, f"back to what the released version was told: {same}")

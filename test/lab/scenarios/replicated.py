@@ -15,7 +15,7 @@ PSQL = ["setpriv", "--reuid=postgres", "psql", "-XAt"]
 def _no_full_copy(world):
     """A full copy would replace the file that has a second link."""
     for node in NODES:
-        world.in_node(node, f"ln -f {DATA}/global/1262 {DATA}.link")
+        world.in_node(node, f"ln -f {DATA}/global/1262 {DATA}.link && sync -f {DATA}")
     yield
     copied = [node for node in NODES if world.in_node(node, f"stat -c %h {DATA}.link").out.strip() != "2"]
     expect(not copied, f"no member needed a full copy: {copied}")

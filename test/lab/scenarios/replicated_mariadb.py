@@ -29,6 +29,14 @@ def _prepare(world):
     return orders, orders.yaml().replace("type: postgresql", f"type: {ENGINE}")
 
 
+def begin(world):
+    """A new database with the account of MariadbClient."""
+    orders, yaml = _prepare(world)
+    world.cluster.apply(yaml, "db1", "--no-wait")
+    _sql(world, orders.wait_healthy(), ACCOUNT)
+    return orders
+
+
 def _power_cycle(orders, node):
     orders.lab.power_off(node)
     orders.wait_healthy(0, but=node)
@@ -39,10 +47,8 @@ def _power_cycle(orders, node):
 
 def test_replicated_mariadb(world):
     """A new database survives a failover while idle, and a switchover and a failover under load."""
-    orders, yaml = _prepare(world)
-    world.cluster.apply(yaml, "db1", "--no-wait")
+    orders = begin(world)
     first = orders.wait_healthy()
-    _sql(world, first, ACCOUNT)
     world.in_node(first, f"ln -f {DATA}/ibdata1 {DATA}.link && sync -f {DATA}")
     expect(_power_cycle(orders, first) != first, "the replica is promoted")
     client = MariadbClient(world.lab, ADDRESS, world.folder)
@@ -65,7 +71,8 @@ def test_replicated_mariadb_isolated(world):
     """An adopted primary is isolated, and acknowledges nothing. Then both members lose power."""
     orders, yaml = _prepare(world)
     world.in_node("db2", "mariadb-install-db --no-defaults --user=mysql "
-                         f"--datadir={DATA} --innodb-log-file-size=8M --skip-test-db", timeout=DEADLINE_S)
+                         f"--datadir={DATA} --innodb-log-file-size=8M --skip-test-db && sync -f {DATA}",
+                  timeout=DEADLINE_S)
     world.cluster.apply(yaml, "db1", "--no-wait")
     expect(orders.wait_healthy() == "db2", "the existing database is adopted")
     _sql(world, "db2", "CREATE DATABASE d; CREATE TABLE d.t (n INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
