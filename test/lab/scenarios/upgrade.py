@@ -19,8 +19,9 @@ def _install_next(world, node):
 
 def _upgrade(world, node):
     """One node's turn, by what upgrade-check says."""
+    newer = _speaks(world, node) + 1
     rolling.turn(world, node, lambda n: _install_next(world, n))
-    wait_until(lambda: _speaks(world, node) == 5, FORMAT_S, f"{node} says that it speaks format 5")
+    wait_until(lambda: _speaks(world, node) == newer, FORMAT_S, f"{node} says that it speaks format {newer}")
 
 
 def _speaks(world, node):
@@ -32,17 +33,17 @@ def _format(world):
 
 
 def test_rolling_upgrade(world):
-    begun = rolling.newest(world)
+    begun, older = rolling.newest(world), _speaks(world, "db1")
     try:
         with world.rows() as clients:
             for node in ("db3", "db2"):
                 _upgrade(world, node)
-                expect(_format(world) == 4, "the older format while somebody speaks no other")
+                expect(_format(world) == older, "the older format while somebody speaks no other")
             world.cluster.run("db1", "drain", "db3", "--yes")
             rolling.check(world, "db1", NOT_NOW, "db3")
             world.cluster.run("db1", "resume", "db3")
             _upgrade(world, "db1")
-            wait_until(lambda: _format(world) == 5, FORMAT_S, "the newer format is in use")
+            wait_until(lambda: _format(world) == older + 1, FORMAT_S, "the newer format is in use")
             for client in clients.values():
                 client.wait_rows(50)
             _not_back(world)
@@ -59,7 +60,7 @@ def _not_back(world):
     wait_until(lambda: world.in_node("db3", ["systemctl", "is-active", "holdfastd"], check=False).rc,
                FORMAT_S, "the older holdfastd does not stay")
     log = world.in_node("db3", "tail -5 /var/log/holdfastd.log").out
-    expect(has_line(log, "/var/lib/holdfast", "format 5"), f"it says why: {log}")
+    expect(has_line(log, "/var/lib/holdfast", f"format {_format(world)}"), f"it says why: {log}")
     world.in_node("db3", ["mount", "--bind", NEXT, INSTALLED])
     world.in_node("db3", ["systemctl", "start", "holdfastd"], timeout=60)
     world.cluster.wait_members(3)
