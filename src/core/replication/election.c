@@ -49,7 +49,8 @@ static bool adopt(const struct hf_replication *g)
         empty += (said & HF_SAID_HOLDS_NOTHING) != 0;
         replicas += (said & HF_SAID_HOLDS_REPLICA) != 0;
         primaries += (said & HF_SAID_HOLDS_PRIMARY) != 0;
-        if (!k || said & HF_SAID_HOLDS_PRIMARY)
+        bool better = !k || (!primaries && !hf_copy_may_vote(&g->core->state, chosen));
+        if (better || said & HF_SAID_HOLDS_PRIMARY)
             chosen = members[k];
     }
     bool create = empty == count || (empty && !primaries && HF_PLANTED(CREATED_UNSURVEYED));

@@ -120,7 +120,9 @@ static uint8_t caught_up(const struct set *set)
 {
     unsigned found = 0;
     for (unsigned k = 0; k < set->g->count; k++) {
-        if (member(set, k)->copy.stand == HF_STAND_SAFE && set->said & HF_SAID_PROVED(k))
+        const struct hf_copy_state *copy = &member(set, k)->copy;
+        if (copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_LAPSED &&
+            set->said & HF_SAID_PROVED(k))
             found |= 1U << k;
     }
     return (uint8_t)found;
