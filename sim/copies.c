@@ -4,7 +4,7 @@
  *   copies --seeds N [--first K]   drawn clusters and faults
  *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
  *   copies --seed S, --order N     one of these, with all printed
- *   copies --replicated ...        seeds for a replicated instance (replicated.h), or --stories
+ *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  */
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +27,7 @@ static int usage(void)
 {
     (void)fputs(
         "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
-        "       copies --replicated --seeds N [--first K] | --seed S | --stories [--trace]\n",
+        "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n",
         stderr);
     return 2;
 }
@@ -42,6 +42,17 @@ static int tell_stories(struct sim_coverage *coverage, bool trace)
     return bad ? 1 : 0;
 }
 
+/* Returns the branch that ran last. */
+static uint64_t run_branches(struct sim_world *world, uint64_t seed, uint64_t branch)
+{
+    uint64_t first = sim_replicated_run(world, seed, branch);
+    for (unsigned b = 0; first && b < SIM_BRANCHES && !world->violation[0] && !world->trace; b++) {
+        branch = first + b;
+        (void)sim_replicated_run(world, seed, branch);
+    }
+    return branch;
+}
+
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
@@ -52,7 +63,7 @@ int main(int argc, char **argv)
         return tell_stories(&coverage, is(argc, argv, 2, "--trace"));
     bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
     bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
-    if ((replicated && orders) || (!one && !orders && !is(argc, argv, 1, "--seeds")))
+    if (!one && !orders && !is(argc, argv, 1, "--seeds"))
         return usage();
     uint64_t first = number(argc, argv, one ? 2 : 4), runs = 0, bad = 0;
     uint64_t step = is(argc, argv, 2, "--every") ? number(argc, argv, 3) : 1;
@@ -66,18 +77,23 @@ int main(int argc, char **argv)
     world->trace_steps = one;
     for (; runs < count && bad < TOLD_MAX; runs++) {
         uint64_t at = first + runs * step;
-        if (!orders)
-            sim_family_draw(&plan, at);
-        else if (!sim_family_order(&plan, at))
+        uint64_t branch = one ? number(argc, argv, 4) : 0;
+        if (orders && !(replicated ? sim_replicated_pair(world, at) : sim_family_order(&plan, at)))
             break;
-        if (replicated)
-            sim_replicated_run(world, at);
-        else
+        if (!orders && replicated)
+            branch = run_branches(world, at, branch);
+        else if (!orders)
+            sim_family_draw(&plan, at);
+        if (!replicated)
             sim_family_run(world, &plan);
-        bad += world->violation[0] != '\0';
-        if (world->violation[0])
-            printf("copies%s --%s %llu: %s\n", replicated ? " --replicated" : "",
-                   orders ? "order" : "seed", (unsigned long long)at, world->violation);
+        if (!world->violation[0])
+            continue;
+        bad++;
+        printf("copies%s --%s %llu", replicated ? " --replicated" : "", orders ? "order" : "seed",
+               (unsigned long long)at);
+        if (branch)
+            printf(" --branch %llu", (unsigned long long)branch);
+        printf(": %s\n", world->violation);
         (void)fflush(stdout);
     }
     printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,

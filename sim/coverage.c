@@ -78,7 +78,8 @@ static const char *why_not(const char *what)
 
 static bool is_of_copies(uint16_t reason)
 {
-    return (reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_SWITCHOVER_UNDONE) ||
+    return (reason >= HF_REASON_PROMOTED_UNPROVED && reason <= HF_REASON_NEVER_PROMOTED) ||
+           (reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_SWITCHOVER_UNDONE) ||
            (reason >= HF_REASON_ADOPTED && reason <= HF_REASON_IS_GROUP);
 }
 

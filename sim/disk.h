@@ -53,4 +53,10 @@ enum sim_write { SIM_WRITE_OK, SIM_WRITE_REFUSED, SIM_WRITE_STALE };
 /* A write of an engine of this generation; STALE = accepted although a later generation wrote. */
 enum sim_write sim_disk_write(struct sim_disk *disk, uint8_t node, uint32_t generation);
 
+/* The commit rule that elections would use after a restart from a journal record. */
+struct sim_stored_rule {
+    uint32_t term;
+    uint8_t primary, voters, slack; /* primary 0 = none */
+};
+
 #endif

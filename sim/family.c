@@ -1,14 +1,15 @@
 /*
  * family.c - the servers of a family: clients commit, copies follow, and a commit is acknowledged
- * when all that its server waits for have it.
+ * when its commit rule is met.
  *
  * Every server that takes writes at the root's address has a client, also one that nobody should
- * reach any more. I2: whatever is acknowledged comes behind all that was before, and a copy that
- * the state calls safe has it.
+ * reach any more. I2: whatever is acknowledged comes behind all that was before, and at most
+ * `slack` voters lack it.
  */
 #include "family.h"
 
 #include "core/membership.h"
+#include "core/replication/rule.h"
 
 uint32_t sim_log_rows(const struct sim_log *log)
 {
@@ -34,7 +35,7 @@ void sim_log_cut(struct sim_log *log, uint32_t rows)
         log->part[log->count - 1].end = rows;
 }
 
-static void add_row(struct sim_member *member)
+void sim_add_row(struct sim_member *member)
 {
     struct sim_log *log = &member->log;
     uint32_t rows = sim_log_rows(log);
@@ -122,22 +123,23 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
 {
     struct sim_family *family = world->family;
     struct sim_server *server = &family->server[n][i];
-    for (unsigned k = 0; k < family->count; k++) {
+    for (unsigned k = 0, missing = 0; k < family->count; k++) {
         bool has =
             server->connected >> k & 1 && sim_log_rows(&family->member[k].log) >= server->pending;
-        if (server->awaited >> k & 1 && !has)
+        if (server->awaited >> k & 1 && !has && ++missing > server->slack)
             return;
     }
     struct sim_log told = family->member[i].log;
     sim_log_cut(&told, server->pending);
     server->pending = 0;
+    sim_note_acknowledged(family, &told);
     if (server->term < family->excused || sim_log_within(&told, &family->acknowledged))
         return;
     if (!sim_log_within(&family->acknowledged, &told))
         sim_violation(world, "I2: member %u on %s acknowledges row %u without all of %u before", i,
                       sim_node_name(world, n), sim_log_rows(&told),
                       sim_log_rows(&family->acknowledged));
-    if (__builtin_popcount(server->awaited) < family->required)
+    if (__builtin_popcount(server->awaited) - server->slack < family->required)
         sim_violation(world, "I2: member %u acknowledges without its required replicas", i);
     if (family->site_serves)
         sim_violation(world, "I2: %s acknowledges a row while the other site serves",
@@ -164,7 +166,7 @@ void sim_family_work(struct sim_world *world)
                 if (!world->node[n].real[i].engine)
                     continue;
                 if (round == 0 && !server->pending && takes_commits(world, n, i)) {
-                    add_row(&family->member[i]);
+                    sim_add_row(&family->member[i]);
                     server->pending = sim_log_rows(&family->member[i].log);
                 } else if (round == 1 && server->role == HF_COPY_FOLLOWS && writes(world, n, i)) {
                     follow(world, n, i);
@@ -203,10 +205,11 @@ static void check_safe_set(struct sim_world *world)
         return;
     if (hf_tiebreak_keeps_epoch(world->node[n].core) || awaits_newer_state(world, n))
         return;
-    for (uint16_t i = 0; i < family->count; i++) {
-        if (state->instances[i].copy.stand == HF_STAND_SAFE && !family->member[i].restored &&
+    for (uint16_t i = 0, lacking = 0; i < family->count; i++) {
+        if (hf_stand_votes(state->instances[i].copy.stand) && !family->member[i].restored &&
             !family->member[i].half &&
-            !sim_log_within(&family->acknowledged, &family->member[i].log))
+            !sim_log_within(&family->acknowledged, &family->member[i].log) &&
+            ++lacking > state->instances[0].copy.slack)
             sim_violation(world, "I6: member %u is called safe, and has %u of %u rows", i,
                           sim_log_rows(&family->member[i].log),
                           sim_log_rows(&family->acknowledged));

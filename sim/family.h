@@ -10,6 +10,7 @@
 #include "world.h"
 
 #define SIM_LOG_PARTS 48u
+#define SIM_WRITERS 256u
 
 /* Rows, and who wrote them: two logs that differ before the end of one have forked. */
 struct sim_log {
@@ -34,16 +35,18 @@ struct sim_member {
     bool half;          /* a rewind or a build has begun and not ended */
     bool restored;      /* from a snapshot, once */
     bool accepted;      /* a person has accepted the loss of its promotion */
+    bool unmanaged;     /* it has acknowledged commits outside the cluster */
 };
 
 /* A member's server on one node. */
 struct sim_server {
-    uint8_t role, awaited;
+    uint8_t role, awaited, slack;
+    bool unmanaged; /* started by hand, without the commit rule */
     uint32_t term;
-    bool writes;       /* its address is the root's, too */
-    uint32_t pending;  /* a commit waits, with so many rows; 0 = none */
-    uint8_t connected; /* set of the members that stream from it */
-    uint8_t told;      /* whom its stream wants it to wait for */
+    bool writes;              /* its address is the root's, too */
+    uint32_t pending;         /* a commit waits, with so many rows; 0 = none */
+    uint8_t connected;        /* set of the members that stream from it */
+    uint8_t told, told_slack; /* whom its stream wants it to wait for */
     uint64_t id, source_id, incarnation;
     uint64_t said;
     uint64_t position; /* last reported in a switchover */
@@ -59,7 +62,12 @@ struct sim_server {
 
 struct sim_family {
     unsigned count;
-    bool replicated, taken_offline;
+    bool replicated, taken_offline, reconfigured, patching;
+    bool has_history; /* the cluster began with format 4 */
+    bool unproved;    /* a promotion or a new member had no proof, so data may be retained */
+    bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
+    uint32_t acknowledged_of[SIM_WRITERS]; /* each writer's last acknowledged row, even if lost */
+    void (*on_record)(struct sim_world *world, const struct hf_state *state); /* of any journal */
     uint8_t required; /* replicated: every commit must wait for so many */
     struct sim_member member[HF_MEMBERS_MAX];
     struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
@@ -78,6 +86,7 @@ struct sim_family {
 bool sim_log_within(const struct sim_log *log, const struct sim_log *whole);
 void sim_log_cut(struct sim_log *log, uint32_t rows);
 uint32_t sim_log_rows(const struct sim_log *log);
+void sim_add_row(struct sim_member *member);
 bool sim_is_member(const struct sim_world *world, uint16_t instance);
 /* The node whose server a copy on node n reaches by the root's address, and which member that is.
  */
@@ -88,6 +97,15 @@ void sim_family_work(struct sim_world *world);
 void sim_family_tick(struct sim_world *world);
 /* The array of the primary forgets its last rows; nothing of it runs. */
 void sim_array_lies(struct sim_world *world, uint16_t i);
+
+/* check_replication.c */
+uint8_t sim_member_slots(const struct hf_state *state, uint8_t set);
+struct sim_stored_rule sim_stored_rule(const struct sim_world *world, const struct hf_state *state);
+/* Each running primary must meet the rule of every state that the cluster could restart with. */
+void sim_check_stored_rules(struct sim_world *world);
+void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log);
+/* The member is about to be rewound or rebuilt without an administrator's command. */
+void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
 
 /* family_steps.c. Begin: true = that was all. */
 bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);

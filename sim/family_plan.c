@@ -234,8 +234,9 @@ static void make(struct sim_world *world, struct run *run, uint64_t root)
     run->family.count = root > 1 && nodes > 2 && sim_chance(&rng, 350) ? 3 : 2;
     bool watchdog = sim_chance(&rng, 500);
     for (uint8_t n = 0; n < SIM_NODES; n++) {
-        world->node[n].config.speaks =
-            root < 2 || root % 4 == 0 ? HF_FORMAT_SECOND : HF_FORMAT_THIRD;
+        world->node[n].config.speaks = root < 2 || root % 4 == 0 ? HF_FORMAT_SECOND
+                                       : root % 8 == 3           ? HF_FORMAT_THIRD
+                                                                 : HF_FORMAT_FOURTH;
         world->node[n].watchdog = watchdog;
     }
     world->first = sim_bit(nodes) - 1;

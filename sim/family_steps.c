@@ -26,6 +26,18 @@ static uint16_t source_at(const struct sim_world *world, uint8_t n, uint16_t i)
                                                                         : hf_copy_leader(state, i);
 }
 
+/* Why a driver leaves the member's data as it is, or 0. */
+static uint64_t refusal(const struct sim_family *family, uint8_t n, uint16_t i, uint16_t primary)
+{
+    const struct sim_member *member = &family->member[i];
+    uint8_t data = family->server[n][i].data;
+    if (data == HF_DATA_DISCARD || sim_log_within(&member->log, &family->member[primary].log))
+        return 0;
+    if (member->unmanaged)
+        return HF_SAID_UNMANAGED;
+    return data == HF_DATA_COMPARE ? HF_SAID_FORKED : 0;
+}
+
 /* Returns true for a survey. A rewind or a build destroys the old data before it has the new. */
 static bool member_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
@@ -40,12 +52,25 @@ static bool member_begins(struct sim_world *world, uint8_t n, const struct hf_ac
         return true;
     }
     if (!server->made && member->edition != server->edition &&
-        sim_source_of(world, n, i, &of) != HF_NODE_NONE) {
+        sim_source_of(world, n, i, &of) != HF_NODE_NONE && server->data != HF_DATA_COMPARE &&
+        !refusal(world->family, n, i, of)) {
+        if (server->data != HF_DATA_DISCARD)
+            sim_check_discard(world, i, of);
         member->half = true;
         member->log.count = 0;
         member->edition = 0;
     }
     return false;
+}
+
+static void enforce(struct sim_world *world, struct sim_server *server, uint8_t awaited,
+                    uint8_t slack)
+{
+    if (server->unmanaged || (server->awaited == awaited && server->slack == slack))
+        return;
+    server->awaited = awaited;
+    server->slack = slack;
+    sim_check_stored_rules(world);
 }
 
 static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
@@ -59,7 +84,8 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
         return;
     }
     server->id = action->id;
-    server->told = action->copy.awaited;
+    server->told = sim_member_slots(hf_core_state(world->node[n].core), action->copy.awaited);
+    server->told_slack = action->copy.slack;
     server->next_source = source_at(world, n, action->instance);
     server->said = UINT32_MAX;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
@@ -71,7 +97,7 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     if (action->copy.role != HF_COPY_PRIMARY)
         return;
     if (sim_chance(&world->rng, 600)) {
-        server->awaited = server->told;
+        enforce(world, server, server->told, server->told_slack);
         sim_family_work(world);
     }
     strike(world);
@@ -92,6 +118,8 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     if (action->step != HF_STEP_ENGINE_START && action->step != HF_STEP_PROMOTE)
         return false;
     server->main = action->copy;
+    server->main.awaited =
+        sim_member_slots(hf_core_state(world->node[n].core), action->copy.awaited);
     server->survey_id = 0;
     server->edition = copy_at(world, n, i)->edition;
     server->data = copy_at(world, n, i)->data;
@@ -122,7 +150,7 @@ static void check_source_stopped(struct sim_world *world, uint16_t i)
     }
 }
 
-static bool was_asked_for(const struct hf_state *state, uint16_t i)
+static uint16_t promotion_reason(const struct hf_state *state, uint16_t i)
 {
     for (uint64_t k = state->history_count; k > 0 && k + HF_HISTORY_MAX > state->history_count;
          k--) {
@@ -130,10 +158,10 @@ static bool was_asked_for(const struct hf_state *state, uint16_t i)
         uint16_t why = record->reason.code;
         if (record->type == HF_CHANGE_COPY && record->instance == i &&
             (why == HF_REASON_PROMOTED || why == HF_REASON_PROMOTED_UNSAFE ||
-             why == HF_REASON_SITE_PROMOTED))
-            return why != HF_REASON_PROMOTED;
+             why == HF_REASON_PROMOTED_UNPROVED || why == HF_REASON_SITE_PROMOTED))
+            return why;
     }
-    return false;
+    return HF_REASON_PROMOTED;
 }
 
 static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
@@ -142,7 +170,8 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_member *member = &family->member[i];
     struct sim_server *server = &family->server[n][i];
     server->role = HF_COPY_PRIMARY;
-    server->awaited = server->main.awaited;
+    server->unmanaged = member->unmanaged = false;
+    enforce(world, server, server->main.awaited, server->main.slack);
     if (member->edition || server->term > family->term)
         member->writer = ++family->writers;
     member->edition = 0;
@@ -153,7 +182,10 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
         family->member[k].precious = false;
     if (!family->replicated)
         check_source_stopped(world, i);
-    if (member->accepted && was_asked_for(hf_core_state(world->node[n].core), i)) {
+    uint16_t why = promotion_reason(hf_core_state(world->node[n].core), i);
+    family->unproved |= why != HF_REASON_PROMOTED;
+    if (why == HF_REASON_PROMOTED_UNPROVED ? family->damaged
+                                           : member->accepted && why != HF_REASON_PROMOTED) {
         family->acknowledged = member->log;
         family->excused = server->term;
     } else if (!sim_log_within(&family->acknowledged, &member->log)) {
@@ -186,9 +218,11 @@ static void start_copy(struct sim_world *world, struct sim_pending *pending)
         return;
     }
     bool own = !copy->edition && copy->log.count && server->data != HF_DATA_DISCARD &&
-               server->data != HF_DATA_REWIND;
+               server->data != HF_DATA_REWIND && server->data != HF_DATA_COMPARE;
     if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
         refuse(world, pending, 0);
+    } else if (refusal(family, pending->node, i, of)) {
+        refuse(world, pending, HF_SAID_FORKED);
     } else if (own && (server->data != HF_DATA_ADOPT ||
                        !sim_log_within(&copy->log, &family->member[of].log))) {
         refuse(world, pending, HF_SAID_FOREIGN);
@@ -206,16 +240,21 @@ static void start_member(struct sim_world *world, struct sim_pending *pending)
     uint16_t i = pending->instance, of = 0;
     const struct sim_server *server = &world->family->server[pending->node][i];
     struct sim_member *member = &world->family->member[i];
-    if (member->edition == server->edition || (server->data == HF_DATA_ADOPT && !member->half)) {
+    if (member->edition == server->edition ||
+        (server->data == HF_DATA_ADOPT && !member->half && !member->unmanaged)) {
         member->edition = server->edition;
     } else if (server->made) {
         refuse(world, pending, member->half ? HF_SAID_LOG_GONE : HF_SAID_FORKED);
     } else if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
         refuse(world, pending, 0);
+    } else if (refusal(world->family, pending->node, i, of)) {
+        refuse(world, pending, refusal(world->family, pending->node, i, of));
     } else {
+        if (server->data != HF_DATA_DISCARD)
+            sim_check_discard(world, i, of);
         member->log = world->family->member[of].log;
         member->edition = server->edition;
-        member->half = member->log_gone = false;
+        member->half = member->log_gone = member->unmanaged = false;
     }
 }
 
@@ -281,12 +320,16 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     const struct sim_family *family = world->family;
     struct sim_server *server = &world->family->server[n][i];
     uint64_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
-    server->awaited = server->told;
+    enforce(world, server, server->told, server->told_slack);
     said |= family->primary_says;
-    for (unsigned k = 0; k < family->count; k++) {
-        uint32_t has = sim_log_rows(&family->member[k].log);
-        bool streams = server->connected >> k & 1, awaited = server->awaited >> k & 1;
-        if (!server->pending || (streams && has >= server->pending))
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
+    for (unsigned k = 0; k < count; k++) {
+        uint16_t slot = members[k];
+        uint32_t has = sim_log_rows(&family->member[slot].log);
+        bool streams = server->connected >> slot & 1, awaited = server->awaited >> slot & 1;
+        bool progresses = family->replicated && family->member[slot].slow && slot % 2;
+        if ((!server->pending && !server->slack) || (streams && has >= rows))
             server->kept_up_us[k] = world->now;
         if (streams && has + 5 >= rows)
             said |= HF_SAID_NEAR(k);
@@ -294,7 +337,8 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
                         (server->said != UINT32_MAX && server->said & HF_SAID_PROVED(k))))
             said |= HF_SAID_PROVED(k);
         if (awaited && world->now >= server->kept_up_us[k] + SILENT_US)
-            said = (said | HF_SAID_SILENT(k)) & ~HF_SAID_NEAR(k);
+            said = (said | (streams && progresses ? HF_SAID_LAGS(k) : HF_SAID_SILENT(k))) &
+                   ~HF_SAID_NEAR(k);
     }
     return said | (family->site_serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
 }
@@ -341,9 +385,15 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
         !sim_disk_hangs(world, n, leader))
         answer(world, n, server->source_id,
                sim_disk_seen(world, n, leader) ? HF_STEP_OK : HF_STEP_DISK_IO, 0, 0);
-    if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id ||
-        !sim_server_runs(world, n, i))
+    if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id)
         return;
+    if (!sim_server_runs(world, n, i) || (server->unmanaged && server->role == HF_COPY_PRIMARY)) {
+        if (core->local[i].copy.said & HF_SAID_IN_FORCE && core->state.instances[i].maintenance) {
+            server->said = 0;
+            answer(world, n, server->id, HF_STEP_OK, 0, 0);
+        }
+        return;
+    }
     server->source = server->next_source;
     uint64_t said =
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);

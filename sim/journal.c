@@ -1,5 +1,5 @@
 /* journal.c - a node's own disk: what was given to it, and the prefix that survives a power cut. */
-#include "world.h"
+#include "family.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,11 @@ static void add(struct sim_world *world, uint8_t n, const uint8_t *bytes, uint32
     }
     const struct hf_state *state = hf_core_state(world->node[n].core);
     journal->records[journal->count++] = (struct sim_record){
-        sim_keep(world, bytes, length), length, part, parts, state->epoch, state->index};
+        sim_keep(world, bytes, length), length, part, parts, state->epoch, state->index,
+        sim_stored_rule(world, state)};
+    sim_check_stored_rules(world);
+    if (world->family && world->family->on_record)
+        world->family->on_record(world, state);
 }
 
 static void sync_later(struct sim_world *world, uint8_t n, uint64_t mark, uint64_t delay)

@@ -118,7 +118,9 @@ static void primary_commits_alone(struct sim_world *world, unsigned variant)
     struct server server = enter(world, variant);
     struct sim_family *family = world->family;
     struct sim_server *manual = &family->server[server.before.owner][server.i];
-    manual->id = manual->awaited = family->required = 0;
+    manual->unmanaged = true;
+    pass(world, 300); /* the restart */
+    manual->awaited = manual->slack = family->required = 0;
     for (unsigned k = 0; k < family->count; k++)
         family->member[k].cut = k != server.i;
     pass(world, 3000);
@@ -174,8 +176,12 @@ static void older_format_refuses(struct sim_world *world, unsigned variant)
 
 static void run_on_both(struct sim_world *world, sim_family_story *story, unsigned variant)
 {
-    const struct sim_layout layout = {
-        .nodes = 3, .members = 3, .required = 1, .preferred = 2, .holder = 1};
+    const struct sim_layout layout = {.nodes = 3,
+                                      .members = 3,
+                                      .required = 1,
+                                      .preferred = 2,
+                                      .holder = 1,
+                                      .quorum = variant % 3};
     sim_saved_forget(world);
     sim_replicated_boot(world, &layout, variant);
     sim_replicated_build(world);
@@ -183,7 +189,7 @@ static void run_on_both(struct sim_world *world, sim_family_story *story, unsign
         story(world, variant);
     if (!world->violation[0])
         sim_replicated_finish(world);
-    if (!world->violation[0]) /* these clusters use format 3 */
+    if (!world->violation[0]) /* these clusters use format 3 or 4 */
         sim_family_tell(world, story, (4 * variant + 3) * SIM_FAMILY_ALIKE + variant);
 }
 

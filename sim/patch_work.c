@@ -89,7 +89,8 @@ static void begin(struct sim_patch *patch, uint8_t n)
     struct sim_patch_node *own = &patch->node[n];
     const struct hf_state *state = hf_core_state(world->node[n].core);
     own->step = (uint8_t)hf_patch_step_now(&state->patch);
-    if (own->step == HF_PATCH_UPDATING || own->step == HF_PATCH_REBOOTING || own->seen.running)
+    if (!patch->unchecked &&
+        (own->step == HF_PATCH_UPDATING || own->step == HF_PATCH_REBOOTING || own->seen.running))
         check_alone(patch, n);
     own->seen = (struct hf_patch_seen){.run = state->patch.begun_ms,
                                        .order = state->patch.order,
@@ -172,7 +173,8 @@ void sim_patch_run(struct sim_patch *patch, uint64_t for_us)
         sim_run(world, world->now + (for_us < slice ? for_us : slice));
         for (uint8_t n = 0; n < world->nodes && !world->violation[0]; n++) {
             look(patch, n);
-            check_node(patch, n);
+            if (!patch->unchecked)
+                check_node(patch, n);
         }
     } while (world->now < until && !world->violation[0]);
 }

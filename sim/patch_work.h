@@ -40,6 +40,7 @@ struct sim_patch {
     uint8_t package;             /* enum sim_package: what the repository has */
     uint64_t down_us[SIM_NODES]; /* without power or daemon since; 0 = it has both */
     uint64_t last_id;
+    bool unchecked;     /* the world has faults and commands that these checkers do not expect */
     bool cut_at_update; /* all power goes in the moment in which the next update begins */
 };
 

@@ -8,6 +8,7 @@
  *
  * What was written down, KNOWN, is tried first: looking through all seeds before it takes minutes.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/planted.h"
@@ -144,6 +145,13 @@ static const struct directed {
     {HF_PLANT_PROMOTED_FOLLOWS, sim_replicated_stories},
     {HF_PLANT_MISSED_RING_IGNORED, sim_replicated_stories},
     {HF_PLANT_ANY_MEMBER_ELECTED, sim_replicated_stories},
+    {HF_PLANT_ONE_VOTE_ELECTS, sim_replicated_stories},
+    {HF_PLANT_ADDED_BEFORE_DURABLE, sim_replicated_stories},
+    {HF_PLANT_RELEASED_UNPROVED, sim_replicated_stories},
+    {HF_PLANT_LAGGING_STAYS_SAFE, sim_replicated_stories},
+    {HF_PLANT_ASYNCHRONOUS_AWAITED, sim_replicated_stories},
+    {HF_PLANT_REWOUND_WITHOUT_PROOF, sim_replicated_stories},
+    {HF_PLANT_LATER_PROOF_COUNTS, sim_replicated_stories},
     {HF_PLANT_FURTHEST_IGNORED, sim_replicated_stories},
     {HF_PLANT_RESTARTED_TRUSTED, sim_replicated_stories},
     {HF_PLANT_CRASHED_PRIMARY_TRUSTED, sim_replicated_stories},
@@ -249,6 +257,25 @@ static bool find(struct sim_world *world, const struct plant *plant, FILE *updat
     return true;
 }
 
+/* How many random seeds it takes to detect each fault of a replicated instance without a story. */
+static int measure(struct sim_coverage *coverage, unsigned seeds)
+{
+    struct sim_world *world = sim_world_new();
+    world->coverage = coverage;
+    for (unsigned p = 0; p < PLANTS; p++) {
+        for (unsigned d = 0; d < DIRECTED; d++) {
+            if (directed[d].fault != plants[p].fault || directed[d].world != sim_replicated_stories)
+                continue;
+            hf_planted = plants[p].fault;
+            unsigned took = sim_replicated_hunt(world, seeds);
+            printf("%-24s %s%u seeds\n", plants[p].name, took ? "" : "more than ",
+                   took ? took : seeds);
+        }
+    }
+    sim_world_free(world);
+    return 0;
+}
+
 static const struct plant *named(const char *name)
 {
     for (unsigned p = 0; p < PLANTS; p++) {
@@ -277,6 +304,8 @@ static bool all_named(int argc, char **argv)
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
+    if (argc == 3 && !strcmp(argv[1], "measure"))
+        return measure(&coverage, (unsigned)strtoul(argv[2], NULL, 10));
     const struct plant *only = argc == 3 && !strcmp(argv[1], "clean") ? named(argv[2]) : NULL;
     bool clean = only || is(argc, argv, "clean"), update = is(argc, argv, "update");
     bool all = argc == 1 || update;

@@ -3,21 +3,33 @@
 
 #include <string.h>
 
+#include "core/maintenance.h"
+#include "core/replication/rule.h"
+
+void sim_replicated_member(struct hf_spec *spec, uint16_t i)
+{
+    struct hf_instance_spec *one = &spec->instances[i];
+    char name[16];
+    (void)snprintf(name, sizeof(name), i ? "pg@db%u" : "pg", i);
+    sim_spec_instance(spec, i, name);
+    memset(&one->disks[0], 0, sizeof(one->disks[0]));
+    one->disk_count = 0;
+    one->storage = HF_STORAGE_REPLICATED;
+    one->copies.follows = i > 0;
+    one->possible = sim_bit(i) >> 1;
+    one->failure.retry_ms = 60000;
+}
+
 static void configure(struct hf_spec *spec, const struct sim_layout *layout)
 {
     for (uint16_t i = 0; i <= layout->members; i++) {
-        struct hf_instance_spec *one = &spec->instances[i];
-        char name[16];
-        (void)snprintf(name, sizeof(name), i ? "pg@db%u" : "pg", i);
-        sim_spec_instance(spec, i, name);
-        memset(&one->disks[0], 0, sizeof(one->disks[0]));
-        one->disk_count = 0;
-        one->storage = HF_STORAGE_REPLICATED;
-        one->copies.follows = i > 0;
-        one->possible = i ? sim_bit(i - 1U) : sim_bit(layout->members) - 1;
-        one->failure.retry_ms = 60000;
+        sim_replicated_member(spec, i);
+        spec->instances[i].copies.asynchronous = i && i == layout->asynchronous;
+        spec->instances[i].copies.never_promoted = i && i == layout->never_promoted;
     }
     struct hf_instance_spec *group = &spec->instances[0];
+    group->possible = sim_bit(layout->members) - 1;
+    group->copies.quorum = layout->quorum;
     group->copies.required = layout->required;
     group->copies.preferred = layout->preferred;
     group->preferred_count = 1;
@@ -37,14 +49,15 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
 {
     static struct sim_family family;
     sim_world_reset(world, seed + 1, layout->nodes, false);
-    family = (struct sim_family){.replicated = true, .count = layout->members + 1U};
+    family = (struct sim_family){
+        .replicated = true, .count = layout->members + 1U, .has_history = !layout->old_format};
     world->family = &family;
     if (layout->holder) {
         family.acknowledged = (struct sim_log){.count = 1, .part = {{.end = 5}}};
         family.member[layout->holder].log = family.acknowledged;
     }
     for (uint8_t n = 0; n < SIM_NODES; n++) {
-        world->node[n].config.speaks = HF_FORMAT_THIRD;
+        world->node[n].config.speaks = layout->old_format ? HF_FORMAT_THIRD : HF_FORMAT_FOURTH;
         world->node[n].watchdog = seed % 3 == 2;
     }
     world->first = sim_bit(layout->nodes) - 1;
@@ -55,37 +68,30 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
     configure(world->spec, layout);
 }
 
+static unsigned least(unsigned a, unsigned b)
+{
+    return a < b ? a : b;
+}
+
+/* The rule in force must be the configured one, as far as the members' roles allow. */
 bool sim_replicated_is_whole(struct sim_world *world)
 {
     if (sim_member(world) == HF_NODE_NONE)
         return false;
     const struct hf_state *state = sim_state_of(world);
-    unsigned safe = 0;
+    unsigned safe = 0, candidates = 0, required = state->spec.instances[0].copies.required;
     for (uint16_t i = 1; i < state->instance_end; i++) {
         const struct hf_instance_state *one = &state->instances[i];
         if (one->phase != HF_ONLINE || !sim_server_runs(world, one->owner, i))
             return false;
         safe += one->copy.stand == HF_STAND_SAFE && one->copy.proof == HF_PROOF_HOLDS;
+        candidates += one->copy.role == HF_COPY_FOLLOWS && hf_copy_may_vote(state, i);
     }
-    return !hf_copy_is_vacant(state, 0) && safe == hf_copy_wanted(state, 0);
-}
-
-/* Takes back only what an administrator did during the run. */
-static void undo_commands(struct sim_world *world)
-{
-    uint8_t n = sim_member(world);
-    if (n == HF_NODE_NONE)
-        return;
-    const struct hf_state *state = sim_state_of(world);
-    bool offline = false;
-    for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
-        offline |= !state->instances[i].wanted && world->family->taken_offline;
-    for (uint8_t m = 0; m < (uint8_t)world->nodes; m++) {
-        if (state->nodes[m].drained)
-            (void)sim_ask(world, n, HF_VERB_RESUME, HF_INSTANCE_NONE, m, NULL);
-    }
-    if (offline)
-        (void)sim_ask(world, n, HF_VERB_ONLINE, 0, HF_NODE_NONE, NULL);
+    unsigned needed = least(hf_rule_configured(state, 0), candidates);
+    return !hf_copy_is_vacant(state, 0) && !hf_in_maintenance(state, 0) &&
+           state->patch.state != HF_PATCH_RUNNING &&
+           safe == least(hf_copy_wanted(state, 0), candidates) &&
+           hf_rule_for_commits(state, 0).needed == (needed > required ? needed : required);
 }
 
 static void expect_whole(struct sim_world *world)
@@ -93,8 +99,8 @@ static void expect_whole(struct sim_world *world)
     for (unsigned second = 0; second < 300 && !world->violation[0]; second++) {
         uint64_t commits = world->family->commits;
         if (second % 5 == 0)
-            undo_commands(world);
-        sim_run(world, world->now + SIM_S);
+            sim_replicated_administer(world, second >= 100 && second % 50 == 0);
+        sim_replicated_pass(world, SIM_S);
         if (sim_replicated_is_whole(world) && world->family->commits > commits)
             return;
     }
@@ -110,13 +116,18 @@ void sim_replicated_build(struct sim_world *world)
     world->family->required = world->spec->instances[0].copies.required;
 }
 
-void sim_replicated_finish(struct sim_world *world)
+void sim_replicated_heal(struct sim_world *world)
 {
     sim_heal(world);
     for (uint16_t i = 0; i < (uint16_t)world->family->count; i++) {
         struct sim_member *member = &world->family->member[i];
         member->cut = member->slow = member->gone = false;
     }
+}
+
+void sim_replicated_finish(struct sim_world *world)
+{
+    sim_replicated_heal(world);
     expect_whole(world);
 }
 
@@ -127,6 +138,18 @@ void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old)
     sim_power_off(world, (uint8_t)(i - 1));
     sim_log_cut(&member->log, sim_log_rows(&member->log) / 2);
     member->writer = ++world->family->writers;
-    member->restored = true;
+    member->restored = world->family->damaged = true;
     world->disk[i].stamp = old ? 1 : world->disk[i].stamp;
+}
+
+void sim_replicated_promote_by_hand(struct sim_world *world, uint16_t i)
+{
+    struct sim_member *member = &world->family->member[i];
+    sim_trace(world, "FAULT member %u is promoted by hand", i);
+    sim_power_off(world, (uint8_t)(i - 1));
+    member->writer = ++world->family->writers;
+    member->edition = 0;
+    member->unmanaged = world->family->damaged = true;
+    sim_add_row(member);
+    world->family->acknowledged_of[member->writer % SIM_WRITERS] = sim_log_rows(&member->log);
 }

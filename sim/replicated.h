@@ -10,23 +10,74 @@
 struct sim_layout {
     uint8_t nodes, members, required, preferred;
     uint8_t holder; /* the member that has a database at first; 0 = none */
-    bool witness_host, failback, neighbour;
+    bool witness_host, failback, neighbour, quorum;
+    bool old_format;                      /* the nodes begin with format 3 */
+    uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */
+};
+
+enum sim_command {
+    SIM_MOVE,
+    SIM_DRAIN,
+    SIM_RECOPY,
+    SIM_OFFLINE,
+    SIM_ONLINE,
+    SIM_RESTART,
+    SIM_PROMOTE,
+    SIM_FAILOVER,
+    SIM_MAINTENANCE,
+    SIM_PATCH,
+    SIM_REMOVE_MEMBER,
+    SIM_CHANGE_RULE,
+    SIM_CHANGE_ROLE,
+    SIM_COMMANDS
+};
+
+struct sim_story {
+    const char *name;
+    sim_family_story *tell;
+    struct sim_layout layout;
 };
 
 /* replicated.c */
+void sim_replicated_member(struct hf_spec *spec, uint16_t i);
 void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layout, uint64_t seed);
 /* Applies the configuration that the boot has prepared, and waits for the replicas. */
 void sim_replicated_build(struct sim_world *world);
 bool sim_replicated_is_whole(struct sim_world *world);
-/* Ends all faults. The instance must then recover without an administrator. */
+void sim_replicated_heal(struct sim_world *world);
+/* Ends all faults. The instance must then recover. */
 void sim_replicated_finish(struct sim_world *world);
 /* Powers the member's node off and takes rows away. The data stamp reveals only an old snapshot. */
 void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old);
 
+/* Powers the member's node off, and commits on its data without Holdfast. */
+void sim_replicated_promote_by_hand(struct sim_world *world, uint16_t i);
+
+/* replicated_admin.c */
+void sim_replicated_command(struct sim_world *world, enum sim_command command, uint16_t i,
+                            uint64_t which, bool begins);
+/* Lets time pass, during which a patch run continues. */
+void sim_replicated_pass(struct sim_world *world, uint64_t us);
+/* Undoes the run's commands. If recovery is overdue after damage to the data, promotes a member. */
+void sim_replicated_administer(struct sim_world *world, bool overdue);
+/* Only this member's node survives. It must serve after a forced quorum; then the others join. */
+void sim_replicated_lose_majority(struct sim_world *world, uint16_t i);
+
 /* replicated_faults.c */
-void sim_replicated_run(struct sim_world *world, uint64_t seed);
+#define SIM_BRANCHES 4U
+/* A branch repeats the seed up to one decision, and continues with other faults; 0 = none. If the
+ * run reached a new combination of states, returns the first of SIM_BRANCHES branches from there.
+ */
+uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch);
+/* One fault, and a second at one of the decisions that it causes. False beyond the last number. */
+bool sim_replicated_pair(struct sim_world *world, uint64_t number);
+/* Runs seeds in many clusters. Returns how many it took to find a violation, or 0. */
+unsigned sim_replicated_hunt(struct sim_world *world, unsigned seeds);
 
 /* replicated_stories.c: the stories, then seeds; returns how many went wrong. */
 unsigned sim_replicated_stories(struct sim_world *world);
+
+/* replicated_quorum.c; the last entry has no name. */
+extern const struct sim_story sim_quorum_stories[];
 
 #endif

@@ -1,15 +1,44 @@
 /* replicated_faults.c - the cluster and the faults that a seed draws for a replicated instance. */
 #include "replicated.h"
 
-/* Beside those of fault.h. */
-enum { DISK = SIM_F_KINDS, CUT, LAGS, LOG_GONE, SERVER, RESTORED, COMMAND, STRIKE };
+#include "core/hash.h"
+
+/* Beside those of fault.h. COMMAND is followed by the other values of enum sim_command. */
+enum {
+    DISK = SIM_F_KINDS,
+    CUT,
+    LAGS,
+    LOG_GONE,
+    SERVER,
+    RESTORED,
+    BY_HAND,
+    JOURNALS,
+    UPGRADE,
+    STRIKE,
+    COMMAND
+};
+
+#define BRANCH_FAULTS 2U
+#define FAULTS_MAX (SIM_FAMILY_FAULTS + BRANCH_FAULTS)
+#define PAIR_DECISIONS 6U
+#define COMBINATIONS (1U << 20)
+
+static const uint8_t kinds[] = {SIM_F_POWER, SIM_F_FREEZE,   SIM_F_PARTITION, CUT,
+                                SERVER,      SIM_F_DAEMON,   SIM_F_COROSYNC,  SIM_F_LINK,
+                                SIM_F_MOOD,  SIM_F_BLACKOUT, SIM_F_RING,      SIM_F_CLOCK,
+                                SIM_F_SLOW,  SIM_F_NETWORK,  SIM_F_SWITCH,    DISK,
+                                LAGS,        LOG_GONE,       RESTORED,        BY_HAND,
+                                JOURNALS,    UPGRADE,        STRIKE};
+#define COMMON_KINDS 5U /* the first ones are drawn more often */
+#define KINDS (sizeof(kinds) + SIM_COMMANDS)
 
 struct run {
-    struct sim_family saved;
     struct sim_layout layout;
-    struct sim_fault fault[SIM_FAMILY_FAULTS];
+    struct sim_fault fault[FAULTS_MAX];
+    uint32_t trigger[FAULTS_MAX]; /* the fault begins at this decision of the group; 0 = by time */
+    uint32_t decisions, novel; /* so far; and the first that led to a new combination of states */
+    uint64_t order, ends;
     uint8_t late; /* the node that returns last after a strike */
-    bool restored;
 };
 
 static struct sim_layout draw_layout(uint64_t cluster)
@@ -29,28 +58,29 @@ static struct sim_layout draw_layout(uint64_t cluster)
     layout.witness_host = layout.nodes == 2 && sim_chance(&rng, 750);
     layout.failback = sim_chance(&rng, 200);
     layout.neighbour = sim_chance(&rng, 150);
+    layout.old_format = sim_chance(&rng, 100);
+    if (layout.old_format || layout.members < 3)
+        return layout;
+    layout.quorum = sim_chance(&rng, 750);
+    if (sim_chance(&rng, 100))
+        layout.never_promoted = (uint8_t)sim_between(&rng, 1, layout.members);
+    else if (sim_chance(&rng, 100) && layout.required + 1 < layout.members)
+        layout.asynchronous = (uint8_t)sim_between(&rng, 1, layout.members);
     return layout;
 }
 
-static void command(struct sim_world *world, uint16_t i, uint64_t which)
+/* The guarantees cover one damaged member, while another member has every commit. */
+static void damage(struct sim_world *world, const struct sim_fault *fault)
 {
-    static const enum hf_verb verbs[] = {HF_VERB_MOVE,    HF_VERB_MOVE,  HF_VERB_MOVE,
-                                         HF_VERB_DRAIN,   HF_VERB_DRAIN, HF_VERB_RECOPY,
-                                         HF_VERB_OFFLINE, HF_VERB_ONLINE};
-    const struct run *run = world->user;
-    enum hf_verb verb = verbs[which % 8];
-    uint8_t n = sim_member(world);
-    uint16_t target = verb == HF_VERB_RECOPY || (verb == HF_VERB_OFFLINE && which & 8) ? i : 0;
-    /* `offline` and then `online` would accept the restored data. */
-    if (n == HF_NODE_NONE || (verb == HF_VERB_OFFLINE && run->restored))
+    const struct sim_family *family = world->family;
+    uint16_t i = (uint16_t)(fault->a + 1);
+    if (family->damaged || family->taken_offline || sim_member(world) == HF_NODE_NONE)
         return;
-    world->family->taken_offline |= verb == HF_VERB_OFFLINE;
-    if (verb == HF_VERB_OFFLINE && target)
-        world->family->required = 0;
-    sim_trace(world, "%s is asked: verb %u of %u, node %u", sim_node_name(world, n), verb, target,
-              i);
-    (void)sim_ask(world, n, verb, verb == HF_VERB_DRAIN ? HF_INSTANCE_NONE : target,
-                  (uint8_t)(i - 1), NULL);
+    if (fault->kind == RESTORED && sim_replicated_is_whole(world) && !family->reconfigured)
+        sim_replicated_restore(world, i, fault->b & 1 || !family->has_history);
+    if (fault->kind == BY_HAND && !family->member[i].half &&
+        hf_copy_leader(sim_state_of(world), 0) != i)
+        sim_replicated_promote_by_hand(world, i);
 }
 
 /* `a` counts nodes from the primary's when the fault begins. */
@@ -65,12 +95,25 @@ static void aim(struct sim_world *world, struct sim_fault *fault)
     /* The tiebreak cannot notice a pause during which the node's clock stops. */
     if (fault->kind == SIM_F_FREEZE && run->layout.witness_host)
         fault->b = 0;
-    if (fault->kind != RESTORED)
-        return;
-    fault->kind = SIM_F_POWER;
-    if (fault == run->fault) { /* later, this might be the only member with every commit */
-        run->restored = true;
-        sim_replicated_restore(world, (uint16_t)(fault->a + 1), true);
+    if (fault->kind == RESTORED || fault->kind == BY_HAND) {
+        damage(world, fault);
+        fault->kind = SIM_F_POWER;
+    }
+}
+
+/* Each node gets the new version at its next daemon start. */
+static void upgrade(struct sim_world *world, uint8_t first, bool begins)
+{
+    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
+        const struct sim_node *node = &world->node[n];
+        if (node->config.speaks == HF_FORMAT_FOURTH || (n == first) != begins)
+            continue;
+        sim_version(world, n, HF_FORMAT_FOURTH);
+        world->family->unproved = true; /* format 3 has not recorded its promotions */
+        if (node->daemon && !node->frozen) {
+            sim_daemon_kill(world, n);
+            sim_daemon_start(world, n);
+        }
     }
 }
 
@@ -87,15 +130,22 @@ static void inject(struct sim_world *world, const struct sim_fault *fault, bool 
     member->gone = fault->kind == DISK ? begins : member->gone;
     member->cut = fault->kind == CUT ? begins : member->cut;
     member->slow = fault->kind == LAGS ? begins : member->slow;
+    if (fault->kind >= COMMAND)
+        sim_replicated_command(world, (enum sim_command)(fault->kind - COMMAND), i, fault->b,
+                               begins);
+    if (fault->kind == UPGRADE)
+        upgrade(world, (uint8_t)fault->a, begins);
     if (!begins)
         return;
-    member->log_gone |= fault->kind == LOG_GONE && member->edition && !run->restored;
+    member->log_gone |= fault->kind == LOG_GONE && member->edition && !world->family->damaged;
     if (fault->kind == DISK)
         member->errors_us = world->now + (fault->b & 1 ? 20 * SIM_S : 0);
     if (fault->kind == SERVER && !world->node[fault->a].frozen)
         sim_engine_exit(world, (uint8_t)fault->a, i);
-    if (fault->kind == COMMAND)
-        command(world, i, fault->b);
+    for (unsigned n = 0; fault->kind == JOURNALS && n < world->nodes; n++) {
+        if (n != fault->a && world->node[n].journal.busy_until < world->now + fault->lasts)
+            world->node[n].journal.busy_until = world->now + fault->lasts;
+    }
     if (fault->kind == STRIKE) {
         world->family->strike_in = 1 + (unsigned)(fault->b % 4);
         run->late = fault->b >> 8 & 3;
@@ -116,83 +166,163 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
     inject(world, &run->fault[index], !end);
 }
 
-static struct sim_fault draw_fault(struct sim_rng *rng)
+static void schedule(struct sim_world *world, struct run *run, unsigned f, uint64_t at)
 {
-    static const uint8_t kinds[] = {SIM_F_POWER,
-                                    SIM_F_POWER,
-                                    SIM_F_POWER,
-                                    SIM_F_FREEZE,
-                                    SIM_F_FREEZE,
-                                    SIM_F_DAEMON,
-                                    SIM_F_COROSYNC,
-                                    SIM_F_PARTITION,
-                                    SIM_F_PARTITION,
-                                    SIM_F_LINK,
-                                    SIM_F_MOOD,
-                                    SIM_F_BLACKOUT,
-                                    SIM_F_RING,
-                                    SIM_F_CLOCK,
-                                    SIM_F_SLOW,
-                                    SIM_F_NETWORK,
-                                    SIM_F_SWITCH,
-                                    DISK,
-                                    CUT,
-                                    CUT,
-                                    LAGS,
-                                    LOG_GONE,
-                                    SERVER,
-                                    SERVER,
-                                    RESTORED,
-                                    RESTORED,
-                                    COMMAND,
-                                    COMMAND,
-                                    COMMAND,
-                                    COMMAND,
-                                    STRIKE,
-                                    STRIKE};
-    struct sim_fault fault = {.kind = kinds[sim_between(rng, 0, sizeof(kinds) - 1)]};
+    struct sim_fault *fault = &run->fault[f];
+    if (fault->kind == RESTORED || fault->kind == BY_HAND) /* this outlasts failure detection */
+        fault->lasts += 2 * SIM_S;
+    sim_at(world, at, SIM_EV_FAULT, 0, 0, f, 0);
+    sim_at(world, at + fault->lasts, SIM_EV_FAULT, 0, 0, f, 1);
+    run->ends = run->ends > at + fault->lasts ? run->ends : at + fault->lasts;
+}
+
+/* The sum does not depend on the order of the members. */
+static bool is_new_combination(const struct sim_world *world, const struct hf_state *state)
+{
+    static bool reached[COMBINATIONS];
+    uint64_t sum = state->instances[0].copy.slack;
+    for (unsigned i = 1; i < world->family->count; i++) {
+        const struct hf_copy_state *copy = &state->instances[i].copy;
+        const uint8_t facts[] = {copy->role, copy->stand, copy->turn, copy->data,
+                                 copy->history.unproved};
+        sum += hf_hash(0, facts, sizeof(facts));
+    }
+    bool known = reached[sum % COMBINATIONS];
+    reached[sum % COMBINATIONS] = true;
+    return !known;
+}
+
+/* A triggered fault begins while the decision is being delivered, synced or carried out. */
+static void on_record(struct sim_world *world, const struct hf_state *state)
+{
+    struct run *run = world->user;
+    if (state->instances[0].copy.order <= run->order)
+        return;
+    run->order = state->instances[0].copy.order;
+    run->decisions++;
+    for (unsigned i = 1; i < world->family->count; i++) /* the promoted server may never start */
+        world->family->unproved |= state->instances[i].reason.code == HF_REASON_PROMOTED_UNPROVED ||
+                                   state->instances[i].reason.code == HF_REASON_PROMOTED_UNSAFE;
+    if (world->calm)
+        return;
+    if (is_new_combination(world, state) && !run->novel)
+        run->novel = run->decisions;
+    for (unsigned f = 0; f < FAULTS_MAX; f++) {
+        if (run->trigger[f] == run->decisions)
+            schedule(world, run, f, world->now + (UINT64_C(1) << sim_between(&world->rng, 5, 18)));
+    }
+}
+
+static uint8_t kind_of(uint64_t number)
+{
+    return number < sizeof(kinds) ? kinds[number] : (uint8_t)(COMMAND + number - sizeof(kinds));
+}
+
+static struct sim_fault draw_fault(struct sim_rng *rng, uint64_t enabled)
+{
+    uint64_t number = 0;
+    do
+        number = sim_between(rng, 0, (sim_chance(rng, 250) ? COMMON_KINDS : KINDS) - 1);
+    while (!(enabled >> number & 1));
+    struct sim_fault fault = {.kind = kind_of(number)};
     fault.a = sim_chance(rng, 400) ? 0 : sim_between(rng, 1, 4);
     fault.b = sim_random(rng) >> 16;
     fault.lasts = sim_between(rng, 50, sim_chance(rng, 500) ? 3000 : 16000) * SIM_MS;
-    if (fault.kind == RESTORED) /* restoring and booting a host outlasts failure detection */
-        fault.lasts += 2 * SIM_S;
     return fault;
 }
 
-static void begin(struct sim_world *world, struct run *run, uint64_t cluster)
-{
-    world->user = run;
-    world->on_fault = on_fault;
-    run->layout = draw_layout(cluster);
-    run->restored = false;
-    if (!world->trace && sim_saved_back(world, cluster + 1)) {
-        *world->family = run->saved;
-        return;
-    }
-    sim_replicated_boot(world, &run->layout, cluster);
-    sim_replicated_build(world);
-    run->saved = *world->family;
-    if (!world->violation[0])
-        sim_save(world, cluster + 1);
-}
-
-void sim_replicated_run(struct sim_world *world, uint64_t seed)
+static struct run *begin(struct sim_world *world, struct sim_layout layout, uint64_t cluster)
 {
     static struct run run;
-    struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
-    begin(world, &run, seed / SIM_FAMILY_ALIKE);
-    world->rng.state = seed * 0x94d049bb133111ebULL + 1;
-    uint64_t at = world->now, ends = at;
-    uint64_t count = sim_between(&rng, 2, sim_chance(&rng, 800) ? 4 : SIM_FAMILY_FAULTS);
-    uint64_t gap_ms = run.layout.witness_host ? 12000 : 5000; /* a tiebreak takes 7 s */
-    for (unsigned f = 0; f < count; f++) {
-        run.fault[f] = draw_fault(&rng);
-        at += sim_between(&rng, 0, sim_chance(&rng, 600) ? 1500 : gap_ms) * SIM_MS;
-        sim_at(world, at, SIM_EV_FAULT, 0, 0, f, 0);
-        sim_at(world, at + run.fault[f].lasts, SIM_EV_FAULT, 0, 0, f, 1);
-        ends = ends > at + run.fault[f].lasts ? ends : at + run.fault[f].lasts;
+    static struct sim_family saved;
+    run = (struct run){.layout = layout};
+    world->user = &run;
+    world->on_fault = on_fault;
+    if (!world->trace && sim_saved_back(world, cluster + 1)) {
+        *world->family = saved;
+    } else {
+        sim_replicated_boot(world, &run.layout, cluster);
+        sim_replicated_build(world);
+        saved = *world->family;
+        if (!world->violation[0])
+            sim_save(world, cluster + 1);
     }
-    sim_run(world, ends);
+    run.order = hf_core_state(world->node[0].core)->instances[0].copy.order;
+    world->family->on_record = on_record;
+    return &run;
+}
+
+static void play(struct sim_world *world, const struct run *run, uint64_t after_us)
+{
+    while (world->now < run->ends + after_us && !world->violation[0])
+        sim_replicated_pass(world, 100 * SIM_MS);
+}
+
+uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch)
+{
+    struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
+    struct run *run = begin(world, draw_layout(seed / SIM_FAMILY_ALIKE), seed / SIM_FAMILY_ALIKE);
+    world->rng.state = seed * 0x94d049bb133111ebULL + 1;
+    uint64_t at = world->now, enabled = UINT64_MAX;
+    uint64_t count = sim_between(&rng, 2, sim_chance(&rng, 600) ? 4 : SIM_FAMILY_FAULTS);
+    uint64_t gap_ms = run->layout.witness_host ? 12000 : 5000; /* a tiebreak takes 7 s */
+    for (uint64_t halvings = sim_between(&rng, 0, 3); halvings; halvings--)
+        enabled &= sim_random(&rng) | 1;
+    for (unsigned f = 0; f < count; f++) {
+        run->fault[f] = draw_fault(&rng, enabled);
+        if (f && sim_chance(&rng, 350)) {
+            run->trigger[f] = (uint32_t)sim_between(&rng, 1, UINT64_C(4) * f);
+            continue;
+        }
+        at += sim_between(&rng, 0, sim_chance(&rng, 600) ? 1500 : gap_ms) * SIM_MS;
+        schedule(world, run, f, at);
+    }
+    bool forced = sim_chance(&rng, 40) && run->layout.nodes > 2;
+    rng.state += branch * 0x9fb21c651e98df25ULL;
+    for (unsigned f = 0; branch && f < BRANCH_FAULTS; f++) {
+        run->fault[SIM_FAMILY_FAULTS + f] = draw_fault(&rng, UINT64_MAX);
+        run->trigger[SIM_FAMILY_FAULTS + f] = (uint32_t)(branch / SIM_BRANCHES + f);
+    }
+    play(world, run, seed % 2 * 3 * SIM_S);
+    if (!world->violation[0] && forced && world->family->has_history)
+        sim_replicated_lose_majority(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     if (!world->violation[0])
         sim_replicated_finish(world);
+    return (uint64_t)run->novel * SIM_BRANCHES;
+}
+
+bool sim_replicated_pair(struct sim_world *world, uint64_t number)
+{
+    static const struct sim_layout layout = {
+        .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true};
+    if (number >= PAIR_DECISIONS * (3 * KINDS) * (2 * KINDS))
+        return false;
+    struct run *run = begin(world, layout, 0);
+    world->rng.state = number * 0x94d049bb133111ebULL + 1;
+    run->trigger[1] = (uint32_t)(1 + number % PAIR_DECISIONS);
+    number /= PAIR_DECISIONS;
+    for (unsigned f = 2; f-- > 0; number /= 3 * KINDS)
+        run->fault[f] = (struct sim_fault){.kind = kind_of(number % KINDS),
+                                           .a = number / KINDS % 3,
+                                           .b = sim_random(&world->rng) >> 16,
+                                           .lasts = 7 * SIM_S};
+    schedule(world, run, 0, world->now);
+    play(world, run, 5 * SIM_S);
+    if (!world->violation[0])
+        sim_replicated_finish(world);
+    return true;
+}
+
+unsigned sim_replicated_hunt(struct sim_world *world, unsigned seeds)
+{
+    sim_saved_forget(world);
+    for (unsigned k = 0; k < seeds; k++) {
+        unsigned seed = k / 16 * SIM_FAMILY_ALIKE + k % 16;
+        (void)sim_replicated_run(world, seed, 0);
+        if (world->violation[0]) {
+            printf("     copies --replicated --seed %u: %s\n", seed, world->violation);
+            return k + 1;
+        }
+    }
+    return 0;
 }

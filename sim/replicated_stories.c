@@ -3,56 +3,9 @@
  * coincidences that seeds rarely draw. Member 1 on the first node starts as the primary.
  */
 #include "core/membership.h"
-#include "replicated.h"
+#include "replicated_story.h"
 
 #define VARIANTS 6U
-
-static void pass(struct sim_world *world, uint64_t ms)
-{
-    sim_run(world, world->now + ms * SIM_MS);
-}
-
-static const struct hf_instance_state *member(const struct sim_world *world, uint16_t i)
-{
-    return &sim_state_of(world)->instances[i];
-}
-
-static void expect(struct sim_world *world, bool holds, const char *what)
-{
-    if (!holds)
-        sim_violation(world, "I4: expected that %s", what);
-}
-
-/* Returns the primary, which must acknowledge commits after that time. */
-static uint16_t serves_after(struct sim_world *world, uint64_t ms)
-{
-    pass(world, ms);
-    uint64_t commits = world->family->commits;
-    pass(world, 1000);
-    expect(world, world->family->commits > commits, "commits are acknowledged");
-    return hf_copy_leader(sim_state_of(world), 0);
-}
-
-static void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t node)
-{
-    uint8_t n = sim_member(world);
-    uint64_t id = n == HF_NODE_NONE ? 0 : sim_ask(world, n, verb, i, node, NULL);
-    expect(world, sim_wait_reply(world, id, 10 * SIM_S), "the command is accepted");
-}
-
-/* Journals lose what they have not synced. */
-static void power_cycle(struct sim_world *world, uint64_t back)
-{
-    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
-        world->node[n].journal.count = world->node[n].journal.synced;
-        sim_power_off(world, n);
-    }
-    pass(world, 1000);
-    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
-        if (back & sim_bit(n))
-            sim_power_on(world, n);
-    }
-}
 
 static void primary_fails(struct sim_world *world, unsigned variant)
 {
@@ -180,9 +133,10 @@ static void pair_is_forced(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 2000) == left + 1, "the forced member serves");
     sim_power_on(world, 1 - left);
     pass(world, 20000);
-    expect(world, member(world, 2U - left)->copy.role == HF_COPY_KEPT,
-           "the other retains its data");
-    ask(world, HF_VERB_RECOPY, 2U - left, HF_NODE_NONE);
+    expect(world, member(world, 2U - left)->copy.role == (left ? HF_COPY_KEPT : HF_COPY_FOLLOWS),
+           "a former primary retains its data, and a replica follows");
+    if (left)
+        ask(world, HF_VERB_RECOPY, 2U - left, HF_NODE_NONE);
 }
 
 static void planned_changes(struct sim_world *world, unsigned variant)
@@ -237,11 +191,7 @@ static void node_is_replaced(struct sim_world *world, unsigned variant)
     expect(world, sim_apply(world, world->spec), "the new node gets a member");
 }
 
-static const struct {
-    const char *name;
-    sim_family_story *tell;
-    struct sim_layout layout;
-} stories[] = {
+static const struct sim_story stories[] = {
 #define TRIO .nodes = 3, .members = 3, .required = 1, .holder = 1
 #define DUO .members = 2, .preferred = 1
     {"the primary fails", primary_fails, {TRIO, .preferred = 2}},
@@ -262,34 +212,37 @@ static const struct {
     {"a node is replaced", node_is_replaced, {TRIO, .preferred = 2}},
     {"failback", fails_back, {TRIO, .preferred = 2, .failback = true}},
     {"a member is replaced", member_is_replaced, {TRIO, .preferred = 2}},
+    {"quorum: the primary fails", primary_fails, {TRIO, .preferred = 2, .quorum = true}},
+    {"quorum: the furthest wins", furthest_wins, {TRIO, .preferred = 2, .quorum = true}},
+    {"quorum: a primary resumes", resumes_unaware, {TRIO, .preferred = 2, .quorum = true}},
+    {"quorum: planned changes", planned_changes, {TRIO, .preferred = 2, .quorum = true}},
+    {"quorum: a node is replaced", node_is_replaced, {TRIO, .preferred = 2, .quorum = true}},
+    {0},
 };
+
+static bool all_pass(struct sim_world *world, const struct sim_story *list)
+{
+    for (unsigned k = 0; list[k / VARIANTS].name; k++) {
+        const struct sim_story *story = &list[k / VARIANTS];
+        sim_replicated_boot(world, &story->layout, k);
+        sim_replicated_build(world);
+        if (!world->violation[0])
+            story->tell(world, k % VARIANTS);
+        if (!world->violation[0])
+            sim_replicated_finish(world);
+        if (world->violation[0]) {
+            printf("     %s (%u): %s\n", story->name, k % VARIANTS, world->violation);
+            return false;
+        }
+    }
+    return true;
+}
 
 unsigned sim_replicated_stories(struct sim_world *world)
 {
     sim_saved_forget(world);
-    for (unsigned k = 0; k < VARIANTS * sizeof(stories) / sizeof(stories[0]); k++) {
-        sim_replicated_boot(world, &stories[k / VARIANTS].layout, k);
-        sim_replicated_build(world);
-        if (!world->violation[0])
-            stories[k / VARIANTS].tell(world, k % VARIANTS);
-        if (!world->violation[0])
-            sim_replicated_finish(world);
-        if (world->violation[0]) {
-            printf("     %s (%u): %s\n", stories[k / VARIANTS].name, k % VARIANTS,
-                   world->violation);
-            return 1;
-        }
-    }
-    static const uint64_t regressions[] = {1228354916, 1228585277, 1232527858};
-    const uint64_t known = sizeof(regressions) / sizeof(regressions[0]);
-    for (uint64_t k = 0; k < 1024 + known && !world->violation[0]; k++) {
-        uint64_t drawn = k - known;
-        uint64_t seed = k < known ? regressions[k] : drawn / 16 * SIM_FAMILY_ALIKE + drawn % 16;
-        sim_replicated_run(world, seed);
-        if (world->violation[0])
-            printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,
-                   world->violation);
-    }
+    bool passed = all_pass(world, stories) && all_pass(world, sim_quorum_stories) &&
+                  !sim_replicated_hunt(world, world->hunting ? 20000 : 1024);
     sim_saved_forget(world);
-    return world->violation[0] != '\0';
+    return !passed;
 }

@@ -104,6 +104,7 @@ struct sim_record {
     uint32_t length;
     uint16_t part, parts;  /* of a snapshot; parts 0 = a decision */
     uint64_t epoch, index; /* of the state with it */
+    struct sim_stored_rule rule;
 };
 
 struct sim_journal {

@@ -1,0 +1,182 @@
+/*
+ * replicated_quorum.c - scripted cases for quorum commit, member roles and the data history.
+ * Member 1 on the first node starts as the primary.
+ */
+#include "core/replication/rule.h"
+#include "replicated_story.h"
+
+/* I15: as with unmanaged servers, commits continue while either replica works. */
+static void expect_no_pause(struct sim_world *world, uint64_t ms)
+{
+    for (; ms >= 500; ms -= 500) {
+        uint64_t commits = world->family->commits;
+        pass(world, 500);
+        if (world->family->commits == commits)
+            sim_violation(world, "I15: commits paused although a replica was working");
+    }
+}
+
+static void replicas_fail_in_turn(struct sim_world *world, unsigned variant)
+{
+    for (uint8_t i = 2; i <= 3; i++) {
+        struct sim_fault fault = {.kind = variant % 3 ? SIM_F_POWER : SIM_F_FREEZE, .a = i - 1U};
+        world->family->member[i].cut = variant % 3 == 2;
+        if (variant % 3 != 2)
+            sim_fault_start(world, &fault);
+        expect_no_pause(world, variant < 3 ? 2000 : 9000);
+        world->family->member[i].cut = false;
+        sim_fault_end(world, &fault);
+        expect_no_pause(world, 12000);
+    }
+}
+
+/* Member 3 then lacks acknowledged commits, but is still a voter. */
+static void lag_behind(struct sim_world *world, unsigned variant)
+{
+    world->family->member[3].cut = true;
+    pass(world, 1000 + 100 * variant);
+}
+
+static void two_nodes_fail(struct sim_world *world, unsigned variant)
+{
+    lag_behind(world, variant);
+    sim_power_off(world, 0);
+    sim_power_off(world, 1);
+    world->family->member[3].cut = false;
+    pass(world, 60000);
+    expect(world, hf_copy_is_vacant(sim_state_of(world), 0), "one vote of two elects nobody");
+    sim_power_on(world, (uint8_t)(variant % 2));
+    expect(world, serves_after(world, 30000) == 1 + variant % 2,
+           "the member with all commits wins");
+}
+
+static void nodes_fail_one_after_the_other(struct sim_world *world, unsigned variant)
+{
+    sim_power_off(world, 1);
+    pass(world, 3000 + 100 * variant);
+    sim_power_off(world, 0);
+    pass(world, 3000);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == 3, "the last replica is elected");
+}
+
+static void majority_is_lost(struct sim_world *world, unsigned variant)
+{
+    lag_behind(world, variant);
+    sim_replicated_lose_majority(world, 3);
+    sim_replicated_administer(world, false);
+    pass(world, 10000);
+    expect(world,
+           member(world, 1)->copy.role == HF_COPY_KEPT &&
+               member(world, 2)->copy.role == HF_COPY_KEPT,
+           "the returning members retain the lost commits");
+}
+
+/* The restored member wins while the only complete one is away. Then there is a switchover. */
+static void snapshot_wins(struct sim_world *world, unsigned variant)
+{
+    lag_behind(world, variant);
+    sim_replicated_restore(world, 2, false);
+    power_cycle(world, world->first & ~sim_bit(0));
+    world->family->member[3].cut = false;
+    uint16_t primary = serves_after(world, 45000);
+    if (variant % 2)
+        ask(world, HF_VERB_MOVE, 0, (uint8_t)(4 - primary));
+    pass(world, 10000);
+    sim_power_on(world, 0);
+    pass(world, 20000);
+    expect(world, member(world, 1)->copy.role == HF_COPY_KEPT, "the complete member is retained");
+}
+
+static void promoted_by_hand(struct sim_world *world, unsigned variant)
+{
+    power_cycle(world, 0);
+    sim_replicated_promote_by_hand(world, 3);
+    power_cycle(world, world->first);
+    (void)serves_after(world, 45000 + 100 * variant);
+    pass(world, 70000);
+    expect(world, member(world, 3)->copy.role == HF_COPY_KEPT, "the promoted member is retained");
+}
+
+static void failover_is_forced(struct sim_world *world, unsigned variant)
+{
+    if (variant % 2)
+        lag_behind(world, variant);
+    world->family->member[2].cut = world->family->member[3].cut = true;
+    bool level = sim_log_within(&world->family->member[2].log, &world->family->member[3].log);
+    pass(world, 20000);
+    ask(world, HF_VERB_FAILOVER, 3, HF_NODE_NONE);
+    pass(world, 500);
+    world->family->member[2].cut = world->family->member[3].cut = false;
+    expect(world, serves_after(world, 3000) == (level ? 3 : 2),
+           "the named replica wins unless it lacks commits");
+}
+
+static void rule_changes(struct sim_world *world, unsigned variant)
+{
+    for (unsigned turn = 0; turn < 2; turn++) {
+        world->spec->instances[0].copies.quorum = turn;
+        expect(world, sim_apply(world, world->spec), "the rule can be changed");
+        (void)serves_after(world, 6000 + 100 * variant);
+        expect(world, sim_replicated_is_whole(world) && member(world, 0)->copy.slack == turn,
+               "the new rule is in force");
+    }
+}
+
+static void dies_in_maintenance(struct sim_world *world, unsigned variant)
+{
+    ask(world, HF_VERB_MAINTENANCE_ON, 0, HF_NODE_NONE);
+    pass(world, 1000 + 2000 * variant);
+    sim_power_off(world, 0);
+    pass(world, 20000);
+    ask(world, HF_VERB_MAINTENANCE_OFF, 0, HF_NODE_NONE);
+    expect(world, serves_after(world, 5000) != 1, "a replica takes over");
+}
+
+static void asynchronous_member(struct sim_world *world, unsigned variant)
+{
+    sim_power_off(world, 1);
+    pass(world, 10000 + 100 * variant);
+    expect(world, member(world, 3)->copy.stand == HF_STAND_OUT, "commits never wait for it");
+}
+
+/* It is the preferred owner, and later the only replica. */
+static void never_promoted_member(struct sim_world *world, unsigned variant)
+{
+    uint16_t primary = serves_after(world, 1000 + 100 * variant);
+    expect(world, primary != 1, "the database is created on another member");
+    sim_power_off(world, (uint8_t)(primary - 1));
+    expect(world, serves_after(world, 3000) == 5 - primary, "the third member takes over");
+}
+
+static void priority_returns(struct sim_world *world, unsigned variant)
+{
+    uint8_t near = variant % 2 ? 2 : 3;
+    world->spec->instances[0].preferred[world->spec->instances[0].preferred_count++] = near - 1;
+    expect(world, sim_apply(world, world->spec), "the priority can be changed");
+    pass(world, 5000);
+    world->family->member[near].cut = true;
+    (void)serves_after(world, 5000);
+    world->family->member[near].cut = false;
+    pass(world, 40000);
+    expect(world, hf_rule_for_commits(sim_state_of(world), 0).members == 1U << near,
+           "commits wait only for the preferred replica again");
+}
+
+#define TRIO .members = 3, .required = 1
+#define QUORUM TRIO, .preferred = 2, .quorum = true
+
+const struct sim_story sim_quorum_stories[] = {
+    {"replicas fail in turn", replicas_fail_in_turn, {QUORUM, .nodes = 3}},
+    {"two nodes fail together", two_nodes_fail, {QUORUM, .nodes = 5}},
+    {"two nodes fail in turn", nodes_fail_one_after_the_other, {QUORUM, .nodes = 5}},
+    {"the majority is lost", majority_is_lost, {QUORUM, .nodes = 3}},
+    {"a snapshot wins", snapshot_wins, {QUORUM, .nodes = 3}},
+    {"a member is promoted by hand", promoted_by_hand, {QUORUM, .nodes = 3}},
+    {"a failover is forced", failover_is_forced, {QUORUM, .nodes = 3}},
+    {"the rule changes", rule_changes, {QUORUM, .nodes = 3}},
+    {"the primary dies in maintenance mode", dies_in_maintenance, {QUORUM, .nodes = 3}},
+    {"an asynchronous member", asynchronous_member, {QUORUM, .nodes = 3, .asynchronous = 3}},
+    {"a never-promoted member", never_promoted_member, {QUORUM, .nodes = 3, .never_promoted = 1}},
+    {"the preferred replica returns", priority_returns, {TRIO, .nodes = 3, .preferred = 1}},
+    {0},
+};
