@@ -27,6 +27,8 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  */
 
 const COMMAND_MS = 900_000;
+/** A preview also depends on facts outside state.shape, such as paused replay, so it expires like the status. */
+const PREVIEW_MS = 3000;
 const UNFOLLOWED = /^(apply|patch|maintenance)/;
 const LISTED_MOST = 200;
 const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("action"));
@@ -46,7 +48,7 @@ class Deed {
     /** @param {Action} action */
     constructor(action) {
         this.action = action;
-        this.preview = new Question(action.verb, Infinity);
+        this.preview = new Question(action.verb, PREVIEW_MS);
     }
 }
 

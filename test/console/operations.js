@@ -183,11 +183,13 @@ export default {
         await go(page, "Overview");
         const onMember = (node, statement) => run(node, asUser("postgres", "psql", "-h", `/run/holdfast/orders@${node}`,
             "-p", "5440", "-c", statement));
+        await press(page, "Switch over to orders@db3");
+        await sees(page.getByRole("dialog"), "What clients will notice");
         await onMember("db3", "SELECT pg_wal_replay_pause()");
         await onMember("db1", "CREATE TABLE unapplied ()");
+        await sees(page.getByRole("dialog"), "WAL replay is paused");
         await page.locator("[data-member='orders@db3'] .badge.warn").getByText("replica").waitFor();
         await page.locator("[data-member='orders@db2'] .badge.good").waitFor();
-        await press(page, "Switch over to orders@db3");
         const behind = page.getByRole("dialog").getByText("orders@db3 is behind");
         await behind.waitFor();
         await browser.examine(page, "switchover-with-lag");
