@@ -81,6 +81,7 @@ def simulator(full: bool) -> Iterator[Job]:
         yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
         yield job("interrupted-prefixes", "worlds", "prefixes")
         yield job("small-worlds", "worlds", "small", 2)
+        yield Job("sim/model", ["sim/model/check"], counted=True)
     yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
     yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
