@@ -38,6 +38,14 @@ static bool exceeds_second_format(const struct hf_instance_spec *spec)
     return exceeds || has_new_layout(spec);
 }
 
+/* Older daemons would replace the instance's settings with a member's, instead of merging them. */
+static bool has_own_settings(const struct hf_spec *spec, const struct hf_instance_spec *one)
+{
+    return hf_spec_is_member(one) && one->engine.settings[0] &&
+           strcmp(one->engine.settings, spec->instances[one->copies.follows - 1].engine.settings) !=
+               0;
+}
+
 uint16_t hf_spec_format(const struct hf_spec *spec)
 {
     uint16_t needs = hf_table_needs(&hf_table_cluster_spec, &spec->cluster);
@@ -48,6 +56,8 @@ uint16_t hf_spec_format(const struct hf_spec *spec)
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         if (spec->instances[i].name[0] && exceeds_second_format(&spec->instances[i]))
             needs = later(needs, HF_FORMAT_THIRD);
+        if (spec->instances[i].name[0] && has_own_settings(spec, &spec->instances[i]))
+            needs = later(needs, HF_FORMAT_FOURTH);
         if (spec->instances[i].name[0])
             needs = later(needs, hf_table_needs(&hf_table_instance_spec, &spec->instances[i]));
     }

@@ -268,7 +268,8 @@ uint16_t hf_versions_for_now(const struct hf_spec *now, struct hf_spec *spec)
     }
     memcpy(spec->nodes, nodes, sizeof(nodes));
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (spec->instances[i].name[0] && !map_owners(&spec->instances[i], map))
+        if (spec->instances[i].name[0] && !map_owners(&spec->instances[i], map) &&
+            !hf_spec_is_member(&spec->instances[i]))
             orphan = i;
     }
     return orphan;
