@@ -6,14 +6,16 @@
 
 #include "base/pages.h"
 #include "cli/exits.h"
+#include "config/commit_rule.h"
 #include "config/config.h"
+#include "core/format.h"
 
 static int parse(const char *verb, const char *file_name, const char *text, size_t length,
-                 bool in_force, const struct hf_spec *current, struct hf_spec *spec,
-                 struct hf_config_errors *errors)
+                 bool in_force, uint16_t format, const struct hf_spec *current,
+                 struct hf_spec *spec, struct hf_config_errors *errors)
 {
     int r = in_force ? hf_config_parse_in_force(file_name, text, length, spec, errors)
-                     : hf_config_parse(file_name, text, length, current, spec, errors);
+                     : hf_config_parse_for(format, file_name, text, length, current, spec, errors);
     if (r == 0)
         return HF_EXIT_OK;
     if (r < 0) {
@@ -28,13 +30,14 @@ static int parse(const char *verb, const char *file_name, const char *text, size
 }
 
 static int spec_of(const char *verb, const char *file_name, const char *text, size_t length,
-                   bool in_force, const struct hf_spec *current, struct hf_spec **ret)
+                   bool in_force, uint16_t format, const struct hf_spec *current,
+                   struct hf_spec **ret)
 {
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     int code = HF_EXIT_REFUSED;
     if (spec && errors)
-        code = parse(verb, file_name, text, length, in_force, current, spec, errors);
+        code = parse(verb, file_name, text, length, in_force, format, current, spec, errors);
     else
         (void)fprintf(stderr, "holdfast %s: out of memory\n", verb);
     free(errors);
@@ -48,19 +51,19 @@ static int spec_of(const char *verb, const char *file_name, const char *text, si
 int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,
                     struct hf_spec **ret)
 {
-    return spec_of(verb, file_name, text, length, false, NULL, ret);
+    return spec_of(verb, file_name, text, length, false, 0, NULL, ret);
 }
 
 int hf_spec_of_change(const char *verb, const char *file_name, const char *text, size_t length,
                       const struct hf_spec *current, struct hf_spec **ret)
 {
-    return spec_of(verb, file_name, text, length, false, current, ret);
+    return spec_of(verb, file_name, text, length, false, HF_FORMAT_NEWEST, current, ret);
 }
 
 int hf_spec_as_it_is(const char *verb, const char *file_name, const char *text, size_t length,
                      struct hf_spec **ret)
 {
-    return spec_of(verb, file_name, text, length, true, NULL, ret);
+    return spec_of(verb, file_name, text, length, true, 0, NULL, ret);
 }
 
 int hf_spec_in_force(const char *verb, const char *text, struct hf_spec **ret)

@@ -20,7 +20,8 @@ int hf_spec_as_it_is(const char *verb, const char *file_name, const char *text, 
 #define HF_SPEC_IN_FORCE "the cluster's configuration"
 int hf_spec_in_force(const char *verb, const char *text, struct hf_spec **ret);
 
-/* hf_spec_of_text for a file that would replace `current`, which may be NULL. */
+/* hf_spec_of_text for a file that would replace `current`, which may be NULL. Sets the default
+ * commit rule, so the result must not be applied. */
 int hf_spec_of_change(const char *verb, const char *file_name, const char *text, size_t length,
                       const struct hf_spec *current, struct hf_spec **ret);
 

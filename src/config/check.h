@@ -24,6 +24,12 @@ void hf_check_names(struct hf_reader *r);
 /* A copy is like its source, and is kept apart from it and the others: that is added. */
 void hf_check_copies(struct hf_reader *r);
 
+/* check_member.c. `role` is the map with the role keys, and `yaml` the one with `engine`. */
+void hf_check_role(struct hf_reader *r, const struct hf_instance_spec *one,
+                   const struct hf_yaml *role);
+void hf_check_overrides(struct hf_reader *r, const struct hf_instance_spec *one,
+                        const struct hf_yaml *yaml);
+
 /* after has no circle; apart_from and together_with do not contradict each other. */
 void hf_check_relations(struct hf_reader *r);
 

@@ -86,6 +86,7 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
                  "be able to start while the other is down.\n"
                  "  Remove that entry.",
                  source->name);
+    hf_check_overrides(r, copy, r->instances[i]);
     keep_apart(r, i, root);
     for (unsigned other = 0; other < i; other++) {
         if (r->instances[other] && r->spec->instances[other].copies.follows == root + 1)
@@ -96,6 +97,7 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
 static void check_member(struct hf_reader *r, unsigned i)
 {
     const struct hf_instance_spec *one = &r->spec->instances[i];
+    hf_check_role(r, one, hf_yaml_get(r->instances[i], "copies"));
     if (one->companion_count)
         hf_fault(
             r, hf_check_at(r->instances[i], "companions"),
@@ -108,7 +110,21 @@ static void check_member(struct hf_reader *r, unsigned i)
                  "  Add `disks` to this instance.");
 }
 
-static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsigned prompt)
+/* Removing a node or forcing quorum can leave too few nodes. A file may describe that state. */
+static bool has_replicas_already(const struct hf_reader *r, const char *name, unsigned copies)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; r->current && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &r->current->instances[i];
+        count += one->name[0] && one->copies.follows &&
+                 strcmp(r->current->instances[one->copies.follows - 1].name, name) == 0;
+    }
+    return r->in_force ||
+           (r->current && count >= copies && hf_spec_nodes(r->current) == hf_spec_nodes(r->spec));
+}
+
+static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsigned prompt,
+                         unsigned synchronous)
 {
     const struct hf_instance_spec *source = &r->spec->instances[i];
     const struct hf_copies_spec *spec = &source->copies;
@@ -127,6 +143,12 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
             "copies.required is %u, but the number of non-delayed replicas in this cluster is %u.\n"
             "  Add an instance with `engine: {follows: %s}`, or lower copies.required.",
             spec->required, prompt, source->name);
+    else if (spec->required && (unsigned)spec->required + spec->asynchronous > synchronous)
+        hf_fault(
+            r, copies_at(r, i, "required"),
+            "copies.required is %u, but `synchronous: false` leaves too few replicas to wait for.\n"
+            "  Remove copies.synchronous, or lower copies.required.",
+            spec->required);
     if (spec->reader[0] && copies && !prompt)
         hf_fault(r, copies_at(r, i, "reader_address"),
                  "copies.reader_address needs a replica without copies.delay.\n"
@@ -148,12 +170,12 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
         hf_fault(r, r->instances[i],
                  "a primary needs a virtual IP address for its replicas to connect to.\n"
                  "  Add `address` to this instance.");
-    if (nodes && copies >= nodes && !r->in_force)
+    if (nodes && copies >= nodes && !has_replicas_already(r, source->name, copies))
         hf_fault(r, r->instances[i],
                  "the primary and its replicas need %u separate nodes, but the cluster has %u.\n"
                  "  Remove a replica, or add a node.",
                  copies + 1, nodes);
-    if (prompt && (spec->required || spec->preferred) && nodes == 2 && !r->in_force &&
+    if (synchronous && (spec->required || spec->preferred) && nodes == 2 && !r->in_force &&
         r->spec->cluster.witness_host[0])
         hf_fault(r, r->instances[i],
                  "synchronous replication is not supported with two nodes and a witness host: the "
@@ -175,6 +197,7 @@ static void check_rule(struct hf_reader *r, unsigned i)
 void hf_check_copies(struct hf_reader *r)
 {
     uint16_t copies[HF_INSTANCES_MAX] = {0}, prompt[HF_INSTANCES_MAX] = {0};
+    uint16_t synchronous[HF_INSTANCES_MAX] = {0};
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *one = &r->spec->instances[i];
         if (!r->instances[i] || !one->copies.follows)
@@ -185,6 +208,8 @@ void hf_check_copies(struct hf_reader *r)
         copies[one->copies.follows - 1]++;
         if (!one->copies.delay_ms)
             prompt[one->copies.follows - 1]++;
+        if (!one->copies.delay_ms && !one->copies.asynchronous)
+            synchronous[one->copies.follows - 1]++;
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         if (!r->instances[i] || r->spec->instances[i].copies.follows)
@@ -192,6 +217,6 @@ void hf_check_copies(struct hf_reader *r)
         hf_reader_enter(r, "instance", r->spec->instances[i].name);
         check_rule(r, i);
         if (!hf_spec_is_group(&r->spec->instances[i]))
-            check_source(r, i, copies[i], prompt[i]);
+            check_source(r, i, copies[i], prompt[i], synchronous[i]);
     }
 }

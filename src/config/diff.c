@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/secret.h"
 #include "config/kind.h"
+#include "config/replicated.h"
 
 /* The two versions of one entity, and where its changes go. */
 struct pair {
@@ -166,6 +167,7 @@ static void diff_keys(struct pair *pair, const struct hf_key *keys, const char *
         if (key->kind == HF_KIND_MAP)
             diff_keys(pair, key->keys, path);
         else if (key->kind != HF_KIND_NODES && key->kind != HF_KIND_INSTANCES &&
+                 key->kind != HF_KIND_MEMBERS &&
                  hf_key_applies(key, pair->from_engine | pair->to_engine))
             diff_value(pair, key, path);
     }
@@ -227,6 +229,27 @@ static void diff_instance(struct pair *pair, const struct hf_instance_spec *from
     diff_keys(pair, hf_instance_keys, "");
 }
 
+/* The other keys of a member are its instance's. */
+static void diff_member(struct pair *pair, const struct hf_instance_spec *from,
+                        const struct hf_instance_spec *to)
+{
+    struct hf_instance_spec *stated = malloc(2 * sizeof(*stated));
+    struct pair own = *pair;
+    if (stated) {
+        hf_member_stated(pair->from_spec, from, &stated[0]);
+        hf_member_stated(pair->to_spec, to, &stated[1]);
+        stated[0].copies.asynchronous = from->copies.asynchronous;
+        stated[1].copies.asynchronous = to->copies.asynchronous;
+        own.change.name = to->name;
+        own.from = &stated[0];
+        own.to = &stated[1];
+        own.from_engine = own.to_engine = HF_ENGINE_ANY;
+        diff_keys(&own, hf_member_keys, "");
+    }
+    pair->failed |= !stated || own.failed;
+    free(stated);
+}
+
 static void report_added(const struct pair *pair, const struct hf_instance_spec *to)
 {
     struct pair own = *pair;
@@ -252,6 +275,8 @@ static void diff_instances(struct pair *pair)
             report_added(pair, to);
         else if (to->name[0] && !hf_spec_is_member(to))
             diff_instance(pair, &pair->from_spec->instances[slot], to);
+        else if (to->name[0])
+            diff_member(pair, &pair->from_spec->instances[slot], to);
     }
 }
 

@@ -47,7 +47,8 @@ static const char *effect_text(const struct hf_key *key)
 static void add_default(const struct walk *walk, const struct hf_key *key, const void *entity,
                         struct hf_strbuf *out)
 {
-    bool map = key->kind == HF_KIND_MAP || key->kind == HF_KIND_INSTANCES;
+    bool map =
+        key->kind == HF_KIND_MAP || key->kind == HF_KIND_INSTANCES || key->kind == HF_KIND_MEMBERS;
     if (key->required)
         return;
     if (key->varies)
@@ -67,8 +68,8 @@ static void add_engines(const struct hf_key *key, struct hf_strbuf *out)
 
 static void tell(struct walk *walk, const struct hf_key *key, const char *path, const void *entity)
 {
-    bool leaf =
-        key->kind != HF_KIND_MAP && key->kind != HF_KIND_NODES && key->kind != HF_KIND_INSTANCES;
+    bool leaf = key->kind != HF_KIND_MAP && key->kind != HF_KIND_NODES &&
+                key->kind != HF_KIND_INSTANCES && key->kind != HF_KIND_MEMBERS;
     struct hf_strbuf HF_STRBUF_CLEANUP value;
     struct hf_strbuf HF_STRBUF_CLEANUP fallback;
     struct hf_strbuf HF_STRBUF_CLEANUP engines;
@@ -132,6 +133,8 @@ int hf_config_keys(hf_config_key_fn *fn, void *userdata)
     tell_keys(walk, hf_node_keys, "", &walk->spec.nodes[0]);
     walk->section = "Instance keys, under `instances: NAME:`";
     tell_keys(walk, hf_instance_keys, "", &walk->spec.instances[0]);
+    walk->section = "Member keys, under `members: NODE:`";
+    tell_keys(walk, hf_member_keys, "", &walk->spec.instances[0]);
     walk->section = "Disk keys, in each entry of `disks`";
     tell_items(walk, hf_instance_keys, "disks", &walk->disk);
     walk->section = "Database keys, in each entry of `databases`";

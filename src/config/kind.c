@@ -101,6 +101,7 @@ static const struct hf_kind_row nested[] = {
     {HF_KIND_LIST, read_list, format_list, "list of maps"},
     {HF_KIND_NODES, NULL, NULL, "map of nodes"},
     {HF_KIND_INSTANCES, NULL, NULL, "map of instances"},
+    {HF_KIND_MEMBERS, NULL, NULL, "map of members"},
     {0},
 };
 

@@ -151,9 +151,9 @@ static void read_switch(struct hf_reader *r, const struct hf_key *key, const str
     if (!text)
         return;
     if (hf_word_in(strcasecmp, text, (const char *const[]){"true", "yes", "on", "y", NULL}))
-        store(key, entity, 1);
+        store(key, entity, !key->negated);
     else if (hf_word_in(strcasecmp, text, (const char *const[]){"false", "no", "off", "n", NULL}))
-        store(key, entity, 0);
+        store(key, entity, key->negated);
     else
         hf_fault(r, yaml,
                  "%s \"%.60s\" is not a Boolean value.\n"
@@ -165,7 +165,7 @@ static void format_switch(const struct hf_spec *spec, const struct hf_key *key, 
                           struct hf_strbuf *out)
 {
     (void)spec;
-    hf_strbuf_add(out, load(key, entity) ? "true" : "false");
+    hf_strbuf_add(out, (load(key, entity) != 0) != key->negated ? "true" : "false");
 }
 
 static void choice_fault(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml)

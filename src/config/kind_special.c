@@ -4,10 +4,9 @@
 #include <strings.h>
 
 #include "config/kind.h"
+#include "config/member_settings.h"
 #include "config/text.h"
 #include "config/unit.h"
-
-#define SETTINGS_COUNT_MAX 1024u /* the drivers reserve command line arguments for this many */
 
 /* A name of a setting: letters, digits, _ . -; so that " = " ends it. */
 static bool is_setting_name(const char *text)
@@ -83,11 +82,11 @@ static void read_settings(struct hf_reader *r, const struct hf_key *key, const s
                  r->engine->advice.example ? r->engine->advice.example : key->example);
         return;
     }
-    if (yaml->count > SETTINGS_COUNT_MAX) {
+    if (yaml->count > HF_SETTINGS_COUNT_MAX) {
         hf_fault(r, yaml,
                  "%s has %u entries; the maximum is %u.\n"
                  "  Move some settings to the server's own configuration file.",
-                 r->path, yaml->count, SETTINGS_COUNT_MAX);
+                 r->path, yaml->count, HF_SETTINGS_COUNT_MAX);
         return;
     }
     /* In my.cnf a name alone enables an option, so only an explicit null omits a setting. */

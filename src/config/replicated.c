@@ -9,14 +9,57 @@
 
 #include "base/match.h"
 #include "config/check.h"
+#include "config/member_settings.h"
 #include "config/replicated.h"
 #include "core/format.h"
 
 #define RETRY_MS 60000U
+#define PER_MEMBER "a role is set for one member, under `members: {NODE: {...}}`"
 
 static unsigned count_members(const struct hf_spec *spec, const struct hf_instance_spec *instance)
 {
     return (unsigned)__builtin_popcountll(hf_spec_possible(spec, instance));
+}
+
+const struct hf_instance_spec *hf_member_find(const struct hf_spec *spec,
+                                              const struct hf_instance_spec *group, unsigned node)
+{
+    char name[2 * HF_NAME_MAX];
+    (void)snprintf(name, sizeof(name), "%s@%s", group->name, spec->nodes[node].name);
+    uint16_t i = hf_spec_find_instance(spec, name);
+    return i == HF_INSTANCE_NONE ? NULL : &spec->instances[i];
+}
+
+void hf_member_stated(const struct hf_spec *spec, const struct hf_instance_spec *member,
+                      struct hf_instance_spec *ret)
+{
+    memset(ret, 0, sizeof(*ret));
+    if (!member)
+        return;
+    ret->copies = member->copies;
+    ret->copies.asynchronous &= !member->copies.delay_ms;
+    (void)snprintf(ret->engine.settings, sizeof(ret->engine.settings), "%s",
+                   hf_settings_own(spec, member));
+}
+
+/* Numbers of members, including the primary. Candidates are synchronous and can be promoted. */
+struct roles {
+    unsigned all, delayed, synchronous, candidates;
+};
+
+static struct roles count_roles(const struct hf_spec *spec, const struct hf_instance_spec *group)
+{
+    struct roles roles = {0};
+    for (uint64_t nodes = hf_spec_possible(spec, group); nodes; nodes &= nodes - 1) {
+        const struct hf_instance_spec *member =
+            hf_member_find(spec, group, (unsigned)__builtin_ctzll(nodes));
+        bool synchronous = !member || !member->copies.asynchronous;
+        roles.all++;
+        roles.delayed += member && member->copies.delay_ms;
+        roles.synchronous += synchronous;
+        roles.candidates += synchronous && !(member && member->copies.never_promoted);
+    }
+    return roles;
 }
 
 void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
@@ -24,9 +67,9 @@ void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance
 {
     if (!hf_spec_is_group(instance))
         return;
-    bool spare = count_members(spec, instance) > 2;
-    defaults->copies.required = spare ? 1 : 0;
-    defaults->copies.preferred = spare ? 2 : 1;
+    struct roles roles = count_roles(spec, instance);
+    defaults->copies.required = roles.synchronous > 2 ? 1 : 0;
+    defaults->copies.preferred = roles.candidates > 2 ? 2 : 1;
     defaults->failure.retry_ms = RETRY_MS;
 }
 
@@ -83,7 +126,9 @@ static void check_keys(struct hf_reader *r, unsigned i)
         {one->apart_count, "apart_from", "apart_from", "a member runs on every possible owner"},
         {one->together_count, "together_with", "together_with",
          "a member runs on every possible owner"},
-        {one->copies.delay_ms, "copies", "copies.delay", "any member can become the primary"},
+        {one->copies.delay_ms, "copies", "copies.delay", PER_MEMBER},
+        {one->copies.asynchronous, "copies", "copies.synchronous", PER_MEMBER},
+        {one->copies.never_promoted, "copies", "copies.promote", PER_MEMBER},
         {one->copies.patience_ms, "copies", "copies.patience", "there is no array to wait for"},
         {one->copies.site[0] || one->copies.site_copy, "copies", "copies.site",
          "replication to another cluster needs shared disks"},
@@ -112,11 +157,35 @@ static void check_count(struct hf_reader *r, unsigned i)
                  "the instance would have %u members; the maximum is %u.\n"
                  "  List the nodes that hold its data in `owners: {possible: [...]}`.",
                  count, HF_COPIES_MAX);
-    else if (count && instance->copies.required >= count)
+}
+
+/* Removing a node or forcing quorum can leave too few members. A file may describe that state. */
+static void check_roles(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *group = &r->spec->instances[i],
+                                  *before = existing(r, group->name);
+    struct roles roles = count_roles(r->spec, group),
+                 had = before ? count_roles(r->current, before) : roles;
+    if (!roles.all || (before && !memcmp(&roles, &had, sizeof(roles)) &&
+                       group->copies.required <= before->copies.required &&
+                       !strcmp(group->copies.reader, before->copies.reader)))
+        return;
+    if (!roles.candidates)
+        hf_fault(r, hf_check_at(r->instances[i], "members"),
+                 "no member can be the primary.\n"
+                 "  Leave at least one member without `synchronous: false`, `promote: false` and "
+                 "`delay`.");
+    else if (group->copies.required >= roles.synchronous)
         hf_fault(r, hf_check_at(r->instances[i], "copies"),
-                 "copies.required is %u, but the number of replicas is %u.\n"
+                 "copies.required is %u, but the number of replicas is %u%s.\n"
                  "  Lower copies.required, or add a possible owner.",
-                 instance->copies.required, count - 1);
+                 group->copies.required, roles.synchronous - 1,
+                 roles.synchronous < roles.all ? ", not counting asynchronous and delayed ones"
+                                               : "");
+    else if (group->copies.reader[0] && roles.delayed && roles.delayed + 1 == roles.all)
+        hf_fault(r, hf_check_at(r->instances[i], "copies"),
+                 "copies.reader_address needs a replica without a delay.\n"
+                 "  Add a possible owner, or remove the key.");
 }
 
 static bool overlaps(const char *a, const char *b)
@@ -159,12 +228,58 @@ static void derive_member(struct hf_instance_spec *member, const struct hf_insta
     memset(member->network_name, 0, sizeof(member->network_name));
     memset(member->databases, 0, member->database_count * sizeof(member->databases[0]));
     memset(member->preferred, 0, sizeof(member->preferred));
+    memset(member->engine.settings, 0, strlen(member->engine.settings));
     memset(&member->copies, 0, sizeof(member->copies));
     member->database_count = member->preferred_count = 0;
     member->priority = hf_spec_priority(group);
     member->priority_stated = true;
     member->failback = HF_FAILBACK_NEVER;
     member->ship = HF_SHIP_NO;
+}
+
+static void read_member(struct hf_reader *r, struct hf_instance_spec *member,
+                        const struct hf_yaml *yaml)
+{
+    hf_reader_enter(r, "instance", member->name);
+    r->engine = hf_engine(member->engine.type);
+    r->engine_is = r->engine->is;
+    hf_read_map(r, hf_member_keys, yaml, member);
+    hf_check_role(r, member, yaml);
+    hf_check_overrides(r, member, yaml);
+    member->copies.asynchronous |= member->copies.delay_ms > 0;
+    hf_reader_enter(r, "instance", r->spec->instances[member->copies.follows - 1].name);
+}
+
+static void check_member_names(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *group = &r->spec->instances[i];
+    const struct hf_yaml *map = hf_yaml_get(r->instances[i], "members");
+    if (!map)
+        return;
+    if (group->storage != HF_STORAGE_REPLICATED) {
+        hf_fault(r, map,
+                 "`members` needs `storage: replicated`.\n"
+                 "  On shared disks, set a replica's role under its own `copies`.");
+        return;
+    }
+    if (map->type != HF_YAML_MAP) {
+        hf_fault(
+            r, map,
+            "members must be a map from node names to roles, such as {db3: {promote: false}}.\n"
+            "  To choose the nodes, use owners.possible.");
+        return;
+    }
+    for (const struct hf_yaml *entry = map->first; entry; entry = entry->next) {
+        uint8_t node = hf_spec_find_node(r->spec, entry->key->text);
+        if (node == HF_NODE_NONE || !(hf_spec_possible(r->spec, group) >> node & 1))
+            hf_fault(r, entry->key,
+                     "members: \"%.60s\" is not a possible owner of this instance.\n"
+                     "  Use the name of a member's node, or remove the entry.",
+                     entry->key->text);
+        else if (hf_yaml_get(map, entry->key->text) != entry)
+            hf_fault(r, entry->key, "members: \"%.60s\" appears twice.\n  Remove the duplicate.",
+                     entry->key->text);
+    }
 }
 
 static void add_member(struct hf_reader *r, unsigned i, unsigned node)
@@ -188,15 +303,22 @@ static void add_member(struct hf_reader *r, unsigned i, unsigned node)
     derive_member(member, group);
     member->copies.follows = (uint16_t)(i + 1);
     member->possible = UINT64_C(1) << node;
+    const struct hf_yaml *own =
+        hf_yaml_get(hf_yaml_get(r->instances[i], "members"), r->spec->nodes[node].name);
+    if (own)
+        read_member(r, member, own);
 }
 
 void hf_expand_replicated(struct hf_reader *r)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *group = &r->spec->instances[i];
-        if (!r->instances[i] || group->storage != HF_STORAGE_REPLICATED)
+        if (!r->instances[i])
             continue;
         hf_reader_enter(r, "instance", group->name);
+        check_member_names(r, i);
+        if (group->storage != HF_STORAGE_REPLICATED)
+            continue;
         apply_defaults(r, i);
         check_keys(r, i);
         if (!r->in_force)
@@ -209,5 +331,8 @@ void hf_expand_replicated(struct hf_reader *r)
         for (unsigned k = 0; nodes && k < HF_COPIES_MAX && !r->errors->count;
              k++, nodes &= nodes - 1)
             add_member(r, i, (unsigned)__builtin_ctzll(nodes));
+        apply_defaults(r, i); /* again, now that the roles are known */
+        if (!r->in_force)
+            check_roles(r, i);
     }
 }

@@ -1,4 +1,4 @@
-/* replicated.h - the defaults of `storage: replicated`, which depend on the number of members. */
+/* replicated.h - the defaults of `storage: replicated`, which depend on the members. */
 #ifndef HF_CONFIG_REPLICATED_H
 #define HF_CONFIG_REPLICATED_H
 
@@ -9,5 +9,14 @@ void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance
                             struct hf_instance_spec *defaults);
 
 bool hf_replicated_allows_quorum(const struct hf_instance_spec *instance);
+
+/* What cluster.yaml states under `members` for a member, which may be NULL: only the fields of
+ * hf_member_keys, without the values that follow from others. */
+void hf_member_stated(const struct hf_spec *spec, const struct hf_instance_spec *member,
+                      struct hf_instance_spec *ret);
+
+/* The member of a replicated instance on that node, or NULL. */
+const struct hf_instance_spec *hf_member_find(const struct hf_spec *spec,
+                                              const struct hf_instance_spec *group, unsigned node);
 
 #endif

@@ -57,6 +57,7 @@ enum hf_kind {
     HF_KIND_LIST,      /* a list of maps, each an item of stride bytes: keys */
     HF_KIND_NODES,     /* the map of nodes */
     HF_KIND_INSTANCES, /* the map of instances */
+    HF_KIND_MEMBERS,   /* the map of a replicated instance's members (replicated.c) */
 };
 
 struct hf_key;
@@ -72,8 +73,9 @@ struct hf_key {
     bool shown; /* stands in the sample file although it is not required */
     size_t offset;
     size_t size;
-    int64_t min; /* numbers: range of the stored value; a stored value below min is "not stated" */
-    int64_t max; /* numbers; list, relation: entries at most */
+    int64_t min;  /* numbers: range of the stored value; a stored value below min is "not stated" */
+    int64_t max;  /* numbers; list, relation: entries at most */
+    bool negated; /* switch: the field stores the opposite */
     bool unlimited;       /* number: `unlimited` is a value, stored as the largest of the field */
     size_t stated_offset; /* number: `auto` is a value; a bool there says that it is not that */
     const char *const *choices; /* ends with NULL */
@@ -94,7 +96,8 @@ struct hf_key {
 extern const struct hf_key hf_cluster_keys[];
 extern const struct hf_key hf_node_keys[];
 extern const struct hf_key hf_instance_keys[];
-extern const struct hf_key hf_copies_keys[];
+extern const struct hf_key hf_disk_keys[];
+extern const struct hf_key hf_copies_keys[], hf_member_keys[];
 extern const struct hf_key hf_shipping_keys[], hf_marks_keys[]; /* schema_shipping.c */
 
 /* The key of a table, NULL = unknown. */

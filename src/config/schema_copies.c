@@ -1,4 +1,4 @@
-/* The keys of `copies`. */
+/* The keys of `copies` and `members`. */
 #include "config/schema.h"
 
 #define COPIES(field) HF_FIELD(hf_instance_spec, copies.field)
@@ -12,6 +12,7 @@ const struct hf_key hf_copies_keys[] = {
      .kind = HF_KIND_CHOICE,
      COPIES(quorum),
      .choices = commit_names,
+     .unset = "all",
      .varies = "quorum for a new replicated PostgreSQL instance with three or more members, "
                "otherwise all",
      .engines = HF_CAN_COPY,
@@ -60,12 +61,29 @@ const struct hf_key hf_copies_keys[] = {
      .example = "30s",
      .doc = "time to wait for the primary's failed storage to recover before a synchronized "
             "replica is promoted. If unset, an I/O error ends the wait immediately"},
+    {.name = "synchronous",
+     .kind = HF_KIND_SWITCH,
+     COPIES(asynchronous),
+     .negated = true,
+     .unset = "true",
+     .engines = HF_CAN_COPY,
+     .example = "false",
+     .doc = "whether commits may wait for this replica on shared disks. An asynchronous replica is "
+            "never promoted automatically"},
+    {.name = "promote",
+     .kind = HF_KIND_SWITCH,
+     COPIES(never_promoted),
+     .negated = true,
+     .unset = "true",
+     .engines = HF_CAN_COPY,
+     .example = "false",
+     .doc = "whether a failover or switchover may promote this replica. If false, commits wait for "
+            "it only when copies.required needs it"},
     {.name = "delay",
      .kind = HF_KIND_DURATION,
      COPIES(delay_ms),
      .min = SECOND,
      .max = 14 * 24 * (int64_t)HOUR,
-     .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
      .engines = HF_COPIES_FAR,
      .example = "1h",
@@ -96,5 +114,53 @@ const struct hf_key hf_copies_keys[] = {
      .example = "true",
      .doc = "whether this instance starts as a replica of the remote instance at copies.site. Set "
             "it at the disaster recovery site"},
+    {0},
+};
+
+static const struct hf_key member_engine_keys[] = {
+    {.name = "settings",
+     .kind = HF_KIND_SETTINGS,
+     HF_FIELD(hf_instance_spec, engine.settings),
+     .effect = HF_EFFECT_NEXT_START,
+     .unset = "none",
+     .example = "{work_mem: 256MB}",
+     .doc = "settings that are merged over the instance's engine.settings, also while this member "
+            "is the primary"},
+    {0},
+};
+
+const struct hf_key hf_member_keys[] = {
+    {.name = "synchronous",
+     .kind = HF_KIND_SWITCH,
+     COPIES(asynchronous),
+     .negated = true,
+     .unset = "true",
+     .engines = HF_CAN_COPY,
+     .example = "false",
+     .doc = "whether commits may wait for this member. An asynchronous replica is never promoted "
+            "automatically"},
+    {.name = "promote",
+     .kind = HF_KIND_SWITCH,
+     COPIES(never_promoted),
+     .negated = true,
+     .unset = "true",
+     .engines = HF_CAN_COPY,
+     .example = "false",
+     .doc = "whether a failover or switchover may promote this replica. If false, commits wait for "
+            "it only when copies.required needs it"},
+    {.name = "delay",
+     .kind = HF_KIND_DURATION,
+     COPIES(delay_ms),
+     .min = SECOND,
+     .max = 14 * 24 * (int64_t)HOUR,
+     .unset = "none",
+     .engines = HF_COPIES_FAR,
+     .example = "1h",
+     .doc = "time by which this replica delays applying commits. A delayed replica is never "
+            "promoted automatically"},
+    {.name = "engine",
+     .kind = HF_KIND_MAP,
+     .keys = member_engine_keys,
+     .doc = "this member's database server"},
     {0},
 };

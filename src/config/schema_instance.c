@@ -2,7 +2,6 @@
 #include "config/schema.h"
 
 #define INSTANCE(field) HF_FIELD(hf_instance_spec, field)
-#define DISK(field) HF_FIELD(hf_disk_spec, field)
 #define CHECK(field) HF_FIELD(hf_check_spec, field)
 #define COMPANION(field) HF_FIELD(hf_companion_spec, field)
 #define DATABASE(field) HF_FIELD(hf_database_spec, field)
@@ -10,7 +9,6 @@
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
-static const char *const fs_names[] = {"ext4", "xfs", "nfs", NULL};
 static const char *const storage_names[] = {"shared", "replicated", NULL};
 static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
@@ -113,42 +111,6 @@ static const struct hf_key engine_keys[] = {
      .unset = "none",
      .example = "heartbeat/redis",
      .doc = "OCF resource agent as provider/type"},
-    {0},
-};
-
-static const struct hf_key disk_keys[] = {
-    {.name = "device",
-     .kind = HF_KIND_VOLUME,
-     .required = true,
-     DISK(device),
-     .unset = "none",
-     .example = "/dev/disk/by-id/wwn-0x6001405a11ce0001",
-     .doc = "LUN, partition, logical volume (/dev/VG/LV) or NFS export (HOST:/PATH); the name must "
-            "be the same on all nodes and after every boot"},
-    {.name = "mount",
-     .kind = HF_KIND_PATH,
-     DISK(mount),
-     .unset = "not mounted",
-     .example = "/srv/msgbox",
-     .doc = "mount point"},
-    {.name = "options",
-     .kind = HF_KIND_OPTIONS,
-     DISK(options),
-     .unset = "none",
-     .example = "noatime",
-     .doc = "mount options, separated by commas"},
-    {.name = "type",
-     .kind = HF_KIND_CHOICE,
-     DISK(type),
-     .choices = fs_names,
-     .example = "ext4",
-     .doc = "file system type"},
-    {.name = "key_file",
-     .kind = HF_KIND_PATH,
-     DISK(key_file),
-     .unset = "not encrypted",
-     .example = "/etc/holdfast/msgbox.key",
-     .doc = "file on every possible owner that unlocks the device, which is encrypted with LUKS"},
     {0},
 };
 
@@ -443,7 +405,7 @@ const struct hf_key hf_instance_keys[] = {
      .shown = true,
      INSTANCE(disks),
      .max = HF_DISKS_MAX,
-     .keys = disk_keys,
+     .keys = hf_disk_keys,
      COUNT(disk_count),
      .stride = sizeof(struct hf_disk_spec),
      .effect = HF_EFFECT_OFFLINE,
@@ -534,6 +496,12 @@ const struct hf_key hf_instance_keys[] = {
      .keys = hf_copies_keys,
      .engines = HF_CAN_COPY,
      .doc = "replication to replicas in this cluster or at another site"},
+    {.name = "members",
+     .kind = HF_KIND_MEMBERS,
+     .keys = hf_member_keys,
+     .engines = HF_CAN_COPY,
+     .example = "{db3: {synchronous: false, promote: false}}",
+     .doc = "roles and settings of individual members of a replicated instance, by node name"},
     {.name = "ship",
      .kind = HF_KIND_CHOICE,
      INSTANCE(ship),

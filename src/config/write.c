@@ -17,6 +17,7 @@ struct writer {
     struct hf_cluster_spec cluster;
     struct hf_node_spec node;
     struct hf_instance_spec instance;
+    struct hf_instance_spec member; /* the one that is being written */
 };
 
 /* A list of maps, an item a line. */
@@ -75,6 +76,26 @@ static bool states_rule(const struct writer *w, const struct hf_instance_spec *i
            (w->format >= HF_FORMAT_FOURTH || hf_yaml_get(copies, "commit"));
 }
 
+static void write_members(struct writer *w, const struct hf_instance_spec *group)
+{
+    const char *heading = "    members:\n";
+    uint64_t nodes = hf_spec_is_group(group) ? hf_spec_possible(w->spec, group) : 0;
+    for (; nodes; nodes &= nodes - 1) {
+        unsigned node = (unsigned)__builtin_ctzll(nodes);
+        struct hf_strbuf HF_STRBUF_CLEANUP map;
+        hf_strbuf_init(&map);
+        hf_member_stated(w->spec, hf_member_find(w->spec, group, node), &w->member);
+        hf_format_map(w->spec, hf_member_keys, &w->member, &w->instance, HF_ENGINE_ANY, &map);
+        w->out->failed |= !hf_strbuf_ok(&map);
+        if (!map.length)
+            continue;
+        hf_strbuf_addf(w->out, "%s      ", heading);
+        hf_text_quote(w->out, w->spec->nodes[node].name);
+        hf_strbuf_addf(w->out, ": %s\n", map.data);
+        heading = "";
+    }
+}
+
 static void write_instance(struct writer *w, const struct hf_instance_spec *instance)
 {
     unsigned engine_is = hf_engine(instance->engine.type)->is;
@@ -88,6 +109,8 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
     for (const struct hf_key *key = hf_instance_keys; key->name; key++)
         if (key->kind == HF_KIND_LIST)
             write_list(w, key, instance);
+        else if (key->kind == HF_KIND_MEMBERS)
+            write_members(w, instance);
         else
             write_key(w, "    ", key, instance, &w->instance, engine_is);
 }

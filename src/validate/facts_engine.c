@@ -11,6 +11,7 @@
 #include "base/program.h"
 #include "base/theirs.h"
 #include "config/config.h"
+#include "config/member_settings.h"
 #include "validate/facts_impl.h"
 #include "validate/family.h"
 
@@ -231,17 +232,17 @@ static json_t *examine(const struct hf_facts_source *source, const struct hf_spe
     if (!own.engine.bindir[0])
         memcpy(own.engine.bindir, hf_source_of(spec, instance)->engine.bindir,
                sizeof(own.engine.bindir));
-    if (!own.engine.settings[0])
-        memcpy(own.engine.settings, hf_source_of(spec, instance)->engine.settings,
-               sizeof(own.engine.settings));
+    (void)hf_settings_merge(spec, instance, own.engine.settings);
     for (unsigned k = 0; k < HF_INSTANCES_MAX; k++)
         if (hf_are_kin(spec, instance, &spec->instances[k]) &&
             data_version(source, &spec->instances[k].engine, line, sizeof(line)))
             own.address[0] = '\0';
     for (unsigned k = 0; hf_spec_is_group(instance) && k < HF_INSTANCES_MAX; k++)
         if (hf_are_kin(spec, instance, &spec->instances[k]) &&
-            may_own(source, spec, &spec->instances[k]))
+            may_own(source, spec, &spec->instances[k])) {
             memcpy(own.name, spec->instances[k].name, sizeof(own.name)); /* the local server */
+            (void)hf_settings_merge(spec, &spec->instances[k], own.engine.settings);
+        }
     return source->engine(source->user, &own, source->until_ms);
 }
 

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 
 #include "base/size.h"
+#include "config/member_settings.h"
+#include "config/replicated.h"
 #include "validate/rules.h"
 
 #define MIB 1048576.0
@@ -45,8 +47,12 @@ static double takes(const struct hf_run *run, const struct hf_instance_spec *ins
     if (!memory->setting)
         return 0;
     const char *value = value_in(instance->degraded_settings, memory->setting);
+    const struct hf_instance_spec *member =
+        hf_spec_is_group(instance) ? hf_member_find(run->spec, instance, n) : NULL;
+    char settings[HF_SETTINGS_MAX];
+    (void)hf_settings_merge(run->spec, member ? member : instance, settings);
     if (!value)
-        value = value_in(instance->engine.settings, memory->setting);
+        value = value_in(settings, memory->setting);
     if (!value)
         value = hf_stated(run, instance, n, HF_STATED_MEMORY, HF_STATED_IS);
     *ret_unlimited = !value;

@@ -362,7 +362,7 @@ int hf_admit_installed(const char *verb, const char *name, const char *text, siz
 {
     struct hf_spec *after = NULL;
     struct hf_spec *before = running();
-    bool parsed = before && hf_spec_of_text(verb, name, text, length, &after) == HF_EXIT_OK;
+    bool parsed = before && hf_spec_as_it_is(verb, name, text, length, &after) == HF_EXIT_OK;
     if (parsed)
         warn_archive_command(verb, before, after);
     if (!parsed || !names_news(before, after)) {

@@ -63,7 +63,7 @@ void hf_admit_forget_lacks(const char *in_force, const struct hf_admit_action *a
     size_t k = 0;
     json_t *one = NULL;
     if (hf_spec_in_force(action->verb, in_force, &was) == HF_EXIT_OK &&
-        hf_spec_of_text(action->verb, action->name, action->text, action->length, &will) ==
+        hf_spec_as_it_is(action->verb, action->name, action->text, action->length, &will) ==
             HF_EXIT_OK)
         json_array_foreach(json_object_get(status, "instances"), k, one) forget(was, will, one);
     free(was);

@@ -127,8 +127,8 @@ static bool brings_witness(const json_t *cluster, const struct hf_admit_action *
     const char *disk = hf_json_text(json_object_get(cluster, "witness_disk"), "disk");
     const char *host = hf_json_text(json_object_get(cluster, "witness_host"), "host");
     bool known = disk[0] || host[0] || !hf_json_bool(cluster, "witness");
-    if (!known || hf_spec_of_text(action->verb, action->name, action->text, action->length,
-                                  &spec) != HF_EXIT_OK)
+    if (!known || hf_spec_as_it_is(action->verb, action->name, action->text, action->length,
+                                   &spec) != HF_EXIT_OK)
         return false;
     const struct hf_cluster_spec *to = &spec->cluster;
     bool brings = (to->witness_disk[0] && strcmp(to->witness_disk, disk) != 0) ||
@@ -142,7 +142,8 @@ static enum hf_admit_result act_apply(struct work *work, const json_t *status,
                                       const struct hf_admit_action *action)
 {
     json_t *data = json_object_get(status, "data");
-    if (hf_plan_from_text(action->name, action->text, action->length, work->then) != HF_EXIT_OK)
+    if (hf_plan_from_text(action->name, action->text, action->length, work->in_force, work->then) !=
+        HF_EXIT_OK)
         return HF_ADMIT_FAILED;
     if (work->in_force)
         hf_admit_forget_lacks(work->in_force, action, data);
@@ -302,8 +303,8 @@ enum hf_admit_result hf_admit_plan_alone(const struct hf_admit_action *action,
                         .progress = hf_progress_begin(),
                         .then = malloc(sizeof(*work.then))};
     enum hf_admit_result result = HF_ADMIT_FAILED;
-    if (work.then &&
-        hf_plan_from_text(action->name, action->text, action->length, work.then) != HF_EXIT_OK) {
+    if (work.then && hf_plan_from_text(action->name, action->text, action->length, NULL,
+                                       work.then) != HF_EXIT_OK) {
         result = HF_ADMIT_NOTHING;
     } else if (work.then) {
         struct hf_plan_options options = {

@@ -104,6 +104,23 @@ static bool was_given(const struct hf_spec *before, const char *address)
     return false;
 }
 
+/* Each node tests a replicated instance with the settings of its own member. */
+static bool other_merged(const struct hf_spec *before, const struct hf_spec *after,
+                         const struct hf_instance_spec *is)
+{
+    const struct hf_instance_spec *root =
+        is->copies.follows ? &after->instances[is->copies.follows - 1] : NULL;
+    for (unsigned i = 0; (root || hf_spec_is_group(is)) && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &after->instances[i];
+        bool counts = one == root ||
+                      (hf_spec_is_member(one) && &after->instances[one->copies.follows - 1] == is);
+        const struct hf_instance_spec *was = counts ? find(before, one->name) : NULL;
+        if (was && strcmp(was->engine.settings, one->engine.settings) != 0)
+            return true;
+    }
+    return false;
+}
+
 static bool touches(const struct tried *one, const struct hf_spec *before,
                     const struct hf_spec *after, const struct hf_instance_spec *is)
 {
@@ -116,6 +133,7 @@ static bool touches(const struct tried *one, const struct hf_spec *before,
     if (one->changed == other_checks)
         return was ? other_checks(was, is) : is->health.check_count > 0;
     return !was || one->changed(was, is) ||
+           (one->changed == other_settings && other_merged(before, after, is)) ||
            (one->changed != other_address && hf_admit_new_owner(before, was, after, is));
 }
 

@@ -9,12 +9,15 @@
 #include "cli/answer.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
+#include "config/config.h"
 
-int hf_plan_from_text(const char *file_name, const char *text, size_t length,
+int hf_plan_from_text(const char *file_name, const char *text, size_t length, const char *in_force,
                       struct hf_plan_input *input)
 {
     struct hf_spec *spec = NULL;
-    int code = hf_spec_of_text("plan", file_name, text, length, &spec);
+    struct hf_spec *current = in_force ? hf_config_try_parse(in_force, strlen(in_force)) : NULL;
+    int code = hf_spec_of_change("plan", file_name, text, length, current, &spec);
+    free(current);
     if (code == HF_EXIT_OK)
         hf_plan_input_from_spec(spec, input);
     free(spec);
@@ -27,7 +30,7 @@ int hf_plan_from_file(const char *name, struct hf_plan_input *input)
     char *text = hf_read_file("plan", name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
-    int code = hf_plan_from_text(hf_read_file_name(name), text, length, input);
+    int code = hf_plan_from_text(hf_read_file_name(name), text, length, NULL, input);
     free(text);
     return code;
 }

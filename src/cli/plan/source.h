@@ -6,8 +6,9 @@
 
 #include "plan/plan.h"
 
-/* From the text of a cluster.yaml. HF_EXIT_OK; HF_EXIT_FILE after telling what is wrong with it. */
-int hf_plan_from_text(const char *file_name, const char *text, size_t length,
+/* From the text of a cluster.yaml that replaces `in_force` (NULL: none). HF_EXIT_OK; HF_EXIT_FILE
+ * after telling what is wrong with it. */
+int hf_plan_from_text(const char *file_name, const char *text, size_t length, const char *in_force,
                       struct hf_plan_input *input);
 
 /* From a cluster.yaml ("-" = standard input). */

@@ -19,6 +19,7 @@
 #include "cli/read_file.h"
 #include "cli/validate/source.h"
 #include "config/config.h"
+#include "config/member_settings.h"
 
 #define WAIT_MS 3000
 
@@ -83,6 +84,17 @@ static bool try_one(const struct hf_instance_spec *new, const struct hf_instance
     return fine;
 }
 
+/* Replicas without settings of their own are covered by the test of their primary. */
+static void merge_overrides(struct hf_spec *spec)
+{
+    char merged[HF_SETTINGS_MAX];
+    for (unsigned i = 0; spec && i < HF_INSTANCES_MAX; i++) {
+        struct hf_instance_spec *one = &spec->instances[i];
+        if (one->name[0] && hf_settings_own(spec, one)[0] && hf_settings_merge(spec, one, merged))
+            memcpy(one->engine.settings, merged, strlen(merged) + 1);
+    }
+}
+
 int hf_inspect_settings(const char *file)
 {
     size_t length = 0;
@@ -93,6 +105,8 @@ int hf_inspect_settings(const char *file)
     if (!spec)
         return HF_EXIT_FILE;
     struct hf_spec *before = in_force();
+    merge_overrides(before);
+    merge_overrides(spec);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *new = &spec->instances[i];
         uint16_t k =

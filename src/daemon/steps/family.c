@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "config/member_settings.h"
 #include "daemon/steps/addresses.h"
 #include "daemon/words/json.h"
 
@@ -124,8 +125,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     request->engine.copied = true;
     if (!request->engine.bindir[0])
         SET(request->engine.bindir, root->engine.bindir);
-    if (!request->engine.settings[0])
-        SET(request->engine.settings, root->engine.settings);
+    (void)hf_settings_merge(&state->spec, &state->spec.instances[i], request->engine.settings);
     if (hf_spec_is_group(root))
         fill_replicated(state, i, members, copy);
     fill_addresses(state, self, action, request);
