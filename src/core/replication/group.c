@@ -73,6 +73,9 @@ uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
     const struct hf_copy_state *root = &state->instances[hf_copy_root(state, i)].copy;
     bool by_node = hf_copy_is_replicated(state, i) && !hf_copy_is_vacant(state, i);
     uint64_t source = by_node ? (hf_copy_leader(state, i) + UINT64_C(1)) << 48 : 0;
+    /* A new delay takes effect when the replica is observed again. */
+    if (state->format >= HF_FORMAT_FOURTH && state->instances[i].copy.data != HF_DATA_SURVEY)
+        source += (uint64_t)state->spec.instances[i].copies.delay_ms << 16;
     return state->instances[i].copy.edition + root->term + source;
 }
 
