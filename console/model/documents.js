@@ -14,7 +14,8 @@
  *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>, capacity?: {counts: Amounts?}}} Node
  * @typedef {{bytes: number?, ms: number?, apply_bytes?: number?, apply_ms?: number?}} Lag
  * @typedef {{role: string, safe: boolean, leader: string, turn: string?, wanted: number, safe_copies: number,
- *     source?: string, lag?: Lag?, streams?: boolean?, story?: {time_ms: number, text: string}[]}} Copy
+ *     source?: string, lag?: Lag?, streams?: boolean?, story?: {time_ms: number, text: string}[],
+ *     rule?: {text: string}?}} Copy
  * @typedef {{name: string, phase: string, owner: string?, target: string?, next: string?, wanted: boolean,
  *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
@@ -22,6 +23,7 @@
  *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
  *     primary?: string?, members?: Member[], maintenance?: boolean, pending_restart?: string[]}} Instance
  * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
+ *     synchronous?: boolean, promote?: boolean, delay_ms?: number,
  *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}, health?: Health}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,

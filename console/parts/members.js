@@ -27,17 +27,20 @@ export function sayLag(lag, streaming) {
 }
 
 /** @param {Member} member */
-export function memberDetail({ role, state, synchronized, lag, progress }) {
+export function memberDetail({ role, state, synchronized, lag, progress, synchronous, promote, delay_ms }) {
     if (progress || role === "primary")
         return progress ?? (state === "running" ? "" : "primary");
     if (role === "kept")
         return "data retained";
-    return `${synchronized ? "" : "not "}synchronized · ${sayLag(lag, state === "streaming")}`;
+    const configured = delay_ms ? `delayed by ${duration(delay_ms)}`
+        : [synchronous === false && "asynchronous", promote === false && "never promoted"].filter(Boolean).join(", ");
+    return `${synchronized ? "synchronized" : configured || "not synchronized"} · ${sayLag(lag, state === "streaming")}`;
 }
 
 /** @param {Instance} instance */
-export function membersCard({ members }) {
+export function membersCard({ members, copy }) {
     return members && card("Members", null, h("ul.reasons", null, members.map(member => h("li", { key: member.name },
         h("b", null, member.node), h("span", null, memberBadge(member), " ", memberDetail(member),
-            member.state === "failed" && member.reason && quiet(member.reason.text))))));
+            member.state === "failed" && member.reason && quiet(member.reason.text),
+            member.role === "primary" && copy?.rule && quiet(copy.rule.text))))));
 }

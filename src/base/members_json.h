@@ -25,4 +25,12 @@ static inline json_t *hf_json_servers(const json_t *instances)
     return servers;
 }
 
+/* Whether the role in a member or `copy` object lets a replica become synchronized. Older daemons
+ * report only the delay. */
+static inline bool hf_json_is_candidate(const json_t *role)
+{
+    return !hf_json_int(role, "delay_ms") && !json_is_false(json_object_get(role, "synchronous")) &&
+           !json_is_false(json_object_get(role, "promote"));
+}
+
 #endif

@@ -159,7 +159,12 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
         if (spec->instances[s].storage == HF_STORAGE_REPLICATED) {
             input->instances[slots->instance[s]].group = (uint16_t)(slots->instance[r] + 1);
             input->instances[slots->instance[s]].required = own->required;
-            copy->safe = root->required || root->preferred;
+            uint8_t needed = own->required ? own->required : 1;
+            input->instances[slots->instance[s]].quorum =
+                own->quorum && own->preferred > needed ? needed : 0;
+            copy->asynchronous = own->asynchronous;
+            copy->manual = own->asynchronous || own->never_promoted;
+            copy->safe = !copy->manual && (root->required || root->preferred);
             continue;
         }
         if (!own->follows && !own->site[0])
@@ -167,8 +172,8 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
         copy->family = input->instances[slots->instance[r]].copy.family =
             (uint16_t)(slots->instance[r] + 1);
         copy->follows = own->follows || own->site_copy;
-        copy->safe = own->follows && !own->delay_ms && !root->site_copy &&
-                     (root->required || root->preferred);
+        copy->safe = own->follows && !own->delay_ms && !own->asynchronous && !own->never_promoted &&
+                     !root->site_copy && (root->required || root->preferred);
         copy->delayed = own->delay_ms > 0;
         copy->site = root->site[0] != '\0';
     }

@@ -42,8 +42,9 @@ struct hf_plan_copy {
     bool follows; /* it is a copy that has been made */
     bool safe;    /* by a file: commits would wait for it */
     bool delayed;
-    bool stands; /* it does not run now */
-    bool site;   /* its family has another one */
+    bool asynchronous, manual; /* of a member: never awaited; not promoted automatically */
+    bool stands;               /* it does not run now */
+    bool site;                 /* its family has another one */
 };
 
 struct hf_plan_instance {
@@ -64,9 +65,10 @@ struct hf_plan_instance {
     uint16_t together;                /* 0, or the number of its group: these always share a node */
     int8_t now;                       /* node where it runs, or HF_PLAN_NOWHERE */
     struct hf_plan_copy copy;
-    uint16_t group;      /* of a replicated instance and its members: its number plus one; else 0 */
-    uint8_t required;    /* of a replicated instance: copies.required */
-    bool broken;         /* of a member: it cannot start */
+    uint16_t group;   /* of a replicated instance and its members: its number plus one; else 0 */
+    uint8_t required; /* of a replicated instance: copies.required */
+    uint8_t quorum;   /* of a replicated instance: k if commits wait for k of more replicas, or 0 */
+    bool broken;      /* of a member: it cannot start */
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
 

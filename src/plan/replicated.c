@@ -9,7 +9,9 @@
 /* Sets of nodes. */
 struct members {
     uint64_t running, synchronized;
-    unsigned wanted; /* number of members that are not offline */
+    uint64_t wanted;               /* not offline */
+    uint64_t asynchronous, manual; /* never awaited; not promoted automatically */
+    uint64_t voters;               /* synchronized before the failure */
 };
 
 bool hf_plan_needs_place(const struct hf_plan_input *input, unsigned i, uint64_t left)
@@ -26,7 +28,11 @@ static struct members members_of(const struct hf_plan_input *input, unsigned gro
         const struct hf_plan_instance *one = &input->instances[i];
         if (i == group || one->group != group + 1)
             continue;
-        found.wanted += one->wanted && (one->owners | one->unable);
+        uint64_t node = one->wanted ? one->owners | one->unable : 0;
+        found.wanted |= node;
+        found.asynchronous |= one->copy.asynchronous ? node : 0;
+        found.manual |= one->copy.manual ? node : 0;
+        found.voters |= one->copy.safe && !one->copy.stands ? node : 0;
         if (place[i] < 0 || one->broken)
             continue;
         found.running |= hf_plan_bit((unsigned)place[i]);
@@ -47,8 +53,19 @@ static int8_t most_preferred(const struct hf_plan_instance *group, uint64_t node
 /* Commits do not wait for a member that an administrator took offline. */
 static bool blocks_commits(const struct hf_plan_instance *group, struct members members)
 {
-    unsigned running = (unsigned)__builtin_popcountll(members.running);
-    return running <= group->required && running < members.wanted;
+    uint64_t primary = group->now < 0 ? 0 : hf_plan_bit((unsigned)group->now);
+    uint64_t counted = ~members.asynchronous | primary;
+    return group->required && __builtin_popcountll(members.running & counted) <= group->required &&
+           members.wanted & counted & ~members.running;
+}
+
+/* Under quorum commit, any k replicas might be the only ones that have a commit. */
+static uint64_t electable(const struct hf_plan_instance *group, struct members members,
+                          uint64_t lost_replicas)
+{
+    bool too_few =
+        group->quorum && __builtin_popcountll(members.voters & lost_replicas) >= group->quorum;
+    return too_few ? 0 : members.synchronized;
 }
 
 /* A member has no other node to go to, so it stays on a quarantined one. */
@@ -80,9 +97,11 @@ void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, cons
         else if (members.running & primary)
             place[i] = at;
         else if (lost & primary || (primary && !input->nodes[at].up))
-            place[i] = most_preferred(group, members.synchronized);
+            place[i] = most_preferred(
+                group, electable(group, members, lost & ~primary & hf_plan_in_service(input)));
         else
-            place[i] = most_preferred(group, members.running); /* a start or a switchover */
+            place[i] = most_preferred(group, members.running &
+                                                 ~members.manual); /* a start or a switchover */
     }
 }
 
@@ -100,8 +119,8 @@ static bool is_synchronized(const struct hf_plan *plan, unsigned group)
 {
     struct members members = members_of(plan->input, group, plan->cases[0].place);
     int8_t primary = plan->input->instances[group].now;
-    return primary >= 0 &&
-           !(members.running & ~members.synchronized & ~hf_plan_bit((unsigned)primary));
+    return primary >= 0 && !(members.running & ~members.synchronized & ~members.manual &
+                             ~hf_plan_bit((unsigned)primary));
 }
 
 bool hf_plan_is_maintenance_risk(const struct hf_plan *plan, const struct hf_plan_case *failure)

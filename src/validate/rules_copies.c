@@ -72,7 +72,9 @@ void hf_rule_copy_apart(struct hf_run *run)
 static void compare_owners(struct hf_run *run, const struct hf_instance_spec *copy,
                            const struct hf_instance_spec *source)
 {
-    bool promoted = !copy->copies.delay_ms && (source->copies.required || source->copies.preferred);
+    bool promoted = !copy->copies.delay_ms && !copy->copies.asynchronous &&
+                    !copy->copies.never_promoted &&
+                    (source->copies.required || source->copies.preferred);
     uint64_t blind = promoted ? hf_owners(run, copy) & ~hf_owners(run, source) : 0;
     if (!blind)
         hf_saw(run, HF_RESULT_PASS, "", "instance %s: %s", copy->name,

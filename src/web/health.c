@@ -23,16 +23,31 @@ static bool is_within(const json_t *lag, const char *received, const char *appli
                          json_number_value(first) + json_number_value(second) <= (double)limit);
 }
 
+/* One of several replicas in a quorum might lack a commit, so it does not count as synchronous. */
+static bool is_selected(enum hf_web_replicas wanted, const json_t *replica)
+{
+    bool synchronized = hf_json_bool(replica, "synchronized");
+    switch (wanted) {
+    case HF_WEB_SYNCHRONOUS:
+        return synchronized && !hf_json_bool(replica, "quorum");
+    case HF_WEB_QUORUM:
+        return synchronized;
+    case HF_WEB_ASYNCHRONOUS:
+        return !synchronized;
+    case HF_WEB_ANY_REPLICA:
+        break;
+    }
+    return true;
+}
+
 static bool has_replica(const struct hf_web_route *route, const json_t *instance)
 {
     const json_t *replicas = json_object_get(instance, "replicas");
     for (size_t at = 0; at < json_array_size(replicas); at++) {
         const json_t *replica = json_array_get(replicas, at),
                      *lag = json_object_get(replica, "lag");
-        bool excluded =
-            route->replicas ==
-            (hf_json_bool(replica, "synchronized") ? HF_WEB_ASYNCHRONOUS : HF_WEB_SYNCHRONOUS);
-        if (!excluded && is_within(lag, "bytes", "apply_bytes", route->lag_bytes) &&
+        if (is_selected(route->replicas, replica) &&
+            is_within(lag, "bytes", "apply_bytes", route->lag_bytes) &&
             is_within(lag, "ms", "apply_ms", route->lag_ms))
             return true;
     }

@@ -45,7 +45,7 @@ static const struct field of_instance[] = {
 
 static const struct field of_copy[] = {
     {"copy_safe", "safe", 1,
-     "Whether the replica is synchronized and has every acknowledged commit."},
+     "Whether the replica is synchronized, so that a failover can promote it."},
     {"copy_streams", "streams", 1, "Whether the replica is streaming from its primary."},
 };
 
@@ -63,7 +63,7 @@ static const struct field of_primary[] = {
     {"copies_safe", "safe_copies", 1, "Number of synchronized replicas of the primary."},
     {"copies_wanted", "wanted", 1,
      "Configured number of synchronized replicas (the larger of copies.required and "
-     "copies.preferred)."},
+     "copies.preferred, limited by the members' roles)."},
 };
 
 static const char *const phases[] = {"offline", "acquiring", "mounting", "recovering",

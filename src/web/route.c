@@ -249,9 +249,11 @@ static const struct {
     {"/replica", HF_WEB_REPLICA, true, HF_WEB_ANY_REPLICA},
     {"/sync", HF_WEB_REPLICA, true, HF_WEB_SYNCHRONOUS},
     {"/synchronous", HF_WEB_REPLICA, true, HF_WEB_SYNCHRONOUS},
+    {"/quorum", HF_WEB_REPLICA, true, HF_WEB_QUORUM},
     {"/async", HF_WEB_REPLICA, true, HF_WEB_ASYNCHRONOUS},
     {"/asynchronous", HF_WEB_REPLICA, true, HF_WEB_ASYNCHRONOUS},
     {"/read-only", HF_WEB_READ_ONLY, true, HF_WEB_ANY_REPLICA},
+    {"/read-only-quorum", HF_WEB_READ_ONLY, true, HF_WEB_QUORUM},
     {"/read-only-sync", HF_WEB_READ_ONLY, true, HF_WEB_SYNCHRONOUS},
     {"/read-only-synchronous", HF_WEB_READ_ONLY, true, HF_WEB_SYNCHRONOUS},
 };

@@ -43,7 +43,7 @@ enum hf_web_kind {
     HF_WEB_CALL
 };
 
-enum hf_web_replicas { HF_WEB_ANY_REPLICA, HF_WEB_SYNCHRONOUS, HF_WEB_ASYNCHRONOUS };
+enum hf_web_replicas { HF_WEB_ANY_REPLICA, HF_WEB_SYNCHRONOUS, HF_WEB_ASYNCHRONOUS, HF_WEB_QUORUM };
 
 struct hf_web_route {
     enum hf_web_kind kind;

@@ -14,6 +14,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/members_json.h"
 #include "cli/backup/backup.h"
 #include "cli/output/time_text.h"
 #include "config/config.h"
@@ -120,8 +121,10 @@ static int find_members(struct hf_backup_cluster *cluster, json_t *plan)
 {
     const char *name = hf_json_text(plan, "name");
     const json_t *primary = hf_backup_primary(cluster, name);
-    const json_t *first =
-        json_array_get(json_object_get(hf_backup_status(cluster, name), "members"), 0);
+    const json_t *members = json_object_get(hf_backup_status(cluster, name), "members");
+    const json_t *first = json_array_get(members, 0);
+    for (size_t k = 1; k < json_array_size(members) && !hf_json_is_candidate(first); k++)
+        first = json_array_get(members, k);
     bool adopts = !primary && first && !hf_json_int(json_object_get(first, "copy"), "promotions");
     const char *member = hf_json_text(adopts ? first : primary, "name");
     if (!member[0])

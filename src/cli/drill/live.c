@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/members_json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/drill/client.h"
@@ -61,8 +62,8 @@ static bool is_redundant(const json_t *instance)
                  *copy = json_object_get(instance, "copy");
     for (size_t k = 0; k < json_array_size(members); k++) {
         const json_t *member = json_array_get(members, k);
-        if (hf_json_bool(member, "wanted") && !hf_json_is(member, "state", "running") &&
-            !hf_json_is(member, "state", "streaming"))
+        if (hf_json_bool(member, "wanted") && !hf_json_int(member, "delay_ms") &&
+            !hf_json_is(member, "state", "running") && !hf_json_is(member, "state", "streaming"))
             return false;
     }
     return !members || hf_json_int(copy, "safe_copies") >= hf_json_int(copy, "wanted");
@@ -321,7 +322,7 @@ static bool safe_copy(const struct live *live, const char *wanted, char ret[NAME
             const json_t *copy = json_object_get(json_array_get(all, i), "copy");
             copies += hf_json_is(copy, "leader", live->instance) &&
                       hf_json_is(copy, "role", "copy") && hf_json_int(copy, "wanted") &&
-                      !hf_json_int(copy, "delay_ms");
+                      hf_json_is_candidate(copy);
         }
         *ret_meant = copies > 0;
         (void)snprintf(ret, NAME_MAX_, "%s", hf_drill_safe_copy(status, live->instance, wanted));

@@ -21,9 +21,11 @@ static bool counts(const struct hf_spec *spec, const struct hf_instance_spec *in
                   !instance->addresses.on_node &&
                   !reader_of(spec, instance); /* no client can reach it */
     /* The members of a replicated instance share the reader address, so one stands for all. */
-    if (hf_spec_is_member(instance))
-        unseen |= (hf_spec_possible(spec, &spec->instances[instance->copies.follows - 1]) &
-                   (instance->possible - 1)) != 0;
+    for (unsigned i = 0; hf_spec_is_member(instance) && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *other = &spec->instances[i];
+        unseen |= other->copies.follows == instance->copies.follows &&
+                  other->possible < instance->possible && !other->copies.delay_ms;
+    }
     return instance->name[0] && (only ? strcmp(instance->name, only) == 0 : !unseen);
 }
 

@@ -313,7 +313,11 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
         return;
     case HF_PLAN_NOT_SYNCHRONIZED:
         hf_strbuf_add(
-            out, "no remaining replica is synchronized, so none would be promoted automatically");
+            out,
+            input->instances[left_out->instance].quorum
+                ? "too few synchronized replicas remain for quorum commit, so none would be "
+                  "promoted automatically"
+                : "no remaining replica is synchronized, so none would be promoted automatically");
         return;
     }
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/members_json.h"
 #include "base/size.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
@@ -48,6 +49,33 @@ static const char *role_text(const json_t *copy)
     return is(copy, "copy") ? "replica" : hf_json_text(copy, "role");
 }
 
+/* "replica (async, never promoted)". The configured role matters only for a replica. */
+static void add_role_cell(const json_t *copy, struct hf_table *table)
+{
+    bool asynchronous = json_is_false(json_object_get(copy, "synchronous"));
+    bool never = json_is_false(json_object_get(copy, "promote"));
+    char text[HF_TABLE_CELL_MAX];
+    if (hf_json_is_candidate(copy) || is(copy, "primary") || is(copy, "kept") ||
+        (is(copy, "copy") && hf_json_int(copy, "delay_ms")))
+        (void)snprintf(text, sizeof(text), "%s", role_text(copy));
+    else if (hf_json_int(copy, "delay_ms"))
+        (void)snprintf(text, sizeof(text), "replica (delayed by %s)",
+                       hf_time_period(hf_json_int(copy, "delay_ms")).text);
+    else
+        (void)snprintf(text, sizeof(text), "replica (%s%s%s)", asynchronous ? "async" : "",
+                       asynchronous && never ? ", " : "", never ? "never promoted" : "");
+    hf_table_cell(table, is(copy, "kept") ? HF_YELLOW : HF_PLAIN, text);
+}
+
+static void show_rule(const json_t *copy, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    const char *rule = hf_json_text(json_object_get(copy, "rule"), "text");
+    char text[1024];
+    (void)snprintf(text, sizeof(text), "%s: %s", hf_json_text(copy, "source"), rule);
+    if (rule[0])
+        hf_terminal_wrap(terminal, out, 0, 2, text);
+}
+
 static void show_member(const json_t *instance, const json_t *copy, struct hf_table *table)
 {
     const char *name = hf_json_text(instance, "name");
@@ -55,7 +83,7 @@ static void show_member(const json_t *instance, const json_t *copy, struct hf_ta
     int64_t delay_ms = hf_json_int(copy, "delay_ms");
     char text[HF_TABLE_CELL_MAX] = "";
     hf_table_cell(table, HF_PLAIN, name);
-    hf_table_cell(table, is(copy, "kept") ? HF_YELLOW : HF_PLAIN, role_text(copy));
+    add_role_cell(copy, table);
     if (is(copy, "copy"))
         (void)snprintf(text, sizeof(text), "%s%s%s",
                        strcmp(leader, name) ? leader : hf_json_text(copy, "site"),
@@ -87,8 +115,10 @@ static void add_member_row(const json_t *member, struct hf_table *table)
     bool replica = hf_json_is(member, "role", "replica");
     char text[HF_TABLE_CELL_MAX];
     hf_table_cell(table, HF_PLAIN, hf_json_text(member, "name"));
-    hf_table_cell(table, HF_PLAIN,
-                  hf_json_is(member, "state", "surveying") ? "" : role_text(member));
+    if (hf_json_is(member, "state", "surveying"))
+        hf_table_cell(table, HF_PLAIN, "");
+    else
+        add_role_cell(member, table);
     hf_table_cell(table, runs ? HF_GREEN : HF_YELLOW, hf_json_text(member, "state"));
     hf_table_cell(table, HF_PLAIN,
                   !replica                               ? ""
@@ -114,6 +144,8 @@ void hf_show_members(const json_t *members, const struct hf_terminal *terminal,
     hf_strbuf_add(out, "\n");
     hf_table_render(table, terminal, out);
     hf_table_free(table);
+    for (size_t k = 0; k < json_array_size(members); k++)
+        show_rule(json_object_get(json_array_get(members, k), "copy"), terminal, out);
     for (size_t k = 0; k < json_array_size(members); k++)
         show_caveats(json_array_get(members, k), terminal, out);
 }
@@ -161,4 +193,6 @@ void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
         hf_terminal_wrap(terminal, out, indent, indent + 2, hf_json_text(one, "text"));
     }
     hf_show_members(json_object_get(data, "members"), terminal, out);
+    if (json_object_get(data, "members"))
+        show_rule(json_object_get(data, "copy"), terminal, out);
 }

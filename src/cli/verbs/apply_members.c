@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/members_json.h"
 #include "base/warning_code.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
@@ -83,8 +84,10 @@ static enum setup setup_of(const json_t *instance, const json_t *member)
     const json_t *copy = json_object_get(member, "copy");
     if (hf_json_is(member, "state", "running"))
         return READY;
+    if (hf_json_is(member, "state", "disconnected") && hf_json_int(member, "delay_ms"))
+        return READY; /* it connects when it has applied the WAL of its initial copy */
     if (hf_json_is(member, "state", "streaming"))
-        return hf_json_bool(member, "synchronized") ||
+        return hf_json_bool(member, "synchronized") || !hf_json_is_candidate(member) ||
                        hf_json_int(copy, "safe_copies") >= hf_json_int(copy, "wanted")
                    ? READY
                    : WORKING;

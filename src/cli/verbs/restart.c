@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/engine.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
@@ -102,14 +103,26 @@ static const json_t *primary_of(const struct restart *restart)
     return NULL;
 }
 
+static bool overrides(const json_t *server, const char *setting)
+{
+    const json_t *names = json_object_get(json_object_get(server, "copy"), "own_settings");
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        if (name && setting && hf_engine_same_setting(name, setting))
+            return true;
+    }
+    return false;
+}
+
 static bool replicas_have_changes(const struct restart *restart)
 {
     const json_t *names = json_object_get(primary_of(restart), "pending_restart");
     for (size_t k = 0; k < json_array_size(restart->group); k++) {
         const json_t *server = member(restart, restart->servers, k);
         for (size_t n = 0; is_online(server) && n < json_array_size(names); n++) {
-            if (!hf_json_contains(json_object_get(server, "pending_restart"),
-                                  json_string_value(json_array_get(names, n))))
+            const char *name = json_string_value(json_array_get(names, n));
+            if (!hf_json_contains(json_object_get(server, "pending_restart"), name) &&
+                !overrides(server, name) && !overrides(primary_of(restart), name))
                 return false;
         }
     }
@@ -147,7 +160,8 @@ static json_t *plan(const struct restart *restart)
     return steps;
 }
 
-/* The owner's settings check shows that its report describes the new server. */
+/* The owner's settings check shows that its report describes the new server. A delayed replica
+ * reconnects only after its delay. */
 static bool has_recovered(const struct restart *restart)
 {
     int synchronized = 0;
@@ -157,7 +171,8 @@ static bool has_recovered(const struct restart *restart)
         const json_t *was_copy = json_object_get(was, "copy");
         const json_t *copy = json_object_get(now, "copy");
         if ((is_online(was) && !is_online(now)) ||
-            (hf_json_bool(was_copy, "streams") && !hf_json_bool(copy, "streams")) ||
+            (hf_json_bool(was_copy, "streams") && !hf_json_bool(copy, "streams") &&
+             !hf_json_int(copy, "delay_ms")) ||
             (json_is_object(json_object_get(was, "settings_check")) &&
              !json_is_object(json_object_get(now, "settings_check"))))
             return false;

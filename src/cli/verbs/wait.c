@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/members_json.h"
 #include "cli/answer.h"
 #include "cli/diagnose/diagnose.h"
 #include "cli/options.h"
@@ -184,6 +185,8 @@ static const char *never_synchronized(const json_t *instance)
         return members ? NULL : "it has no replicas";
     if (hf_json_is(copy, "role", "copy") && hf_json_int(copy, "delay_ms"))
         return "it is a delayed replica";
+    if (hf_json_is(copy, "role", "copy") && !hf_json_is_candidate(copy))
+        return "it has `synchronous: false` or `promote: false`";
     return hf_json_int(copy, "wanted") ? NULL : "no synchronous replica is configured";
 }
 

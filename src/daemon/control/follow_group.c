@@ -37,7 +37,7 @@ static bool replicas_are_rejoining(const struct hf_status_input *input, uint16_t
     for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
         const struct hf_instance_state *one = &state->instances[members[k]];
         if (members[k] == primary || !one->wanted || one->excluded ||
-            hf_member_is_excused(state, members[k]))
+            !hf_copy_may_vote(state, members[k]) || hf_member_is_excused(state, members[k]))
             continue;
         bool ready = one->copy.stand == HF_STAND_SAFE ? one->copy.proof == HF_PROOF_HOLDS : enough;
         if (one->phase != HF_ONLINE || !ready)
@@ -149,6 +149,7 @@ static bool has_substitute(const struct hf_status_input *input, uint16_t member)
     unsigned others = 0;
     for (unsigned k = 1, count = hf_copy_members(state, member, members); k < count; k++)
         others += hf_is_replica_member(state, members[k]) &&
+                  hf_copy_may_be_awaited(state, members[k]) &&
                   !hf_member_is_excused(state, members[k]) &&
                   state->instances[members[k]].owner != HF_NODE_NONE;
     return others >= state->spec.instances[members[0]].copies.required;

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "core/replication/rule.h"
+#include "daemon/status/commit_rule.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -55,9 +57,18 @@ bool hf_copies_streaming(const struct hf_status_input *input, uint16_t i)
 
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
 {
-    unsigned count = state->instances[hf_copy_root(state, i)].copy.count;
-    unsigned wanted = count ? hf_copy_wanted(state, i) : 0;
-    return count && wanted >= count && hf_copy_is_replicated(state, i) ? count - 1 : wanted;
+    uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(state, i);
+    unsigned count = hf_copy_members(state, i, members), wanted = hf_copy_wanted(state, i),
+             suitable = 0;
+    bool replicated = hf_copy_is_replicated(state, i), limited = replicated || count == 1;
+    for (unsigned k = replicated; k < count; k++) {
+        const struct hf_copies_spec *role = &state->spec.instances[members[k]].copies;
+        suitable += members[k] != leader && hf_copy_may_vote(state, members[k]);
+        limited |= role->asynchronous || role->never_promoted;
+    }
+    if (suitable && hf_is_group(state, leader))
+        suitable--; /* one of them becomes the primary */
+    return limited && suitable < wanted ? suitable : wanted;
 }
 
 unsigned hf_copies_safe(const struct hf_state *state, uint16_t i, uint16_t *ret_first)
@@ -106,6 +117,10 @@ static bool say_never(const struct hf_state *state, uint16_t i, struct hf_strbuf
         hf_strbuf_add(out, "replication from the other site is asynchronous");
     else if (state->spec.instances[i].copies.delay_ms)
         hf_strbuf_add(out, "a delayed replica is always asynchronous");
+    else if (state->spec.instances[i].copies.asynchronous)
+        hf_strbuf_add(out, "the replica is asynchronous (`synchronous: false`)");
+    else if (state->spec.instances[i].copies.never_promoted)
+        hf_strbuf_add(out, "the replica is not a failover candidate (`promote: false`)");
     else if (!hf_copy_wanted(state, i))
         hf_strbuf_addf(
             out,
@@ -141,12 +156,15 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         hf_strbuf_addf(out, "a setting on %s prevents commits from waiting for replicas", source);
     else if (own && !hf_json_bool(own, "streams"))
         hf_strbuf_addf(out, "the replica is not receiving changes from %s", source);
-    else if (now->copy.stand == HF_STAND_NAMED)
+    else if (now->copy.stand == HF_STAND_NAMED || now->copy.stand == HF_STAND_ADDED)
         hf_strbuf_add(out, "synchronous replication is being enabled and is not yet confirmed by a "
                            "majority of nodes");
     else if (now->copy.stand == HF_STAND_LEAVING)
         hf_strbuf_add(out, "the replica is being switched to asynchronous replication, which a "
                            "majority of nodes must record first");
+    else if (now->copy.stand == HF_STAND_RELEASED)
+        hf_strbuf_add(out, "commits no longer wait for the replica, but a failover needs it until "
+                           "the other replicas have caught up");
     else if (hf_copies_safe(state, i, NULL) >= hf_copy_wanted(state, i))
         hf_strbuf_add(out, "enough other replicas are synchronized");
     else
@@ -182,7 +200,7 @@ static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
     json_t *bytes = behind_json(input, i, own);
     bool level =
         hf_json_bool(own, "streams") && json_is_integer(bytes) && !json_integer_value(bytes);
-    json_t *ms = copy->stand == HF_STAND_SAFE || level ? json_integer(0)
+    json_t *ms = hf_rule_guarantees(input->state, i) || level ? json_integer(0)
                  : heard_ms ? json_integer((json_int_t)(at_ms > heard_ms ? at_ms - heard_ms : 0))
                             : json_null();
     return json_pack("{s:o, s:o, s:O?, s:O?, s:O*}", "bytes", bytes, "ms", ms, "apply_bytes",
@@ -293,15 +311,18 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
         json, "reader_address",
         hf_control_text(hf_family_reader(state, i) == i ? spec->reader : NULL));
     (void)json_object_update_new(
-        json, json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:I, s:o, s:b, s:I}", "since_ms",
+        json, json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:o, s:b, s:I}", "since_ms",
                         (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
                         hf_copies_needed(state, i), "required", (int)spec->required, "wanted",
                         (int)hf_copies_to_be_safe(state, i), "safe_copies",
-                        (int)hf_copies_safe(state, i, NULL), "delay_ms",
-                        (json_int_t)state->spec.instances[i].copies.delay_ms, "site",
+                        (int)hf_copies_safe(state, i, NULL), "site",
                         hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
                         state->instances[root].copy.unsure, "promotions",
                         (json_int_t)state->instances[root].copy.term));
+    (void)json_object_update_new(json, hf_member_role_json(state, i));
+    (void)json_object_set_new(
+        json, "rule", copy->role == HF_COPY_PRIMARY ? hf_commit_rule_json(state, i) : json_null());
+    (void)json_object_set_new(json, "own_settings", hf_own_settings_json(state, i));
     (void)json_object_set_new(json, "start", start_json(input, i));
     (void)json_object_set_new(json, "caveats", hf_copies_caveats(input, i));
     return json;

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "base/size.h"
+#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/warning.h"
@@ -100,9 +101,10 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
                        "The replica's disk is full. Enlarge it, or reduce transaction log "
                        "retention in engine.settings.");
-    else if (answers && of->state->spec.instances[of->i].copies.delay_ms)
+    else if ((answers || hf_is_member(of->state, of->i)) &&
+             of->state->spec.instances[of->i].copies.delay_ms)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "The primary is reachable. A delayed replica (copies.delay) reconnects only "
+                       "A delayed replica reconnects only "
                        "after it has applied the WAL that it already received. The primary retains "
                        "newer WAL until then.");
     else if (answers)
@@ -209,23 +211,39 @@ static bool is_held(const struct of *of, uint16_t copy)
 {
     bool unheard = !hf_copies_now(of->input, of->i) && lasts(of, of->now->since_ms) &&
                    copy != of->i && !hf_is_group(of->state, copy) &&
-                   hf_copy_wanted(of->state, of->i) &&
-                   !of->state->spec.instances[copy].copies.delay_ms;
+                   hf_copy_wanted(of->state, of->i) && hf_copy_may_be_awaited(of->state, copy);
     return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
            !can_be_durable(of->state);
 }
 
+static bool responds(const struct of *of, unsigned k)
+{
+    return of->state->instances[of->members[k]].phase == HF_ONLINE &&
+           !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
+}
+
+/* Under quorum commit, commits can block although no single replica is required. */
+static bool lacks_quorum(const struct of *of)
+{
+    struct hf_commit_rule rule = hf_rule_for_commits(of->state, of->i);
+    unsigned responding = 0;
+    for (unsigned k = 0; k < of->count; k++)
+        responding |= (unsigned)responds(of, k) << k;
+    return hf_rule_slack(rule) &&
+           rule.needed <= of->state->spec.instances[of->members[0]].copies.required &&
+           !hf_rule_is_met(rule, (uint8_t)responding);
+}
+
 static bool warn_waits(const struct of *of)
 {
-    uint64_t says = hf_json_uint(hf_copies_now(of->input, of->i), "said");
+    unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
     bool any = false;
     for (unsigned k = 0; k < of->count; k++) {
-        const struct hf_instance_state *one = &of->state->instances[of->members[k]];
         const char *name = of->state->spec.instances[of->members[k]].name;
-        bool required = hf_copies_needed(of->state, of->members[k]);
+        bool required = blocking >> k & 1 || hf_copies_needed(of->state, of->members[k]);
         bool held = is_held(of, of->members[k]);
         char hint[HF_ERROR_TEXT_MAX];
-        if (!(required || held) || (one->phase == HF_ONLINE && !(says & HF_SAID_SILENT(k))))
+        if (!(required || held) || responds(of, k))
             continue;
         (void)snprintf(hint, sizeof(hint),
                        "%s To continue without this replica, with less redundancy for new commits, "
@@ -259,7 +277,8 @@ static void warn_few(const struct of *of)
         return;
     for (unsigned k = member; k < of->count; k++) {
         const struct hf_copy_state *copy = &of->state->instances[of->members[k]].copy;
-        if (of->members[k] == of->i || copy->stand == HF_STAND_SAFE)
+        if (of->members[k] == of->i || copy->stand == HF_STAND_SAFE ||
+            (member && !hf_copy_may_vote(of->state, of->members[k])))
             continue;
         hf_strbuf_addf(&why, "%s%s: ", why.length ? " " : "",
                        of->state->spec.instances[of->members[k]].name);

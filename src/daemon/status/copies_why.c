@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -41,6 +42,15 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
                        "Repair the primary to avoid data loss. To accept the loss (%s) instead, "
                        "run: holdfast promote %s",
                        loss.typed, name);
+        return true;
+    }
+    if (!hf_rule_guarantees(state, next)) {
+        hf_strbuf_add(
+            text, "too few synchronized replicas are running to find every acknowledged commit");
+        hf_strbuf_addf(hint,
+                       "Start the other members. To see what a promotion might lose, run: holdfast "
+                       "promote %s --dry-run",
+                       name);
         return true;
     }
     if (state->instances[next].phase != HF_ONLINE)
@@ -128,12 +138,16 @@ static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *s
                    hf_copy_is_vacant(state, i) ? state->spec.instances[hf_copy_root(state, i)].name
                    : leader == i               ? "the other site"
                                                : state->spec.instances[leader].name);
-    if (copy->stand == HF_STAND_SAFE) {
+    if (hf_rule_guarantees(state, i)) {
         hf_strbuf_add(&text, "synchronized: it has every acknowledged commit");
+    } else if (copy->stand == HF_STAND_SAFE) {
+        hf_strbuf_add(&text, "synchronized under quorum commit: it can lag, and a failover "
+                             "promotes the replica with the most data");
     } else {
         hf_strbuf_add(&text, "not synchronized: ");
         hf_copies_say_unsafe(input, i, &text);
-        hf_strbuf_add(&text, ". It can only be promoted manually");
+        if (!hf_stand_votes(copy->stand))
+            hf_strbuf_add(&text, ". It can only be promoted manually");
     }
     if (hf_copies_amiss(input, i)[0])
         hf_strbuf_addf(&text, ". The replica reports: %s", hf_copies_amiss(input, i));

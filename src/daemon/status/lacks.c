@@ -5,16 +5,28 @@
 #include "base/strbuf.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/replication/rule.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
-/* A failover needs a synchronized replica, whereas a switchover can use any that keeps up. */
+static bool enough_voters_run(const struct hf_state *state, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned running = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++)
+        running |= (unsigned)(state->instances[members[k]].phase == HF_ONLINE) << k;
+    return hf_rule_is_covered(hf_rule_for_elections(state, primary), (uint8_t)running);
+}
+
+/* The synchronized replica that wins an election if all have the same data. */
 static uint8_t failover_target(const struct hf_status_input *input, uint16_t primary)
 {
     uint8_t nodes[HF_NODES_MAX];
     const struct hf_state *state = input->state;
     unsigned count = hf_owners_order(state, hf_copy_root(state, primary), HF_NODE_NONE, nodes);
+    if (!enough_voters_run(state, primary))
+        return HF_NODE_NONE;
     for (unsigned n = 0; n < count; n++) {
         uint16_t i = hf_copy_member_on(state, primary, nodes[n]);
         if (i != HF_INSTANCE_NONE && state->instances[i].copy.stand == HF_STAND_SAFE &&

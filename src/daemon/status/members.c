@@ -2,6 +2,7 @@
 #include "daemon/status/members.h"
 
 #include "core/maintenance.h"
+#include "daemon/status/commit_rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -87,14 +88,16 @@ json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
     const struct hf_copy_state *copy = &input->state->instances[member].copy;
     json_auto_t *replication = hf_copies_json(input, member);
     bool starts = hf_copies_start_text(input, member)[0] != '\0';
-    return json_pack("{s:o, s:o, s:s, s:s, s:b, s:O?, s:O?, s:s?}", "name",
-                     hf_json_instance(spec, member), "node",
-                     hf_json_node(spec, hf_member_node(&spec->instances[member])), "role",
-                     copy->role == HF_COPY_FOLLOWS ? "replica" : hf_copy_role_word(copy->role),
-                     "state", hf_member_state(input, member), "synchronized",
-                     copy->stand == HF_STAND_SAFE, "lag", json_object_get(replication, "lag"),
-                     "progress", starts ? json_object_get(replication, "text") : NULL, "holds",
-                     holds[hf_member_holds(input, member)]);
+    json_t *json = json_pack(
+        "{s:o, s:o, s:s, s:s, s:b, s:O?, s:O?, s:s?}", "name", hf_json_instance(spec, member),
+        "node", hf_json_node(spec, hf_member_node(&spec->instances[member])), "role",
+        copy->role == HF_COPY_FOLLOWS ? "replica" : hf_copy_role_word(copy->role), "state",
+        hf_member_state(input, member), "synchronized", copy->stand == HF_STAND_SAFE, "lag",
+        json_object_get(replication, "lag"), "progress",
+        starts ? json_object_get(replication, "text") : NULL, "holds",
+        holds[hf_member_holds(input, member)]);
+    (void)json_object_update_new(json, hf_member_role_json(input->state, member));
+    return json;
 }
 
 unsigned hf_members_expected(const struct hf_state *state, uint16_t instance)
@@ -102,7 +105,7 @@ unsigned hf_members_expected(const struct hf_state *state, uint16_t instance)
     uint16_t members[HF_MEMBERS_MAX];
     unsigned present = 0, wanted = hf_copy_wanted(state, instance);
     for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++)
-        present +=
-            hf_is_replica_member(state, members[k]) && !hf_member_is_excused(state, members[k]);
+        present += hf_is_replica_member(state, members[k]) && hf_copy_may_vote(state, members[k]) &&
+                   !hf_member_is_excused(state, members[k]);
     return present < wanted ? present : wanted;
 }

@@ -1,5 +1,6 @@
 status_sources = files(
   'addresses.c',
+  'commit_rule.c',
   'condition.c',
   'copies.c',
   'copies_loss.c',

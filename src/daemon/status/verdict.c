@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -92,7 +93,7 @@ static bool worsen(struct health *health, enum hf_severity severity, const json_
 static bool is_up(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
-    /* A synchronized member has every commit, so readers can stay during a failover. */
+    /* Readers can stay on a synchronized member during a failover. */
     bool current = hf_is_member(input->state, i) && now->copy.stand == HF_STAND_SAFE &&
                    now->copy.proof == HF_PROOF_HOLDS;
     return hf_status_current(input) && hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
@@ -207,10 +208,11 @@ static json_t *replicas_json(const struct hf_status_input *input, const struct v
             state->instances[i].owner != input->self || !verdict->instances[i].available)
             continue;
         json_t *copy = hf_copies_json(input, i);
-        (void)json_array_append_new(list, json_pack("{s:s, s:b, s:O?}", "name",
-                                                    state->spec.instances[i].name, "synchronized",
-                                                    hf_json_bool(copy, "safe"), "lag",
-                                                    json_object_get(copy, "lag")));
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:b, s:b, s:O?}", "name", state->spec.instances[i].name,
+                            "synchronized", hf_json_bool(copy, "safe"), "quorum",
+                            hf_json_bool(copy, "safe") && !hf_rule_guarantees(state, i), "lag",
+                            json_object_get(copy, "lag")));
         json_decref(copy);
     }
     return list;

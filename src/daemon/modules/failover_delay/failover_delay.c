@@ -113,7 +113,8 @@ static uint64_t cost_ms(const struct delays *delays, uint16_t i)
     const struct hf_state *state = hf_core_state(host->core);
     struct hf_recovery_estimate expected;
     if (hf_copy_acts_as(state, i) == HF_COPY_FOLLOWS &&
-        !state->spec.instances[hf_copy_root(state, i)].copies.required)
+        (!state->spec.instances[hf_copy_root(state, i)].copies.required ||
+         !hf_copy_may_be_awaited(state, i)))
         return 0;
     if (!(hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_PACED))
         return state->instances[i].takeover.timings[HF_TIMING_ENGINE];

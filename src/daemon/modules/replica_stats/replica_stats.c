@@ -10,6 +10,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/copy_differences.h"
+#include "config/member_settings.h"
+#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/reply.h"
 
@@ -215,14 +218,36 @@ static void on_close(struct hf_host *host)
     json_decref(stats->pending);
 }
 
+static void drop_intended(const struct hf_state *state, uint16_t i, char *text)
+{
+    const struct hf_spec *spec = &state->spec;
+    if (strncmp(text, HF_COPY_DIFFERENCES, strlen(HF_COPY_DIFFERENCES)) != 0)
+        return;
+    char *names = text + strlen(HF_COPY_DIFFERENCES), *end = text;
+    for (char *name = names; *name;) {
+        char *after = name + strcspn(name, ","), *next = after + strspn(after, ", ");
+        if (hf_settings_differ(spec, &spec->instances[i],
+                               &spec->instances[hf_copy_leader(state, i)], name)) {
+            memmove(name, next, strlen(next) + 1);
+        } else {
+            end = after;
+            name = next;
+        }
+    }
+    *end = '\0';
+}
+
 static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
 {
     struct stats *stats = HF_STATE(host, replica_stats);
     const struct hf_state *state = hf_core_state(host->core);
-    if (reply->op == HF_OP_ENGINE_COPIES && record(stats, state, instance, reply, hf_wall_ms()))
-        hf_log_at(hf_warning_if(reply->text[0]), "%s: replication: %s",
-                  state->spec.instances[instance].name,
-                  reply->text[0] ? reply->text : "no problems");
+    if (reply->op != HF_OP_ENGINE_COPIES)
+        return;
+    struct hf_driver_reply shown = *reply;
+    drop_intended(state, instance, shown.text);
+    if (record(stats, state, instance, &shown, hf_wall_ms()))
+        hf_log_at(hf_warning_if(shown.text[0]), "%s: replication: %s",
+                  state->spec.instances[instance].name, shown.text[0] ? shown.text : "no problems");
 }
 
 uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
@@ -234,7 +259,7 @@ uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
     for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
         uint16_t i = members[k];
         const json_t *one = json_object_get(stats->received, state->spec.instances[i].name);
-        if (i != primary && state->instances[i].copy.stand == HF_STAND_SAFE)
+        if (i != primary && hf_stand_votes(state->instances[i].copy.stand))
             lag_ms = most(lag_ms, hf_json_uint(one, "apply_lag_ms"));
     }
     return lag_ms;
