@@ -19,6 +19,7 @@ unit_tests = {
   'cli/show/test_cli_show': [cli],
   'config/test_config_copies': [cli],
   'config/test_config_replicated': [config],
+  'config/test_config_roles': [config],
   'config/test_config_networks': [cli],
   'config/test_config_diff': [config],
   'config/test_config_docs': [config],

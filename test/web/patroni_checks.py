@@ -12,8 +12,8 @@ from double import DEADLINE_S, Daemon, WebTest, wait_until
 
 HAPROXY = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
 PRIMARY = {"/", "/primary", "/master", "/leader", "/read-write"}
-READ = {"/read-only", "/read-only-sync"}
-ALL = PRIMARY | READ | {"/replica", "/replica?lag=1024", "/replica?lag=16%20MB", "/sync", "/async"}
+READ = {"/read-only", "/read-only-sync", "/read-only-quorum"}
+ALL = PRIMARY | READ | {"/replica", "/replica?lag=1024", "/replica?lag=16%20MB", "/sync", "/async", "/quorum"}
 
 
 def boot_ms():
@@ -22,8 +22,8 @@ def boot_ms():
 
 class PatroniChecks(WebTest):
     def serve(self, role, state="up", started_ms=1, grace_ms=3_600_000):
-        """Makes db1 the "primary", or a "sync" or "async" replica, of the only replicated instance."""
-        replica = {"name": "orders@db1", "synchronized": role == "sync",
+        """Makes db1 the "primary", or a "sync", "quorum" or "async" replica, of the only replicated instance."""
+        replica = {"name": "orders@db1", "synchronized": role != "async", "quorum": role == "quorum",
                    "lag": {"bytes": 0 if role == "sync" else 4096, "apply_bytes": 0}}
         owner = "db1" if role == "primary" else "db2"
         orders = {"phase": "online", "owner": owner, "wanted": True, "here": role == "primary", "replicated": True,
@@ -41,7 +41,9 @@ class PatroniChecks(WebTest):
     def test_roles(self):
         self.start()
         replica = {"/replica", "/replica?lag=16%20MB", "/read-only"}
-        for role, paths in (("primary", PRIMARY | READ), ("sync", replica | READ | {"/sync", "/replica?lag=1024"}),
+        for role, paths in (("primary", PRIMARY | READ),
+                            ("sync", replica | READ | {"/sync", "/quorum", "/replica?lag=1024"}),
+                            ("quorum", replica | {"/quorum", "/read-only-quorum"}),
                             ("async", replica | {"/async"})):
             self.serve(role)
             self.wait_passing(paths)

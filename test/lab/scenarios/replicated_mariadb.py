@@ -106,3 +106,15 @@ def test_replicated_mariadb_drill(world):
                                          "--json", timeout=600))["scenarios"]
     expect({(step["verdict"], step["counted"], "row" in step["expected"]) for step in steps} ==
            {("passed", False, False)}, f"every step passes without counting rows: {steps}")
+
+
+def test_replicated_mariadb_member_settings(world):
+    """Only the differences that cluster.yaml does not ask for are reported."""
+    orders, yaml = _prepare(world)
+    world.cluster.apply(yaml + "    members: {db1: {engine: {settings: {wait_timeout: 777}}}}\n", "db1", "--no-wait")
+    orders.wait_healthy()
+    found = [_sql(world, node, "SELECT @@global.wait_timeout, @@skip_name_resolve").out.split() for node in MEMBERS]
+    expect(found == [["777", "1"], ["28800", "1"]], f"only db1 has its setting, and both the instance's: {found}")
+    _sql(world, "db2", "SET GLOBAL max_connections = 77")
+    wait_until(lambda: (orders.members()["db2"]["copy"]["text"] or "").endswith(": max_connections"), DEADLINE_S,
+               "status reports only max_connections")

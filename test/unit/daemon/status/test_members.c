@@ -254,10 +254,41 @@ static void a_rebuild_is_advised_only_for_replicas(void **unused)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static void quorum_commit_needs_one_replica_and_a_failover_both(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    state->instances[ORDERS].copy.slack = 1;
+    assert_string_equal(
+        hf_json_text(json_object_get(json_object_get(orders(), "copy"), "rule"), "text"),
+        "commits wait for any 1 of orders@db2, orders@db3");
+    assert_true(json_is_null(json_object_get(json_object_get(member("db2"), "lag"), "ms")));
+    assert_string_equal(hf_json_text(orders(), "next"), "db2");
+    lose(DB3);
+    assert_string_equal(hf_json_text(orders(), "next"), "");
+    assert_false(warns("commits-wait"));
+    lose(DB2);
+    assert_true(warns("commits-wait"));
+}
+
+static void an_asynchronous_member_is_not_missed(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    assert_true(warns("copies-few"));
+    state->spec.instances[slot(DB3)].copies.asynchronous = true;
+    assert_false(warns("copies-few"));
+    assert_int_equal(hf_json_int(json_object_get(orders(), "copy"), "wanted"), 1);
+    assert_true(json_is_false(json_object_get(member("db3"), "synchronous")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(one_instance_has_the_state_of_its_primary),
+        TEST(quorum_commit_needs_one_replica_and_a_failover_both),
+        TEST(an_asynchronous_member_is_not_missed),
         TEST(a_drained_replica_is_not_stranded),
         TEST(adoption_reports_a_missing_node),
         TEST(the_outage_includes_the_election),
