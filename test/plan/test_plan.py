@@ -322,6 +322,19 @@ class Replicated(unittest.TestCase):
         code, answer = plan_json("-", text=self.cluster(32, "    copies: {required: 2}\n"))
         self.assertEqual((code, answer["verdict"]["node"]["carried"]), (NOT_CARRIED, 0))
 
+    def test_roles(self):
+        for roles, required, tolerated in (("db2: {promote: false}", 1, 3), ("db2: {synchronous: false}", 1, 1),
+                                           ("db2: {delay: 1h}", 0, 3), ("db1: {promote: false}, db2: {delay: 1h}", 0, 2)):
+            more = f"    members: {{{roles}}}\n    copies: {{required: {required}}}\n"
+            _, answer = plan_json("-", text=self.cluster(32, more))
+            self.assertEqual(answer["verdict"]["node"]["carried"], tolerated, more)
+
+    def test_quorum_commit_and_two_failures(self):
+        nodes = "".join(f"  db{n}: {{public: 10.0.0.{n}}}\n" for n in (4, 5))
+        text = self.cluster(32).replace("instances:", f"{nodes}placement: {{survive: 2}}\ninstances:")
+        for rule, code in (("required: 1", NOT_CARRIED), ("commit: all", 0), ("required: 2, preferred: 4", 0)):
+            self.assertEqual(plan("-", text=f"{text}    copies: {{{rule}}}\n")[0], code, rule)
+
 
 if __name__ == "__main__":
     HOLDFAST = str(Path(sys.argv.pop(1)).resolve())
