@@ -331,7 +331,7 @@ class Replicated(unittest.TestCase):
 
     def test_quorum_commit_and_two_failures(self):
         nodes = "".join(f"  db{n}: {{public: 10.0.0.{n}}}\n" for n in (4, 5))
-        text = self.cluster(32).replace("instances:", f"{nodes}placement: {{survive: 2}}\ninstances:")
+        text = self.cluster(32).replace("instances:", f"{nodes}policy: {{survive: 2}}\ninstances:")
         for rule, code in (("required: 1", NOT_CARRIED), ("commit: all", 0), ("required: 2, preferred: 4", 0)):
             self.assertEqual(plan("-", text=f"{text}    copies: {{{rule}}}\n")[0], code, rule)
 
