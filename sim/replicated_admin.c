@@ -59,7 +59,7 @@ static void take_offline(struct sim_world *world, uint16_t i)
     if (world->family->damaged) /* `online` would then accept restored data */
         return;
     world->family->taken_offline = true;
-    world->family->required = i ? 0 : world->family->required;
+    world->family->required = i || !world->family->has_history ? 0 : world->family->required;
     ask(world, HF_VERB_OFFLINE, i, HF_NODE_NONE);
 }
 

@@ -69,7 +69,7 @@ static struct sim_layout draw_layout(uint64_t cluster)
     return layout;
 }
 
-/* The guarantees cover one damaged member, while another member has every commit. */
+/* The guarantees cover one damaged member, while another member is durably synchronized. */
 static void damage(struct sim_world *world, const struct sim_fault *fault)
 {
     const struct sim_family *family = world->family;
@@ -77,7 +77,9 @@ static void damage(struct sim_world *world, const struct sim_fault *fault)
     if (family->damaged || family->taken_offline || sim_member(world) == HF_NODE_NONE)
         return;
     if (fault->kind == RESTORED && sim_replicated_is_whole(world) && !family->reconfigured)
-        sim_replicated_restore(world, i, fault->b & 1 || !family->has_history);
+        sim_replicated_restore(world, i,
+                               fault->b & 1 || !family->has_history ||
+                                   world->now < world->changed_us + SIM_S);
     if (fault->kind == BY_HAND && !family->member[i].half &&
         hf_copy_leader(sim_state_of(world), 0) != i)
         sim_replicated_promote_by_hand(world, i);
@@ -192,6 +194,22 @@ static bool is_new_combination(const struct sim_world *world, const struct hf_st
     return !known;
 }
 
+static void trace_rule(struct sim_world *world, const struct hf_state *state)
+{
+    static const char *const stands[HF_STANDS] = {"out",     "named", "safe",
+                                                  "leaving", "added", "released"};
+    char text[SIM_TEXT] = "";
+    for (unsigned i = 1, used = 0; world->trace && i < world->family->count; i++) {
+        const struct hf_copy_state *copy = &state->instances[i].copy;
+        used += (unsigned)snprintf(text + used, sizeof(text) - used, "; %s %s, %u rows",
+                                   hf_copy_role_word(copy->role), stands[copy->stand],
+                                   sim_log_rows(&world->family->member[i].log));
+    }
+    const struct hf_copies_spec *spec = &state->spec.instances[0].copies;
+    sim_trace(world, "RULE required %u, preferred %u, slack %u%s", spec->required, spec->preferred,
+              state->instances[0].copy.slack, text);
+}
+
 /* A triggered fault begins while the decision is being delivered, synced or carried out. */
 static void on_record(struct sim_world *world, const struct hf_state *state)
 {
@@ -200,6 +218,7 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
         return;
     run->order = state->instances[0].copy.order;
     run->decisions++;
+    trace_rule(world, state);
     for (unsigned i = 1; i < world->family->count; i++) /* the promoted server may never start */
         world->family->unproved |= state->instances[i].reason.code == HF_REASON_PROMOTED_UNPROVED ||
                                    state->instances[i].reason.code == HF_REASON_PROMOTED_UNSAFE;

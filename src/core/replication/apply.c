@@ -289,7 +289,8 @@ void hf_copy_forced(struct hf_state *state, uint16_t i)
     hf_update_end_turn(&one->copy);
     one->copy.stand = one->copy.stand == HF_STAND_OUT ? HF_STAND_OUT : HF_STAND_NAMED;
     one->copy.slack = 0;
-    hf_history_doubt(state, &one->copy);
+    if (one->copy.role != HF_COPY_PRIMARY)
+        hf_history_doubt(state, &one->copy);
     if (!hf_copy_in_doubt(state, i))
         return;
     one->wanted = false;

@@ -63,12 +63,16 @@ void hf_update_end_turn(struct hf_copy_state *copy)
     copy->planned = copy->asked = copy->was_wanted = copy->forced = false;
 }
 
+/* With slack, the primary could commit without the target while a lost promotion of that target can
+ * still reappear. It therefore restarts only when this decision is durable. */
 void hf_update_stay(const struct hf_group_update *g)
 {
     if (is_replicated(g))
         note_cause(g);
     hf_update_want(g, g->one, g->one->copy.was_wanted);
     hf_update_end_turn(&g->one->copy);
+    if (g->root->slack)
+        g->one->copy.turn = HF_TURN_PROMOTED;
 }
 
 static void supersede(const struct hf_group_update *g, struct hf_instance_state *old)
@@ -196,6 +200,22 @@ static void require_replicas(const struct hf_group_update *g)
     }
 }
 
+/* A promotion brings an offline instance online. Without its replicas, `required` would not hold.
+ */
+static void want_replicas(const struct hf_group_update *g)
+{
+    for (unsigned k = 1; k < g->count; k++) {
+        const struct hf_instance_state *one = &g->state->instances[g->members[k]];
+        if (one->wanted)
+            return;
+    }
+    for (unsigned k = 1; k < g->count; k++) {
+        struct hf_instance_state *one = &g->state->instances[g->members[k]];
+        if (one->copy.role == HF_COPY_FOLLOWS)
+            hf_update_want(g, one, true);
+    }
+}
+
 /* A switchover keeps a quorum rule: the former primary has every commit and takes over the
  * target's vote. After any other promotion, commits wait for all remaining voters at first. */
 static bool elect(const struct hf_group_update *g)
@@ -205,6 +225,7 @@ static bool elect(const struct hf_group_update *g)
     const struct hf_takeover *vacancy = &g->state->instances[g->members[0]].takeover;
     if (g->one->copy.role == HF_COPY_PRIMARY || g->one->copy.role == HF_COPY_GROUP)
         return false;
+    bool offline = !g->state->instances[former].wanted && !old->was_wanted;
     g->root->term++;
     g->root->slack = old->planned ? g->root->slack : 0;
     hf_update_end_turn(g->root);
@@ -223,6 +244,8 @@ static bool elect(const struct hf_group_update *g)
         g->one->stamp.value = 0; /* the administrator has accepted older data */
         g->one->stamp.refused = false;
     }
+    if (offline && g->state->format >= HF_FORMAT_FOURTH)
+        want_replicas(g);
     hf_update_stand(g, &g->one->copy, HF_STAND_OUT);
     g->one->copy.proof = HF_PROOF_LAPSED;
     serve(g, former, vacancy->noticed_ms);

@@ -165,7 +165,8 @@ static enum hf_reason_code why_kept(const struct hf_replication *g, uint16_t i, 
 static bool record_following(const struct hf_replication *g, unsigned k)
 {
     const struct hf_copy_state *copy = &g->core->state.instances[g->members[k]].copy;
-    if (!(copy->history.term || copy->history.unproved) || copy->role != HF_COPY_FOLLOWS ||
+    bool recorded = copy->history.term || copy->history.unproved || copy->forked;
+    if (!recorded || g->core->state.format < HF_FORMAT_FOURTH || copy->role != HF_COPY_FOLLOWS ||
         !copy->made || !(hf_primary_observed(g) & (HF_SAID_NEAR(k) | HF_SAID_PROVED(k))))
         return false;
     struct hf_change change =
@@ -314,7 +315,10 @@ static bool decide_in_maintenance(const struct hf_replication *g)
         if (record_following(g, k))
             return true;
     }
-    return decide_on_site(g) || (hf_member_runs(g->core, g->leader) && hf_decide_sync_set(g));
+    bool unseen =
+        g->core->gave_way[g->members[0]].waiting; /* another wait would restart that one */
+    return decide_on_site(g) ||
+           (!unseen && hf_member_runs(g->core, g->leader) && hf_decide_sync_set(g));
 }
 
 static bool decide(const struct hf_replication *g)

@@ -212,7 +212,9 @@ bool hf_decide_election(const struct hf_replication *g)
             count_vote(&ballot, k);
     }
     unsigned winner = is_settled(&ballot) ? choose_winner(&ballot) : 0;
-    if (!winner)
+    /* A promotion that is lost in a restart can reappear later. If the vacancy were lost too, the
+     * old primary could commit in between, without the winner. */
+    if (!winner || !(hf_replication_is_durable(g) || HF_PLANTED(ELECTED_BEFORE_DURABLE)))
         return false;
     bool proved = is_proved(&ballot) || state->format < HF_FORMAT_FOURTH;
     struct hf_change change =

@@ -239,10 +239,11 @@ static bool voters_share_history(const struct set *set)
     return voters;
 }
 
-static bool needs_another(const struct set *set)
+static bool needs_another(const struct set *set, unsigned k)
 {
+    bool is_faster = set->joiner_lags && !(set->said & HF_SAID_LAGS(k));
     return !is_quorum(set) || set->alive < set->want_k ||
-           set->needed < set->want_k + set->stand_ins + set->joiner_lags;
+           set->needed < set->want_k + set->stand_ins + is_faster;
 }
 
 /* ---- Transitions ---- */
@@ -274,7 +275,7 @@ static bool decide_out(const struct set *set, unsigned k)
         return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
     if (fits_quorum(set, k) && voters_share_history(set))
         return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
-    return needs_another(set) && has_rested(set, k, REST_MS) &&
+    return needs_another(set, k) && has_rested(set, k, REST_MS) &&
            move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
 }
 
@@ -336,7 +337,8 @@ static bool decide_released(const struct set *set, unsigned k)
     if (!should_join(set, k))
         return false;
     if (doubt(set, k) != HF_REASON_NONE)
-        return blocked && move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
+        return blocked && hf_replication_is_durable(set->g) &&
+               move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
     return (blocked || fits_quorum(set, k)) && move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
 }
 
