@@ -421,6 +421,9 @@ void hf_local_run(struct hf_core *core)
 {
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         struct hf_local *local = &core->local[i];
+        /* No node reports on a removed instance, so the next one in this slot would never start. */
+        if (!core->state.spec.instances[i].name[0] && core->synced_self)
+            core->unclean[i] = 0;
         if (!core->state.spec.instances[i].name[0] && !hf_local_holds(local)) {
             hf_heir_watch(core, i); /* there is none any more */
             if (local->inspected)
