@@ -9,6 +9,7 @@
  * The usual timeouts apply if this node is isolated, ICMP is filtered or the token is already lost.
  * A slow node either answers Corosync or is dropped HF_COROSYNC_HURRY_MS earlier than usual.
  */
+#include "core/replication/rule.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/corosync/corosync.h"
 #include "driver/heartbeat/ping.h"
@@ -40,7 +41,7 @@ static uint64_t nodes_awaited(const struct hf_state *state, uint16_t i, uint8_t 
     uint16_t members[HF_MEMBERS_MAX];
     unsigned count = hf_copy_members(state, i, members), awaited = hf_copy_awaited(state, i);
     uint64_t nodes = 0;
-    if ((unsigned)__builtin_popcount(awaited) <= state->spec.instances[members[0]].copies.required)
+    if (hf_rule_for_commits(state, i).needed <= state->spec.instances[members[0]].copies.required)
         return 0;
     for (unsigned k = 0; k < count; k++) {
         uint8_t owner = state->instances[members[k]].owner;

@@ -4,9 +4,9 @@
  * Happy path: the server is told. That its copy is waited for is *seen*: that is the only replica
  * which acknowledges, a commit of our own has come through, and none went unacknowledged meanwhile.
  * An acknowledgement is of all log before it, too.
- * Failure modes: commits wait for half a second in vain -> it is silent. A setting was changed, it
- * fell back to asynchronous, or another replica acknowledges -> defied. No answer -> nothing is
- * said.
+ * Failure modes: commits wait for half a second -> the replica lags if it is still receiving, and
+ * is otherwise silent. A setting was changed, it fell back to asynchronous, or another replica
+ * acknowledges -> defied. No answer -> nothing is said.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -23,6 +24,7 @@
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define TELL_MS 1000u
 #define PURGE_MS 10000u
+#define HEARTBEAT_BYTES 1024u /* the host of a frozen replica still accepts heartbeats */
 
 /* BACKUP: a replica requests one. LEVEL: the newest sender that has sent all; 0 = none. */
 enum {
@@ -75,6 +77,9 @@ struct lead {
     bool skipped;                  /* a commit succeeded without an acknowledgement */
     uint64_t sender;               /* the last one that was level while commits came through */
     uint64_t moved_ms, level_ms, alone_ms, purge_ms;
+    uint64_t delivered, delivered_ms; /* bytes sent to the replica, and when they last grew */
+    struct hf_copy_slowness slowness;
+    bool was_only; /* at the previous check, only our replica was acknowledging */
 };
 
 static bool ask(struct lead *lead, const char *statement)
@@ -177,6 +182,51 @@ static bool needs_commit(const struct lead *lead, bool silent)
            (silent && level && level != lead->sender);
 }
 
+/* A replica acknowledges only whole transactions, so progress within one shows only in TCP. */
+static void measure_delivery(struct lead *lead, uint64_t now_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP query;
+    struct hf_credentials login;
+    struct hf_error error;
+    uint64_t ports[2];
+    hf_strbuf_init(&query);
+    if (hf_mariadb_copy_login(lead->request, &login, &error) < 0)
+        return;
+    hf_strbuf_add(&query,
+                  "SELECT CONCAT_WS(' ', @@port, SUBSTRING_INDEX(HOST, ':', -1)) FROM "
+                  "information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = ");
+    hf_mariadb_quote(login.login, &query);
+    hf_strbuf_add(&query, " ORDER BY ID DESC LIMIT 1");
+    explicit_bzero(&login, sizeof(login));
+    if (!hf_strbuf_ok(&query) || !ask(lead, query.data) ||
+        !hf_pace_numbers(lead->main.value, ports, 2))
+        return;
+    uint64_t bytes = hf_copy_delivered_bytes((uint16_t)ports[0], (uint16_t)ports[1]);
+    if (lead->delivered && bytes > lead->delivered + HEARTBEAT_BYTES)
+        lead->delivered_ms = now_ms;
+    lead->delivered = bytes;
+}
+
+/* Returns HF_SAID_SILENT, HF_SAID_LAGS or 0 for an awaited replica. */
+static uint64_t judge_wait(struct lead *lead, uint64_t now_ms)
+{
+    unsigned k = lead->other;
+    uint64_t waited_ms = now_ms - lead->moved_ms;
+    if (waited_ms && lead->streams)
+        measure_delivery(lead, now_ms);
+    else
+        lead->delivered = 0;
+    uint64_t since_ms = lead->delivered_ms > lead->moved_ms ? lead->delivered_ms : lead->moved_ms;
+    bool silent = now_ms >= since_ms + SILENT_MS;
+    lead->reply.copies.held = (uint8_t)(hf_copy_is_held(since_ms, now_ms) << k);
+    if (hf_copy_slowness_note(&lead->slowness, waited_ms && !silent, now_ms))
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), HF_COPY_SLOW_TEXT,
+               lead->request->copy.members[k]);
+    if (silent)
+        return HF_SAID_SILENT(k);
+    return waited_ms >= SILENT_MS ? HF_SAID_LAGS(k) : 0;
+}
+
 static uint64_t judge_copy(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
@@ -187,18 +237,19 @@ static uint64_t judge_copy(struct lead *lead, uint64_t now_ms)
     lead->acked = facts[ACKED];
     if (facts[LEVEL] && lead->moved_ms == now_ms)
         lead->sender = facts[LEVEL];
-    bool silent = awaited && now_ms >= lead->moved_ms + SILENT_MS;
-    lead->reply.copies.held = (uint8_t)((awaited && hf_copy_is_held(lead->moved_ms, now_ms)) << k);
+    uint64_t late = awaited ? judge_wait(lead, now_ms) : 0;
+    bool silent = late & HF_SAID_SILENT(k);
     bool only = lead->streams && facts[CLIENTS] == 1;
-    if (only && facts[LEVEL])
+    /* A replica that has diverged is also listed, for the moment until it is refused. */
+    if (only && lead->was_only && facts[LEVEL])
         lead->level_ms = now_ms;
+    lead->was_only = only;
     if (facts[CLIENTS] > lead->streams)
         forget_proof(lead);
     else if (awaited && only && lead->looked && needs_commit(lead, silent))
         prove(lead, now_ms + 40);
-    bool near = only && !silent && lead->level_ms && now_ms < lead->level_ms + NEAR_MS;
-    return (near ? HF_SAID_NEAR(k) : 0) | (silent ? HF_SAID_SILENT(k) : 0) |
-           (lead->proved ? HF_SAID_PROVED(k) : 0);
+    bool near = only && !late && lead->level_ms && now_ms < lead->level_ms + NEAR_MS;
+    return (near ? HF_SAID_NEAR(k) : 0) | late | (lead->proved ? HF_SAID_PROVED(k) : 0);
 }
 
 /* Behind commits that wait, whatever asks for the binary log waits, too. */

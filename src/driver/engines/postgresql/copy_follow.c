@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/pace.h"
 
@@ -57,6 +58,7 @@ struct follow {
     struct hf_driver_reply reply;
     struct hf_audit audit;
     struct hf_sync sync;
+    struct hf_link link;
     struct hf_apply_timer timer;
     uint64_t replays_ms;      /* replay last advanced, or had a reason not to */
     uint64_t saved, relinked; /* positions at which those two steps last ran */
@@ -322,6 +324,8 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             ask_source(&f, now_ms);
         if (!f.verdict)
             compare_with_primary(&f);
+        hf_postgresql_link_poll(request, &f.main, &f.link,
+                                f.facts[RECEIVER] || !f.main.pg || f.verdict, &f.reply.copies);
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;
         if (now_ms >= told_ms + TELL_MS ||
@@ -340,4 +344,5 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     hf_connection_close(&f.sync.primary);
     hf_connection_close(&f.audit.scan);
     hf_source_close(&f.source);
+    hf_source_close(&f.link.claim);
 }

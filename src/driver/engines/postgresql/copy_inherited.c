@@ -119,8 +119,11 @@ static bool clean_command(struct hf_server_command *command, bool promotes)
 int hf_postgresql_disinherit(const struct hf_driver_request *request,
                              struct hf_server_command *command, struct hf_error *error)
 {
-    int r = clean_command(command, request->copy.role == HF_COPY_PRIMARY) ? clean_file(request)
-                                                                          : -E2BIG;
+    /* An archive would give a detached member more WAL, possibly of a timeline that nobody checked.
+     */
+    bool fits = clean_command(command, request->copy.role == HF_COPY_PRIMARY) &&
+                (!request->copy.replicated || hf_server_add(command, "--restore_command="));
+    int r = fits ? clean_file(request) : -E2BIG;
     if (r < 0)
         hf_error_set(error, "cannot override the recovery settings of %s: %s", request->engine.data,
                      strerror(-r));

@@ -16,6 +16,8 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/theirs.h"
+#include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
@@ -28,6 +30,7 @@
 #define SITE_MS 2000u
 #define PROMOTED_MS 3000u /* for replicas to attach to a new primary */
 #define ACCESS_MS 5000u
+#define STALL_MS 30000u /* a connected replica keeps its slot through a stall of this length */
 
 enum { POSITION, TRANSACTIONS, SYSTEM, INCLUDED, IN_FORCE, WAITS, RUNS_MS, FIRST_OTHER };
 enum { SENDER, STREAMS, SENT, WRITTEN, FLUSHED, REPLAYED, SLOT, PRIORITY, EACH };
@@ -36,7 +39,8 @@ enum { FOR_NOTHING, FOR_FLUSH, FOR_REPLAY }; /* values of WAITS */
 struct other {
     struct hf_copy_progress received;
     struct hf_copy_progress confirmed; /* the position that commits wait for */
-    uint64_t steady_ms;                /* it keeps up since; 0 = it does not */
+    struct hf_copy_slowness slowness;
+    uint64_t steady_ms; /* it keeps up since; 0 = it does not */
 };
 
 struct proof {
@@ -117,6 +121,7 @@ static void compose(struct lead *lead)
         &lead->question,
         "]) WITH ORDINALITY m(name, k) LEFT JOIN pg_get_replication_slots() s ON "
         "s.slot_name = m.name LEFT JOIN pg_stat_get_wal_senders() r ON r.pid = s.active_pid))");
+    hf_strbuf_addf(&lead->question, "; PREPARE grant_claims AS %s", hf_postgresql_grant_claims_sql);
 }
 
 static bool ask(struct lead *lead, const char *statement)
@@ -267,10 +272,10 @@ static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
                 other->received.measured && (other->confirmed.measured || lags);
     if (awaited && lead->proof.position && facts[FLUSHED] >= lead->proof.position)
         lead->proof.members |= (uint8_t)(1U << k);
+    uint64_t said = lead->proof.members >> k & 1 ? HF_SAID_PROVED(k) : 0;
     if (silent)
-        return HF_SAID_SILENT(k) | (lead->proof.members >> k & 1 ? HF_SAID_PROVED(k) : 0);
-    return (near ? HF_SAID_NEAR(k) : 0) | (lags ? HF_SAID_LAGS(k) : 0) |
-           (lead->proof.members >> k & 1 ? HF_SAID_PROVED(k) : 0);
+        return said | HF_SAID_SILENT(k);
+    return said | (near ? HF_SAID_NEAR(k) : 0) | (lags ? HF_SAID_LAGS(k) : 0);
 }
 
 /* The members that have recently stopped, if the rule cannot be met without them. */
@@ -286,6 +291,51 @@ static uint8_t find_held(struct lead *lead, uint64_t now_ms)
         held |= (unsigned)hf_copy_is_held(moved_ms, now_ms) << k;
     }
     return held && stopped > copy->slack && commit_waits(lead) ? (uint8_t)held : 0;
+}
+
+static void warn_of_slowness(struct lead *lead, uint64_t said, uint64_t now_ms)
+{
+    const struct hf_driver_copy *copy = &lead->request->copy;
+    unsigned late = 0;
+    for (unsigned k = 0; k < copy->count; k++)
+        late |= (unsigned)(lead->other[k].confirmed.lag_ms >= HF_COPY_HELD_MS) << k & copy->awaited;
+    if (__builtin_popcount(late) <= copy->slack || !commit_waits(lead))
+        late = 0;
+    for (unsigned k = 0; k < copy->count; k++) {
+        bool delays = late >> k & 1 && !(said & HF_SAID_SILENT(k));
+        if (hf_copy_slowness_note(&lead->other[k].slowness, delays, now_ms) && !lead->reply.text[0])
+            hf_cut(lead->reply.text, sizeof(lead->reply.text), HF_COPY_SLOW_TEXT, copy->members[k]);
+    }
+}
+
+/* The members whose slots must stay. One that advances but is not needed for commits loses its slot
+ * only to prevent a full disk: when its WAL takes twice the space that is left. */
+static uint8_t find_spared(const struct lead *lead, uint64_t now_ms)
+{
+    const struct hf_driver_request *request = lead->request;
+    struct hf_file_room room;
+    unsigned steady = 0, advancing = 0, awaited = request->copy.awaited;
+    if (hf_theirs_room(request->engine.user, hf_ship_path("%s/pg_wal", request->engine.data).text,
+                       &room) < 0)
+        return UINT8_MAX;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        const struct other *other = &lead->other[k];
+        steady |= (unsigned)(other->steady_ms != 0) << k;
+        if (facts_of(lead, k)[SENDER] && now_ms < other->received.moved_ms + STALL_MS &&
+            lead->reply.copies.of[k].behind / 2 < room.free)
+            advancing |= 1U << k;
+    }
+    bool needed = __builtin_popcount(awaited & ~steady) > request->copy.slack;
+    return (uint8_t)(steady | advancing | (needed ? awaited : 0));
+}
+
+static void grant_claims(struct lead *lead, uint64_t said, bool all)
+{
+    bool due = false;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        due |= facts_of(lead, k)[SENDER] && (all || said & HF_SAID_SILENT(k));
+    if (due)
+        (void)ask(lead, "EXECUTE grant_claims");
 }
 
 static bool can_commit(const struct lead *lead)
@@ -397,7 +447,6 @@ static void maintain_access(struct lead *lead, uint64_t now_ms)
 static uint64_t one_round(struct lead *lead, bool all)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
-    uint8_t spared = 0;
     all |= !lead->main.pg;
     lead->reply.copies.held = 0;
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
@@ -406,10 +455,10 @@ static uint64_t one_round(struct lead *lead, bool all)
     uint64_t said = judge_setting(lead, now_ms);
     lead->reply.copies.position = lead->facts[POSITION];
     lead->reply.copies.transactions = lead->facts[TRANSACTIONS];
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         said |= k == copy->self ? 0 : judge_other(lead, k, now_ms);
-        spared |= (uint8_t)((copy->awaited >> k & 1 && lead->other[k].steady_ms) << k);
-    }
+    grant_claims(lead, said, all);
+    warn_of_slowness(lead, said, now_ms);
     lead->reply.copies.held = find_held(lead, now_ms);
     /* Else it would be named, and let go, for ever: each time a new stream begins to judge. */
     for (unsigned k = 0; k < HF_MEMBERS_MAX && !(said & HF_SAID_IN_FORCE); k++)
@@ -419,7 +468,8 @@ static uint64_t one_round(struct lead *lead, bool all)
     if (all && lead->main.pg && copy->replicated)
         maintain_access(lead, now_ms);
     if (all && lead->main.pg)
-        hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0], spared, &lead->reply);
+        hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0],
+                                 find_spared(lead, now_ms), &lead->reply);
     hf_postgresql_audit(lead->request, &lead->main, &lead->audit, &lead->reply.copies);
     if (!lead->reply.text[0])
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->raised);

@@ -12,12 +12,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 
 #define PASSWORD_FILE "copies.pass"
 #define BEGAN "holdfast.began = '"
 #define DETACHED                                                                                   \
-    "primary_conninfo = ''\nrecovery_min_apply_delay = 0\nwal_retrieve_retry_interval = 100ms\n"
+    "primary_conninfo = ''\nrecovery_min_apply_delay = %" PRIu32                                   \
+    "\nwal_retrieve_retry_interval = 100ms\n"
+#define LONG_TIMEOUT                                                                               \
+    "wal_receiver_timeout = 60s\n" /* as the last line, it overrides the usual one */
 #define TEXT_MAX 8192u
 
 void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX])
@@ -96,7 +100,7 @@ int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *
     return r;
 }
 
-/* It finds a source that has moved within a moment, and its slot is free by then. */
+/* copy_link.c explains the timeouts. Keepalives quickly find a peer that has rebooted or moved. */
 static int add_following(const struct hf_driver_request *request, struct hf_strbuf *out,
                          struct hf_error *error)
 {
@@ -109,15 +113,17 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
         hf_strbuf_add(out, "sync_replication_slots = on\nhot_standby_feedback = on\n");
     hf_strbuf_addf(out, "primary_conninfo = '%s", slots ? "dbname=postgres " : "");
     add_escaped(out, conninfo, "'\\");
-    /* wal_receiver_timeout counts only once it streams: a source may be lost before that. */
-    hf_strbuf_addf(out, " keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=%u",
-                   request->copy.leads ? 20000u : 5000u);
+    unsigned timeout_s = request->copy.leads ? 20 : 60;
+    hf_strbuf_addf(
+        out,
+        " keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=%u application_name=%s"
+        " options=''-cwal_sender_timeout=%us -ctcp_keepalives_idle=2"
+        " -ctcp_keepalives_interval=1 -ctcp_user_timeout=%us'''\n",
+        timeout_s * 1000, slot, timeout_s, timeout_s);
     hf_strbuf_addf(out,
-                   " application_name=%s options=-cwal_sender_timeout=%s'\n"
                    "primary_slot_name = '%s'\nrecovery_min_apply_delay = %" PRIu32 "\n"
                    "wal_receiver_timeout = %s\nwal_retrieve_retry_interval = 100ms\n",
-                   slot, request->copy.leads ? "20s" : "5s", slot, request->copy.delay_ms,
-                   request->copy.leads ? "20s" : "5s");
+                   slot, request->copy.delay_ms, request->copy.leads ? "20s" : "5s");
     if (request->copy.leads)
         hf_strbuf_addf(out, "holdfast.promoted = '%" PRIu64 "'\n", request->copy.site_ms);
     return r;
@@ -150,7 +156,7 @@ static void add_member(const struct hf_driver_request *request, bool attach, str
     hf_strbuf_add(out, "synchronous_standby_names = '" HF_COPY_PREFIX "none'\n"
                        "holdfast.promoted = ''\n" BEGAN "'\n");
     if (!attach)
-        hf_strbuf_add(out, DETACHED);
+        hf_strbuf_addf(out, DETACHED, request->copy.delay_ms);
 }
 
 static void read_settings(const struct hf_driver_request *request, char ret[TEXT_MAX])
@@ -183,10 +189,30 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         add_leading(request, began ? began : was ? was + strlen(BEGAN) : "", &out);
     /* During a promotion, the values in postgresql.conf must not come back into effect. */
     if (copy->role == HF_COPY_PRIMARY && strstr(before, "primary_conninfo"))
-        hf_strbuf_add(&out, DETACHED);
+        hf_strbuf_addf(&out, DETACHED, UINT32_C(0));
+    if (copy->role == HF_COPY_FOLLOWS && !copy->leads && !began && strstr(before, LONG_TIMEOUT))
+        hf_strbuf_add(&out, LONG_TIMEOUT);
     if (r < 0 || (hf_strbuf_ok(&out) && !strcmp(out.data, before)))
         return r;
     r = write_own(request, HF_COPIES_FILE, &out, error);
+    return r < 0 ? r : 1;
+}
+
+/* Leaves the other lines alone, because a new primary_conninfo would end the connection. */
+int hf_postgresql_set_long_timeout(const struct hf_driver_request *request, bool on,
+                                   struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    char text[TEXT_MAX];
+    hf_strbuf_init(&out);
+    read_settings(request, text);
+    char *line = strstr(text, LONG_TIMEOUT);
+    if (!text[0] || on == (line != NULL))
+        return 0;
+    if (line)
+        *line = '\0';
+    hf_strbuf_addf(&out, "%s%s", text, on ? LONG_TIMEOUT : "");
+    int r = write_own(request, HF_COPIES_FILE, &out, error);
     return r < 0 ? r : 1;
 }
 

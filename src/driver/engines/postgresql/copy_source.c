@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_link.h"
 
 #define LOOK_MS 3000u
 
@@ -141,10 +141,30 @@ static bool tell(struct hf_source *source, const char *command, const char *more
                HF_ANSWER_YES;
 }
 
+static bool is_too_busy_to_drop(struct hf_source *source)
+{
+    return !tell(source, "DROP_REPLICATION_SLOT", "") &&
+           !strcmp(source->connection.sqlstate, "55006");
+}
+
+/* The WAL sender from before a power cut may still hold the slot. */
+static void drop_slot(struct hf_source *source)
+{
+    struct hf_source claim;
+    uint64_t until_ms = hf_monotonic_ms() + LOOK_MS;
+    if (!is_too_busy_to_drop(source))
+        return;
+    hf_postgresql_claim_init(&claim, source->request);
+    bool claimed = hf_source_look(&claim, until_ms) == HF_ANSWER_YES;
+    while (claimed && is_too_busy_to_drop(source) && hf_monotonic_ms() < until_ms)
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS / 10);
+    hf_source_close(&claim);
+}
+
 bool hf_source_slot(struct hf_source *source, bool anew)
 {
     if (anew)
-        (void)tell(source, "DROP_REPLICATION_SLOT", "");
+        drop_slot(source);
     if (tell(source, "CREATE_REPLICATION_SLOT", " PHYSICAL RESERVE_WAL") ||
         !strcmp(source->connection.sqlstate, "42710"))
         return true;

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/cgroup.h"
@@ -73,7 +73,8 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
 }
 
 /* Gets a line "PID NAME" for each WAL sender that does not serve one of Holdfast's replicas. */
-static void list_consumers(const struct hf_driver_request *request, struct hf_strbuf *ret)
+static void list_consumers(const struct hf_driver_request *request, struct hf_strbuf *ret,
+                           struct hf_senders *ret_replicas)
 {
     uint64_t until_ms = hf_monotonic_ms() + POLL_MS;
     struct hf_connection own;
@@ -85,6 +86,7 @@ static void list_consumers(const struct hf_driver_request *request, struct hf_st
         "SELECT pid || ' ' || application_name FROM pg_stat_get_activity(NULL) WHERE backend_type "
         "= 'walsender' AND application_name !~ '^" HF_COPY_PREFIX "'",
         until_ms);
+    hf_postgresql_list_senders(request, &own, ret_replicas);
     hf_connection_close(&own);
 }
 
@@ -143,6 +145,7 @@ static void end_silent_clients(const char *instance)
 
 struct shutdown {
     struct hf_strbuf consumers;
+    struct hf_senders replicas;
     uint64_t senders_ms, archiver_ms;       /* they have been waited for since then */
     char archiver[HF_POSTGRESQL_TITLE_MAX]; /* its title names the segment */
 };
@@ -160,6 +163,7 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
         state->senders_ms = now_ms;
     if (state->consumers.length && now_ms >= state->senders_ms + SENDER_MS)
         end_consumers(stop, state->consumers.data, how);
+    hf_postgresql_end_stalled_senders(instance, &state->replicas, state->senders_ms);
     if (!control.stopped)
         return;
     if (!hf_postgresql_find_title(instance, ": archiver ", title)) {
@@ -185,9 +189,10 @@ static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT
     uint64_t until_ms = hf_server_stop_eighths(stop, 6);
     hf_strbuf_init(&state.consumers);
     if (hf_monotonic_ms() + SENDER_MS < until_ms)
-        list_consumers(stop->request, &state.consumers);
+        list_consumers(stop->request, &state.consumers, &state.replicas);
     state.senders_ms = hf_monotonic_ms();
     bool ended = hf_server_stop_signal(stop, SIGINT, 0);
+    hf_postgresql_end_stalled_senders(stop->request->instance, &state.replicas, state.senders_ms);
     while (!ended && hf_monotonic_ms() < until_ms) {
         uint64_t next_ms = hf_monotonic_ms() + POLL_MS;
         ended = hf_process_wait(stop->pidfd, next_ms < until_ms ? next_ms : until_ms) == 0;

@@ -17,21 +17,24 @@ struct hf_copy_progress {
 };
 
 /* Call at every poll. activity is any number that changes when the replica advances. */
-static inline void hf_copy_progress_note(struct hf_copy_progress *p, uint64_t target,
-                                         uint64_t reached, uint64_t activity, uint64_t now_ms)
-{
-    bool level = reached >= target, arrived = level || reached >= p->due;
-    if (arrived || activity != p->activity)
-        p->moved_ms = now_ms;
-    if (arrived) {
-        p->measured = level || p->polled_ms;
-        p->took_ms = level ? 0 : p->polled_ms - p->due_ms;
-        p->due = target;
-        p->due_ms = now_ms;
-    }
-    p->lag_ms = now_ms - p->due_ms > p->took_ms ? now_ms - p->due_ms : p->took_ms;
-    p->activity = activity;
-    p->polled_ms = now_ms;
-}
+void hf_copy_progress_note(struct hf_copy_progress *p, uint64_t target, uint64_t reached,
+                           uint64_t activity, uint64_t now_ms);
+
+/* Starts zeroed. */
+struct hf_copy_slowness {
+    uint64_t excess_ms; /* time with delayed commits, minus time without */
+    uint64_t polled_ms;
+    bool slow;
+};
+
+#define HF_COPY_SLOW_TEXT                                                                          \
+    "commits are slow because they wait for replica %s; check its disk, load and network"
+
+/* Call at every poll. Returns whether the replica has delayed commits most of the time, for 5 s or
+ * more. */
+bool hf_copy_slowness_note(struct hf_copy_slowness *s, bool delays, uint64_t now_ms);
+
+/* How much the peer of a local TCP connection has acknowledged, or 0 if that is unknown. */
+uint64_t hf_copy_delivered_bytes(uint16_t port, uint16_t peer_port);
 
 #endif

@@ -2,6 +2,7 @@ driver_sources += files(
   'checks.c',
   'copy.c',
   'copy_member.c',
+  'copy_progress.c',
   'credentials.c',
   'examine.c',
   'hold.c',

@@ -1,0 +1,94 @@
+/*
+ * copy_senders.c - keeps an unresponsive replica from blocking the shutdown of its primary.
+ *
+ * PostgreSQL waits until every connected replica has confirmed the last record. A replica that has
+ * already stalled is disconnected at once, unless the commit rule needs it. Any other is
+ * disconnected when its WAL sender has sent nothing for 5 s. The server accepts no session by then,
+ * so the position comes from the sender's process title.
+ */
+#include <string.h>
+
+#include "base/clock.h"
+#include "driver/engines/postgresql/copy_link.h"
+#include "driver/engines/server/pace.h"
+
+#define ASK_MS 500U
+#define POLL_MS 5U
+#define STALLED_MS 500U
+#define SHUTDOWN_MS 5000U
+
+enum { PID, CONFIRMED, BEHIND, AWAITED, FACTS };
+
+static const char question[] =
+    "SELECT concat_ws(' ', pid, coalesce((write_lsn - '0/0') + (flush_lsn - '0/0'), 0), "
+    "(flush_lsn >= pg_current_wal_flush_lsn() IS NOT TRUE)::int, (sync_priority > 0)::int) "
+    "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
+    "WHERE slot_name ~ '^" HF_COPY_PREFIX "[0-9]+_'";
+
+static bool read_senders(struct hf_connection *own, struct hf_senders *ret)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP rows;
+    uint64_t facts[FACTS];
+    hf_strbuf_init(&rows);
+    own->rows = &rows;
+    bool answered = hf_postgresql_own_ask(own, question, hf_monotonic_ms() + ASK_MS);
+    own->rows = NULL;
+    ret->count = 0;
+    for (char *rest = rows.length ? rows.data : NULL; rest && ret->count < HF_MEMBERS_MAX;) {
+        if (hf_pace_numbers(strsep(&rest, "\n"), facts, FACTS))
+            ret->of[ret->count++] = (struct hf_sender){.pid = (pid_t)facts[PID],
+                                                       .confirmed = facts[CONFIRMED],
+                                                       .stalled = facts[BEHIND],
+                                                       .awaited = facts[AWAITED]};
+    }
+    return answered;
+}
+
+/* Returns whether any sender is still stalled. */
+static bool compare(struct hf_senders *senders, const struct hf_senders *now)
+{
+    bool any = false;
+    for (struct hf_sender *one = senders->of; one < senders->of + senders->count; one++) {
+        bool same = false;
+        for (unsigned n = 0; n < now->count; n++)
+            same |= now->of[n].pid == one->pid && now->of[n].confirmed == one->confirmed;
+        one->stalled &= same;
+        any |= one->stalled;
+    }
+    return any;
+}
+
+void hf_postgresql_list_senders(const struct hf_driver_request *request, struct hf_connection *own,
+                                struct hf_senders *ret)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    int missing = __builtin_popcount(copy->awaited) - copy->slack;
+    ret->count = 0;
+    if (copy->role != HF_COPY_PRIMARY || !read_senders(own, ret))
+        return;
+    uint64_t until_ms = hf_monotonic_ms() + STALLED_MS;
+    for (struct hf_senders now = *ret; compare(ret, &now) && hf_monotonic_ms() < until_ms;) {
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+        (void)read_senders(own, &now);
+    }
+    for (unsigned n = 0; n < ret->count; n++)
+        missing -= ret->of[n].awaited && !ret->of[n].stalled;
+    for (unsigned n = 0; n < ret->count; n++)
+        ret->of[n].stalled &= !ret->of[n].awaited || missing <= 0;
+}
+
+void hf_postgresql_end_stalled_senders(const char *instance, struct hf_senders *senders,
+                                       uint64_t since_ms)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    for (struct hf_sender *one = senders->of; one < senders->of + senders->count; one++) {
+        char title[HF_POSTGRESQL_TITLE_MAX] = "";
+        hf_server_title(one->pid, title, sizeof(title));
+        if (strcmp(title, one->title) != 0)
+            one->moved_ms = now_ms;
+        memcpy(one->title, title, sizeof(title));
+        bool overdue = now_ms >= since_ms + SHUTDOWN_MS && now_ms >= one->moved_ms + SHUTDOWN_MS;
+        if (one->stalled || overdue)
+            (void)hf_postgresql_terminate(instance, one->pid);
+    }
+}
