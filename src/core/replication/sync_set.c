@@ -213,6 +213,8 @@ static bool should_join(const struct set *set, unsigned k)
     if (!(set->said & HF_SAID_NEAR(k)) || unfit(set, k) != HF_REASON_NONE || !one->copy.made ||
         !one->wanted || one->phase != HF_ONLINE || cannot_replay(set, k) || is_drained(set, k))
         return false;
+    if (set->said & HF_SAID_LAGS(k))
+        return false; /* it receives in time, but commits would also wait for its replay */
     if (!may_vote(set, k))
         return set->alive + set->stand_ins_alive < g->spec->required;
     return set->alive < set->want_n ||
