@@ -1,0 +1,135 @@
+"""Faults that slow or stall replication on native nodes. Each lasts for a `with` block."""
+
+import fcntl
+import os
+import select
+import struct
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from typing import Any
+
+import psycopg2  # type: ignore[import]
+
+from . import database
+from .replicated import DEADLINE_S
+from holdfast_lab import Lab, network, places, wait_until
+
+RECEIVER = "SELECT pid FROM pg_stat_wal_receiver"
+BLOCKED = "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event_type = 'Lock'"
+TUNSETIFF = 0x400454CA
+IFF_TAP_NO_PI = 0x1002
+
+
+def _in_network(lab: Lab, function: Callable[[], Any]) -> Any:
+    with ThreadPoolExecutor(1, initializer=network.enter, initargs=(lab.name,)) as pool:
+        return pool.submit(function).result()
+
+
+@contextmanager
+def _repeated(step: Callable[[], object]) -> Iterator[None]:
+    stop = threading.Event()
+
+    def repeat() -> None:
+        while not stop.is_set():
+            step()
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stop.set()
+            running.result()
+
+
+def receiver(lab: Lab, node: str) -> str:
+    """The process ID of the node's WAL receiver."""
+    return str(wait_until(lambda: database.sql(lab, lab[node].address(), RECEIVER), DEADLINE_S, "a WAL receiver"))
+
+
+@contextmanager
+def frozen(lab: Lab, node: str) -> Iterator[None]:
+    """The WAL receiver stops, as on a hung disk. Its node keeps responding."""
+    pid = receiver(lab, node)
+    lab[node].run(f"kill -STOP {pid}")
+    try:
+        yield
+    finally:
+        lab[node].run(f"kill -CONT {pid}", check=False)
+
+
+@contextmanager
+def slow(lab: Lab, node: str, pause_s: float = 0.4) -> Iterator[None]:
+    """The WAL receiver runs for only 20 ms between pauses."""
+    pid = receiver(lab, node)
+    with _repeated(lambda: lab[node].run(f"kill -STOP {pid}; sleep {pause_s}; kill -CONT {pid}; sleep 0.02")):
+        yield
+
+
+@contextmanager
+def filtered(lab: Lab, node: str, rule: str) -> Iterator[None]:
+    """Applies an nftables rule to the packets that a node receives."""
+    lab[node].run(["nft", "add table inet fault; add chain inet fault input { type filter hook input priority 0; }; "
+                          f"add rule inet fault input {rule}"])
+    try:
+        yield
+    finally:
+        lab[node].run(["nft", "delete table inet fault"])
+
+
+@contextmanager
+def stalled(lab: Lab, replicas: Sequence[str]) -> Iterator[None]:
+    """The replicas receive no packet from their primary's server."""
+    with ExitStack() as stack:
+        for node in replicas:
+            stack.enter_context(filtered(lab, node, "tcp sport 5432 drop"))
+        yield
+
+
+@contextmanager
+def replay_blocked(lab: Lab, primary: str, replicas: Sequence[str]) -> Iterator[None]:
+    """A report on each replica holds a lock that replay needs, for up to max_standby_streaming_delay."""
+    def wait_for(statement: str) -> None:
+        wait_until(lambda: all(database.sql(lab, lab[node].address(), statement) for node in replicas),
+                   DEADLINE_S, statement)
+
+    def connect(node: str) -> Any:
+        return _in_network(lab, lambda: psycopg2.connect(host=lab[node].address(), user="postgres"))
+    database.sql(lab, lab[primary].address(), "CREATE TABLE IF NOT EXISTS report ()")
+    wait_for("SELECT to_regclass('report')")
+    with ExitStack() as stack:
+        for node in replicas:
+            stack.enter_context(closing(connect(node))).cursor().execute("TABLE report")
+        database.sql(lab, lab[primary].address(), "TRUNCATE report")
+        wait_for(BLOCKED)
+        yield
+
+
+@contextmanager
+def distant(lab: Lab, node: str, round_trip_s: float = 0.04) -> Iterator[None]:
+    """Delays all public traffic of a node. A relay between two tap devices works on kernels without netem."""
+    queue: deque[tuple[float, int, bytes]] = deque()
+    port, taps = places.tap(node, "public"), []
+
+    def ip(*lines: str) -> None:
+        lab.client_run(["ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True).check_returncode()
+
+    def relay() -> None:
+        for tap in select.select(taps, [], [], max(0, queue[0][0] - time.monotonic()) if queue else 0.1)[0]:
+            queue.append((time.monotonic() + round_trip_s / 2, taps[1 - taps.index(tap)], os.read(tap, 65536)))
+        while queue and queue[0][0] <= time.monotonic():
+            os.write(*queue.popleft()[1:])
+    with ExitStack() as stack:
+        for name in (b"near", b"far"):
+            taps.append(_in_network(lab, lambda: os.open("/dev/net/tun", os.O_RDWR)))
+            stack.callback(os.close, taps[-1])
+            fcntl.ioctl(taps[-1], TUNSETIFF, struct.pack("16sH22x", name, IFF_TAP_NO_PI))
+        ip("link add distant up type bridge", "link set near up master public", "link set far up master distant")
+        stack.callback(ip, "link delete distant")
+        stack.enter_context(_repeated(relay))
+        ip(f"link set {port} master distant")
+        stack.callback(ip, "link set near nomaster", f"link set {port} master public")
+        yield

@@ -1,0 +1,112 @@
+"""Replicas that are slow, stalled or frozen, and settings that change what commits wait for."""
+
+import time
+
+from scenarios import replicated_mariadb
+from support import replica_faults as faults
+from support.replicated import DEADLINE_S, Replicated
+from support.world import expect, wait_until
+from support.writers import TABLE, Writers
+
+CLUSTER = "replicated"
+REPLICAS = ("db2", "db3")
+ALL = "    copies: {commit: all}\n"
+RULE = "SHOW synchronous_standby_names"
+STALL_S = 8                    # longer than the timeout of a replica without a backlog
+
+
+def _begin(world, more=""):
+    orders = Replicated(world, more=more).begin()
+    orders.sql(TABLE)
+    return orders
+
+
+def _warns(world, text):
+    return any(one["code"] == "copy-amiss" and text in str(one) for one in world.cluster.status("db1")["warnings"])
+
+
+def _sender_timeouts(world):
+    return world.in_node("db1", "cat /var/log/holdfast/orders*").out.count("due to replication timeout")
+
+
+def test_replicated_stall(world):
+    """A replica keeps its connection while replay is blocked, and otherwise replaces it."""
+    orders, lab = _begin(world), world.lab
+    timeouts = _sender_timeouts(world)
+    with Writers(lab) as writers:
+        port = orders.sql("SELECT client_port FROM pg_stat_replication WHERE application_name ~ 'db2$'")
+        with faults.filtered(lab, "db1", f"tcp sport {port} drop"), faults.filtered(lab, "db2", f"tcp dport {port} drop"):
+            wait_until(lambda: orders.sql("SELECT 1 FROM pg_stat_replication WHERE application_name ~ 'db2$' AND "
+                                          f"state = 'streaming' AND client_port <> {port}"), DEADLINE_S, "db2 reconnects")
+        orders.wait_healthy()
+        receivers = [faults.receiver(lab, node) for node in REPLICAS]
+        expect(_sender_timeouts(world) == timeouts, "db2 did not wait for its slot")
+        with faults.replay_blocked(lab, "db1", REPLICAS):
+            with faults.stalled(lab, REPLICAS):
+                time.sleep(STALL_S)
+            writers.wait_commits()
+            expect([faults.receiver(lab, node) for node in REPLICAS] == receivers, "no replica was disconnected")
+        orders.wait_healthy()
+        writers.verify()
+
+
+def test_replicated_frozen_replica(world):
+    """The commit rule changes and a switchover completes without an answer from one replica."""
+    orders, lab = _begin(world), world.lab
+    timeouts = _sender_timeouts(world)
+    wait_until(lambda: orders.sql(RULE).startswith("ANY 1 "), DEADLINE_S, "commits wait for either replica")
+    with Writers(lab) as writers:
+        with faults.frozen(lab, "db3"):
+            wait_until(lambda: orders.members()["db3"]["copy"]["stand"] == "out", DEADLINE_S, "db3 leaves the rule")
+            since = time.monotonic()
+            orders.run("move", "orders", "db2")
+            expect(writers.wait_commits(but="db1") == "db2", "the switchover reaches its target")
+            print(f"  longest wait for a commit: {writers.outage_ms(since)} ms", flush=True)
+            expect(_sender_timeouts(world) == timeouts, "the shutdown did not wait for db3")
+        orders.wait_healthy()
+        writers.verify()
+
+
+def test_replicated_slow_replica_warning(world):
+    orders = _begin(world, ALL)
+    with Writers(world.lab):
+        with faults.slow(world.lab, "db3", 0.3):
+            wait_until(lambda: _warns(world, "orders_db3"), DEADLINE_S, "status names the slow replica")
+        wait_until(lambda: not _warns(world, "orders_db3"), DEADLINE_S, "the warning clears")
+    orders.wait_healthy()
+
+
+def test_replicated_remote_apply(world):
+    """A setting of Holdfast's own role does not hide the server's value."""
+    orders = _begin(world, ALL)
+    orders.sql("ALTER ROLE postgres SET synchronous_commit = local")
+    orders.sql("ALTER SYSTEM SET synchronous_commit = remote_apply")
+    orders.sql("SELECT pg_reload_conf()")
+    orders.sql("SELECT pg_wal_replay_pause()", "db2")
+    orders.sql("SET synchronous_commit = remote_apply; INSERT INTO written VALUES (1)")
+    expect("db2" not in orders.sql(RULE) and "db3" in orders.sql(RULE), "commits wait only for the replica that replays")
+    orders.sql("SELECT pg_wal_replay_resume()", "db2")
+    orders.wait_healthy()
+    world.lab.power_off("db1")
+    orders.wait_healthy(1, but="db1")
+    expect(orders.sql("TABLE written") == "1", "the commit survives a failover")
+
+
+def test_replicated_mariadb_slow_link(world):
+    """A replica stays synchronized while a large transaction takes seconds to arrive."""
+    orders = replicated_mariadb.begin(world)
+    primary = orders.wait_healthy()
+
+    def sql(statement):
+        return replicated_mariadb._sql(world, primary, statement).out.split()
+    wait_until(lambda: int(sql("SHOW STATUS LIKE 'Uptime'")[1]) > 5, DEADLINE_S, "the grace period after a start ends")
+    sql("CREATE TABLE hf.large (b blob)")
+    with faults.distant(world.lab, "db2" if primary == "db1" else "db1"):
+        buffers = world.in_node(primary, "sysctl -n net.ipv4.tcp_wmem").out.strip()
+        world.in_node(primary, "sysctl -q net.ipv4.tcp_wmem='4096 16384 65536'")
+        try:
+            acknowledged = sql("SET binlog_format = ROW; INSERT INTO hf.large SELECT REPEAT('x', 50000) FROM "
+                               "hf.seq_1_to_120; SELECT @@rpl_semi_sync_master_enabled")
+        finally:
+            world.in_node(primary, f"sysctl -q net.ipv4.tcp_wmem='{buffers}'")
+    expect(acknowledged == ["1"], "the commit waited for the replica")
