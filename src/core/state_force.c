@@ -38,6 +38,11 @@ static void force_instance(struct hf_state *state, uint16_t i, const struct hf_c
     if (instance->wanted)
         instance->reason = change->reason;
     hf_copy_forced(state, i);
+    if (instance->copy.role == HF_COPY_GROUP && state->format >= HF_FORMAT_FOURTH) {
+        instance->takeover.cause = change->reason; /* of the next promotion */
+        instance->takeover.noticed_ms = wall_ms;
+        instance->takeover.from = HF_NODE_NONE;
+    }
     /* Without its possible owners every node is one, and nobody has said that it may run there. */
     if (hf_force_orphans(state, i, ~change->number)) {
         instance->wanted = false;

@@ -26,7 +26,8 @@ static void note_cause(const struct hf_group_update *g)
     group->takeover.cause = g->change->reason;
     group->takeover.noticed_ms = g->change->noticed_ms ? g->change->noticed_ms : g->wall_ms;
     group->takeover.from = hf_member_node(&g->state->spec.instances[g->change->instance]);
-    if (hf_reason_is_failure(code) || code == HF_REASON_SWITCHOVER_UNDONE) /* delays a failback */
+    if (hf_reason_is_failure(code) || code == HF_REASON_SWITCHOVER_UNDONE ||
+        code == HF_REASON_REQUESTED_FAILOVER) /* delays a failback */
         hf_push_time(group->failovers, &group->failover_count, HF_FAILOVERS_KEPT, g->wall_ms);
 }
 

@@ -124,6 +124,9 @@ static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
     if (state->format >= HF_FORMAT_FOURTH)
         one->copy.data = HF_DATA_COMPARE;
     hf_history_doubt(state, &one->copy);
+    /* If no primary has been chosen since, an administrator may promote that copy. */
+    if (state->format >= HF_FORMAT_FOURTH && hf_copy_leader(state, i) == hf_copy_root(state, i))
+        one->wanted = one->copy.history.had_data = true;
 }
 
 /* The instance is new, or its `storage` has changed while it was offline. */
