@@ -27,8 +27,8 @@ static const char *equivalent(const char *name)
         {"list", "to list instances and their members, run holdfast status"},
         {"topology", "to list instances and their members, run holdfast status"},
         {"pause", "to suspend automatic failover, run holdfast maintenance on"},
-        {"failover",
-         "run holdfast move for a switchover, or holdfast promote if the primary is lost"},
+        {"failover", "run holdfast move for a switchover, or holdfast promote --failover if the "
+                     "primary is hung or lost"},
         {"show-config", "to print the configuration, run holdfast export"},
         {"edit-config", "to change the configuration, run holdfast config edit"},
         {"dsn", "to print connection strings, run holdfast databases"},

@@ -5,6 +5,7 @@
 #include "cli/force/force.h"
 #include "cli/output/time_text.h"
 #include "core/node_set.h"
+#include "core/replication/rule.h"
 #include "daemon/words/reply.h"
 
 static json_t *names_of(const struct hf_force *force, uint64_t nodes)
@@ -39,27 +40,48 @@ static json_t *instance_json(const struct hf_force *force, uint16_t i)
                      devices(force, i, HF_FORCE_DISK_UNREAD));
 }
 
+static json_t *replicated_json(const struct hf_force *force, uint16_t group)
+{
+    const struct hf_state *state = hf_force_state(force);
+    uint16_t members[HF_MEMBERS_MAX];
+    uint64_t survivors = 0, complete = 0;
+    const char *primary = NULL;
+    for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
+        uint16_t i = members[k];
+        uint64_t node = hf_bit(hf_member_node(&state->spec.instances[i])) & force->note.survivors;
+        bool leads = state->instances[i].copy.role == HF_COPY_PRIMARY;
+        survivors |= hf_copy_has_data(state, i) ? node : 0;
+        complete |= leads || hf_rule_guarantees(state, i) ? node : 0;
+        primary = node && leads ? state->spec.instances[i].name : primary;
+    }
+    return json_pack("{s:s, s:s?, s:o, s:o}", "name", state->spec.instances[group].name, "primary",
+                     primary, "survivors", names_of(force, survivors), "complete",
+                     names_of(force, complete));
+}
+
 json_t *hf_force_json(const struct hf_force *force)
 {
     const struct hf_state *state = hf_force_state(force);
     const struct hf_cluster_spec *cluster = &state->spec.cluster;
     const char *witness = cluster->witness_disk[0] ? cluster->witness_disk : cluster->witness_host;
-    json_t *instances = json_array();
+    json_t *instances = json_array(), *replicated = json_array();
     uint64_t idle = 0;
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (state->spec.instances[i].name[0] && !hf_spec_is_group(&state->spec.instances[i]))
+        if (hf_spec_is_group(&state->spec.instances[i]))
+            (void)json_array_append_new(replicated, replicated_json(force, i));
+        else if (state->spec.instances[i].name[0])
             (void)json_array_append_new(instances, instance_json(force, i));
     }
     for (uint8_t n = 0; n < state->node_end; n++)
         idle |= state->nodes[n].drained || state->nodes[n].quarantined ? hf_bit(n) : 0;
     return json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:o}", "cluster",
+        "{s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:o, s:o}", "cluster",
         hf_control_text(cluster->name), "node", hf_control_text(force->node.name), "survivors",
         names_of(force, force->note.survivors), "lost", names_of(force, force->lost),
         "out_of_service", names_of(force, idle & force->note.survivors), "state_ms",
         (json_int_t)state->wall_ms, "config_version", (json_int_t)state->config_version, "witness",
         hf_control_text(witness[0] ? witness : NULL), "power_switch", cluster->agent_count > 0,
-        "instances", instances);
+        "instances", instances, "replicated", replicated);
 }
 
 /* Returns whether there was any. but: NULL, or one to leave out. */
@@ -105,9 +127,36 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
     hf_strbuf_add(out, "\n");
 }
 
+static void show_replicated(const json_t *one, struct hf_strbuf *out)
+{
+    const char *name = hf_json_text(one, "name"), *primary = hf_json_text(one, "primary");
+    hf_strbuf_addf(out, "  %s (local disks): ", name);
+    if (!add_list(out, "its data survives on ", json_object_get(one, "survivors"), NULL)) {
+        hf_strbuf_add(out, "UNAVAILABLE, because no surviving node has its data.\n    ALL COMMITS "
+                           "ARE LOST unless a lost node returns or you restore a backup.\n");
+        return;
+    }
+    hf_strbuf_add(out, ". ACKNOWLEDGED COMMITS MAY BE LOST.\n");
+    if (add_list(out, "    All commits up to the date of the cluster state are on ",
+                 json_object_get(one, "complete"), NULL))
+        hf_strbuf_add(out, ". Later commits may be only on the lost nodes.\n");
+    else
+        hf_strbuf_add(
+            out,
+            "    Commits did not have to wait for a particular survivor. Those that no survivor "
+            "has received are lost,\n    even if they are older than the cluster state.\n");
+    if (primary[0])
+        hf_strbuf_addf(out, "    The primary stays OFFLINE until you run: holdfast online %s\n",
+                       primary);
+    else
+        hf_strbuf_addf(out, "    There is NO PRIMARY until you run: holdfast promote %s NODE\n",
+                       name);
+}
+
 void hf_force_show(const json_t *plan, struct hf_strbuf *out)
 {
     const json_t *instances = json_object_get(plan, "instances");
+    const json_t *replicated = json_object_get(plan, "replicated");
     bool unreserved = false;
     hf_strbuf_addf(out, "Cluster %s", hf_json_text(plan, "cluster"));
     (void)add_list(out, " will continue with these nodes: ", json_object_get(plan, "survivors"),
@@ -124,7 +173,11 @@ void hf_force_show(const json_t *plan, struct hf_strbuf *out)
                    "is undone.\n",
                    hf_json_text(plan, "node"), (long long)hf_json_int(plan, "config_version"),
                    hf_time_stamp(hf_json_int(plan, "state_ms")).text);
+    for (size_t k = 0; k < json_array_size(replicated); k++)
+        show_replicated(json_array_get(replicated, k), out);
     for (size_t k = 0; k < json_array_size(instances); k++) {
+        if (strchr(hf_json_text(json_array_get(instances, k), "name"), '@'))
+            continue; /* a member of a replicated instance */
         show_instance(json_array_get(instances, k), out);
         unreserved |= !hf_json_bool(json_array_get(instances, k), "reserved");
     }
@@ -140,6 +193,9 @@ void hf_force_show(const json_t *plan, struct hf_strbuf *out)
             "Without a disk reservation, a lost node that is in fact still running can start the\n"
             "same instance on the same disk. THIS DESTROYS THE DATABASE. Keep the lost nodes off, "
             "or disconnect their storage.\n");
+    if (json_array_size(replicated))
+        hf_strbuf_add(out, "Lost nodes that are still running can keep accepting writes on their "
+                           "local disks (SPLIT BRAIN).\n");
     if (hf_json_bool(plan, "power_switch"))
         hf_strbuf_add(out, "The lost nodes have the fence device's password and could power off a "
                            "surviving node. Change the password.\n");
@@ -155,6 +211,9 @@ void hf_force_show_next(const json_t *plan, struct hf_strbuf *out)
     if (add_list(out, "  - If you have not done so yet, run the same command on: ",
                  json_object_get(plan, "survivors"), self))
         hf_strbuf_add(out, "\n");
+    if (json_array_size(json_object_get(plan, "replicated")))
+        hf_strbuf_add(out, "  - Give each replicated instance a primary with the command that "
+                           "holdfast status shows\n");
     hf_strbuf_add(out, "  - Watch the instances start: holdfast status --watch\n");
     if (add_list(out, "  - Run holdfast resume NODE for the nodes that are out of service: ",
                  json_object_get(plan, "out_of_service"), NULL))

@@ -47,10 +47,18 @@ int hf_terminal_columns(const char *text)
     return columns;
 }
 
+/* A line break would change the quoted argument of a command that is copied from a hint. */
+static bool is_quoted_command(const char *text)
+{
+    static const char program[] = "holdfast ";
+    return strncmp(text, program, strlen(program)) == 0 && text[strlen(text) - 1] == '\'' &&
+           !strstr(text + 1, program);
+}
+
 /* The length of the next word and the columns it takes. */
 static size_t word_at(const char *text, int *ret_columns)
 {
-    size_t length = strcspn(text, " ");
+    size_t length = is_quoted_command(text) ? strlen(text) : strcspn(text, " ");
     *ret_columns = 0;
     for (size_t i = 0; i < length; i++)
         if (((unsigned char)text[i] & 0xc0) != 0x80)

@@ -4,13 +4,25 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
 #include "cli/verbs/status_poll.h"
 
-static bool has_given_up(const json_t *server)
+/* A replicated instance fails over first, unless its election needs an administrator. */
+static bool has_given_up(const json_t *status, const json_t *server)
 {
+    const json_t *warnings = json_object_get(status, "warnings");
+    for (size_t w = 0; w < json_array_size(warnings); w++) {
+        const json_t *warning = json_array_get(warnings, w);
+        if (hf_warning_is(warning, HF_WARNING_NO_PRIMARY) && json_object_get(warning, "command") &&
+            hf_json_is(warning, "instance", hf_json_text(server, "name")))
+            return true;
+    }
+    if (hf_json_is(server, "storage", "replicated") &&
+        hf_json_uint(json_object_get(server, "copy"), "safe_copies"))
+        return false;
     return hf_json_is(server, "phase", "stranded") || hf_json_is(server, "phase", "failed");
 }
 
@@ -27,7 +39,7 @@ static int check_supervised(void *names, const json_t *status, struct hf_error *
             continue;
         hf_error_set(now, "%s is not back in service.\n  For details, run: holdfast why %s", name,
                      name);
-        return has_given_up(server) && !ending ? HF_EXIT_REFUSED : HF_NOT_YET;
+        return has_given_up(status, server) && !ending ? HF_EXIT_REFUSED : HF_NOT_YET;
     }
     return HF_EXIT_OK;
 }

@@ -22,15 +22,18 @@
 struct command {
     const char *verb, *doing;
     const char *lose; /* NULL = nothing is accepted */
+    bool failover;
     char typed[TYPED_MAX], member[TYPED_MAX];
     struct hf_options options;
 };
 
 static json_t *request_of(const struct command *command)
 {
-    return json_pack("{s:s, s:s, s:s*, s:o*}", "verb", command->verb, "instance",
+    return json_pack("{s:s, s:s, s:s*, s:o*, s:o*, s:o*}", "verb", command->verb, "instance",
                      command->options.arguments[0], "lose", command->lose, "anyway",
-                     command->options.anyway ? json_true() : NULL);
+                     command->options.anyway ? json_true() : NULL, "force",
+                     command->options.force ? json_true() : NULL, "failover",
+                     command->failover ? json_true() : NULL);
 }
 
 static const json_t *told_in(const json_t *reply)
@@ -72,7 +75,7 @@ static void say_way(const struct command *command, const char *lose, struct hf_s
 {
     hf_strbuf_addf(out, "holdfast %s %s ", command->verb, command->options.arguments[0]);
     if (strcmp(command->verb, "promote") == 0)
-        hf_strbuf_addf(out, "--lose '%s'\n", lose);
+        hf_strbuf_addf(out, "%s--lose '%s'\n", command->options.force ? "--force " : "", lose);
     else
         hf_strbuf_add(out, "--yes\n");
 }
@@ -142,6 +145,9 @@ static int run(struct command *command)
         code = foretell(command, reply);
     else if (code == HF_EXIT_OK && asks)
         code = ask(command, told_in(reply));
+    else if (code == HF_EXIT_OK && hf_json_bool(told_in(reply), "failover") &&
+             (command->lose || !hf_json_text(told_in(reply), "lose")[0]))
+        (void)fprintf(stderr, "%s\n", hf_json_text(told_in(reply), "text"));
     json_decref(reply);
     if (code != HF_EXIT_OK || options->dry_run)
         return code;
@@ -149,15 +155,18 @@ static int run(struct command *command)
     return hf_follow_run(request_of(command), options, what, options->arguments[0]);
 }
 
-/* Takes --lose out of the words, for it is this verb's alone. */
-static int take_lose(int *argc, char **argv, const char **ret)
+/* Removes the options that only promote has from the arguments. */
+static int take_options(int *argc, char **argv, struct command *command)
 {
+    const char **ret = &command->lose;
     int kept = 1;
     for (int k = 1; k < *argc; k++) {
         if (strcmp(argv[k], "--lose") == 0)
             *ret = ++k < *argc ? argv[k] : "";
         else if (strncmp(argv[k], "--lose=", 7) == 0)
             *ret = argv[k] + 7;
+        else if (strcmp(argv[k], "--failover") == 0)
+            command->failover = true;
         else
             argv[kept++] = argv[k];
     }
@@ -186,7 +195,7 @@ static int parse(int argc, char **argv, unsigned more, struct command *command)
 int verb_promote(int argc, char **argv)
 {
     struct command command = {.verb = "promote", .doing = "promoting"};
-    int code = take_lose(&argc, argv, &command.lose);
+    int code = take_options(&argc, argv, &command);
     if (code == HF_EXIT_OK)
         code = parse(argc, argv, HF_OPTION_ANYWAY, &command);
     return code == HF_EXIT_OK ? run(&command) : code;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "daemon/words/json.h"
+#include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
 
 static bool settled(uint8_t phase)
@@ -71,7 +72,7 @@ static json_t *instance_line(const struct hf_state *state, uint16_t i, uint64_t 
         hf_json_instance(&state->spec, i), "phase", hf_phase_word(hf_phase_of(now)), "owner",
         hf_json_node(&state->spec, now->owner), "target", hf_json_node(&state->spec, now->target),
         "generation", (json_int_t)now->generation, "reason",
-        hf_json_reason(&now->reason, &state->spec), "detail",
+        hf_own_reason_json(&now->reason, &state->spec, i), "detail",
         hf_control_text(now->detail[0] ? now->detail : NULL), "time_ms", (json_int_t)at_ms,
         "elapsed_ms", (json_int_t)elapsed);
 }

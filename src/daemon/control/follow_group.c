@@ -2,6 +2,7 @@
 #include "daemon/control/follow_group.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "base/warning_code.h"
@@ -73,9 +74,16 @@ static json_t *missed(const struct hf_control_follow *follow, const struct hf_st
     char why[HF_ERROR_TEXT_MAX] = "", hint[HF_ERROR_TEXT_MAX];
     if (stayed && stayed->index > follow->decisions)
         (void)hf_reason_text(&stayed->reason, &state->spec, why, sizeof(why));
-    (void)snprintf(hint, sizeof(hint), "For details, run: holdfast why %s", name);
+    if (!follow->failover && primary == follow->leader)
+        (void)snprintf(hint, sizeof(hint),
+                       "For details, run `holdfast why %s`. If the primary is hung or unreachable, "
+                       "run: holdfast promote %s --failover",
+                       name, name);
+    else
+        (void)snprintf(hint, sizeof(hint), "For details, run: holdfast why %s", name);
     return hf_control_errorf(follow->verb == HF_CONTROL_MOVE ? "not-moved" : "not-promoted", hint,
-                             "%s did not switch over as requested; its primary is on %s%s%s", name,
+                             "%s did not %s over as requested; its primary is on %s%s%s", name,
+                             follow->failover ? "fail" : "switch",
                              hf_name_node(&state->spec, state->instances[primary].owner),
                              why[0] ? ": " : "", why);
 }
@@ -83,6 +91,8 @@ static json_t *missed(const struct hf_control_follow *follow, const struct hf_st
 static bool has_missed(const struct hf_control_follow *follow, const struct hf_state *state,
                        uint16_t primary)
 {
+    if (follow->failover)
+        return primary == follow->leader;
     if (follow->verb == HF_CONTROL_PROMOTE)
         return primary != follow->instance;
     return follow->verb == HF_CONTROL_MOVE &&
@@ -103,6 +113,13 @@ static json_t *succeeded(const struct hf_control_follow *follow, const struct hf
     else
         (void)snprintf(text, sizeof(text), "%s is online with its primary on %s",
                        state->spec.instances[group].name, hf_name_node(&state->spec, now->owner));
+    if (follow->failover && follow->instance != group && follow->instance != primary) {
+        const char *named = state->spec.instances[follow->instance].name;
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+                       "; %s was not promoted because it might have lacked commits. To switch over "
+                       "to it, run: holdfast promote %s",
+                       named, named);
+    }
     return hf_control_ok(json_pack("{s:o, s:o, s:o, s:o, s:o*}", "text", hf_control_text(text),
                                    "instance", hf_json_instance(&state->spec, group), "primary",
                                    hf_json_instance(&state->spec, primary), "node",
@@ -122,6 +139,20 @@ static json_t *end_of_offline(const struct hf_state *state, uint16_t group)
                   json_sprintf("%s is offline on all nodes", state->spec.instances[group].name)));
 }
 
+/* A failed member starts again only with the decision that follows the command. */
+static bool may_retry(const struct hf_control_follow *follow, const struct hf_state *state)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    bool pending = !hf_copy_is_vacant(state, follow->instance);
+    for (unsigned k = 1, count = hf_copy_members(state, follow->instance, members); k < count;
+         k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        pending |= one->wanted && hf_gave_up(one) && !hf_member_is_excused(state, members[k]) &&
+                   (one->copy.made || one->copy.data == HF_DATA_SURVEY);
+    }
+    return pending && state->index <= follow->decisions + 1;
+}
+
 json_t *hf_follow_group_end(const struct hf_control_follow *follow,
                             const struct hf_status_input *input)
 {
@@ -131,7 +162,7 @@ json_t *hf_follow_group_end(const struct hf_control_follow *follow,
     if (follow->verb == HF_CONTROL_OFFLINE)
         return end_of_offline(state, group);
     if (!accepts_writes(&state->instances[primary]))
-        end = state->index > follow->decisions + 1 ? failure_of(input, group) : NULL;
+        end = may_retry(follow, state) ? NULL : failure_of(input, group);
     else if (has_missed(follow, state, primary))
         end = missed(follow, state, primary);
     else if (!replicas_are_rejoining(input, primary))

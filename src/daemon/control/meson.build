@@ -14,8 +14,10 @@ control_sources = files(
   'events.c',
   'follow.c',
   'follow_group.c',
+  'follow_replica.c',
   'parse.c',
   'peer.c',
+  'promote.c',
 )
 control_lib = static_library('holdfast-control', control_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [status, roles, uv])

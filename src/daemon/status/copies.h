@@ -62,7 +62,16 @@ struct hf_loss {
     char typed[HF_NAME_MAX]; /* all that in words, which stay the same while its source is down */
 };
 
+/* ret->typed is empty if nothing can be missing. */
 void hf_copies_loss(const struct hf_status_input *input, uint16_t instance, struct hf_loss *ret);
+
+/* Whether an earlier text accepts at least this loss. The estimate improves when a member starts.
+ */
+bool hf_loss_is_covered(const struct hf_loss *loss, const char *accepted);
+
+/* If both servers crash, the replica counts as synchronized until it tries to restart. Returns the
+ * kind of tables that may have lost rows, or NULL if the primary is known to have none. */
+const char *hf_copies_tables_at_risk(const struct hf_status_input *input, uint16_t instance);
 
 /* ---- copies_warn.c ---- */
 

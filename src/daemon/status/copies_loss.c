@@ -7,23 +7,39 @@
  * the question.
  */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
+#include "base/engine.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
 #define MARGIN_MS 2000u /* beyond the time in which a node without quorum has stopped */
+#define UNKNOWN "seconds and transactions not known"
 
 static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *figures = hf_copies_last(input, i);
     uint64_t heard_ms = hf_json_uint(figures, "heard_ms");
+    bool member = hf_is_member(input->state, i);
+    if (member && now->stamp.refused)
+        return 0;
     if (now->copy.role == HF_COPY_KEPT)
         return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
-    if (now->copy.was_safe && now->copy.since_ms > heard_ms)
+    /* A synchronized replica can lag under quorum commit, or behind a manually started primary. */
+    if (!member && now->copy.stand != HF_STAND_NAMED && now->copy.was_safe &&
+        now->copy.since_ms > heard_ms)
         return now->copy.since_ms;
-    return heard_ms ? heard_ms : hf_json_uint(figures, "applied_ms");
+    uint64_t time_ms = heard_ms ? heard_ms : hf_json_uint(figures, "applied_ms");
+    /* Its source may have kept running for a while after another member was elected. */
+    uint64_t overlap_ms = member && (now->copy.history.term || now->copy.history.unproved)
+                              ? input->state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS
+                              : 0;
+    return time_ms > overlap_ms ? time_ms - overlap_ms : 0;
 }
 
 static bool is_of_service(const struct hf_history_record *record)
@@ -45,8 +61,15 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 {
     const struct hf_history_record *first = NULL, *second = NULL;
     uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+    uint64_t maintained_ms = 0;
     const struct hf_history_record *record;
     for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
+        if (record->type == HF_CHANGE_FORCE)
+            return 0;
+        if (record->type == HF_CHANGE_MAINTENANCE && !maintained_ms &&
+            (record->instance == HF_INSTANCE_NONE ||
+             record->instance == hf_copy_root(state, primary)))
+            maintained_ms = record->wall_ms;
         if (record->instance != primary || !is_of_service(record))
             continue;
         if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE)
@@ -58,6 +81,8 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
         return 0; /* the lost nodes may know of a later time */
     if (!first)
         return state->instances[primary].since_ms + margin_ms;
+    if (maintained_ms >= first->wall_ms)
+        return 0; /* the server may have been started manually since */
     const struct hf_history_record *last = first->type == HF_CHANGE_GOAL_STOP ? second : first;
     if (!last || may_go_on(last))
         return 0;
@@ -93,7 +118,30 @@ static void put_in_words(struct hf_loss *loss)
     else if (loss->transactions)
         (void)snprintf(loss->typed, sizeof(loss->typed), "seconds not known, %.36s", count);
     else
-        (void)snprintf(loss->typed, sizeof(loss->typed), "seconds and transactions not known");
+        (void)snprintf(loss->typed, sizeof(loss->typed), UNKNOWN);
+}
+
+const char *hf_copies_tables_at_risk(const struct hf_status_input *input, uint16_t i)
+{
+    const json_t *primary = hf_copies_last(input, hf_copy_leader(input->state, i));
+    if (input->state->instances[i].phase == HF_ONLINE ||
+        (primary && !json_string_value(json_object_get(primary, "unprotected"))))
+        return NULL;
+    return hf_engine(input->state->spec.instances[i].engine.type)->crash_unsafe;
+}
+
+bool hf_loss_is_covered(const struct hf_loss *loss, const char *accepted)
+{
+    static const char up_to[] = "up to ";
+    struct tm parts = {0};
+    const char *rest = strptime(accepted, "all after %Y-%m-%d %H:%M:%S UTC", &parts);
+    if (rest && !rest[0])
+        return loss->after_ms && timegm(&parts) <= (time_t)(loss->after_ms / 1000);
+    if (strncmp(accepted, up_to, strlen(up_to)) != 0)
+        return strcmp(accepted, UNKNOWN) == 0;
+    char *unit = NULL;
+    long long seconds = strtoll(accepted + strlen(up_to), &unit, 10);
+    return loss->seconds && seconds >= (long long)loss->seconds && strncmp(unit, " s, ", 4) == 0;
 }
 
 void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_loss *ret)
@@ -102,10 +150,17 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
     uint16_t leader = hf_copy_leader(state, i);
     const struct hf_copy_state *lead = &state->instances[leader].copy;
     *ret = (struct hf_loss){0};
+    if (hf_remedy_is_lossless(state, i)) {
+        if (hf_copies_tables_at_risk(input, i) && lead->role == HF_COPY_PRIMARY &&
+            hf_copies_last(input, leader))
+            (void)snprintf(ret->typed, sizeof(ret->typed), "rows of %s",
+                           hf_copies_tables_at_risk(input, i));
+        return;
+    }
     if (i == leader && lead->role == HF_COPY_FOLLOWS) /* nobody here knows when that site ended */
         ret->after_ms = had_all_ms(input, i);
     if (hf_copy_is_vacant(state, i))
-        ret->after_ms = state->instances[i].stamp.refused ? 0 : had_all_ms(input, i);
+        ret->after_ms = had_all_ms(input, i);
     if (i != leader && lead->role == HF_COPY_PRIMARY) {
         uint64_t end_ms = ended_ms(state, leader);
         ret->after_ms = had_all_ms(input, i);

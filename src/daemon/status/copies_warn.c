@@ -6,6 +6,7 @@
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -196,15 +197,6 @@ static void warn_readiness(const struct of *of)
 
 /* ---- The primary ---- */
 
-static bool can_be_durable(const struct hf_state *state)
-{
-    uint64_t voters = hf_state_voters(state);
-    unsigned witness = hf_state_on_witness(state), up = witness;
-    for (unsigned n = 0; n < state->node_end; n++)
-        up += voters >> n & 1 && state->nodes[n].up;
-    return 2 * up > (unsigned)__builtin_popcountll(voters) + witness;
-}
-
 /* It cannot be let off without a majority. A primary that has started among too few says nothing,
  * and waits for every copy that may have become safe. */
 static bool is_held(const struct of *of, uint16_t copy)
@@ -213,7 +205,7 @@ static bool is_held(const struct of *of, uint16_t copy)
                    copy != of->i && !hf_is_group(of->state, copy) &&
                    hf_copy_wanted(of->state, of->i) && hf_copy_may_be_awaited(of->state, copy);
     return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
-           !can_be_durable(of->state);
+           !hf_remedy_has_majority(of->state);
 }
 
 static bool responds(const struct of *of, unsigned k)
@@ -250,7 +242,7 @@ static bool warn_waits(const struct of *of)
                        "run: holdfast offline %s%s",
                        required ? "Commits continue when the replica is back."
                                 : "Start more nodes.",
-                       name, can_be_durable(of->state) ? "" : " --force");
+                       name, hf_remedy_has_majority(of->state) ? "" : " --force");
         (void)about(
             of,
             hf_warning(
@@ -339,7 +331,9 @@ static void warn_primary(const struct of *of)
     hf_strbuf_init(&text);
     hf_strbuf_init(&hint);
     if (hf_copies_say_unpromoted(of->input, of->i, &text, &hint))
-        (void)about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data);
+        hf_remedy_attach(
+            of->input, of->i,
+            about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data));
     if (of->now->phase != HF_ONLINE)
         return;
     if (!warn_waits(of))
@@ -387,7 +381,7 @@ static void warn_gives_way(const struct of *of)
 
 static void warn_promoted(const struct of *of)
 {
-    if (can_be_durable(of->state) && !lasts(of, of->now->copy.since_ms))
+    if (hf_remedy_has_majority(of->state) && !lasts(of, of->now->copy.since_ms))
         return;
     since(about(of,
                 hf_warning(
@@ -424,9 +418,12 @@ static void warn_in_doubt(const struct of *of)
 {
     char text[HF_ERROR_TEXT_MAX];
     (void)hf_reason_text(&of->now->reason, &of->state->spec, text, sizeof(text));
-    (void)about(
-        of, hf_warning(of->list, HF_WARNING_COPY_IN_DOUBT, "%s is not running: %s", of->name, text),
-        NULL);
+    struct hf_strbuf HF_STRBUF_CLEANUP hint;
+    hf_strbuf_init(&hint);
+    hf_remedy_advise(of->input, of->i, &hint);
+    json_t *warning =
+        hf_warning(of->list, HF_WARNING_COPY_IN_DOUBT, "%s is not running: %s", of->name, text);
+    hf_remedy_attach(of->input, of->i, about(of, warning, hint.data));
 }
 
 void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t i)

@@ -2,63 +2,45 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "core/maintenance.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
+#include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
-
-static uint16_t first_made(const struct hf_state *state, uint16_t primary)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
-        const struct hf_copy_state *copy = &state->instances[members[k]].copy;
-        if (copy->role == HF_COPY_FOLLOWS && copy->made)
-            return members[k];
-    }
-    return HF_INSTANCE_NONE;
-}
 
 bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
                               struct hf_strbuf *text, struct hf_strbuf *hint)
 {
     const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[i];
-    uint16_t next = HF_INSTANCE_NONE;
-    bool safe = hf_copies_safe(state, i, &next) > 0;
-    next = safe ? next : first_made(state, i);
-    if (now->copy.role != HF_COPY_PRIMARY || !now->wanted || !hf_gave_up(now) ||
-        next == HF_INSTANCE_NONE)
+    if (now->copy.role != HF_COPY_PRIMARY || !now->wanted || !hf_gave_up(now))
+        return false;
+    uint16_t next = hf_remedy_candidate(input, i);
+    if (next == HF_INSTANCE_NONE)
         return false;
     const char *name = state->spec.instances[next].name;
     hf_strbuf_addf(
         text, "no replica of %s can be promoted automatically: ", state->spec.instances[i].name);
-    if (!safe) {
-        struct hf_loss loss;
-        hf_copies_loss(input, next, &loss);
-        hf_strbuf_addf(text, "%s might be missing acknowledged commits because ", name);
-        hf_copies_say_unsafe(input, next, text);
-        hf_strbuf_addf(hint,
-                       "Repair the primary to avoid data loss. To accept the loss (%s) instead, "
-                       "run: holdfast promote %s",
-                       loss.typed, name);
-        return true;
-    }
-    if (!hf_rule_guarantees(state, next)) {
-        hf_strbuf_add(
-            text, "too few synchronized replicas are running to find every acknowledged commit");
-        hf_strbuf_addf(hint,
-                       "Start the other members. To see what a promotion might lose, run: holdfast "
-                       "promote %s --dry-run",
-                       name);
-        return true;
-    }
-    if (state->instances[next].phase != HF_ONLINE)
+    if (hf_in_maintenance(state, i)) {
+        hf_strbuf_add(text, "the instance is in maintenance mode");
+    } else if (!hf_remedy_is_lossless(state, next)) {
+        const struct hf_copy_state *copy = &state->instances[next].copy;
+        hf_strbuf_addf(text, "%s might be missing acknowledged commits", name);
+        if (copy->role == HF_COPY_FOLLOWS && copy->stand != HF_STAND_SAFE) {
+            hf_strbuf_add(text, " because ");
+            hf_copies_say_unsafe(input, next, text);
+        }
+        hf_strbuf_add(hint, "Repair the primary to avoid data loss.");
+    } else if (state->instances[next].phase != HF_ONLINE) {
         hf_strbuf_addf(text, "%s is synchronized but is not running", name);
-    else
+    } else {
         hf_strbuf_addf(
             text, "%s is synchronized, but the loss of the primary's disk is not confirmed", name);
-    hf_strbuf_addf(hint, "To promote without data loss, run: holdfast promote %s", name);
+    }
+    hf_remedy_advise(input, i, hint);
     return true;
 }
 
@@ -87,7 +69,7 @@ static void tell_record(const struct hf_state *state, const struct hf_history_re
     char why[HF_ERROR_TEXT_MAX];
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    (void)hf_reason_text(&record->reason, &state->spec, why, sizeof(why));
+    hf_own_reason_text(&record->reason, &state->spec, record->instance, why, sizeof(why));
     hf_strbuf_addf(&text, "%s %s: %s", hf_name_instance(&state->spec, record->instance), what, why);
     tell(story, record->wall_ms, &text);
 }
@@ -97,15 +79,6 @@ static void tell_promotion(const struct hf_state *state, uint16_t leader, json_t
     const struct hf_history_record *promoted = hf_copies_newest(state, leader, HF_COPY_PROMOTE);
     if (!promoted || state->instances[leader].copy.role != HF_COPY_PRIMARY)
         return;
-    if (hf_is_member(state, leader) && promoted->reason.instance == leader &&
-        promoted->reason.code == HF_REASON_PROMOTED) {
-        struct hf_strbuf HF_STRBUF_CLEANUP text;
-        hf_strbuf_init(&text);
-        hf_strbuf_addf(&text, "%s became the primary again and has every acknowledged commit",
-                       state->spec.instances[leader].name);
-        tell(story, promoted->wall_ms, &text);
-        return;
-    }
     if (hf_is_member(state, leader)) { /* the timeline has the cause */
         tell_record(state, promoted, "was promoted", story);
         return;

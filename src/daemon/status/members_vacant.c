@@ -1,22 +1,18 @@
 /* members_vacant.c - explains why a replicated instance has no primary. The rules themselves are in
  * core/replication/election.c. */
+#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
 #define ELECTION_MS 3000U /* a normal election is over by then */
+#define OVERDUE_MS 20000U /* so is one that waits for nodes to boot */
 
 static const char *node_name(const struct hf_state *state, uint16_t member)
 {
     return state->spec.nodes[hf_member_node(&state->spec.instances[member])].name;
-}
-
-static bool cannot_run(const struct hf_state *state, uint16_t member)
-{
-    const struct hf_instance_state *now = &state->instances[member];
-    return !now->wanted || hf_gave_up(now) ||
-           !state->nodes[hf_member_node(&state->spec.instances[member])].up;
 }
 
 static void describe_directory(const struct hf_status_input *input, uint16_t member,
@@ -45,7 +41,7 @@ static bool explain_adoption(const struct hf_status_input *input, uint16_t group
                    spec->engine.data);
     for (unsigned k = 1, count = hf_copy_members(input->state, group, members); k < count; k++) {
         found[hf_member_holds(input, members[k])]++;
-        absent += cannot_run(input->state, members[k]);
+        absent += !hf_remedy_can_run(input->state, members[k]);
         hf_strbuf_add(text, k > 1 ? "; " : "");
         describe_directory(input, members[k], text);
     }
@@ -71,31 +67,65 @@ static bool explain_adoption(const struct hf_status_input *input, uint16_t group
     return true;
 }
 
+static bool is_overdue(const struct hf_status_input *input, uint16_t group)
+{
+    return input->wall_ms >= input->state->instances[group].takeover.noticed_ms + OVERDUE_MS;
+}
+
+/* Returns whether the members that can run are enough for an election. */
+static bool describe_votes(const struct hf_status_input *input, uint16_t group,
+                           struct hf_strbuf *text)
+{
+    const struct hf_state *state = input->state;
+    struct hf_commit_rule rule = hf_rule_for_elections(state, group);
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(state, group, members), available = 0, listed = 0;
+    unsigned former = state->instances[group].copy.lead;
+    hf_strbuf_addf(text, "An election needs the former primary on %s (%s)",
+                   node_name(state, members[former]), hf_member_state(input, members[former]));
+    for (unsigned k = 1; k < count; k++) {
+        if (!(rule.members >> k & 1))
+            continue;
+        available |= (unsigned)hf_remedy_can_run(state, members[k]) << k;
+        if (k == former)
+            continue;
+        if (!listed)
+            hf_strbuf_addf(text, ", or %u of these replicas:", hf_rule_slack(rule) + 1U);
+        hf_strbuf_addf(text, "%s %s (%s)", listed++ ? "," : "", node_name(state, members[k]),
+                       hf_member_state(input, members[k]));
+    }
+    return available >> former & 1 || hf_rule_is_covered(rule, (uint8_t)available);
+}
+
 static bool explain_election(const struct hf_status_input *input, uint16_t group,
                              struct hf_strbuf *text, struct hf_strbuf *hint)
 {
     const struct hf_state *state = input->state;
-    const char *name = state->spec.instances[group].name;
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned synchronized = 0, available = 0;
-    hf_strbuf_addf(text, "%s has no primary. Members with every acknowledged commit: ", name);
-    for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
-        if (state->instances[members[k]].copy.stand != HF_STAND_SAFE)
-            continue;
-        available += !cannot_run(state, members[k]);
-        hf_strbuf_addf(text, "%s%s (%s)", synchronized++ ? ", " : "", node_name(state, members[k]),
-                       hf_member_state(input, members[k]));
-    }
-    hf_strbuf_add(text, synchronized ? "" : "none known");
-    if (available) {
+    bool automatic = false;
+    hf_strbuf_addf(text, "%s has no primary. ", state->spec.instances[group].name);
+    if (!state->instances[group].copy.lead || !hf_rule_for_elections(state, group).members) {
+        hf_strbuf_add(text, "No remaining member is known to have every acknowledged commit, so "
+                            "none is promoted automatically");
+    } else if (describe_votes(input, group, text)) {
+        automatic = true;
         hf_strbuf_add(hint, "The member with the newest data is promoted automatically once it has "
                             "replayed its log and a majority of nodes has recorded the change.");
-        return false;
+    } else {
+        hf_strbuf_add(hint, "Start or repair the missing members to avoid data loss.");
     }
-    hf_strbuf_addf(
-        hint,
-        "%sTo see what promoting a member might lose, run: holdfast promote %s NODE --dry-run",
-        synchronized ? "Start or repair one of these members to avoid data loss. " : "", name);
+    if (!automatic || is_overdue(input, group))
+        hf_remedy_advise(input, group, hint);
+    return !automatic;
+}
+
+/* Such a group is offline although no administrator took it offline. */
+static bool has_only_retained(const struct hf_state *state, uint16_t group)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
+        if (state->instances[members[k]].copy.role != HF_COPY_KEPT)
+            return false;
+    }
     return true;
 }
 
@@ -113,12 +143,16 @@ void hf_warn_vacancy(const struct hf_status_input *input, json_t *list, uint16_t
     struct hf_strbuf HF_STRBUF_CLEANUP hint;
     hf_strbuf_init(&text);
     hf_strbuf_init(&hint);
-    if (!hf_copy_is_vacant(input->state, group) || !hf_group_wanted(input->state, group))
+    if (!hf_copy_is_vacant(input->state, group) ||
+        !(hf_group_wanted(input->state, group) || has_only_retained(input->state, group)))
         return;
     bool slow = now->copy.term && input->wall_ms >= now->takeover.noticed_ms + ELECTION_MS;
-    if (!hf_vacancy_explain(input, group, &text, &hint) && !slow)
+    bool stuck = hf_vacancy_explain(input, group, &text, &hint);
+    if (!stuck && !slow)
         return;
     json_t *warning = hf_warning(list, HF_WARNING_NO_PRIMARY, "%s", text.data);
     hf_warning_hint(warning, hint.data);
+    if (now->copy.term && (stuck || is_overdue(input, group)))
+        hf_remedy_attach(input, group, warning);
     (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, group));
 }

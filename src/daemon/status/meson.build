@@ -19,6 +19,7 @@ status_sources = files(
   'members_why.c',
   'not_served.c',
   'notes.c',
+  'remedy.c',
   'roles.c',
   'said.c',
   'serving.c',

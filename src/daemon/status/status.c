@@ -9,6 +9,7 @@
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
+#include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
 
 bool hf_status_current(const struct hf_status_input *input)
@@ -233,7 +234,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     json_t *more = json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:I, s:b, s:o}", "recovery", recovery_json(input, i),
         "network_name", hf_control_text(spec->network_name[0] ? spec->network_name : NULL),
-        "reason", hf_json_reason(&now->reason, &state->spec), "detail",
+        "reason", hf_own_reason_json(&now->reason, &state->spec, i), "detail",
         hf_control_text(now->detail[0] ? hf_said_detail(input, i) : NULL), "here",
         here_json(input, i), "restarts", (int)now->restart_count, "failovers",
         (int)now->failover_count, "retry_ms", (json_int_t)now->retry_ms, "priority_stated",

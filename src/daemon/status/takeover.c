@@ -25,8 +25,7 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     else if (outage.ms && hf_is_member(state, instance) &&
              takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE)
         return outage;
-    else if (!outage.failed && !outage.wanted_ms && takeover->cause.code != HF_REASON_PROMOTED &&
-             takeover->cause.code != HF_REASON_PROMOTED_UNSAFE)
+    else if (!outage.failed && !outage.wanted_ms && !hf_reason_is_promotion(takeover->cause.code))
         outage.ms = takeover->online_ms > takeover->noticed_ms
                         ? takeover->online_ms - takeover->noticed_ms
                         : 0;
@@ -45,8 +44,7 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
     const char *name = hf_name_instance(spec, hf_group_served(state, instance));
     const char *from = hf_name_node(spec, takeover->from);
     const char *to = hf_name_node(spec, takeover->to);
-    if (takeover->cause.code == HF_REASON_PROMOTED ||
-        takeover->cause.code == HF_REASON_PROMOTED_UNSAFE ||
+    if (hf_reason_is_promotion(takeover->cause.code) ||
         takeover->cause.code == HF_REASON_SITE_PROMOTED)
         (void)snprintf(text, room, "%s was promoted on %s", name, to);
     else if (takeover->from == HF_NODE_NONE || hf_reason_was_down(takeover->cause.code))

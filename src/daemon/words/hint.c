@@ -164,7 +164,13 @@ static const struct hint hints[] = {
     {HF_REASON_PROMOTION_BUSY, "To see what the promotion is waiting for, run: holdfast status"},
     {HF_REASON_NO_REPLICA_READY,
      "A switchover needs a streaming replica, and enough running members for copies.required. To "
-     "see their state, run: holdfast why {other}"},
+     "see their state, run `holdfast why {other}`. If the primary is hung or unreachable, run: "
+     "holdfast promote {other} --failover"},
+    {HF_REASON_NEVER_PROMOTED,
+     "Choose another node, or change the member's role in cluster.yaml. While no primary is "
+     "running, `holdfast promote` accepts any member."},
+    {HF_REASON_PROMOTED_UNPROVED,
+     "Start the other members. A member that has newer commits stops with its data retained."},
     {HF_REASON_IS_GROUP, "`holdfast status` lists the members. To switch over to any replica, run: "
                          "holdfast move {other}"},
     {HF_REASON_STATE_DIFFERS, "Run `systemctl restart holdfastd` to fetch the cluster state from "

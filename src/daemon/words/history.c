@@ -92,6 +92,7 @@ static const char *copy_text(const struct hf_history_record *record)
         [HF_COPY_VACATE] = "is no longer the primary",
         [HF_COPY_ADOPT] = "is the first primary",
         [HF_COPY_RECHECK] = "is being compared with the primary",
+        [HF_COPY_COMPARE] = "is being checked for commits that the primary lacks",
         [HF_COPY_REWIND] = "is being rewound",
         [HF_COPY_SURE] = "runs as primary without confirmation from the other site"};
     if (record->phase == HF_COPY_STAND && record->number == HF_STAND_SAFE)
@@ -282,8 +283,9 @@ static json_t *record_json(const struct hf_state *state, uint64_t n, uint64_t ol
         hf_json_instance(spec, record->instance), "node", hf_json_node(spec, record->node), "from",
         hf_json_node(spec, record->node2), "generation", (json_int_t)record->generation, "text",
         hf_control_text(text), "reason",
-        record->type == HF_CHANGE_ASSIGN ? hf_json_cause(&record->reason, spec)
-                                         : hf_json_reason(&record->reason, spec),
+        record->type == HF_CHANGE_ASSIGN && !hf_reason_is_promotion(record->reason.code)
+            ? hf_json_cause(&record->reason, spec)
+            : hf_own_reason_json(&record->reason, spec, record->instance),
         "choice", choice_json(record, spec));
     struct hf_promotion promotion;
     if (hf_promotion_at(state, n, &promotion))

@@ -1,7 +1,49 @@
 /* promotion.c - finds the cause of a promotion and the start of its outage in history. */
 #include "daemon/words/promotion.h"
+
+#include <stdio.h>
+
+#include "base/error.h"
 #include "daemon/words/group.h"
 #include "daemon/words/history.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+bool hf_reason_is_promotion(uint16_t code)
+{
+    return code == HF_REASON_PROMOTED || code == HF_REASON_PROMOTED_UNSAFE ||
+           code == HF_REASON_PROMOTED_UNPROVED;
+}
+
+void hf_own_reason_text(const struct hf_reason *reason, const struct hf_spec *spec,
+                        uint16_t instance, char *text, size_t room)
+{
+    bool again = reason->instance == instance;
+    bool removed =
+        reason->instance < HF_INSTANCES_MAX && hf_spec_is_group(&spec->instances[reason->instance]);
+    if (reason->code == HF_REASON_PROMOTED && again)
+        (void)snprintf(text, room,
+                       "the member became the primary again and has every acknowledged commit");
+    else if (reason->code == HF_REASON_PROMOTED_UNSAFE && (again || removed))
+        (void)snprintf(text, room,
+                       "the member became the primary%s; an administrator accepted that commits "
+                       "might be missing",
+                       again ? " again" : "");
+    else
+        (void)hf_reason_text(reason, spec, text, room);
+}
+
+json_t *hf_own_reason_json(const struct hf_reason *reason, const struct hf_spec *spec,
+                           uint16_t instance)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    json_t *json = hf_json_reason(reason, spec);
+    if (hf_reason_is_promotion(reason->code)) {
+        hf_own_reason_text(reason, spec, instance, text, sizeof(text));
+        (void)json_object_set_new(json, "text", hf_control_text(text));
+    }
+    return json;
+}
 
 static uint64_t oldest_of(const struct hf_state *state)
 {
@@ -61,14 +103,17 @@ bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promoti
 {
     const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
     if (record->type != HF_CHANGE_COPY || record->phase != HF_COPY_PROMOTE ||
-        (record->reason.code != HF_REASON_PROMOTED &&
-         record->reason.code != HF_REASON_PROMOTED_UNSAFE))
+        !hf_reason_is_promotion(record->reason.code))
         return false;
     *ret = (struct hf_promotion){.planned = record->choice.code == HF_REASON_FOLLOWS_NOW,
                                  .former = record->reason.instance,
                                  .from = HF_NODE_NONE,
                                  .served_ms = record->wall_ms,
                                  .lost_ms = record->wall_ms};
+    if (hf_is_group(state, ret->former)) { /* a forced quorum removed the primary */
+        ret->undated = true;
+        return true;
+    }
     if (hf_is_member(state, ret->former)) {
         ret->from = hf_member_node(&state->spec.instances[ret->former]);
         trace_group(state, n, ret);

@@ -3,6 +3,8 @@
 #ifndef HF_DAEMON_WORDS_PROMOTION_H
 #define HF_DAEMON_WORDS_PROMOTION_H
 
+#include <jansson.h>
+
 #include "core/state.h"
 
 struct hf_promotion {
@@ -21,5 +23,15 @@ bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promoti
 /* Returns false unless the instance's last start before the n-th record was such a promotion. */
 bool hf_promotion_before(const struct hf_state *state, uint16_t instance, uint64_t n,
                          struct hf_promotion *ret);
+
+/* Whether the reason is that of a promotion within this cluster. */
+bool hf_reason_is_promotion(uint16_t code);
+
+/* Like hf_reason_text and hf_json_reason, for a reason of `instance`. A promoted member may have
+ * replaced no other: it was elected again, or the primary's node was removed. */
+void hf_own_reason_text(const struct hf_reason *reason, const struct hf_spec *spec,
+                        uint16_t instance, char *text, size_t room);
+json_t *hf_own_reason_json(const struct hf_reason *reason, const struct hf_spec *spec,
+                           uint16_t instance);
 
 #endif

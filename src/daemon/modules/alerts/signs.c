@@ -361,8 +361,11 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     const char *name = state->spec.instances[subject].name;
     char why[HF_ERROR_TEXT_MAX], hint[HF_NAME_MAX + 64];
     json_t *list = json_array();
-    hf_cause_text(cause, &state->spec, why, sizeof(why));
-    bool promoted = cause->code == HF_REASON_PROMOTED || cause->code == HF_REASON_PROMOTED_UNSAFE;
+    bool promoted = hf_reason_is_promotion(cause->code);
+    if (promoted)
+        hf_own_reason_text(cause, &state->spec, i, why, sizeof(why));
+    else
+        hf_cause_text(cause, &state->spec, why, sizeof(why));
     json_t *warning = hf_warning_named(list, code, "%s was %s: %s", name,
                                        promoted && subject == i ? "promoted" : "interrupted", why);
     (void)snprintf(hint, sizeof(hint), "For a timeline, run: holdfast why %s", name);

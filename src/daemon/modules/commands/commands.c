@@ -93,7 +93,7 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     if (i == HF_INSTANCE_NONE)
         return;
     hf_modules_describe(host, &input);
-    json_t *answer = hf_copy_verb_judge(&input, request, i, out.text);
+    json_t *answer = hf_copy_verb_judge(&input, request, &out);
     if (!answer)
         answer = hf_working_directory_refuse(input.state, input.self,
                                              hf_control_pid(host->control, connection), request);
@@ -104,12 +104,17 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     struct hf_command *command = hf_command_new(host, connection);
     if (!command)
         return;
-    if (out.verb == HF_VERB_PROMOTE && out.text[0])
+    if (request->verb == HF_CONTROL_PROMOTE && out.text[0])
         hf_log_warning("promote %s: %s accepted the data loss: %s", request->instance,
                        hf_control_user(host->control, connection), out.text);
     command->follows = request->follow;
-    hf_control_follow_begin(&command->follow, request->verb, i, HF_NODE_NONE, input.state);
-    hf_poolers_submit(host, command, request, &out);
+    hf_control_follow_begin(&command->follow, request->verb, out.instance, HF_NODE_NONE,
+                            input.state);
+    command->follow.failover = out.verb == HF_VERB_FAILOVER;
+    if (command->follow.failover) /* a pooler would wait for transactions that cannot finish */
+        hf_command_submit(host, command, &out);
+    else
+        hf_poolers_submit(host, command, request, &out);
 }
 
 static void answer_why(struct hf_host *host, uint64_t connection,

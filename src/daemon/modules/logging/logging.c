@@ -5,6 +5,7 @@
 #include "core/reason.h"
 #include "daemon/module/module.h"
 #include "daemon/words/history.h"
+#include "daemon/words/promotion.h"
 
 struct logged {
     struct hf_host *host;
@@ -22,7 +23,8 @@ static enum hf_log_level level_of(const struct hf_history_record *record)
         HF_REASON_COMPANION_FAILS,    HF_REASON_COPY_SILENT,       HF_REASON_COPY_FORKED,
         HF_REASON_PROMOTED_UNSAFE,    HF_REASON_SWITCHOVER_UNDONE, HF_REASON_PATCH_UPDATE_FAILED,
         HF_REASON_PATCH_CHECK_FAILED, HF_REASON_PATCH_CUT_OFF,     HF_REASON_PATCH_LATE,
-        HF_REASON_PATCH_NOT_BACK,     HF_REASON_PATCH_NOT_SERVED};
+        HF_REASON_PATCH_NOT_BACK,     HF_REASON_PATCH_NOT_SERVED,  HF_REASON_PROMOTED_UNPROVED,
+        HF_REASON_REQUESTED_FAILOVER};
     if (record->type == HF_CHANGE_PHASE &&
         (record->phase == HF_FAILED || record->phase == HF_STRANDED))
         return HF_LEVEL_ERROR;
@@ -39,7 +41,7 @@ static void on_history(struct hf_host *host, const struct hf_history_record *rec
 {
     const struct hf_state *state = hf_core_state(host->core);
     char what[256], reason[512], choice[512];
-    (void)hf_reason_text(&record->reason, &state->spec, reason, sizeof(reason));
+    hf_own_reason_text(&record->reason, &state->spec, record->instance, reason, sizeof(reason));
     hf_choice_text(&record->choice, &record->reason, &state->spec, choice, sizeof(choice));
     hf_record_text(state, record, what, sizeof(what));
     const char *name =

@@ -7,6 +7,7 @@
  */
 #include "core/maintenance.h"
 
+#include "core/replication/rule.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/requests/requests.h"
 #include "daemon/status/warning.h"
@@ -62,11 +63,12 @@ static void start_check(struct maintenance *maintenance, uint16_t i)
     const struct hf_state *state = hf_core_state(host->core);
     struct hf_driver_request request;
     struct hf_local_view here;
+    struct hf_commit_rule rule = hf_rule_for_commits(state, i);
     struct hf_action action = {.id = hf_module_id(host, &hf_maintenance_module) | i,
                                .type = HF_ACTION_STEP,
                                .step = HF_STEP_INSPECT,
                                .instance = i,
-                               .copy.awaited = hf_copy_awaited(state, i),
+                               .copy = {.awaited = rule.members, .slack = hf_rule_slack(rule)},
                                .deadline_ms = DEADLINE_MS};
     hf_core_local_view(host->core, i, &here);
     if (maintenance->checking[i] || here.phase == HF_RECOVERING || here.phase == HF_STOPPING ||

@@ -11,6 +11,7 @@
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/status/said.h"
+#include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
 struct requests {
@@ -173,7 +174,11 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
         command->redrain = HF_REDRAIN_DRAINS;
         return;
     }
-    if (action->ok && command->follows && action->reason.code != HF_REASON_UNCHANGED) {
+    /* All members can be online while their instance has no primary. */
+    bool vacant = command->follows && command->follow.verb == HF_CONTROL_ONLINE &&
+                  hf_is_group(hf_core_state(host->core), command->follow.instance) &&
+                  hf_copy_is_vacant(hf_core_state(host->core), command->follow.instance);
+    if (action->ok && command->follows && (action->reason.code != HF_REASON_UNCHANGED || vacant)) {
         command->accepted = true; /* hf_requests_poll sends the final answer */
         send_progress(host, command->connection, "accepted");
         return;

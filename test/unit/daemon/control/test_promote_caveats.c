@@ -18,8 +18,8 @@ static void expect_promotion(enum hf_phase primary, uint16_t format, bool verifi
     state->instances[MSGBOX].phase = primary;
     struct hf_status_input input = world_input(state);
     struct hf_control_request request = {.verb = HF_CONTROL_PROMOTE, .dry_run = true};
-    char loss[HF_NAME_MAX];
-    json_auto_t *reply = hf_copy_verb_judge(&input, &request, COPY, loss);
+    struct hf_event_request event = {.instance = COPY};
+    json_auto_t *reply = hf_copy_verb_judge(&input, &request, &event);
     const json_t *data = json_object_get(reply, "data");
     const json_t *caveats = json_object_get(data, "caveats");
     assert_non_null(data);
@@ -47,7 +47,7 @@ static json_t *judge_mariadb(struct hf_control_request request, enum hf_phase bo
 {
     struct hf_state *state = world_new();
     const struct hf_instance_state *now = &state->instances[MSGBOX];
-    char loss[HF_NAME_MAX];
+    struct hf_event_request event = {.instance = COPY};
     world_family(state);
     state->spec.instances[COPY].engine.type = HF_ENGINE_MARIADB;
     state->spec.instances[MSGBOX].copies.required = 1;
@@ -59,7 +59,7 @@ static json_t *judge_mariadb(struct hf_control_request request, enum hf_phase bo
     json_auto_t *figures = json_pack("{s:o*}", "msgbox", primary);
     struct hf_status_input input = world_input(state);
     input.figures = figures;
-    json_t *reply = hf_copy_verb_judge(&input, &request, COPY, loss);
+    json_t *reply = hf_copy_verb_judge(&input, &request, &event);
     free(state);
     return reply;
 }

@@ -156,7 +156,9 @@ static const json_t *ask(enum hf_control_verb verb, uint16_t i, const char *lose
 {
     struct hf_control_request request = {.verb = verb, .dry_run = dry_run};
     snprintf(request.lose, sizeof(request.lose), "%s", lose);
-    json_t *answer = keep(hf_copy_verb_judge(input(), &request, i, loss));
+    struct hf_event_request event = {.instance = i};
+    json_t *answer = keep(hf_copy_verb_judge(input(), &request, &event));
+    memcpy(loss, event.text, sizeof(loss));
     return json_object_get(answer, json_is_true(json_object_get(answer, "ok")) ? "data" : "error");
 }
 

@@ -1,0 +1,184 @@
+/* remedy.c - chooses the command that restores service, preferring one that loses nothing. It must
+ * agree with what control/copy_verbs.c and core/replication/request.c accept. */
+#include "daemon/status/remedy.h"
+
+#include "core/maintenance.h"
+#include "core/replication/rule.h"
+#include "daemon/status/copies.h"
+#include "daemon/words/group.h"
+#include "daemon/words/json.h"
+
+bool hf_remedy_has_majority(const struct hf_state *state)
+{
+    uint64_t voters = hf_state_voters(state);
+    unsigned witness = hf_state_on_witness(state), up = witness;
+    for (unsigned n = 0; n < state->node_end; n++)
+        up += voters >> n & 1 && state->nodes[n].up;
+    return 2 * up > (unsigned)__builtin_popcountll(voters) + witness;
+}
+
+bool hf_remedy_is_lossless(const struct hf_state *state, uint16_t member)
+{
+    return hf_rule_guarantees(state, member) &&
+           !(hf_is_member(state, member) && state->instances[member].stamp.refused);
+}
+
+static uint8_t node_of(const struct hf_state *state, uint16_t member)
+{
+    return hf_member_node(&state->spec.instances[member]);
+}
+
+static bool is_down(const struct hf_state *state, uint16_t i)
+{
+    return hf_is_member(state, i) && !state->nodes[node_of(state, i)].up;
+}
+
+static bool is_drained(const struct hf_state *state, uint16_t i)
+{
+    return hf_member_is_excused(state, i) && !is_down(state, i) &&
+           state->instances[i].owner == HF_NODE_NONE;
+}
+
+bool hf_remedy_can_run(const struct hf_state *state, uint16_t member)
+{
+    const struct hf_instance_state *now = &state->instances[member];
+    return now->wanted && !hf_gave_up(now) && !is_down(state, member);
+}
+
+uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
+{
+    uint16_t members[HF_MEMBERS_MAX], target = HF_INSTANCE_NONE;
+    const struct hf_instance_state *lead = &state->instances[hf_copy_leader(state, named)];
+    unsigned running = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        if (!one->wanted || one->phase != HF_ONLINE || is_down(state, members[k]))
+            continue;
+        running |= 1U << k;
+        if (target == HF_INSTANCE_NONE && one->copy.stand == HF_STAND_SAFE &&
+            (named == members[k] || (named == members[0] && hf_copy_may_vote(state, members[k]))))
+            target = members[k];
+    }
+    bool possible = lead->copy.role == HF_COPY_PRIMARY && lead->wanted &&
+                    state->format >= HF_FORMAT_FOURTH &&
+                    hf_rule_is_covered(hf_rule_for_elections(state, named), (uint8_t)running);
+    return possible ? target : (uint16_t)HF_INSTANCE_NONE;
+}
+
+/* The log position decides between members of equal rank. */
+static unsigned rank_of(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    const bool merits[] = {!one->excluded || one->phase == HF_ONLINE, /* it has not failed */
+                           !one->stamp.refused,
+                           hf_remedy_is_lossless(state, i),
+                           one->copy.role == HF_COPY_FOLLOWS && one->copy.made,
+                           !one->copy.history.term, /* it has followed the latest primary */
+                           !state->spec.instances[i].copies.never_promoted};
+    unsigned rank = 1;
+    for (size_t m = 0; m < sizeof(merits) / sizeof(merits[0]); m++)
+        rank = 2 * rank + merits[m];
+    return rank;
+}
+
+uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_state *state = input->state;
+    uint16_t members[HF_MEMBERS_MAX], best = HF_INSTANCE_NONE;
+    uint64_t best_position = 0;
+    unsigned best_rank = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++) {
+        uint16_t i = members[k];
+        if (state->instances[i].copy.role == HF_COPY_PRIMARY || !hf_copy_has_data(state, i) ||
+            is_down(state, i))
+            continue;
+        unsigned rank = rank_of(state, i);
+        uint64_t position = hf_json_uint(hf_copies_last(input, i), "position");
+        if (rank < best_rank || (rank == best_rank && position <= best_position))
+            continue;
+        best = i;
+        best_rank = rank;
+        best_position = position;
+    }
+    return best;
+}
+
+/* A voter that an administrator has stopped, if starting all of those completes an election. */
+static uint16_t stopped_voter(const struct hf_state *state, uint16_t instance)
+{
+    uint16_t members[HF_MEMBERS_MAX], found = HF_INSTANCE_NONE;
+    struct hf_commit_rule rule = hf_rule_for_elections(state, instance);
+    unsigned possible = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++) {
+        uint16_t i = members[k];
+        const struct hf_instance_state *one = &state->instances[i];
+        if (!(rule.members >> k & 1) || !hf_is_member(state, i) || is_down(state, i) ||
+            one->copy.role != HF_COPY_FOLLOWS || !one->copy.made)
+            continue;
+        if (!one->wanted || is_drained(state, i))
+            found = i;
+        possible |= (unsigned)(found == i || hf_remedy_can_run(state, i)) << k;
+    }
+    return hf_rule_is_covered(rule, (uint8_t)possible) ? found : (uint16_t)HF_INSTANCE_NONE;
+}
+
+/* Appends the command, and returns its purpose. Returns NULL if no command helps. */
+static const char *choose(const struct hf_status_input *input, uint16_t instance,
+                          struct hf_strbuf *command)
+{
+    const struct hf_state *state = input->state;
+    const char *force = hf_remedy_has_majority(state) ? "" : " --force";
+    uint16_t voter = stopped_voter(state, instance), leader = hf_copy_leader(state, instance);
+    uint16_t i = voter != HF_INSTANCE_NONE ? voter : hf_remedy_candidate(input, instance);
+    if (hf_in_maintenance(state, instance)) {
+        hf_strbuf_addf(command, "holdfast maintenance off %s%s",
+                       state->spec.instances[hf_copy_root(state, instance)].name, force);
+        return "To allow a failover or a promotion";
+    }
+    if (state->instances[leader].reason.code == HF_REASON_COPY_IN_DOUBT) {
+        hf_strbuf_addf(command, "holdfast online %s%s", state->spec.instances[leader].name, force);
+        return "To continue without any commits that another primary acknowledged";
+    }
+    if (i == HF_INSTANCE_NONE)
+        return NULL;
+    if (is_drained(state, i)) {
+        hf_strbuf_addf(command, "holdfast resume %s%s", state->spec.nodes[node_of(state, i)].name,
+                       force);
+        return "To let the member on a drained or quarantined node start";
+    }
+    hf_strbuf_addf(command, "holdfast %s %s%s", i == voter ? "online" : "promote",
+                   state->spec.instances[i].name, force);
+    if (i == voter)
+        return "To complete the election without data loss";
+    struct hf_loss loss;
+    hf_copies_loss(input, i, &loss);
+    if (loss.typed[0]) {
+        hf_strbuf_addf(command, " --lose '%s'", loss.typed);
+        return "To accept the possible loss of acknowledged commits";
+    }
+    return force[0] || state->instances[i].copy.proof != HF_PROOF_HOLDS
+               ? "To promote without checking that no other member has newer commits"
+               : "To promote without data loss";
+}
+
+void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
+                      struct hf_strbuf *hint)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP command;
+    hf_strbuf_init(&command);
+    const char *purpose = choose(input, instance, &command);
+    hf_strbuf_add(hint, hint->length ? " " : "");
+    if (purpose)
+        hf_strbuf_addf(hint, "%s, run: %s", purpose, command.data);
+    else
+        hf_strbuf_add(hint, "No running node has a complete copy of the database. Bring back a "
+                            "node that has one, or restore a backup.");
+}
+
+void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, json_t *warning)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP command;
+    hf_strbuf_init(&command);
+    if (choose(input, instance, &command))
+        (void)json_object_set_new(warning, "command", json_string(command.data));
+}

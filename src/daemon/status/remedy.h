@@ -1,0 +1,31 @@
+/* remedy.h - the command that gives a replication group a working primary again. */
+#ifndef HF_DAEMON_STATUS_REMEDY_H
+#define HF_DAEMON_STATUS_REMEDY_H
+
+#include "base/strbuf.h"
+#include "daemon/status/status.h"
+
+/* Whether enough nodes are up to record a decision. Otherwise a command needs --force. */
+bool hf_remedy_has_majority(const struct hf_state *state);
+
+/* Whether the member is known to have every acknowledged commit, so that it needs no --lose. */
+bool hf_remedy_is_lossless(const struct hf_state *state, uint16_t member);
+
+/* Whether the member of a replicated instance runs, or will start without an administrator. */
+bool hf_remedy_can_run(const struct hf_state *state, uint16_t member);
+
+/* A replica that a forced failover can promote now, or HF_INSTANCE_NONE. The name of the group's
+ * root stands for any replica. */
+uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named);
+
+/* The best member to promote while no primary serves, or HF_INSTANCE_NONE. */
+uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t instance);
+
+/* Appends the next step for a group whose primary does not serve, and any loss that it accepts. */
+void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
+                      struct hf_strbuf *hint);
+
+/* Sets the warning's "command" to that step, if it is a command. */
+void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, json_t *warning);
+
+#endif
