@@ -23,7 +23,7 @@ static void expect_promotion(enum hf_phase primary, uint16_t format, bool verifi
     const json_t *data = json_object_get(reply, "data");
     const json_t *caveats = json_object_get(data, "caveats");
     assert_non_null(data);
-    assert_string_equal(loss, "");
+    assert_string_equal(event.text, "");
     assert_int_equal(json_array_size(caveats), !verified);
     /* Only a verified switchover may promise that no data is lost. */
     const char *text = str(data, "text");

@@ -8,7 +8,9 @@
 #include <cmocka.h>
 
 #include "base/json.h"
-#include "daemon/control/follow.h"
+#include "core/replication/history.h"
+#include "daemon/control/copy_verbs.h"
+#include "daemon/modules/alerts/signs.h"
 #include "daemon/words/apply_refusal.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/history.h"
@@ -234,13 +236,166 @@ static void an_unusable_directory_might_be_a_wrong_path(void **unused)
     assert_true(why_says("Check that engine.data"));
 }
 
+/* ---- Commands that restore service ---- */
+
+static struct hf_event_request event;
+
+static void use_quorum_commit(void)
+{
+    become_healthy();
+    state->instances[ORDERS].copy.slack = 1;
+}
+
+static const char *advice(const char *code, const char *key)
+{
+    (void)orders();
+    return hf_json_text(by(json_object_get(status, "warnings"), "code", code), key);
+}
+
+/* Returns the data or the error; NULL if the request goes to the core. */
+static const json_t *promote(uint16_t i, struct hf_control_request request)
+{
+    request.verb = HF_CONTROL_PROMOTE;
+    event = (struct hf_event_request){.verb = HF_VERB_PROMOTE, .instance = i};
+    json_decref(status);
+    status = hf_copy_verb_judge(&input, &request, &event);
+    return json_object_get(status, hf_json_bool(status, "ok") ? "data" : "error");
+}
+
+#define PROMOTE(i, ...) promote(i, (struct hf_control_request){__VA_ARGS__})
+#define UNKNOWN_LOSS "seconds and transactions not known"
+
+static void an_election_names_the_missing_votes(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    lose(DB1);
+    enter(DB2, HF_STRANDED);
+    state->instances[slot(DB2)].excluded = 1U << DB2;
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    assert_string_equal(advice("no-primary", "text"),
+                        "orders has no primary. An election needs the former primary on db1 "
+                        "(down), or 2 of these replicas: db2 (failed), db3 (waiting)");
+    assert_string_equal(advice("no-primary", "command"),
+                        "holdfast promote orders@db3 --lose '" UNKNOWN_LOSS "'");
+    assert_non_null(strstr(str(PROMOTE(ORDERS, .failover = true), "hint"), "orders@db3 --lose"));
+    assert_non_null(strstr(str(PROMOTE(slot(DB3), .dry_run = true), "text"), "with quorum commit"));
+    assert_non_null(strstr(str(PROMOTE(slot(DB3), .dry_run = true), "text"), "commits will wait"));
+    assert_string_equal(str(PROMOTE(slot(DB3), .lose = ""), "code"), "not-accepted");
+    assert_null(PROMOTE(slot(DB3), .lose = UNKNOWN_LOSS));
+    assert_string_equal(str(PROMOTE(slot(DB1), .lose = ""), "code"), "node-down");
+    state->nodes[DB2].drained = true;
+    assert_string_equal(advice("no-primary", "command"), "holdfast resume db2");
+    state->nodes[DB2].drained = state->instances[slot(DB2)].wanted = false;
+    assert_string_equal(advice("no-primary", "command"), "holdfast online orders@db2");
+    state->nodes[DB2].up = false;
+    assert_non_null(strstr(advice("no-primary", "command"), "orders@db3 --force --lose"));
+    state->instances[ORDERS].maintenance = HF_MAINTENANCE_ON;
+    assert_string_equal(advice("no-primary", "command"), "holdfast maintenance off orders --force");
+}
+
+static void any_member_with_data_can_be_promoted(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    decide(DB2, HF_COPY_REWIND, HF_REASON_COPY_REWIND, 0);
+    lose(DB1);
+    state->instances[slot(DB3)].stamp.refused = true;
+    assert_non_null(strstr(str(PROMOTE(slot(DB3), .dry_run = true), "text"), "data is older"));
+    assert_null(PROMOTE(slot(DB3), .lose = UNKNOWN_LOSS));
+    assert_non_null(strstr(str(PROMOTE(slot(DB2), .dry_run = true), "text"), "pending rewind"));
+    assert_null(PROMOTE(slot(DB2), .lose = UNKNOWN_LOSS));
+    decide(DB2, HF_COPY_KEEP, HF_REASON_COPY_FORKED, 0);
+    assert_non_null(strstr(advice("no-promotion", "command"), "orders@db2 --lose"));
+    assert_null(PROMOTE(slot(DB2), .lose = UNKNOWN_LOSS));
+    hf_copy_forced(state, slot(DB1));
+    assert_null(PROMOTE(slot(DB1), .lose = UNKNOWN_LOSS));
+    assert_int_equal(event.verb, HF_VERB_ONLINE);
+}
+
+static void the_loss_starts_when_the_replica_last_had_everything(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    struct hf_copy_state *copy = &state->instances[slot(DB3)].copy;
+    json_auto_t *figures =
+        json_pack("{s:{s:i, s:I, s:I}}", "orders@db3", "role", HF_COPY_FOLLOWS, "edition",
+                  (json_int_t)copy->edition, "heard_ms", (json_int_t)WORLD_NOW_MS);
+    input.figures = figures;
+    hf_history_clear(copy);
+    decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SILENT, HF_STAND_RELEASED);
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    assert_string_equal(str(PROMOTE(slot(DB3), .dry_run = true), "lose"),
+                        "all after 2023-11-14 22:13:20 UTC");
+    assert_null(PROMOTE(slot(DB3), .lose = UNKNOWN_LOSS));
+    assert_null(PROMOTE(slot(DB3), .lose = "all after 2023-11-14 22:13:19 UTC"));
+    assert_non_null(PROMOTE(slot(DB3), .lose = "all after 2023-11-14 22:13:21 UTC"));
+    assert_non_null(PROMOTE(slot(DB3), .lose = "up to 9999 s, transactions not known"));
+}
+
+static void a_forced_failover_needs_enough_voters(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    assert_null(PROMOTE(ORDERS, .failover = true));
+    assert_int_equal(event.verb, HF_VERB_FAILOVER);
+    assert_int_equal(event.instance, ORDERS);
+    assert_string_equal(str(PROMOTE(slot(DB1), .failover = true), "text"),
+                        "orders@db1 is already the primary.");
+    lose(DB3);
+    assert_string_equal(str(PROMOTE(slot(DB2), .failover = true), "code"), "no-replica-ready");
+    state->format = HF_FORMAT_THIRD;
+    assert_string_equal(str(PROMOTE(slot(DB2), .failover = true), "code"), "upgrade-unfinished");
+}
+
+static void a_forced_failover_reports_another_winner(void **unused)
+{
+    struct hf_control_follow follow;
+    (void)unused;
+    use_quorum_commit();
+    assert_non_null(strstr(str(PROMOTE(slot(DB2), .failover = true, .dry_run = true), "text"),
+                           "unless another replica has newer data"));
+    hf_control_follow_begin(&follow, HF_CONTROL_PROMOTE, slot(DB2), HF_NODE_NONE, state);
+    follow.failover = true;
+    decide(DB1, HF_COPY_VACATE, HF_REASON_REQUESTED_FAILOVER, 0);
+    assert_null(hf_control_follow_end(&follow, &input));
+    decide(DB3, HF_COPY_PROMOTE, HF_REASON_PROMOTED, 0);
+    enter(DB3, HF_ONLINE);
+    input.wall_ms += 60000;
+    json_auto_t *answer = hf_control_follow_end(&follow, &input);
+    assert_non_null(strstr(str(json_object_get(answer, "data"), "text"),
+                           "orders failed over db1 -> db3; orders@db2 was not promoted"));
+}
+
+static void an_unproved_promotion_raises_an_alert(void **unused)
+{
+    static struct hf_sight sight;
+    static struct hf_book book;
+    (void)unused;
+    become_healthy();
+    book.mark = state->history_count;
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    input.wall_ms += 10000;
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNPROVED, 0);
+    enter(DB2, HF_ONLINE);
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, 10000);
+    assert_false(why_says("every acknowledged commit"));
+    hf_sight_begin(&sight, state, &book, input.wall_ms);
+    assert_non_null(strstr(str(json_array_get(sight.items, 0), "text"), "too few members"));
+    hf_sight_end(&sight);
+}
+
 static void a_reelected_primary_does_not_replace_itself(void **unused)
 {
     (void)unused;
     become_healthy();
     decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
     decide(DB1, HF_COPY_PROMOTE, HF_REASON_PROMOTED, 0);
-    assert_true(why_says("orders@db1 became the primary again"));
+    assert_true(why_says("became the primary again"));
+    assert_false(why_says("replaced"));
+    json_auto_t *history = hf_history_json(state, slot(DB1), 1);
+    const json_t *record = json_array_get(json_object_get(history, "records"), 0);
+    assert_non_null(strstr(str(json_object_get(record, "reason"), "text"), "primary again"));
 }
 
 static void a_rebuild_is_advised_only_for_replicas(void **unused)
@@ -295,6 +450,12 @@ int main(void)
         TEST(offline_waits_for_every_member),
         TEST(a_new_data_directory_needs_the_whole_instance_offline),
         TEST(an_unusable_directory_might_be_a_wrong_path),
+        TEST(an_election_names_the_missing_votes),
+        TEST(any_member_with_data_can_be_promoted),
+        TEST(the_loss_starts_when_the_replica_last_had_everything),
+        TEST(a_forced_failover_needs_enough_voters),
+        TEST(a_forced_failover_reports_another_winner),
+        TEST(an_unproved_promotion_raises_an_alert),
         TEST(a_reelected_primary_does_not_replace_itself),
         TEST(a_rebuild_is_advised_only_for_replicas),
     };
