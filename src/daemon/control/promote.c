@@ -29,7 +29,7 @@ static void say_loss(struct hf_copy_ask *ask)
                    ask->loss.typed);
     if (!ask->loss.seconds && ask->loss.after_ms && ask->loss.after_ms < ask->input->wall_ms)
         hf_strbuf_addf(&ask->text, " That was %llu s ago.",
-                       (unsigned long long)((ask->input->wall_ms - ask->loss.after_ms) / 1000 + 1));
+                       (ask->input->wall_ms - ask->loss.after_ms) / 1000ULL + 1);
     if (ask->loss.transactions)
         hf_strbuf_addf(&ask->text, " The transaction count is from the last contact with %s.",
                        ask->lead_name);

@@ -226,6 +226,42 @@ static bool lacks_quorum(const struct of *of)
            !hf_rule_is_met(rule, (uint8_t)responding);
 }
 
+static bool is_cut_off_from_all(const struct of *of)
+{
+    for (unsigned k = 0; k < of->count; k++) {
+        if (hf_copies_streaming(of->input, of->members[k]))
+            return false;
+    }
+    return true;
+}
+
+/* Taking a replica offline gives up a failover target, and does not release a retained member. */
+static void advise_waits(const struct of *of, uint16_t replica, bool required,
+                         char ret[HF_ERROR_TEXT_MAX])
+{
+    const char *name = of->state->spec.instances[replica].name;
+    char failover[HF_NAME_MAX + 128] = "";
+    if (required && of->state->instances[replica].copy.role == HF_COPY_KEPT) {
+        (void)snprintf(ret, HF_ERROR_TEXT_MAX,
+                       "The member is stopped with its data retained. Save that data and run "
+                       "`holdfast recopy %s`. To continue with less redundancy instead, lower "
+                       "copies.required: holdfast config edit",
+                       name);
+        return;
+    }
+    if (is_cut_off_from_all(of) && hf_remedy_failover_target(of->state, replica) == replica &&
+        hf_remedy_has_majority(of->state))
+        (void)snprintf(
+            failover, sizeof(failover),
+            " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
+            name);
+    (void)snprintf(ret, HF_ERROR_TEXT_MAX,
+                   "%s%s To continue without this replica, with less redundancy for new commits, "
+                   "run: holdfast offline %s%s",
+                   required ? "Commits continue when the replica is back." : "Start more nodes.",
+                   failover, name, hf_remedy_has_majority(of->state) ? "" : " --force");
+}
+
 static bool warn_waits(const struct of *of)
 {
     unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
@@ -237,12 +273,7 @@ static bool warn_waits(const struct of *of)
         char hint[HF_ERROR_TEXT_MAX];
         if (!(required || held) || responds(of, k))
             continue;
-        (void)snprintf(hint, sizeof(hint),
-                       "%s To continue without this replica, with less redundancy for new commits, "
-                       "run: holdfast offline %s%s",
-                       required ? "Commits continue when the replica is back."
-                                : "Start more nodes.",
-                       name, hf_remedy_has_majority(of->state) ? "" : " --force");
+        advise_waits(of, of->members[k], required, hint);
         (void)about(
             of,
             hf_warning(

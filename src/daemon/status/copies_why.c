@@ -112,7 +112,7 @@ static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *s
                    : leader == i               ? "the other site"
                                                : state->spec.instances[leader].name);
     if (hf_rule_guarantees(state, i)) {
-        hf_strbuf_add(&text, "synchronized: it has every acknowledged commit");
+        hf_strbuf_add(&text, "synchronized: it has every commit that the primary acknowledged");
     } else if (copy->stand == HF_STAND_SAFE) {
         hf_strbuf_add(&text, "synchronized under quorum commit: it can lag, and a failover "
                              "promotes the replica with the most data");

@@ -83,5 +83,5 @@ json_t *hf_status_last_json(const struct hf_state *state)
     return json_pack("{s:I, s:o, s:o, s:b, s:I, s:o}", "time_ms", (json_int_t)takeover->online_ms,
                      "instance", hf_json_instance(&state->spec, hf_group_of(state, newest)), "text",
                      hf_control_text(text), "planned", planned, "outage_ms", (json_int_t)outage.ms,
-                     "reason", hf_json_cause(&takeover->cause, &state->spec));
+                     "reason", hf_own_cause_json(&takeover->cause, &state->spec, newest));
 }

@@ -11,6 +11,7 @@
 #include "daemon/status/status.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
+#include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
 
 /* A reason against node from the neighbours the instance is to be kept apart from. */
@@ -328,8 +329,8 @@ static json_t *because_json(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
     bool online = now->phase == HF_ONLINE && now->takeover.cause.code != HF_REASON_NONE;
-    json_t *last = online ? hf_json_cause(&now->takeover.cause, &state->spec)
-                          : hf_json_reason(&now->reason, &state->spec);
+    json_t *last = online ? hf_own_cause_json(&now->takeover.cause, &state->spec, i)
+                          : hf_own_reason_json(&now->reason, &state->spec, i);
     const struct hf_history_record *first = hf_history_failed_takeover(state, i);
     const char *then = json_string_value(json_object_get(last, "text"));
     char began[HF_ERROR_TEXT_MAX], text[2 * HF_ERROR_TEXT_MAX];

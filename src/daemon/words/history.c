@@ -283,8 +283,8 @@ static json_t *record_json(const struct hf_state *state, uint64_t n, uint64_t ol
         hf_json_instance(spec, record->instance), "node", hf_json_node(spec, record->node), "from",
         hf_json_node(spec, record->node2), "generation", (json_int_t)record->generation, "text",
         hf_control_text(text), "reason",
-        record->type == HF_CHANGE_ASSIGN && !hf_reason_is_promotion(record->reason.code)
-            ? hf_json_cause(&record->reason, spec)
+        record->type == HF_CHANGE_ASSIGN
+            ? hf_own_cause_json(&record->reason, spec, record->instance)
             : hf_own_reason_json(&record->reason, spec, record->instance),
         "choice", choice_json(record, spec));
     struct hf_promotion promotion;

@@ -45,6 +45,13 @@ json_t *hf_own_reason_json(const struct hf_reason *reason, const struct hf_spec 
     return json;
 }
 
+json_t *hf_own_cause_json(const struct hf_reason *cause, const struct hf_spec *spec,
+                          uint16_t instance)
+{
+    return hf_reason_is_promotion(cause->code) ? hf_own_reason_json(cause, spec, instance)
+                                               : hf_json_cause(cause, spec);
+}
+
 static uint64_t oldest_of(const struct hf_state *state)
 {
     return state->history_count > HF_HISTORY_MAX ? state->history_count - HF_HISTORY_MAX : 0;

@@ -27,11 +27,13 @@ bool hf_promotion_before(const struct hf_state *state, uint16_t instance, uint64
 /* Whether the reason is that of a promotion within this cluster. */
 bool hf_reason_is_promotion(uint16_t code);
 
-/* Like hf_reason_text and hf_json_reason, for a reason of `instance`. A promoted member may have
- * replaced no other: it was elected again, or the primary's node was removed. */
+/* Like hf_reason_text, hf_json_reason and hf_json_cause, for a reason of `instance`. A promoted
+ * member may have replaced no other: it was elected again, or the primary's node was removed. */
 void hf_own_reason_text(const struct hf_reason *reason, const struct hf_spec *spec,
                         uint16_t instance, char *text, size_t room);
 json_t *hf_own_reason_json(const struct hf_reason *reason, const struct hf_spec *spec,
                            uint16_t instance);
+json_t *hf_own_cause_json(const struct hf_reason *cause, const struct hf_spec *spec,
+                          uint16_t instance);
 
 #endif

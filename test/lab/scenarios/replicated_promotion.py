@@ -33,7 +33,7 @@ def test_replicated_failover_by_command(world):
 
 def test_replicated_failover_by_command_mariadb(world):
     orders, yaml = _prepare(world)
-    world.cluster.apply(yaml + "    copies: {required: 1}\n", "db1", "--no-wait")
+    world.cluster.apply(yaml + "    copies: {required: 1}\n", "db1", "--yes", "--no-wait")
     former = orders.wait_healthy()
     _sql(world, former, "CREATE DATABASE d; CREATE TABLE d.t (n INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
     with port_blocked(world, former, 3306):
@@ -88,3 +88,23 @@ def test_replicated_promotion_after_manual_start(world):
     loss = json.loads(orders.run("promote", "orders@db1", "--dry-run", "--json"))["lose"]
     orders.run("promote", "orders@db1", "--lose", loss)
     expect(orders.sql("TABLE manual").strip() == "1", "the retained commit is served")
+
+
+def test_replicated_promotion_of_delayed_and_restored_members(world):
+    def promote(node, former):
+        orders.run("offline", f"orders@{former}", "--yes")
+        loss = command(world, "promote", "orders", node, "--dry-run")["lose"]
+        command(world, "promote", "orders", node, "--lose", loss)
+    orders = Replicated(world).begin()
+    world.cluster.apply(orders.yaml() + "    members: {db2: {promote: false}, db3: {delay: 1h}}\n", "db1", "--yes")
+    for step in (f"cp -a {DATA} {DATA}.old", f"rm -r {DATA} && mv {DATA}.old {DATA}"):
+        orders.run("online", "orders@db2")
+        orders.run("offline", "orders@db2", "--yes")
+        world.in_node("db2", step)
+    orders.sql("CREATE TABLE t AS SELECT 1")
+    refused = json.loads(world.cluster.attempt("db3", "promote", "orders", "db3", "--dry-run", "--json").out)
+    expect(refused["error"]["code"] == "never-promoted", f"a delayed member is no switchover target: {refused}")
+    promote("db3", "db1")
+    expect(orders.sql("TABLE t").strip() == "1", "the delayed commit is applied")
+    promote("db2", "db3")
+    orders.sql("CREATE TABLE t ()")     # The restored data predates this table.

@@ -39,7 +39,7 @@ static void only_a_running_upgraded_primary_is_verified(void **unused)
     expect_promotion(HF_ONLINE, HF_FORMAT_NEWEST, true);
     expect_promotion(HF_OFFLINE, HF_FORMAT_NEWEST, false);
     expect_promotion(HF_STRANDED, HF_FORMAT_NEWEST, false);
-    expect_promotion(HF_ONLINE, HF_FORMAT_NEWEST - 1, false);
+    expect_promotion(HF_ONLINE, HF_FORMAT_SECOND, false);
 }
 
 /* A request for a required MariaDB replica. Takes over the primary's figures, which may be NULL. */

@@ -315,7 +315,7 @@ static void why_tells_who_promoted_and_why_nobody_does(void **unused)
     HAS(keep(hf_why_json(input(), MSGBOX)), "hint",
         "To promote without data loss, run: holdfast promote standby");
     leave_safe_set();
-    assert_non_null(strstr(story(COPY), "no longer synchronized: the replica is not keeping up"));
+    assert_non_null(strstr(story(COPY), "no longer synchronized: the replica is not responding"));
     assert_non_null(strstr(story(MSGBOX), "standby might be missing acknowledged commits"));
     state->instances[COPY].copy.stand = HF_STAND_SAFE;
     promote_by_itself();

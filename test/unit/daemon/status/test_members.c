@@ -385,6 +385,20 @@ static void an_unproved_promotion_raises_an_alert(void **unused)
     hf_sight_end(&sight);
 }
 
+static void blocked_commits_have_a_way_out(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    json_auto_t *figures = json_pack(
+        "{s:{s:i, s:I, s:I, s:I}}", "orders@db1", "role", HF_COPY_PRIMARY, "edition",
+        (json_int_t)state->instances[slot(DB1)].copy.edition, "at_ms", (json_int_t)input.wall_ms,
+        "said", (json_int_t)(HF_SAID_SILENT(2) | HF_SAID_SILENT(3)));
+    input.figures = figures;
+    assert_non_null(strstr(advice("commits-wait", "hint"), "promote orders@db2 --failover"));
+    state->instances[slot(DB2)].copy.role = HF_COPY_KEPT;
+    assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required"));
+}
+
 static void a_reelected_primary_does_not_replace_itself(void **unused)
 {
     (void)unused;
@@ -456,6 +470,7 @@ int main(void)
         TEST(a_forced_failover_needs_enough_voters),
         TEST(a_forced_failover_reports_another_winner),
         TEST(an_unproved_promotion_raises_an_alert),
+        TEST(blocked_commits_have_a_way_out),
         TEST(a_reelected_primary_does_not_replace_itself),
         TEST(a_rebuild_is_advised_only_for_replicas),
     };
