@@ -42,5 +42,5 @@ status_sources = files(
   'why.c',
 )
 status_lib = static_library('holdfast-status', status_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [words, measure])
-status = declare_dependency(link_with: status_lib, dependencies: [words, measure])
+  implicit_include_directories: false, dependencies: [config, words, measure])
+status = declare_dependency(link_with: status_lib, dependencies: [config, words, measure])
