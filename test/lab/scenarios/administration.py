@@ -7,7 +7,7 @@ from support.answers import expect_refusal, has_line, mentions
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-ON_KERNELS = ("planned_move", "drain_and_resume", "change_survives_power_cut", "answers_make_sense")
+ON_KERNELS = ("planned_move", "change_survives_power_cut")
 FILE_ERROR = 7
 NOT_PERMITTED = 4
 DIFFERENT = 13

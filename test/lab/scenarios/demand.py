@@ -7,6 +7,8 @@ import time
 
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("demand_measured",)
 # What they measure depends on who else runs; see test/lab/run.
 ALONE = ("pair_that_cannot_carry_both",)
 RESOURCES = ("cpu", "memory", "network", "io", "disk_bytes")       # numbers of enum hf_measure

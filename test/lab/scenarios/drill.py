@@ -6,7 +6,6 @@ import re
 from support.world import expect
 
 CLUSTER = "quick"
-ON_KERNELS = ("drill_live",)
 STEPS = ["engine-killed", "move", "move-back", "drain", "move-home"]
 
 

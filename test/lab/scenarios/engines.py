@@ -5,7 +5,6 @@ from support.answers import expect_refusal, has_line, mentions
 from support.world import PATIENT, expect, wait_until
 
 CLUSTER = "quick"
-ON_KERNELS = ("key_server",)
 ADDRESS = "10.77.0.103"
 PORT = 8123
 SOON_S = 60

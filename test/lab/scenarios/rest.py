@@ -2,6 +2,8 @@
 
 from support.world import INSTANCES, PATIENT, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("state_is_sized_by_what_is_there",)
 # A hundred instances keep three nodes busy for long, and the other labs with them.
 ALONE = ("state_is_sized_by_what_is_there",)
 BACK_S = 60

@@ -8,7 +8,7 @@ from support.answers import control, expect_refusal, has_line, history_end, ment
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-ON_KERNELS = ("a_slip_is_found_before_a_stop", "documented_commands_work")
+ON_KERNELS = ("documented_commands_work",)
 MSGBOX = INSTANCES["msgbox"]
 SERVER = "/usr/lib/postgresql/15/bin/postgres"
 
