@@ -57,7 +57,7 @@ static void asks(struct sim_world *world, const struct sim_fault *fault)
 {
     static const enum hf_verb verbs[] = {HF_VERB_PROMOTE, HF_VERB_PROMOTE, HF_VERB_PROMOTE,
                                          HF_VERB_RECOPY,  HF_VERB_OFFLINE, HF_VERB_ONLINE,
-                                         HF_VERB_MOVE,    HF_VERB_DEMOTE};
+                                         HF_VERB_MOVE,    HF_VERB_DEMOTE,  HF_VERB_FAILOVER};
     enum hf_verb verb = verbs[fault->b % (sizeof(verbs) / sizeof(verbs[0]))];
     if (verb != HF_VERB_PROMOTE || !world->family->site_serves)
         (void)ask(world, verb, (uint16_t)fault->a);

@@ -162,6 +162,52 @@ static void priority_returns(struct sim_world *world, unsigned variant)
            "commits wait only for the preferred replica again");
 }
 
+static void stall_journals(struct sim_world *world, uint64_t ms)
+{
+    for (unsigned n = 0; n < world->nodes; n++)
+        world->node[n].journal.busy_until = world->now + ms * SIM_MS;
+}
+
+/* sim/model shows how commits are lost without these two waits. */
+static void journals_are_slow(struct sim_world *world, unsigned variant)
+{
+    stall_journals(world, 8000);
+    if (variant % 2) {
+        sim_power_off(world, 0);
+        pass(world, 6000);
+        expect(world, hf_copy_is_vacant(sim_state_of(world), 0), "the election waits");
+        return;
+    }
+    (void)sim_ask(world, 0, HF_VERB_MOVE, 0, 1, NULL);
+    pass(world, 50);
+    sim_power_off(world, 1);
+    pass(world, 7000);
+    expect(world, !sim_server_runs(world, 0, 1), "the rollback of the switchover waits");
+}
+
+static void promoted_while_offline(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = variant % 2 ? 2 : 3;
+    ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    world->family->member[i].accepted = true;
+    ask(world, HF_VERB_PROMOTE, i, HF_NODE_NONE);
+    expect(world, serves_after(world, 15000) == i, "the member serves with its required replica");
+}
+
+static void removed_while_frozen(struct sim_world *world, unsigned variant)
+{
+    sim_freeze(world, 1);
+    pass(world, 3000 + 100 * variant);
+    sim_replicated_command(world, SIM_REMOVE_MEMBER, 2, 0, true);
+    pass(world, 3000);
+    sim_replicated_command(world, SIM_REMOVE_MEMBER, 2, 0, false);
+    pass(world, 1000);
+    expect(world, member(world, 0)->copy.count == 2, "the member is removed");
+    sim_thaw(world, 1);
+    pass(world, 5000);
+}
+
 #define TRIO .members = 3, .required = 1
 #define QUORUM TRIO, .preferred = 2, .quorum = true
 
@@ -178,5 +224,8 @@ const struct sim_story sim_quorum_stories[] = {
     {"an asynchronous member", asynchronous_member, {QUORUM, .nodes = 3, .asynchronous = 3}},
     {"a never-promoted member", never_promoted_member, {QUORUM, .nodes = 3, .never_promoted = 1}},
     {"the preferred replica returns", priority_returns, {TRIO, .nodes = 3, .preferred = 1}},
+    {"journals are slow", journals_are_slow, {QUORUM, .nodes = 3}},
+    {"an offline member is promoted", promoted_while_offline, {QUORUM, .nodes = 3}},
+    {"a frozen member is removed", removed_while_frozen, {QUORUM, .nodes = 3}},
     {0},
 };

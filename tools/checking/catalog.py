@@ -79,6 +79,7 @@ def simulator(full: bool) -> Iterator[Job]:
         yield job("fresh-replicated-seeds", "copies", "--replicated", "--seeds", 5000, "--first", first)
         yield job("fresh-module-seeds", "modules", "--seeds", 3000, "--first", first)
         yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
+        yield job("replicated-fault-pairs", "copies", "--replicated", "--orders", "--every", 7)
         yield job("interrupted-prefixes", "worlds", "prefixes")
         yield job("small-worlds", "worlds", "small", 2)
         yield Job("sim/model", ["sim/model/check"], counted=True)
