@@ -62,7 +62,7 @@ void sim_check_stored_rules(struct sim_world *world)
         return;
     for (unsigned n = 0; n < world->nodes; n++) {
         const struct sim_journal *journal = &world->node[n].journal;
-        for (uint32_t r = journal->count; r && r >= journal->synced; r--) {
+        for (uint32_t r = journal->count; journal->records && r && r >= journal->synced; r--) {
             if (!is_superseded(world, &journal->records[r - 1]))
                 check_record(world, (uint8_t)n, journal->records[r - 1].rule);
         }

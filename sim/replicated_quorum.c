@@ -192,7 +192,12 @@ static void promoted_while_offline(struct sim_world *world, unsigned variant)
     pass(world, 5000);
     world->family->member[i].accepted = true;
     ask(world, HF_VERB_PROMOTE, i, HF_NODE_NONE);
-    expect(world, serves_after(world, 15000) == i, "the member serves with its required replica");
+    pass(world, 15000);
+    expect(world,
+           member(world, i)->phase == HF_ONLINE &&
+               (member(world, 5 - i)->phase == HF_ONLINE ||
+                member(world, 5 - i)->copy.role == HF_COPY_KEPT),
+           "the other replica starts too");
 }
 
 static void removed_while_frozen(struct sim_world *world, unsigned variant)

@@ -134,8 +134,9 @@ uint64_t hf_primary_observed(const struct hf_replication *g)
 static bool keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code)
 {
     struct hf_change change = hf_replication_change(i, HF_COPY_KEEP, code, g->leader);
-    if (hf_member_report(g->core, i))
-        memcpy(change.text, hf_member_report(g->core, i)->text, sizeof(change.text));
+    const struct hf_report *report = hf_member_report(g->core, i);
+    if (report)
+        memcpy(change.text, report->text, sizeof(change.text));
     return hf_replication_propose(g, &change, true);
 }
 
