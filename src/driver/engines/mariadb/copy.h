@@ -43,6 +43,7 @@
 /* copy_settings.c. Adds what a member's server needs, behind all that people have stated. */
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
                                struct hf_server_command *command);
+uint32_t hf_mariadb_server_id(const struct hf_driver_copy *copy, uint64_t edition);
 /* The caller wipes it. */
 int hf_mariadb_copy_login(const struct hf_driver_request *request, struct hf_credentials *ret,
                           struct hf_error *error);
@@ -165,13 +166,34 @@ bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 
 /* copy_history.c */
-enum hf_mariadb_history { HF_BINLOG_UNRELATED, HF_BINLOG_DIVERGED, HF_BINLOG_CONTAINED };
+enum hf_mariadb_history {
+    HF_BINLOG_UNRELATED, /* another database */
+    HF_BINLOG_UNKNOWN,   /* this instance's directory, but the logs cannot be compared */
+    HF_BINLOG_DIVERGED,
+    HF_BINLOG_UNMANAGED, /* diverged outside the commit rule */
+    HF_BINLOG_CONTAINED,
+};
 
 /* Records in the data directory which instance of which cluster uses it. */
 void hf_mariadb_record_owner(const struct hf_driver_request *request);
-/* state is a comma and the primary's gtid_binlog_state. Saves the transactions that it lacks. */
+/* Returns the paths of the binary logs, oldest first. */
+json_t *hf_mariadb_list_logs(const struct hf_driver_request *request);
+/* Replaces `out` with a comma and the primary's gtid_binlog_state. */
+bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_strbuf *out,
+                            struct hf_error *error);
+/* Changes nothing. The error explains every result other than HF_BINLOG_CONTAINED. */
 enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
-                                                   const char *state);
+                                                   const char *state, struct hf_error *error);
+/* Saves the logged transactions that the primary lacks, before a rebuild. */
+void hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state);
+
+/* copy_evidence.c. Call the first when Holdfast's server runs, and the second before it starts. */
+void hf_mariadb_watch_starts(const struct hf_driver_request *request);
+void hf_mariadb_unwatch_starts(const struct hf_driver_request *request);
+/* Describes a start between those two calls, for hf_unmanaged_record. NULL if there was none. */
+const char *hf_mariadb_unmanaged_cause(const struct hf_driver_request *request);
+/* Whether such a server is recorded, and may have made changes that are in no binary log. */
+bool hf_mariadb_ran_unlogged(const struct hf_driver_request *request);
 
 /* copy_member.c */
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);

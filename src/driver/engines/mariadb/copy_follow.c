@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_unmanaged.h"
 
 #define LOOK_MS 250u
 #define TELL_MS 1000u
@@ -38,26 +38,37 @@ struct follow {
     struct hf_gtids sample; /* the primary's position at sampled_ms */
     uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
     uint64_t next_sample_ms;
+    bool unlogged;   /* it may have changes that are in no binary log */
     char events[32]; /* checksum of the events and their status */
 };
 
 /* One number stands for all that a source refuses; these words of it are not translated. */
-static uint64_t verdict_of(const struct hf_replica *replica)
+static bool is_refused(const struct hf_replica *replica)
 {
     const char *text = replica->receive_text;
-    if (replica->receive_error != ER_MASTER_FATAL_ERROR_READING_BINLOG || replica->receives)
-        return 0;
-    if (strstr(text, "slave state is too old"))
-        return HF_SAID_LOG_GONE;
-    return strstr(text, "not in the master's binlog") || strstr(text, "is missing the GTID")
-               ? HF_SAID_FORKED
-               : 0;
+    return replica->receive_error == ER_MASTER_FATAL_ERROR_READING_BINLOG && !replica->receives &&
+           (strstr(text, "slave state is too old") || strstr(text, "not in the master's binlog") ||
+            strstr(text, "is missing the GTID"));
 }
 
 static uint64_t say(struct follow *f, uint64_t verdict, const char *text)
 {
     hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
     return verdict;
+}
+
+/* The core may erase the replica after a verdict, so the logs are compared first. */
+static uint64_t confirm(struct follow *f, const char *text)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP state;
+    struct hf_error error;
+    hf_strbuf_init(&state);
+    if (!hf_mariadb_fetch_state(f->request, &state, &error))
+        return say(f, 0, error.text);
+    enum hf_mariadb_history history = hf_mariadb_compare_history(f->request, state.data, &error);
+    if (history == HF_BINLOG_CONTAINED) /* a primary that refuses such a replica lacks old log */
+        return say(f, HF_SAID_LOG_GONE, text);
+    return say(f, history == HF_BINLOG_UNMANAGED ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
 }
 
 static void check_source(struct follow *f, uint64_t now_ms)
@@ -197,8 +208,10 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         hurry(f, now_ms);
         return say(f, 0, replica.apply_text);
     }
-    if (verdict_of(&replica))
-        return say(f, verdict_of(&replica), replica.receive_text);
+    if (is_refused(&replica) || f->unlogged)
+        return confirm(f, replica.receive_text);
+    if (copies->streams && streamed)
+        hf_unmanaged_clear(f->request);
     if (copies->streams && (!streamed || now_ms >= f->login_ms || events_changed(f, now_ms)))
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
@@ -209,7 +222,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
             (void)say(f, 0, f->own.text);
         if (forked)
-            return HF_SAID_FORKED;
+            return HF_SAID_UNMANAGED;
         f->again_ms = hf_monotonic_ms() + AGAIN_MS;
     }
     if (copies->streams && now_ms >= f->purge_ms) {
@@ -221,7 +234,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
 
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    struct follow f = {.request = request, .reply.more = true};
+    struct follow f = {
+        .request = request, .reply.more = true, .unlogged = hf_mariadb_ran_unlogged(request)};
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);

@@ -1,5 +1,5 @@
 /*
- * copy_history.c - compares the binary log of a stopped server with the primary's GTID state.
+ * copy_history.c - compares the local binary and relay logs with the primary's GTID state.
  *
  * MariaDB has no database identifier. Two directories count as the same database if both have
  * transactions from one server_id, and no other Holdfast instance has used this directory since.
@@ -15,12 +15,14 @@
 
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 
 /* A rebuild keeps files with this prefix. */
 #define OWNER_FILE HF_COPY_NOTE ".owner"
 #define DISCARDED_FILE HF_COPY_NOTE ".discarded"
+#define CONNECT_S 3U
+#define ANSWER_S 20U
 #define DISCARDED_MAX ((off_t)256 << 20)
 
 enum { MAGIC_BYTES = 4, HEADER_BYTES = 19, LIST_ENTRY_BYTES = 16, LIST_COUNT_MASK = 0x0fffffff };
@@ -56,7 +58,7 @@ void hf_mariadb_record_owner(const struct hf_driver_request *request)
         (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request).text);
 }
 
-static json_t *list_logs(const struct hf_driver_request *request)
+json_t *hf_mariadb_list_logs(const struct hf_driver_request *request)
 {
     const struct hf_driver_engine *engine = &request->engine;
     json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
@@ -189,9 +191,10 @@ static void append(int out, int in, off_t from, off_t to, off_t *budget)
 }
 
 /* Writes one file that mariadb-binlog can read. A failure does not prevent the rebuild. */
-static void save_discarded(const struct hf_driver_engine *engine, const json_t *logs,
-                           const char *state)
+void hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state)
 {
+    const struct hf_driver_engine *engine = &request->engine;
+    json_auto_t *logs = hf_mariadb_list_logs(request);
     off_t budget = DISCARDED_MAX;
     size_t n = json_array_size(logs) - 1;
     while (n && scan_log(engine->user, logs, n, state).forked_earlier)
@@ -213,20 +216,82 @@ static void save_discarded(const struct hf_driver_engine *engine, const json_t *
     (void)close(out);
 }
 
-enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
-                                                   const char *state)
+bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_strbuf *out,
+                            struct hf_error *error)
 {
-    json_auto_t *logs = list_logs(request);
+    MYSQL *source;
+    json_auto_t *answer = NULL;
+    if (hf_mariadb_source_open(request, CONNECT_S, ANSWER_S, &source, error) == HF_SOURCE_ADMITS) {
+        answer =
+            hf_mariadb_source_pairs(source, "SELECT 'state', CONCAT(',', @@gtid_binlog_state)");
+        hf_error_set(error, "%s", mysql_error(source));
+    }
+    mysql_close(source);
+    const char *state = json_string_value(json_object_get(answer, "state"));
+    hf_strbuf_clear(out);
+    hf_strbuf_add(out, state ? state : "");
+    return state && hf_strbuf_ok(out);
+}
+
+/* The server_id that the directory has had only as a replica, or 0. */
+static uint32_t replica_id(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    char note[48];
+    if (hf_server_read_file(engine->user, engine->data, HF_COPY_NOTE, note, sizeof(note)) < 0)
+        return 0;
+    return hf_mariadb_server_id(&request->copy, strtoull(strchrnul(note, ' '), NULL, 10));
+}
+
+/* Holdfast never assigns the lowest ids, such as the default. */
+static enum hf_mariadb_history describe(const struct hf_driver_request *request,
+                                        const struct scan *scan, struct hf_error *error)
+{
+    struct hf_gtids lacked = {0};
+    char text[HF_GTID_TEXT];
+    uint32_t own = replica_id(request);
+    bool local = false;
+    for (unsigned k = 0; k < scan->last.count; k++) {
+        struct hf_gtid gtid = scan->last.of[k];
+        if (primary_number(scan, gtid) >= gtid.number)
+            continue;
+        (void)hf_gtids_put(&lacked, gtid);
+        local |= gtid.server == own || gtid.server < HF_SHARED_MEMBERS_MAX;
+    }
+    hf_gtids_text(&lacked, text);
+    hf_error_set(error, "the primary lacks its %stransactions up to GTID %s", local ? "local " : "",
+                 text);
+    return hf_unmanaged_verdict(request, error) == HF_SAID_UNMANAGED || local ? HF_BINLOG_UNMANAGED
+                                                                              : HF_BINLOG_DIVERGED;
+}
+
+enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
+                                                   const char *state, struct hf_error *error)
+{
+    const struct hf_gtids none = {0};
+    struct hf_relay relay;
+    json_auto_t *logs = hf_mariadb_list_logs(request);
     struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state);
     int owner = is_owner(request);
-    /* Older releases record no owner. Holdfast never assigns the lowest ids, such as the default.
-     */
-    bool related = owner == 1 ? scan.shared_server || !scan.last.count
-                              : owner < 0 && scan.shared_server >= HF_SHARED_MEMBERS_MAX;
+    /* Older releases record no owner. A comparison may also meet data that was never managed. */
+    bool expected = request->copy.data != HF_DATA_COMPARE || replica_id(request);
+    bool related = owner == 1
+                       ? scan.shared_server || !scan.last.count
+                       : owner < 0 && expected && scan.shared_server >= HF_SHARED_MEMBERS_MAX;
+    hf_error_set(
+        error, "the data directory contains a different database, or its binary log is unreadable");
     if (!scan.valid || !related)
-        return HF_BINLOG_UNRELATED;
-    if (primary_has_all(&scan))
-        return HF_BINLOG_CONTAINED;
-    save_discarded(&request->engine, logs, state);
-    return HF_BINLOG_DIVERGED;
+        return owner == 1 ? HF_BINLOG_UNKNOWN : HF_BINLOG_UNRELATED;
+    if (hf_mariadb_ran_unlogged(request)) {
+        hf_error_set(error, "its changes cannot be compared with the primary");
+        (void)hf_unmanaged_verdict(request, error);
+        return HF_BINLOG_UNMANAGED;
+    }
+    if (!primary_has_all(&scan))
+        return describe(request, &scan, error);
+    /* An acknowledged commit may exist only in the relay log. */
+    if (hf_mariadb_relay_read(&request->engine, &none, &scan.last, &relay, error) < 0)
+        return HF_BINLOG_UNKNOWN;
+    scan.last = relay.last;
+    return primary_has_all(&scan) ? HF_BINLOG_CONTAINED : describe(request, &scan, error);
 }

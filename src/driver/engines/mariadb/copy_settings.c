@@ -27,9 +27,9 @@ static const char *const of_copy[] = {"read-only=1",
                                       "slave-skip-errors=OFF"};
 
 /* Another one with each edition: what is made anew numbers its binary logs from 1 again. */
-static uint32_t server_id(const struct hf_driver_copy *copy)
+uint32_t hf_mariadb_server_id(const struct hf_driver_copy *copy, uint64_t edition)
 {
-    return (uint32_t)((copy->edition % 536870909u + 1) * HF_SHARED_MEMBERS_MAX + copy->self);
+    return (uint32_t)((edition % 536870909u + 1) * HF_SHARED_MEMBERS_MAX + copy->self);
 }
 
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
@@ -41,7 +41,7 @@ bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
     bool leads = copy->role == HF_COPY_PRIMARY;
     bool is_copy = !leads || hf_copy_data_look(request) != HF_FOUND_OWN;
     bool fits =
-        hf_server_add(command, "--server-id=%" PRIu32, server_id(copy)) &&
+        hf_server_add(command, "--server-id=%" PRIu32, hf_mariadb_server_id(copy, copy->edition)) &&
         hf_server_add(command, "--report-host=%s", copy->members[copy->self]) &&
         hf_server_add(command, "--rpl-semi-sync-master-enabled=%d", !is_copy && copy->awaited);
     for (size_t a = 0; fits && a < sizeof(of_all) / sizeof(of_all[0]); a++)

@@ -18,6 +18,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 
 #define LOGIN_FILE "copies.cnf"
@@ -230,29 +231,54 @@ static bool make(struct start *start)
 
 static bool compare_history(struct start *start)
 {
-    MYSQL *source;
-    json_auto_t *answer = NULL;
-    if (hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source, &start->error) ==
-        HF_SOURCE_ADMITS) {
-        answer =
-            hf_mariadb_source_pairs(source, "SELECT 'state', CONCAT(',', @@gtid_binlog_state)");
-        hf_error_set(&start->error, "%s", mysql_error(source));
-    }
-    mysql_close(source);
-    const char *state = json_string_value(json_object_get(answer, "state"));
-    if (state)
-        start->history = hf_mariadb_compare_history(start->request, state);
-    return state != NULL;
+    const struct hf_driver_request *request = start->request;
+    struct hf_strbuf HF_STRBUF_CLEANUP state;
+    hf_strbuf_init(&state);
+    if (!hf_mariadb_fetch_state(request, &state, &start->error))
+        return false;
+    start->history = hf_mariadb_compare_history(request, state.data, &start->error);
+    if (start->history == HF_BINLOG_DIVERGED && request->copy.data == HF_DATA_REWIND)
+        hf_mariadb_save_discarded(request, state.data);
+    return true;
 }
 
-/* A relay log could hold transactions that the comparison of the binary logs has missed. */
+/* Why the data must stay as it is, or 0. A start that is no comparison adds HF_SAID_FOREIGN,
+ * because the core could otherwise answer with a rewind. */
+static uint64_t objection(const struct start *start)
+{
+    uint8_t data = start->request->copy.data;
+    uint64_t forked = data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FORKED | HF_SAID_FOREIGN;
+    switch (start->history) {
+    case HF_BINLOG_UNRELATED:
+        return HF_SAID_FOREIGN;
+    case HF_BINLOG_UNKNOWN:
+        return data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FOREIGN;
+    case HF_BINLOG_DIVERGED:
+        return data == HF_DATA_REWIND ? 0 : forked;
+    case HF_BINLOG_UNMANAGED:
+        return HF_SAID_UNMANAGED;
+    case HF_BINLOG_CONTAINED:
+        break;
+    }
+    return 0;
+}
+
 static bool can_keep_data(const struct start *start)
 {
-    const struct hf_driver_request *request = start->request;
-    return request->copy.replicated && request->copy.data != HF_DATA_SPARE &&
+    const struct hf_driver_copy *copy = &start->request->copy;
+    return (copy->data == HF_DATA_COMPARE || (copy->replicated && copy->data == HF_DATA_REWIND)) &&
            start->history == HF_BINLOG_CONTAINED &&
-           !hf_mariadb_has_file(&request->engine, HF_MARIADB_RELAY ".index") &&
-           hf_mariadb_is_crash_safe(&request->engine);
+           hf_mariadb_is_crash_safe(&start->request->engine);
+}
+
+static bool rebuild(struct start *start)
+{
+    if (start->request->copy.made)
+        return fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE);
+    if (!make(start))
+        return false;
+    hf_unmanaged_clear(start->request);
+    return true;
 }
 
 /* MariaDB cannot undo committed transactions, so diverged data needs a full copy. */
@@ -260,16 +286,12 @@ static bool rejoin(struct start *start)
 {
     if (!wait_for_source(start, compare_history))
         return false;
-    if (start->history == HF_BINLOG_UNRELATED)
-        return fail(
-            start, HF_SAID_FOREIGN,
-            "the data directory contains a different database, or its binary log is unreadable");
-    if (start->history == HF_BINLOG_DIVERGED && start->request->copy.data != HF_DATA_REWIND)
-        return fail(start,
-                    start->request->copy.data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FOREIGN,
-                    "the replica has transactions that the primary does not have");
+    start->said = objection(start);
+    if (start->said)
+        return false;
+    hf_unmanaged_clear(start->request);
     return can_keep_data(start) ? hf_copy_data_note(start->request, &start->error) == 0
-                                : make(start);
+                                : rebuild(start);
 }
 
 static const char *const everything[] = {"--all-databases",
@@ -402,8 +424,9 @@ static bool prepare(struct start *start)
     enum hf_copy_found found = look(request);
     bool has_data = found != HF_FOUND_NOTHING && found != HF_FOUND_HALF;
     bool is_copy = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
-    if (is_copy)
-        forget_positions(&request->engine);
+    if (has_data && request->copy.data != HF_DATA_DISCARD &&
+        hf_unmanaged_record(request, hf_mariadb_unmanaged_cause(request), &start->error) < 0)
+        return false;
     if (request->copy.role == HF_COPY_PRIMARY) {
         if (request->copy.data == HF_DATA_CREATE && !has_data)
             return hf_ship_check_unused(request->engine.backup_folder, request->engine.backup_home,
@@ -425,12 +448,12 @@ static bool prepare(struct start *start)
         return fail(start, HF_SAID_FORKED, "the data directory was replaced");
     if ((request->copy.data == HF_DATA_REWIND && has_data && !request->copy.made) ||
         (request->copy.data == HF_DATA_COMPARE && has_data) ||
-        (request->copy.data == HF_DATA_SPARE && member && is_copy))
+        (request->copy.data == HF_DATA_SPARE && is_copy))
         return rejoin(start);
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory is not empty and does not contain a replica");
-    return request->copy.made ? fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE) : make(start);
+    return rebuild(start);
 }
 
 /* The last reply of the server's start is held back. What is left to do is done after that start
@@ -438,6 +461,8 @@ static bool prepare(struct start *start)
 static int pass_on(void *user, const struct hf_driver_reply *reply)
 {
     struct start *start = user;
+    if (!reply->more && reply->status == HF_DRV_OK)
+        hf_mariadb_watch_starts(start->request);
     if (reply->more || reply->status != HF_DRV_OK || (!start->loads && !start->promotes))
         return start->send(start->user, reply);
     start->last = *reply;
@@ -466,6 +491,9 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
     if (request->copy.role == HF_COPY_NONE || prepare(&start)) {
         if (request->copy.role != HF_COPY_NONE)
             hf_mariadb_record_owner(request);
+        if (request->copy.role == HF_COPY_FOLLOWS || start.promotes)
+            forget_positions(&request->engine);
+        hf_mariadb_unwatch_starts(request);
         hf_mariadb_start(request, pass_on, &start);
         if (start.serves)
             finish(&start);

@@ -4,11 +4,13 @@
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/server/copy_unmanaged.h"
 
 static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
+    hf_mariadb_watch_starts(request); /* an older release may have started the server */
     if (request->copy.role == HF_COPY_PRIMARY)
-        hf_mariadb_lead(request, send, user);
+        hf_unmanaged_lead(request, hf_mariadb_lead, send, user);
     else
         hf_mariadb_follow(request, send, user);
 }

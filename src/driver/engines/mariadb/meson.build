@@ -7,6 +7,7 @@ driver_sources += files(
   'copy_config.c',
   'copy_errant.c',
   'copy_events.c',
+  'copy_evidence.c',
   'copy_follow.c',
   'copy_history.c',
   'copy_member.c',

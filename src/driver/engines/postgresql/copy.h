@@ -154,6 +154,9 @@ void hf_postgresql_note_damage(const struct hf_driver_request *request);
  * Returns how many, or a negative errno with an error. ret->next is 0 if nothing could be read. */
 int hf_postgresql_read_ahead(const struct hf_driver_request *request, struct hf_wal *ret,
                              struct hf_error *error);
+/* Reads the WAL from a record boundary to its end. Returns 0 or a negative errno. */
+int hf_postgresql_read_from(const struct hf_driver_engine *engine, uint64_t position,
+                            struct hf_wal *ret);
 
 /* copy_replay.c */
 #define HF_WAL_DAMAGED_TEXT                                                                        \
@@ -223,6 +226,10 @@ bool hf_source_tablespaces(struct hf_source *source, json_t *locations);
 /* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
  */
 uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);
+/* Returns 0 if its WAL has these bytes at that position, -ERANGE if it has others, -ENOENT if the
+ * segment is gone, or -EAGAIN. Closes the connection. */
+int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t timeline,
+                      const char *bytes, size_t length);
 /* The other site was promoted after this one; and it serves. */
 bool hf_source_is_later(const struct hf_source *source, uint64_t own_system);
 bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);

@@ -7,12 +7,14 @@
  * have. Failure modes: the server or the source does not answer -> retry; the member has diverged
  * -> HF_SAID_FORKED; the source is another database -> HF_SAID_FOREIGN.
  */
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000U
@@ -20,6 +22,7 @@
 #define POLL_MAX_MS 500U
 #define REPORT_MS 1000U
 #define PAUSE_CHECK_MS 200U
+#define QUICK_READ_BYTES (UINT64_C(16) << 20)
 
 enum { STANDBY, CONFIGURED, RECEIVER, WAIT, RECEIVED, REPLAYED, FACTS };
 
@@ -39,6 +42,8 @@ struct retarget {
     uint64_t least, most; /* bounds for the end of the last complete record */
     uint64_t pause_check_ms;
     unsigned quiet_polls; /* consecutive polls without a WAL receiver */
+    uint64_t received;    /* when the bounds were found */
+    bool needs_exact;     /* the fork lies between the bounds */
     bool written;
 };
 
@@ -74,8 +79,11 @@ static bool measure_files(struct retarget *r)
     return r->most != 0;
 }
 
+/* Nothing waits for a delayed member, and an administrator may have paused it to rescue data. */
 static void unblock_replay(struct retarget *r, uint64_t wait, uint64_t until_ms)
 {
+    if (r->request->copy.delay_ms)
+        return;
     if (wait == HF_WAIT_READERS)
         (void)hf_postgresql_own_ask(&r->own, HF_END_READERS_SQL, until_ms);
     if (wait != HF_WAIT_OTHER || hf_monotonic_ms() < r->pause_check_ms)
@@ -83,6 +91,26 @@ static void unblock_replay(struct retarget *r, uint64_t wait, uint64_t until_ms)
     r->pause_check_ms = hf_monotonic_ms() + PAUSE_CHECK_MS;
     if (hf_postgresql_limits_watch(r->request, &r->own) == HF_REPLAY_PAUSED)
         (void)hf_postgresql_own_ask(&r->own, "SELECT pg_wal_replay_resume()", until_ms);
+}
+
+/* Replay may be delayed, blocked or frozen, so the end is read from the files. `received` can lie
+ * inside a record, and is 0 if the server has not streamed since its start. */
+static bool find_end(struct retarget *r, uint64_t replayed, uint64_t received)
+{
+    struct hf_wal wal;
+    if (r->quiet_polls && r->received == received && r->least == r->most && replayed <= r->most)
+        return true;
+    r->least = replayed;
+    r->most = r->received = received;
+    if (received == replayed || (received > replayed + QUICK_READ_BYTES && !r->needs_exact))
+        return true;
+    hf_postgresql_drop_partial_switch(r->request);
+    if (hf_postgresql_read_from(&r->request->engine, replayed, &wal) < 0)
+        return report(r, 0, "cannot read the replica's WAL");
+    /* Damage must not lower the position, because the member has confirmed that WAL. */
+    bool damaged = wal.next < received && wal.stopped <= received;
+    r->least = r->most = damaged ? received : hf_wal_end(&wal);
+    return true;
 }
 
 /* Returns true if the server receives nothing and the bounds are known. */
@@ -106,11 +134,19 @@ static bool measure(struct retarget *r)
         (void)hf_postgresql_terminate(r->request->instance, (pid_t)facts[RECEIVER]);
         return false;
     }
-    bool finished = facts[WAIT] == HF_WAIT_WAL && r->least == facts[REPLAYED];
-    r->least = r->reply->copies.applied = facts[REPLAYED];
-    r->most = !finished && facts[RECEIVED] > r->least ? facts[RECEIVED] : r->least;
-    /* A server that has not streamed since its start knows the end only by replaying up to it. */
-    return finished || facts[RECEIVED] >= facts[REPLAYED];
+    r->reply->copies.applied = facts[REPLAYED];
+    return find_end(r, facts[REPLAYED], facts[RECEIVED]);
+}
+
+/* Without a promotion in between, the timeline history cannot show a divergence. */
+static bool has_same_records(struct retarget *r)
+{
+    struct hf_error error;
+    if (hf_postgresql_timelines(&r->request->engine).written != r->source.timeline ||
+        hf_postgresql_has_file(&r->request->engine, HF_WAL_DAMAGED_FILE))
+        return true;
+    int result = hf_postgresql_compare(&r->source, &error);
+    return result == -ERANGE ? report(r, HF_SAID_FORKED, error.text) : result == 0;
 }
 
 /* A source that has not been promoted yet may still catch up, so only a primary can reject us. */
@@ -129,8 +165,9 @@ static bool can_follow(struct retarget *r)
     enum hf_lineage lineage = hf_postgresql_lineage(source, &fork);
     if (lineage == HF_LINEAGE_ANCESTOR && r->most <= fork) {
         (void)hf_source_slot(source, false);
-        return true;
+        return !source->serves || has_same_records(r);
     }
+    r->needs_exact = source->serves;
     if (!source->serves || lineage == HF_LINEAGE_UNKNOWN ||
         (lineage == HF_LINEAGE_ANCESTOR && r->least <= fork))
         return false;

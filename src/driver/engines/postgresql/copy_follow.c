@@ -8,6 +8,7 @@
  * then -> it is ahead: only what is flushed is ever sent. Its login is tried now and then, as the
  * file has it by then.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -133,7 +134,7 @@ static bool look(struct follow *f, uint64_t now_ms)
     if ((!f->main.pg && !connect_to(f)) || !ask(f, "EXECUTE look"))
         return false;
     if (!f->main.value[0])
-        conclude(f, f->request->copy.replicated ? HF_SAID_FORKED : HF_SAID_FOREIGN,
+        conclude(f, f->request->copy.replicated ? HF_SAID_FORKED : HF_SAID_UNMANAGED,
                  HF_PROMOTED_BY_HAND_TEXT);
     if (!hf_pace_numbers(f->main.value, f->facts, FACTS))
         return false;
@@ -174,6 +175,21 @@ static void compare_starts(struct follow *f)
     f->got = f->receiver ? f->facts[RECEIVED] : 0;
 }
 
+/* The core erases the replica after this verdict, including WAL that is not replayed yet. */
+static uint64_t confirm_log_gone(struct follow *f)
+{
+    struct hf_error error;
+    struct hf_ship_path refusal = hf_ship_path("%s", f->source.text);
+    if (hf_source_look(&f->source, UINT64_MAX) != HF_ANSWER_YES)
+        return 0;
+    int r = hf_postgresql_compare(&f->source, &error);
+    if (r == -EAGAIN)
+        return 0;
+    uint64_t said = r == 0 ? HF_SAID_LOG_GONE : hf_unmanaged_verdict(f->request, &error);
+    hf_cut(f->source.text, sizeof(f->source.text), "%s", r == 0 ? refusal.text : error.text);
+    return said;
+}
+
 /* A source that is a copy itself may only be behind. */
 static void find_out(struct follow *f)
 {
@@ -185,6 +201,8 @@ static void find_out(struct follow *f)
         timeline = hf_postgresql_timelines(&f->request->engine).written;
     uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
                                          timeline > f->timeline ? timeline : f->timeline);
+    if (said == HF_SAID_LOG_GONE)
+        said = confirm_log_gone(f);
     if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
         conclude(f, said, f->source.text);
     if (!said && f->source.serves && hf_monotonic_ms() >= f->moved_ms + STUCK_MS)
@@ -220,6 +238,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         copies->source_position = f->source.position;
         compare_starts(f);
     }
+    if (copies->streams && copies->source_serves && !f->verdict)
+        hf_unmanaged_clear(f->request);
     if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS)
         find_out(f);
     else if (answered && !f->verdict && !copies->streams)

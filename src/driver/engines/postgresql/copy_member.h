@@ -9,6 +9,7 @@
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/copy_unmanaged.h"
 
 #define HF_STANDBY_SIGNAL "standby.signal"
 
@@ -70,6 +71,8 @@ void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request);
 /* Call before and after a promotion, to make the new history file unique. */
 void hf_postgresql_tag_timeline(const struct hf_driver_request *request);
 void hf_postgresql_untag_timeline(const struct hf_driver_request *request);
+/* Whether the latest timeline began with a promotion that this node did not tag. */
+bool hf_postgresql_lacks_own_tag(const struct hf_driver_request *request);
 /* The end of the last complete record in pg_wal, or 0. */
 uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request,
                                uint64_t *ret_segment_bytes);
@@ -79,6 +82,18 @@ uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request,
 /* Returns 0 if the source has all local WAL, -EAGAIN if the caller must ask again, or -ERANGE with
  * an error that says where the two diverge. The source's connection must be open. */
 int hf_postgresql_compare(struct hf_source *source, struct hf_error *error);
+
+/* ---- copy_evidence.c ---- */
+
+/* How the last server escaped the commit rule, for hf_unmanaged_record. NULL if it did not. */
+const char *hf_postgresql_unmanaged_cause(const struct hf_driver_request *request);
+
+/* ---- copy_truncate.c ---- */
+
+/* Whether the stopped server is a delayed standby that has applied nothing after the fork. */
+bool hf_postgresql_can_truncate(const struct hf_driver_request *request, uint64_t fork);
+int hf_postgresql_truncate_wal(const struct hf_driver_request *request, uint64_t fork,
+                               uint64_t segment_bytes, struct hf_error *error);
 
 /* ---- copy_attach.c ---- */
 

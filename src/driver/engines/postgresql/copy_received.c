@@ -70,6 +70,16 @@ static bool inspect_segment(void *argument, const char *name)
     return true;
 }
 
+int hf_postgresql_read_from(const struct hf_driver_engine *engine, uint64_t position,
+                            struct hf_wal *ret)
+{
+    *ret = (struct hf_wal){
+        .user = engine->user, .data = engine->data, .timeline = 1, .next = position};
+    (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_wal", engine->data).text,
+                                   inspect_segment, ret);
+    return hf_wal_advance(ret);
+}
+
 static void add_location(void *locations, const char *location)
 {
     (void)json_array_append_new(locations, json_string_nocheck(location));

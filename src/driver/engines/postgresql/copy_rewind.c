@@ -156,6 +156,10 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
     hf_postgresql_save_files(request, fork < end ? fork : end - 1, end, segment_bytes);
     if (lineage == HF_LINEAGE_AMBIGUOUS || same_timeline)
         return refuse(error, "the timeline history does not show where the servers diverged");
+    if (lineage == HF_LINEAGE_ANCESTOR && hf_postgresql_can_truncate(request, fork)) {
+        hf_postgresql_restore_files(request);
+        return hf_postgresql_truncate_wal(request, fork, segment_bytes, error);
+    }
     struct hf_ship_path kept = hf_postgresql_find_kept(engine, true);
     if (kept.text[0])
         return refuse(error, hf_ship_path("pg_rewind would delete %s", kept.text).text);

@@ -5,6 +5,7 @@
  * Failure modes: no answer within seconds, or a refusal -> HF_ANSWER_ERROR; the text says what to
  * do.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -236,25 +237,35 @@ bool hf_source_tablespaces(struct hf_source *source, json_t *locations)
     return ok;
 }
 
-/* The first of the log, or the error that comes in its place. */
-static PGresult *first_sent(PGconn *pg, uint64_t until_ms)
+struct sample {
+    char bytes[64];
+    size_t length;
+};
+
+/* Fills *ret with the first of the log, or returns the error that comes in its place. */
+static PGresult *first_sent(PGconn *pg, uint64_t until_ms, struct sample *ret)
 {
+    enum { HEADER = 25 }; /* of an XLogData message */
     for (;;) {
         char *bytes = NULL;
         int n = PQgetCopyData(pg, &bytes, 1);
-        bool log = n > 0 && bytes[0] == 'w';
+        if (n > HEADER && bytes[0] == 'w') {
+            size_t length = (size_t)n - HEADER;
+            ret->length = length < sizeof(ret->bytes) ? length : sizeof(ret->bytes);
+            memcpy(ret->bytes, bytes + HEADER, ret->length);
+        }
         PQfreemem(bytes);
         if (n < 0)
             return next_result(pg, until_ms);
-        if (log || (n == 0 && !hear(pg, until_ms)))
+        if (ret->length || (n == 0 && !hear(pg, until_ms)))
             return NULL;
     }
 }
 
-uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline)
+static uint64_t request_wal(struct hf_source *source, uint64_t position, uint64_t timeline,
+                            uint64_t until_ms, struct sample *ret)
 {
     PGconn *pg = source->connection.pg;
-    uint64_t until_ms = hf_monotonic_ms() + 500;
     char command[96];
     (void)snprintf(command, sizeof(command), "START_REPLICATION PHYSICAL %X/%X TIMELINE %" PRIu64,
                    (unsigned)(position >> 32), (unsigned)position, timeline);
@@ -262,7 +273,7 @@ uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
     PGresult *result = idle && PQsendQuery(pg, command) ? next_result(pg, until_ms) : NULL;
     if (PQresultStatus(result) == PGRES_COPY_BOTH) {
         PQclear(result);
-        result = first_sent(pg, until_ms);
+        result = first_sent(pg, until_ms, ret);
     }
     const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char *where = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
@@ -277,6 +288,23 @@ uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
     PQclear(result);
     hf_source_close(source);
     return said;
+}
+
+uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline)
+{
+    return request_wal(source, position, timeline, hf_monotonic_ms() + 500, &(struct sample){0});
+}
+
+int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t timeline,
+                      const char *bytes, size_t length)
+{
+    struct sample sent = {0};
+    uint64_t said = request_wal(source, position, timeline, hf_monotonic_ms() + LOOK_MS, &sent);
+    if (said)
+        return said == HF_SAID_LOG_GONE ? -ENOENT : -ERANGE;
+    if (sent.length < length)
+        return -EAGAIN;
+    return memcmp(sent.bytes, bytes, length) == 0 ? 0 : -ERANGE;
 }
 
 bool hf_source_is_later(const struct hf_source *source, uint64_t own_system)

@@ -4,8 +4,9 @@
  * A copy: its data is there, or is taken for one, or is made by pg_basebackup behind a new slot.
  * Nothing is removed before the source has answered. A primary: it is whole; and after a cold start
  * the other site has said that it was not promoted, for however long that takes.
- * Failure modes: data that is nobody's to remove -> HF_SAID_FOREIGN; the other site serves ->
- * HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it waits, and says why.
+ * Failure modes: WAL that the primary lacks -> HF_SAID_FORKED or HF_SAID_UNMANAGED; data that is
+ * nobody's to remove -> HF_SAID_FOREIGN; the other site serves -> HF_SAID_OTHER_SITE; a source that
+ * does not answer, or refuses -> it waits, and says why.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -174,6 +175,7 @@ static bool make(struct start *start, enum hf_copy_found found)
         hf_copy_data_end(request, &start->error) < 0)
         return fail(start, 0, start->error.text);
     (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
+    hf_unmanaged_clear(request);
     hf_postgresql_restore_files(request);
     hf_postgresql_unmark_rewind(request);
     return become_copy(start);
@@ -208,15 +210,23 @@ static bool rejoin(struct start *start)
     return false;
 }
 
-/* Fails with `said` unless the primary has all local WAL. Leaves the connection open. */
-static bool is_contained(struct start *start, uint64_t said)
+/* Fails unless the primary has all local WAL. Leaves the connection open. In state format 3,
+ * HF_SAID_FORKED alone would rewind a member that has just been added. */
+static bool is_contained(struct start *start)
 {
+    const struct hf_driver_copy *copy = &start->request->copy;
+    uint64_t added = copy->replicated && copy->data == HF_DATA_SPARE ? HF_SAID_FOREIGN : 0;
     while (connect_to_same_database(start)) {
         hf_postgresql_drop_partial_switch(start->request);
         hf_postgresql_forget_timelines(&start->request->engine);
         int r = hf_postgresql_compare(&start->source, &start->error);
+        if (r == 0) {
+            hf_unmanaged_clear(start->request);
+            return true;
+        }
         if (r != -EAGAIN)
-            return r == 0 || fail(start, said, start->error.text);
+            return fail(start, added | hf_unmanaged_verdict(start->request, &start->error),
+                        start->error.text);
         hf_source_close(&start->source);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
@@ -255,7 +265,8 @@ static bool prepare_copy(struct start *start)
     enum hf_copy_found found = look(request);
     bool member = request->copy.replicated;
     bool database = hf_postgresql_has_file(&request->engine, "global/pg_control");
-    if (member && !database && errno == ENOENT && is_remnant(&request->engine))
+    bool missing = !database && errno == ENOENT;
+    if (member && missing && is_remnant(&request->engine))
         found = HF_FOUND_HALF;
     if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) &&
         !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
@@ -266,20 +277,28 @@ static bool prepare_copy(struct start *start)
         (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
         return become_copy(start);
     if (database && found != HF_FOUND_HALF) {
+        bool promoted =
+            found == HF_FOUND_OWN && hf_postgresql_has_file(&request->engine, HF_COPY_NOTE);
+        if (!member && promoted && request->copy.made)
+            return fail(start, HF_SAID_UNMANAGED, "promoted outside Holdfast");
         if (member && request->copy.made)
             return fail(start, HF_SAID_FORKED,
                         "the data directory was replaced, or promoted outside Holdfast");
-        if (request->copy.data == HF_DATA_REWIND)
+        if (request->copy.data == HF_DATA_REWIND && !hf_unmanaged_read(request).cause[0])
             return rejoin(start);
-        if (request->copy.data == HF_DATA_COMPARE)
-            return is_contained(start, HF_SAID_FORKED) && adopt(start, found);
+        if (request->copy.data == HF_DATA_REWIND || request->copy.data == HF_DATA_COMPARE)
+            return is_contained(start) && adopt(start, found);
         if (member && request->copy.data == HF_DATA_SPARE && found == HF_FOUND_OWN &&
             hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
-            return is_contained(start, HF_SAID_FOREIGN) && adopt(start, found);
+            return is_contained(start) && adopt(start, found);
     }
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory is not empty and does not contain a replica");
+    if (found == HF_FOUND_OTHER && !missing && request->copy.data != HF_DATA_DISCARD &&
+        !is_contained(start))
+        return false;
+    hf_source_close(&start->source);
     return request->copy.made ? fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE)
                               : make(start, found);
 }
@@ -351,6 +370,17 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     return ask_site(start, &control);
 }
 
+/* Starting the server destroys the evidence, so the start fails if it cannot be recorded. */
+static bool record_evidence(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (request->copy.data == HF_DATA_DISCARD || look(request) == HF_FOUND_HALF)
+        return true;
+    return hf_unmanaged_record(request, hf_postgresql_unmanaged_cause(request), &start->error) ==
+               0 ||
+           fail(start, 0, start->error.text);
+}
+
 bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driver_reply_fn send,
                                 void *user, bool *ret_promote, struct hf_driver_reply *reply)
 {
@@ -367,11 +397,14 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
     if (request->copy.role == HF_COPY_PRIMARY && request->copy.data != HF_DATA_CREATE &&
         hf_postgresql_is_rewinding(request))
         return fail(&start, 0,
-                    "cannot start as the primary: a rewind of this data was interrupted");
-    if (request->copy.role == HF_COPY_PRIMARY)
-        return prepare_primary(&start, ret_promote);
+                    "cannot start as the primary: a rewind of this data was interrupted; promote "
+                    "another member");
     if (request->copy.role == HF_COPY_NONE)
         return true;
+    if (!record_evidence(&start))
+        return false;
+    if (request->copy.role == HF_COPY_PRIMARY)
+        return prepare_primary(&start, ret_promote);
     bool prepared = prepare_copy(&start);
     hf_source_close(&start.source);
     if (!prepared)

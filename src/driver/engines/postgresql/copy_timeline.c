@@ -17,9 +17,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
-#define PAGE_HEADER 24U
-#define PAGE_ADDRESS 8U /* offset in the header */
-#define SEGMENT_HEADER 40U
+#define PAGE_ADDRESS 8U /* offset in the page header */
 
 static struct hf_ship_path history_name(uint32_t timeline)
 {
@@ -194,6 +192,24 @@ void hf_postgresql_tag_timeline(const struct hf_driver_request *request)
         (void)hf_copy_data_append(request, history_name(parent).text, tag.text);
 }
 
+bool hf_postgresql_lacks_own_tag(const struct hf_driver_request *request)
+{
+    struct hf_ship_path tag = hf_ship_path("# %u.", request->node);
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    bool tagged = false, lacks = false;
+    hf_strbuf_init(&history);
+    (void)hf_copy_data_read(
+        request, history_name(hf_postgresql_timelines(&request->engine).written).text, &history);
+    for (char *rest = history.length ? history.data : NULL; rest;) {
+        const char *line = strsep(&rest, "\n");
+        if (line[0] && line[0] != '#')
+            lacks = !tagged;
+        if (line[0])
+            tagged = strncmp(line, tag.text, strlen(tag.text)) == 0;
+    }
+    return lacks;
+}
+
 /* Timeline 1 normally has no history file. */
 void hf_postgresql_untag_timeline(const struct hf_driver_request *request)
 {
@@ -207,9 +223,5 @@ uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request, uint64_t
     struct hf_error error;
     (void)hf_postgresql_read_ahead(request, &wal, &error);
     *ret_segment_bytes = wal.file_bytes;
-    if (!wal.next)
-        return 0;
-    if (wal.next % wal.file_bytes == SEGMENT_HEADER)
-        return wal.next - SEGMENT_HEADER;
-    return wal.next % wal.page_bytes == PAGE_HEADER ? wal.next - PAGE_HEADER : wal.next;
+    return hf_wal_end(&wal);
 }

@@ -8,7 +8,7 @@
 static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     if (request->copy.role == HF_COPY_PRIMARY)
-        hf_postgresql_lead(request, send, user);
+        hf_unmanaged_lead(request, hf_postgresql_lead, send, user);
     else
         hf_postgresql_follow(request, send, user);
 }

@@ -98,6 +98,8 @@ bool hf_postgresql_terminate(const char *instance, pid_t pid)
         return false;
     bool sent = hf_cgroup_contains(instance, pid, &ours) == 0 && ours &&
                 hf_process_signal(pidfd, SIGTERM) == 0;
+    if (sent) /* a stopped process would never handle the signal */
+        (void)hf_process_signal(pidfd, SIGCONT);
     (void)close(pidfd);
     return sent;
 }

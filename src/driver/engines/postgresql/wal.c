@@ -94,6 +94,14 @@ static uint64_t behind_head(const struct hf_wal *wal, uint64_t at)
     return at % wal->file_bytes == 0 ? at + 40 : at % wal->page_bytes == 0 ? at + 24 : at;
 }
 
+uint64_t hf_wal_end(const struct hf_wal *wal)
+{
+    if (!wal->next)
+        return 0;
+    uint64_t page = wal->next - wal->next % wal->page_bytes;
+    return behind_head(wal, page) == wal->next ? page : wal->next;
+}
+
 /* So many bytes of a record from *at on: copied to ret, or else summed. */
 static bool take(struct reader *reader, uint64_t *at, uint64_t count, uint8_t *ret, uint32_t *sum)
 {
@@ -162,7 +170,7 @@ static uint64_t claimed_end(struct reader *reader)
     uint32_t left = 0;
     if (!take(reader, &at, sizeof(left), (uint8_t *)&left, NULL) || left > RECORD_MAX)
         left = 0;
-    for (at = wal->next; left > wal->page_bytes - at % wal->page_bytes;) {
+    for (at = behind_head(wal, wal->next); left > wal->page_bytes - at % wal->page_bytes;) {
         uint32_t piece = (uint32_t)(wal->page_bytes - at % wal->page_bytes);
         left -= piece;
         at = behind_head(wal, at + piece);
@@ -197,9 +205,12 @@ int hf_wal_advance(struct hf_wal *wal)
     struct reader reader = {.wal = wal, .fd = -1};
     if (wal->page_bytes < 1024 || wal->page_bytes > PAGE_MAX || wal->file_bytes < wal->page_bytes)
         return -EINVAL;
-    while (pass_record(&reader, &wal->next) || reader.resume > wal->next) {
+    for (uint64_t at = wal->next; pass_record(&reader, &wal->next) || reader.resume > wal->next;
+         at = wal->next) {
         if (reader.resume > wal->next)
             wal->next = behind_head(wal, reader.resume);
+        else
+            wal->last = at;
     }
     int r = reader.error;
     wal->stopped = claimed_end(&reader);

@@ -17,6 +17,7 @@ struct hf_wal {
     uint32_t timeline;
     uint64_t file_bytes, page_bytes;
     uint64_t next;    /* where a record begins, or will */
+    uint64_t last;    /* set to where the last complete record begins */
     uint64_t stopped; /* set to where the record at `next` claims to end, if it has a length */
     uint32_t earlier; /* so many timelines before `timeline` are read too */
     /* Called for each CREATE TABLESPACE; may be NULL. */
@@ -31,6 +32,9 @@ struct hf_wal {
 
 /* Moves next behind all records that are whole. 0, or a negative errno: a file cannot be read. */
 int hf_wal_advance(struct hf_wal *wal);
+
+/* The end of the record before `next`, without a page header that follows it. 0 if next is 0. */
+uint64_t hf_wal_end(const struct hf_wal *wal);
 
 #define HF_WAL_NAME_MAX 25u
 void hf_wal_name(uint32_t timeline, uint64_t position, uint64_t file_bytes,

@@ -168,7 +168,22 @@ int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *
 
 int hf_copy_data_promoted(const struct hf_driver_request *request)
 {
-    return as_user(request, take_away, HF_COPY_NOTE, NULL, NULL);
+    return hf_copy_data_remove(request, HF_COPY_NOTE);
+}
+
+int hf_copy_data_remove(const struct hf_driver_request *request, const char *name)
+{
+    return as_user(request, take_away, name, NULL, NULL);
+}
+
+static int rename_file(int folder, const struct work *work)
+{
+    return renameat(folder, work->name, folder, work->text);
+}
+
+int hf_copy_data_rename(const struct hf_driver_request *request, const char *from, const char *to)
+{
+    return as_user(request, rename_file, from, to, NULL);
 }
 
 static int remove_directory(int folder, const struct work *work)

@@ -31,6 +31,10 @@ enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request);
 int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *error);
 int hf_copy_data_promoted(const struct hf_driver_request *request);
 
+/* Removes or renames a file at the top of the data directory, synced. */
+int hf_copy_data_remove(const struct hf_driver_request *request, const char *name);
+int hf_copy_data_rename(const struct hf_driver_request *request, const char *from, const char *to);
+
 /* Makes an empty file of the data directory, synced. */
 int hf_copy_data_touch(const struct hf_driver_request *request, const char *name);
 

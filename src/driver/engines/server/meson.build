@@ -3,6 +3,7 @@ driver_sources += files(
   'copy.c',
   'copy_member.c',
   'copy_progress.c',
+  'copy_unmanaged.c',
   'credentials.c',
   'examine.c',
   'hold.c',
