@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 #include "test_driver_mariadb_server.h"
 
@@ -333,7 +334,7 @@ static void a_local_statement_hides_no_commit(void **state)
     sql(&replica, "CREATE DATABASE errant");
     sql(&primary, "INSERT INTO d.t VALUES (2)");
     sql(&primary, "INSERT INTO d.t VALUES (3)");
-    assert_int_equal(stream_until(&replica, streams).copies.said, HF_SAID_FORKED);
+    assert_int_equal(stream_until(&replica, streams).copies.said, HF_SAID_UNMANAGED);
     assert_true(mariadb_stop(&primary, HF_STOP_KILL).copies.applied == HF_POSITION_UNKNOWN);
     promote();
     assert_string_equal(sql(&primary, "SELECT GROUP_CONCAT(n ORDER BY n) FROM d.t"), "1,2,3");
@@ -343,10 +344,39 @@ static void a_rewind_spares_other_databases(void **state)
 {
     struct hf_driver_request other = replica;
     (void)state;
-    assert_int_equal(hf_mariadb_compare_history(&replica, ",0-4242-99"), HF_BINLOG_UNRELATED);
+    assert_int_equal(hf_mariadb_compare_history(&replica, ",0-4242-99", &(struct hf_error){0}),
+                     HF_BINLOG_UNKNOWN);
     other.copy.data = HF_DATA_REWIND;
     other.cluster_tag++;
     assert_int_equal(start(&other).copies.said, HF_SAID_FOREIGN);
+}
+
+static void expect_refused(enum hf_copy_data data, uint64_t said)
+{
+    replica.copy.data = (uint8_t)data;
+    replica.copy.edition++;
+    struct hf_driver_reply reply = start(&replica);
+    assert_int_equal(reply.copies.said, said);
+    expect_part(reply.text, "up to GTID 0-");
+}
+
+static void a_comparison_includes_the_relay_log(void **state)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP before;
+    struct hf_error error;
+    (void)state;
+    hf_strbuf_init(&before);
+    sql(&replica, "STOP SLAVE SQL_THREAD");
+    assert_true(hf_mariadb_fetch_state(&replica, &before, &error));
+    sql(&primary, "CREATE DATABASE relayed");
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    assert_int_equal(hf_mariadb_compare_history(&replica, before.data, &error), HF_BINLOG_DIVERGED);
+    assert_int_equal(hf_copy_data_touch(&replica, "not-copied"), 0);
+    replica.copy.data = HF_DATA_COMPARE;
+    replica.copy.edition++;
+    synchronize();
+    assert_true(hf_mariadb_has_file(&replica.engine, "not-copied"));
+    assert_string_equal(sql(&replica, "SHOW DATABASES LIKE 'relayed'"), "relayed");
 }
 
 static void a_rewind_saves_options_and_discarded_transactions(void **state)
@@ -360,6 +390,10 @@ static void a_rewind_saves_options_and_discarded_transactions(void **state)
     sql(&replica, "FLUSH BINARY LOGS");
     sql(&replica, "CREATE DATABASE lost_2");
     expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    expect_refused(HF_DATA_REWIND, HF_SAID_UNMANAGED);
+    expect_refused(HF_DATA_SPARE, HF_SAID_UNMANAGED);
+    assert_int_equal(hf_copy_data_promoted(&replica), 0); /* as if a primary had written them */
+    expect_refused(HF_DATA_COMPARE, HF_SAID_FORKED);
     rebuild(HF_DATA_REWIND);
     synchronize();
     assert_string_equal(sql(&replica, "SHOW DATABASES LIKE 'lost%'"), "");
@@ -529,6 +563,7 @@ static int all(void)
         cmocka_unit_test(a_local_statement_hides_no_commit),
         cmocka_unit_test(a_rewind_spares_other_databases),
         cmocka_unit_test(a_rewind_saves_options_and_discarded_transactions),
+        cmocka_unit_test(a_comparison_includes_the_relay_log),
         cmocka_unit_test(a_float_column_rules_out_a_dump),
         cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
         cmocka_unit_test(a_killed_wait_is_reported),

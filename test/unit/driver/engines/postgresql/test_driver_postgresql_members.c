@@ -441,6 +441,149 @@ static void a_failed_rewind_becomes_a_full_copy(void **unused)
     SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
 }
 
+static void expect_refused(unsigned m, enum hf_copy_data how, uint64_t said, const char *text)
+{
+    static const char sums[] = "find . -type f ! -name '*.unmanaged' | sort | xargs cksum";
+    SHELL("cd %s; %s >../sums", data(m), sums);
+    assert_false(try_start(m, how));
+    assert_int_equal(last.copies.said, said);
+    if (!strstr(last.text, text))
+        fail_msg("%s", last.text);
+    SHELL("cd %s; %s | cmp - ../sums", data(m), sums);
+}
+
+static void commit_by_hand(unsigned m)
+{
+    struct hf_program pg_ctl =
+        hf_postgresql_program(&members[m].engine, members[m].engine.version, "pg_ctl");
+    SHELL("cd %s; rm -f postmaster.pid; as='runuser -u postgres --'; "
+          "$as %s -s -D . -l /dev/null -o \"-h '' -k $PWD --wal_log_hints=on\" start; "
+          "trap '$as %s -s -D . stop' EXIT; $as psql -qh $PWD -c 'INSERT INTO t VALUES (100)'",
+          data(m), pg_ctl.path, pg_ctl.path);
+}
+
+static void a_comparison_follows_or_changes_nothing(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    start(C, HF_DATA_COMPARE); /* empty */
+    expect_sum(C, 1);
+    crash(C);
+    link_file(C);
+    sql(A, "INSERT INTO t VALUES (0)");
+    diverge();
+    expect_refused(A, HF_DATA_COMPARE, HF_SAID_FORKED, "lacks its WAL from 0/");
+    start(C, HF_DATA_COMPARE);
+    expect_sum(C, 3);
+    assert_false(was_copied(C));
+
+    crash(B);
+    crash(C);
+    assign(A, 0);
+    start(A, HF_DATA_SPARE);
+    assert_int_equal(sql(A, "SELECT sum(n) FROM t"), 101);
+    members[C].copy.edition++; /* a rebuild that was decided for the previous primary */
+    members[C].copy.made = false;
+    expect_refused(C, HF_DATA_SPARE, HF_SAID_FORKED | HF_SAID_FOREIGN, "on timeline 2");
+}
+
+static void divergence_on_one_timeline_is_detected(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    SHELL("rm %s/" HF_STANDBY_SIGNAL, data(B));
+    commit_by_hand(B);
+    sql(A, LOCAL "INSERT INTO t SELECT generate_series(1, 9000)");
+    expect_refused(B, HF_DATA_REWIND, HF_SAID_UNMANAGED, "differs from the primary's");
+
+    crash(A); /* an older state of the primary itself is contained */
+    SHELL("cp -a %s %s", data(A), data(C));
+    link_file(C);
+    assign(A, 0);
+    start(A, HF_DATA_SPARE);
+    sql(A, "DELETE FROM t; INSERT INTO t VALUES (7)");
+    start(C, HF_DATA_COMPARE);
+    expect_sum(C, 7);
+    assert_false(was_copied(C));
+}
+
+static void unmanaged_commits_are_not_rewound(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    sql(C, "SELECT pg_promote()");
+    crash(C);
+    diverge();
+    expect_refused(C, HF_DATA_REWIND, HF_SAID_UNMANAGED, "promoted outside Holdfast");
+    commit_by_hand(A);
+    start(A, HF_DATA_ADOPT); /* overwrites postmaster.opts */
+    expect_said(A, HF_SAID_FORKED);
+    crash(A);
+    expect_refused(A, HF_DATA_REWIND, HF_SAID_UNMANAGED, HF_UNMANAGED_STARTED);
+    start(A, HF_DATA_DISCARD);
+    assert_false(server_has(&members[A], HF_UNMANAGED_FILE));
+
+    server_write(&members[B], HF_COPY_NOTE, "edition 0\n"); /* as if its promotion was cut short */
+    assert_null(hf_postgresql_unmanaged_cause(&members[B]));
+    sql(B, "ALTER SYSTEM SET synchronous_standby_names = ''");
+    crash(B);
+    assign(C, 0);
+    start(C, HF_DATA_SPARE);
+    UNTIL(!server_has(&members[C], HF_UNMANAGED_FILE));
+    expect_refused(B, HF_DATA_REWIND, HF_SAID_UNMANAGED, "ALTER SYSTEM");
+}
+
+static pid_t freeze(unsigned m, const char *type)
+{
+    pid_t pid = (pid_t)sql(
+        m, hf_ship_path("SELECT pid FROM pg_stat_activity WHERE backend_type = '%s'", type).text);
+    assert_true(pid > 1);
+    assert_int_equal(kill(pid, SIGSTOP), 0);
+    return pid;
+}
+
+static void frozen_processes_do_not_lower_the_position(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    UNTIL(sql(B, "SELECT " HF_REPLAY_WAIT_SQL) == HF_WAIT_WAL);
+    pid_t startup = freeze(B, "startup");
+    uint64_t confirmed =
+        sql(A, "INSERT INTO t VALUES (2) RETURNING pg_current_wal_insert_lsn() - '0/0'");
+    (void)freeze(B, "walreceiver");
+    assert_true(detach(B) > confirmed);
+    assert_int_equal(kill(startup, SIGCONT), 0);
+}
+
+static void a_delayed_member_applies_nothing_early(void **unused)
+{
+    static const char delays[] =
+        "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay'";
+    (void)unused;
+    start_members(2);
+    members[C].copy.delay_ms = 3600000;
+    start(C, HF_DATA_SPARE);
+    expect_sum(C, 1);
+    sql(A, "INSERT INTO t VALUES (10)");
+    detach(B);
+    sql(A, LOCAL "INSERT INTO t VALUES (100)");
+    sql(A, LOCAL "SELECT pg_switch_wal(); INSERT INTO t VALUES (100)");
+    uint64_t end = sql(A, "SELECT pg_current_wal_flush_lsn() - '0/0'");
+    UNTIL(sql(C, "SELECT pg_last_wal_receive_lsn() - '0/0'") >= end);
+    assert_true(detach(C) >= end);
+    diverge();
+    watch(C);
+    expect_said(C, HF_SAID_FORKED);
+    crash(C);
+    start(C, HF_DATA_REWIND);
+    UNTIL(hf_postgresql_is_attached(&members[C]) && sql(C, delays));
+    assert_int_equal(sql(C, "SELECT sum(n) FROM t"), 1);
+    members[C].copy.delay_ms = 1;
+    watch(C);
+    expect_sum(C, 13);
+}
+
 #define KEPT HF_HOLD_KEPT "/pgsql_tmp.before-restore"
 
 static void a_rejoin_preserves_the_data_from_before_a_restore(void **unused)
@@ -576,6 +719,11 @@ static int tests(void)
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
         TEST(an_interrupted_rewind_becomes_a_full_copy),
         TEST(a_failed_rewind_becomes_a_full_copy),
+        TEST(a_comparison_follows_or_changes_nothing),
+        TEST(divergence_on_one_timeline_is_detected),
+        TEST(unmanaged_commits_are_not_rewound),
+        TEST(frozen_processes_do_not_lower_the_position),
+        TEST(a_delayed_member_applies_nothing_early),
         TEST(a_rejoin_preserves_the_data_from_before_a_restore),
         TEST(a_segment_may_end_at_a_timeline_switch),
         TEST(other_data_is_never_overwritten),
