@@ -146,6 +146,8 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         hf_strbuf_add(out, "its node is down or out of service");
     else if (now->copy.data == HF_DATA_REWIND)
         hf_strbuf_add(out, "the former primary has not been rewound yet");
+    else if (now->copy.data == HF_DATA_COMPARE && now->copy.history.had_data)
+        hf_strbuf_add(out, "its data has not been compared with the primary's yet");
     else if (!now->copy.made)
         hf_strbuf_add(out, "the initial copy of the data has not finished");
     else if (now->phase != HF_ONLINE)
@@ -290,6 +292,15 @@ static json_t *unsafe_json(const struct hf_status_input *input, uint16_t i)
     return hf_control_text(text.data);
 }
 
+static json_t *history_json(const struct hf_data_history *history)
+{
+    if (!history->term)
+        return json_null();
+    return json_pack("{s:I, s:o?, s:b}", "term", (json_int_t)history->term, "position",
+                     history->position ? json_integer((json_int_t)history->position) : NULL,
+                     "unproved", history->unproved);
+}
+
 json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
 {
     static const char *const turns[HF_TURNS] = {NULL, "gives-way", "promoted"};
@@ -323,6 +334,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
     (void)json_object_set_new(
         json, "rule", copy->role == HF_COPY_PRIMARY ? hf_commit_rule_json(state, i) : json_null());
     (void)json_object_set_new(json, "own_settings", hf_own_settings_json(state, i));
+    (void)json_object_set_new(json, "history", history_json(&copy->history));
     (void)json_object_set_new(json, "start", start_json(input, i));
     (void)json_object_set_new(json, "caveats", hf_copies_caveats(input, i));
     return json;

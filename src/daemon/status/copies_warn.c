@@ -1,4 +1,5 @@
 /* copies_warn.c - what of a family wants a person's eye. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/error.h"
@@ -52,6 +53,15 @@ static bool lasts(const struct of *of, uint64_t since_ms)
     return of->input->wall_ms >= since_ms + MOMENT_MS;
 }
 
+static void say_history(const struct hf_data_history *history, struct hf_strbuf *out)
+{
+    hf_strbuf_add(out, ". It may hold acknowledged commits that exist nowhere else");
+    if (history->term)
+        hf_strbuf_addf(out, ", and has not replicated since term %" PRIu32 " began", history->term);
+    if (history->term && history->position)
+        hf_strbuf_addf(out, " at log position %" PRIu64, history->position);
+}
+
 static void warn_kept(const struct of *of)
 {
     const struct hf_reason *reason = &of->now->reason;
@@ -64,14 +74,19 @@ static void warn_kept(const struct of *of)
     char text[HF_ERROR_TEXT_MAX] = "its data is retained, and it will not start automatically";
     if (superseded || own)
         (void)hf_reason_text(reason, &of->state->spec, text, sizeof(text));
+    bool rejoins = hf_copy_rejoiner(of->state, of->i) == of->i;
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    hf_strbuf_init(&history);
+    if (!rejoins && !ahead && reason->code != HF_REASON_COPY_FOREIGN)
+        say_history(&of->now->copy.history, &history);
     json_t *warning = hf_warning(of->list,
                                  ahead        ? HF_WARNING_COPY_AHEAD
                                  : superseded ? HF_WARNING_SUPERSEDED
                                               : HF_WARNING_COPY_KEPT,
-                                 "%s is stopped: %s", of->name, text);
+                                 "%s is stopped: %s%s", of->name, text, history.data);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
-    if (hf_copy_rejoiner(of->state, of->i) == of->i) {
+    if (rejoins) {
         (void)snprintf(text, sizeof(text),
                        "Repair the disk. The instance rejoins as a replica when the primary's node "
                        "can read that disk. If it does not, run: holdfast recopy %s",
@@ -197,6 +212,27 @@ static void warn_readiness(const struct of *of)
 
 /* ---- The primary ---- */
 
+/* A retained member is already offline, so only a lower requirement releases the commits. */
+static void warn_waits_for_retained(const struct of *of, const char *name)
+{
+    unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
+    char hint[HF_ERROR_TEXT_MAX];
+    for (unsigned k = 0; k < of->count; k++)
+        running += hf_copies_needed(of->state, of->members[k]) &&
+                   of->state->instances[of->members[k]].phase == HF_ONLINE;
+    (void)snprintf(hint, sizeof(hint),
+                   "To continue with less redundancy and keep that data, lower copies.required "
+                   "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
+                   "needed, also run: holdfast recopy %s",
+                   required, running, name);
+    (void)about(of,
+                hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
+                           "commits on %s are blocked waiting for %s, which is stopped with its "
+                           "data retained and is needed for copies.required",
+                           of->name, name),
+                hint);
+}
+
 /* It cannot be let off without a majority. A primary that has started among too few says nothing,
  * and waits for every copy that may have become safe. */
 static bool is_held(const struct of *of, uint16_t copy)
@@ -273,6 +309,11 @@ static bool warn_waits(const struct of *of)
         char hint[HF_ERROR_TEXT_MAX];
         if (!(required || held) || responds(of, k))
             continue;
+        any = true;
+        if (required && of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT) {
+            warn_waits_for_retained(of, name);
+            continue;
+        }
         advise_waits(of, of->members[k], required, hint);
         (void)about(
             of,
@@ -283,7 +324,6 @@ static bool warn_waits(const struct of *of)
                     ? "which is not responding and is needed for copies.required"
                     : "until a majority of nodes can record that the replica is not synchronized"),
             hint);
-        any = true;
     }
     return any;
 }

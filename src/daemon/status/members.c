@@ -39,7 +39,8 @@ static const char *starting_state(const struct hf_copy_state *copy)
         return "surveying";
     if (copy->data == HF_DATA_REWIND)
         return "rewinding";
-    return copy->made ? "starting" : "building";
+    bool compares = copy->data == HF_DATA_COMPARE && copy->history.had_data;
+    return copy->made || compares ? "starting" : "building";
 }
 
 /* In maintenance mode, the phase stays online while the server is stopped (modules/maintenance). */

@@ -141,8 +141,9 @@ static const struct hint hints[] = {
      "replica's disk, or make the replica the primary: holdfast offline {other}; holdfast promote "
      "{instance}. Check the write cache of the primary's array. To discard those commits, run: "
      "holdfast recopy {instance}"},
-    {HF_REASON_COPY_FORKED, "Recover any commits that you need from the replica's disk. Then run: "
-                            "holdfast recopy {instance}"},
+    {HF_REASON_COPY_FORKED,
+     "Extract the rows that you need, or make the replica the primary "
+     "(docs/how-to/retained-data.md). To discard its data, run: holdfast recopy {instance}"},
     {HF_REASON_COPY_FOREIGN, "Check that this is the right disk. If its data is not needed, run: "
                              "holdfast recopy {instance}"},
     {HF_REASON_SUPERSEDED, "If it does not rejoin when its disk is back, and its data is not "
@@ -192,7 +193,8 @@ static const struct hint member_hints[] = {
      "{device} on that node has other data, which Holdfast has not changed. Save it if you need "
      "it. To erase it and build the replica, run: holdfast recopy {instance}"},
     {HF_REASON_SUPERSEDED, "{device} on that node might have commits that the new primary lacks. "
-                           "Recover those that you need. Then run: holdfast recopy {instance}"},
+                           "Recover those that you need (docs/how-to/retained-data.md). Then run: "
+                           "holdfast recopy {instance}"},
 };
 
 static bool is_member(const struct hf_spec *spec, uint16_t instance)

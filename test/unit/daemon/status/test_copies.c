@@ -251,6 +251,21 @@ static void a_copy_that_is_ahead_is_told_loudly(void **unused)
     HAS(warning("copy-ahead"), "hint", "holdfast offline msgbox; holdfast promote standby");
 }
 
+static void retained_data_is_reported_with_its_history(void **unused)
+{
+    (void)unused;
+    decide(COPY, HF_COPY_KEEP, HF_REASON_COPY_FORKED, MSGBOX, 0, 0);
+    stop(COPY, HF_OFFLINE);
+    state->instances[COPY].copy.history = (struct hf_data_history){.term = 3, .position = 4096};
+    HAS(warning("copy-kept"), "text", "may hold acknowledged commits");
+    HAS(warning("copy-kept"), "text", "term 3 began at log position 4096");
+    const json_t *history = json_object_get(keep(hf_copies_json(input(), COPY)), "history");
+    assert_int_equal(json_integer_value(json_object_get(history, "position")), 4096);
+    state->spec.instances[MSGBOX].copies.required = 1;
+    state->instances[COPY].copy.stand = HF_STAND_NAMED;
+    HAS(warning("commits-wait"), "hint", "lower copies.required from 1 to 0");
+}
+
 static void a_promotion_says_what_it_waits_for(void **unused)
 {
     (void)unused;
@@ -586,6 +601,7 @@ int main(void)
         TEST(no_site_is_demoted_that_nobody_follows),
         TEST(who_waits_for_room_has_not_given_up),
         TEST(a_copy_that_is_ahead_is_told_loudly),
+        TEST(retained_data_is_reported_with_its_history),
         TEST(a_promotion_says_what_it_waits_for),
         TEST(the_name_and_address_go_with_a_promotion),
         TEST(why_tells_who_promoted_and_why_nobody_does),
