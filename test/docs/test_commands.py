@@ -43,6 +43,7 @@ READ = {
     "Roll back a PostgreSQL upgrade": LAB + "life_cycle.py",
     "upgrade-holdfast.md": "lab/support/rolling.py",
     "force-quorum.md": LAB + "forced.py",
+    "retained-data.md": LAB + "replicated_retained.py",
     "Validation": HERE,
     "Which nodes are checked": HERE,
 }
