@@ -84,7 +84,9 @@ def test_replicated_forced_quorum_mariadb(world):
            "the survivor has the commit and accepts writes")
     for node in lost:
         _add_again(world, survivor, node)
-    world.cluster.apply(yaml, survivor, "--yes")
+    world.cluster.apply(yaml, survivor, "--yes", "--no-wait")
+    wait_warning(world, survivor, "copy-kept")
+    orders.run("recopy", "orders", primary, "--yes")
     expect(orders.wait_healthy(1) == survivor, "the former primary replicates again")
 
 
