@@ -241,11 +241,10 @@ static bool voters_share_history(const struct set *set)
     return voters;
 }
 
-static bool needs_another(const struct set *set, unsigned k)
+static bool needs_another(const struct set *set)
 {
-    bool is_faster = set->joiner_lags && !(set->said & HF_SAID_LAGS(k));
     return !is_quorum(set) || set->alive < set->want_k ||
-           set->needed < set->want_k + set->stand_ins + is_faster;
+           set->needed < set->want_k + set->stand_ins + set->joiner_lags;
 }
 
 /* ---- Transitions ---- */
@@ -277,7 +276,7 @@ static bool decide_out(const struct set *set, unsigned k)
         return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
     if (fits_quorum(set, k) && voters_share_history(set))
         return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
-    return needs_another(set, k) && has_rested(set, k, REST_MS) &&
+    return needs_another(set) && has_rested(set, k, REST_MS) &&
            move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
 }
 
