@@ -22,6 +22,10 @@
     "\nwal_retrieve_retry_interval = 100ms\n"
 #define LONG_TIMEOUT                                                                               \
     "wal_receiver_timeout = 60s\n" /* as the last line, it overrides the usual one */
+/* A new primary commits nothing until a replica has switched to its timeline. These settings
+ * shorten the pause before the switch, and the creation of the first segment. They last for a
+ * fraction of a second, until copy_follow.c writes the file again. */
+#define ATTACHING "wal_retrieve_retry_interval = 10ms\nwal_init_zero = off\n"
 #define TEXT_MAX 8192u
 
 void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX])
@@ -187,6 +191,9 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         r = add_following(request, &out, error);
     else if (copy->role == HF_COPY_PRIMARY)
         add_leading(request, began ? began : was ? was + strlen(BEGAN) : "", &out);
+    if (copy->role == HF_COPY_FOLLOWS && attach && !began &&
+        strstr(before, "primary_conninfo = ''"))
+        hf_strbuf_add(&out, ATTACHING);
     /* During a promotion, the values in postgresql.conf must not come back into effect. */
     if (copy->role == HF_COPY_PRIMARY && strstr(before, "primary_conninfo"))
         hf_strbuf_addf(&out, DETACHED, UINT32_C(0));
