@@ -287,6 +287,35 @@ static void failover_and_rewind(void **unused)
     SHELL("cd %s.rewind; test ! -e incomplete; ls discarded | grep -q ^00000001", data(A));
 }
 
+static void a_quorum_is_proved_without_a_frozen_replica(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    pid_t receiver = (pid_t)sql(B, "SELECT pid FROM pg_stat_wal_receiver");
+    assert_true(receiver > 0 && kill(receiver, SIGSTOP) == 0);
+    sql(A, LOCAL "ALTER ROLE postgres SET synchronous_commit = local");
+    members[A].copy.awaited |= 1U << C;
+    members[A].copy.slack = 1;
+    watch(A);
+    expect_said(A, HF_SAID_IN_FORCE | HF_SAID_PROVED(C) | HF_SAID_SILENT(B));
+    assert_false(last.copies.said & (HF_SAID_PROVED(B) | HF_SAID_NEAR(B)) || last.copies.held);
+    assert_true(last.copies.of[B].streams);
+    assert_int_equal(kill(receiver, SIGCONT), 0);
+    expect_said(A, HF_SAID_PROVED(B) | HF_SAID_NEAR(B));
+}
+
+static void a_member_ignores_restore_command(void **unused)
+{
+    (void)unused;
+    (void)snprintf(members[B].engine.settings, sizeof(members[B].engine.settings),
+                   "restore_command = 'touch restored; false'");
+    start_members(2);
+    sql(B, "ALTER SYSTEM SET restore_command = 'touch restored; false'");
+    detach(B);
+    assert_int_equal(sql(B, "SELECT length(current_setting('restore_command'))"), 0);
+    assert_false(server_has(&members[B], "restored"));
+}
+
 static void switchover_and_cold_start(void **unused)
 {
     (void)unused;
@@ -712,6 +741,8 @@ static int tests(void)
 {
     const struct CMUnitTest list[] = {
         TEST(failover_and_rewind),
+        TEST(a_quorum_is_proved_without_a_frozen_replica),
+        TEST(a_member_ignores_restore_command),
         TEST(switchover_and_cold_start),
         TEST(a_standby_without_sessions_can_be_elected),
         TEST(a_reused_timeline_number_is_detected),
