@@ -27,6 +27,7 @@
 # make bench-marks    create 1,000 restore points under load and restore 100
 # make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
+# make bench-election time the phases of a replicated failover
 # make bench-rest     compare idle resource use with Pacemaker
 #
 # With STORAGE=replicated, demo, guide, soak, swarm-copies and bench-compare (with Patroni) use no shared disk.
@@ -45,7 +46,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election
 .NOTPARALLEL:
 
 all: build
@@ -120,7 +121,7 @@ soak: $(if $(REPLICATED),stage,lab)
 bench: lab
 	@$(IN_LAB) bench/failover $(ARGS)
 
-bench-poolers bench-marks: stage
+bench-poolers bench-marks bench-election: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-lvm bench-multipath bench-copies bench-web: lab

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
+import lost_time
 import quiet
 from comparison import show_rows
 from contenders.replicated import Managed, Plain, Servers, WithHoldfast, WithPatroni
@@ -24,6 +25,8 @@ from holdfast_lab import Lab
 CONTENDERS: dict[str, type[Servers]] = {"plain": Plain, "holdfast": WithHoldfast, "patroni": WithPatroni}
 KINDS = {"throughput": "pgbench (transactions/s)", "move": "switchover (ms)", "power": "power cut, idle (ms)",
          "power-busy": "power cut under pgbench (ms)"}
+GROUPS = {"primary": list(KINDS), "replicas": list(lost_time.FAULTS)}
+KINDS |= {kind: f"{fault.title} (ms lost)" for kind, fault in lost_time.FAULTS.items()}
 SCALE = 4
 CLIENTS = 4
 QUIET_S = 60
@@ -65,9 +68,6 @@ def load(lab: Lab, node: str, seconds: int) -> Iterator[None]:
 
 def outage(servers: Managed, kind: str, seconds: int) -> float:
     lab = servers.lab
-    for node in lab.nodes:
-        if node.state()["power"] != "on":
-            lab.power_on(node.name)
     old = servers.wait_ready()
     for node in (lab[old], *lab.nodes):
         database.sql(lab, node.address(), "CHECKPOINT")
@@ -88,7 +88,7 @@ def take_turn(name: str, args: argparse.Namespace, folder: str, results: Results
     world = ReplicatedWorld(os.environ.get("LAB", "compare"), folder, args.install, 3, YAML)
     world.own_disks = False     # Loop devices would distort the throughput.
     servers = CONTENDERS[name](world)
-    kinds = [kind for kind in results if kind == "throughput" or isinstance(servers, Managed)]
+    kinds = [kind for kind in results if kind in ("throughput", *lost_time.FAULTS) or isinstance(servers, Managed)]
     if not kinds:
         return
     world.bring_up(bare=True)
@@ -96,19 +96,25 @@ def take_turn(name: str, args: argparse.Namespace, folder: str, results: Results
         servers.start()
         primary = servers.wait_ready()
         database.sql(lab, lab[primary].address(), TABLE)
-        run_pgbench(lab, primary, "-i", f"-s{SCALE}")
+        if set(kinds) - set(lost_time.FAULTS):
+            run_pgbench(lab, primary, "-i", f"-s{SCALE}")
         for kind in kinds:
             fault = kind != "throughput"
-            value = (outage(servers, kind, args.seconds) if fault and isinstance(servers, Managed)
-                     else throughput(servers, args.seconds))
+            if kind in lost_time.FAULTS:
+                value = lost_time.measure(servers, lost_time.FAULTS[kind])
+            elif fault and isinstance(servers, Managed):
+                value = outage(servers, kind, args.seconds)
+            else:
+                value = throughput(servers, args.seconds)
             results[kind].setdefault(name, []).append(value)
-            print(f"{name:<10}{KINDS[kind]:<30}{value:>8.0f}{'   no commit lost' if fault else ''}", flush=True)
+            print(f"{name:<10}{KINDS[kind]:<38}{value:>8.0f}{'   no commit lost' if fault else ''}", flush=True)
 
 
 def report(results: Results, path: str | None) -> None:
     medians = {kind: {name: statistics.median(values) for name, values in runs.items()}
                for kind, runs in results.items()}
-    ratios = {kind: {name: value["holdfast"] / value[name] for name in value if "holdfast" in value.keys() - {name}}
+    ratios = {kind: {name: value["holdfast"] / value[name] for name in value
+                     if value[name] and "holdfast" in value.keys() - {name}}
               for kind, value in medians.items()}
     show_rows([["median", *map(str.upper, CONTENDERS), "HOLDFAST / PLAIN", "HOLDFAST / PATRONI"], *(
         [KINDS[kind], *(f"{medians[kind][name]:.0f}" if name in medians[kind] else "-" for name in CONTENDERS),
@@ -124,7 +130,8 @@ def compare(args: argparse.Namespace, folder: str) -> int:
     names, failed = args.only or list(CONTENDERS), False
     if "patroni" in names and not patroni.is_installed():
         raise SystemExit("Patroni or etcd is not installed; run make bench-compare STORAGE=replicated")
-    results: Results = {kind: {} for kind in KINDS if kind in (args.kind or KINDS)}
+    chosen = {kind for word in args.kind or ["primary"] for kind in GROUPS.get(word, [word])}
+    results: Results = {kind: {} for kind in KINDS if kind in chosen}
     for number in range(args.runs):
         for name in names[::-1] if number % 2 else names:
             if not args.busy:

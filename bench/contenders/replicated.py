@@ -8,6 +8,9 @@ from support.replicated import DATA, DEADLINE_S, Replicated, ReplicatedWorld
 from holdfast_lab import wait_until
 
 SYNCHRONOUS = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state IN ('sync', 'quorum')"
+# Commands inherit the lab node's raised priority, but Holdfast starts PostgreSQL at nice 0.
+POSTGRES = f"nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
+START = f"{POSTGRES}/pg_ctl start -D {DATA} -l {DATA}.log"
 
 
 class Servers(ABC):
@@ -22,8 +25,14 @@ class Servers(ABC):
     def primary(self) -> str:
         """Waits until the cluster manager considers all members healthy."""
 
+    def power_on(self, node: str) -> None:
+        self.lab.power_on(node)
+
     def wait_ready(self) -> str:
         """Returns the primary's node once PostgreSQL itself reports two synchronous replicas."""
+        for one in self.lab.nodes:
+            if one.state()["power"] != "on":
+                self.power_on(one.name)
         node = self.primary()
         wait_until(lambda: database.sql(self.lab, self.lab[node].address(), SYNCHRONOUS) == "2", DEADLINE_S,
                    "two synchronous replicas")
@@ -67,21 +76,23 @@ class WithPatroni(Managed):
 
 
 class Plain(Servers):
-    """No cluster manager. The replication settings are those that Holdfast and Patroni use."""
+    """No cluster manager. Commits wait for either replica, as with Holdfast's default."""
 
     def start(self) -> None:
         first = self.lab["db1"]
         database.unpack(first, DATA, settings=database.SETTINGS + (
             "listen_addresses = '*'\nunix_socket_directories = ''\nwal_log_hints = on\n"
-            "synchronous_standby_names = 'FIRST 2 (db2, db3)'\n"))
+            "synchronous_standby_names = 'ANY 1 (db2, db3)'\n"))
         first.run(f"echo 'host replication postgres 10.77.0.0/24 trust' >> {DATA}/pg_hba.conf")
-        # Commands inherit the lab node's raised priority, but Holdfast starts PostgreSQL at nice 0.
-        postgres = f"nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
         for node in self.lab.nodes:
             if node.name != first.name:
-                node.run(f"{postgres}/pg_basebackup -D {DATA} -R -c fast -C -S {node.name} "
+                node.run(f"{POSTGRES}/pg_basebackup -D {DATA} -R -c fast -C -S {node.name} "
                          f"-d 'host={first.address()} user=postgres application_name={node.name}'", cwd="/")
-            node.run(f"{postgres}/pg_ctl start -D {DATA} -l {DATA}.log", cwd="/")
+            node.run(START, cwd="/")
+
+    def power_on(self, node: str) -> None:
+        super().power_on(node)
+        self.lab[node].run(f"rm -f {DATA}/postmaster.pid; {START} --no-wait", cwd="/")
 
     def primary(self) -> str:
         return "db1"
