@@ -112,7 +112,8 @@ def replay_blocked(lab: Lab, primary: str, replicas: Sequence[str]) -> Iterator[
 def distant(lab: Lab, node: str, round_trip_s: float = 0.04) -> Iterator[None]:
     """Delays all public traffic of a node. A relay between two tap devices works on kernels without netem."""
     queue: deque[tuple[float, int, bytes]] = deque()
-    port, taps = places.tap(node, "public"), []
+    taps: list[int] = []
+    port = places.tap(node, "public")
 
     def ip(*lines: str) -> None:
         lab.client_run(["ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True).check_returncode()

@@ -26,7 +26,8 @@ def _warns(world, text):
 
 
 def _sender_timeouts(world):
-    return world.in_node("db1", "cat /var/log/holdfast/orders*").out.count("due to replication timeout")
+    log = world.in_node("db1", "cat /var/log/holdfast/orders*").out
+    return log.count("due to replication timeout") + log.count("Connection timed out")
 
 
 def test_replicated_stall(world):
@@ -34,10 +35,11 @@ def test_replicated_stall(world):
     orders, lab = _begin(world), world.lab
     timeouts = _sender_timeouts(world)
     with Writers(lab) as writers:
-        port = orders.sql("SELECT client_port FROM pg_stat_replication WHERE application_name ~ 'db2$'")
-        with faults.filtered(lab, "db1", f"tcp sport {port} drop"), faults.filtered(lab, "db2", f"tcp dport {port} drop"):
-            wait_until(lambda: orders.sql("SELECT 1 FROM pg_stat_replication WHERE application_name ~ 'db2$' AND "
-                                          f"state = 'streaming' AND client_port <> {port}"), DEADLINE_S, "db2 reconnects")
+        streaming = "SELECT client_port FROM pg_stat_replication WHERE application_name ~ 'db2$' AND state ~ 'stream'"
+        port = wait_until(lambda: orders.sql(streaming), DEADLINE_S, "db2 streams")
+        with (faults.filtered(lab, "db1", f"tcp sport {port} drop"),
+              faults.filtered(lab, "db2", f"tcp dport {port} drop")):
+            wait_until(lambda: orders.sql(streaming) not in ("", port), DEADLINE_S, "db2 reconnects")
         orders.wait_healthy()
         receivers = [faults.receiver(lab, node) for node in REPLICAS]
         expect(_sender_timeouts(world) == timeouts, "db2 did not wait for its slot")
@@ -84,7 +86,7 @@ def test_replicated_remote_apply(world):
     orders.sql("SELECT pg_reload_conf()")
     orders.sql("SELECT pg_wal_replay_pause()", "db2")
     orders.sql("SET synchronous_commit = remote_apply; INSERT INTO written VALUES (1)")
-    expect("db2" not in orders.sql(RULE) and "db3" in orders.sql(RULE), "commits wait only for the replica that replays")
+    expect("db2" not in orders.sql(RULE) and "db3" in orders.sql(RULE), "commits wait only for db3")
     orders.sql("SELECT pg_wal_replay_resume()", "db2")
     orders.wait_healthy()
     world.lab.power_off("db1")
