@@ -163,7 +163,7 @@ def _mariadb(world, node, statement):
 
 def _begin_mariadb(world, more=""):
     orders, yaml = replicated_mariadb._prepare(world)
-    world.cluster.apply(yaml + more, "db1", "--no-wait")
+    world.cluster.apply(yaml + more, "db1", "--yes", "--no-wait")
     primary = orders.wait_healthy()
     replica, = orders.members().keys() - {primary}
     replicated_mariadb._sql(world, primary, f"CREATE DATABASE shop; USE shop; {TABLE}")
@@ -172,15 +172,31 @@ def _begin_mariadb(world, more=""):
     return orders, yaml, primary, replica
 
 
-def test_replicated_mariadb_retains_manual_start(world):
-    """The former primary runs without a binary log and loses power. Later it replaces the elected primary."""
-    orders, _, former, primary = _begin_mariadb(world)
-    _fail_over_and_hold(orders, former)
-    world.in_node(former, f"""set -e
+def _commit_without_binary_log(world, node):
+    world.in_node(node, f"""set -e
         setsid -f mariadbd --no-defaults --user=mysql --datadir={DATA} --socket=/tmp/manual.sock --skip-networking \
             --innodb-log-file-size=8M </dev/null >/dev/null 2>&1
         mariadb-admin --no-defaults --socket=/tmp/manual.sock --wait=20 ping
         mariadb --no-defaults --socket=/tmp/manual.sock shop -e '{ROWS}'""", timeout=DEADLINE_S)
+
+
+def test_replicated_mariadb_retains_manual_promotion(world):
+    """Only the replica's node returns from an outage, and its server is started by hand."""
+    orders, _, primary, replica = _begin_mariadb(world)
+    _cut_all_power(world)
+    _boot(world, replica)
+    world.in_node(replica, "systemctl stop holdfastd", timeout=DEADLINE_S)
+    _commit_without_binary_log(world, replica)
+    world.lab.power_off(replica)
+    _boot(world, primary, replica, "db3")
+    _expect_retained(orders, replica)
+
+
+def test_replicated_mariadb_retains_manual_start(world):
+    """The former primary runs without a binary log and loses power. Later it replaces the elected primary."""
+    orders, _, former, primary = _begin_mariadb(world)
+    _fail_over_and_hold(orders, former)
+    _commit_without_binary_log(world, former)
     world.lab.power_off(former)
     _boot(world, former)
     world.cluster.wait_members(3)

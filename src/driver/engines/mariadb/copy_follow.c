@@ -21,6 +21,7 @@
 #define BRIEF_S 1u
 #define REPAIR_MS 5000u /* replication is restarted twice before an apply error counts */
 #define PURGE_MS 10000u
+#define TOO_OLD "slave state is too old"
 
 /* Whoever changed one of these by hand has taken from it what it promises. */
 static const char in_order[] =
@@ -47,7 +48,7 @@ static bool is_refused(const struct hf_replica *replica)
 {
     const char *text = replica->receive_text;
     return replica->receive_error == ER_MASTER_FATAL_ERROR_READING_BINLOG && !replica->receives &&
-           (strstr(text, "slave state is too old") || strstr(text, "not in the master's binlog") ||
+           (strstr(text, TOO_OLD) || strstr(text, "not in the master's binlog") ||
             strstr(text, "is missing the GTID"));
 }
 
@@ -66,8 +67,10 @@ static uint64_t confirm(struct follow *f, const char *text)
     if (!hf_mariadb_fetch_state(f->request, &state, &error))
         return say(f, 0, error.text);
     enum hf_mariadb_history history = hf_mariadb_compare_history(f->request, state.data, &error);
-    if (history == HF_BINLOG_CONTAINED) /* a primary that refuses such a replica lacks old log */
-        return say(f, HF_SAID_LOG_GONE, text);
+    /* A primary that has lost transactions may have reused their GTIDs since it refused. */
+    if (history == HF_BINLOG_CONTAINED)
+        return say(f, strstr(text, TOO_OLD) ? HF_SAID_LOG_GONE : HF_SAID_FORKED | HF_SAID_FOREIGN,
+                   text);
     return say(f, history == HF_BINLOG_UNMANAGED ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
 }
 
