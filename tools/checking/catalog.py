@@ -3,6 +3,7 @@
 import json
 import os
 import secrets
+import shutil
 import subprocess
 from collections import defaultdict
 from collections.abc import Iterator
@@ -16,11 +17,12 @@ from .job import SLOTS, SOURCE, Job
 
 BUILD = Path(os.environ.get("HOLDFAST_BUILD", SOURCE / "build/check")).resolve()
 SANITIZED = BUILD.with_name(BUILD.name + "-sanitized")
+FAST_LINKER = ["-Dc_link_args=-fuse-ld=gold"] if shutil.which("ld.gold") else []
 # -g1 is enough for stack traces and compiles faster. UBSan's instrumentation causes false conversion warnings.
 OPTIONS = {
     BUILD: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Dc_args=-g1"],
     SANITIZED: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Doptimization=0", "-Db_sanitize=address,undefined",
-                "-Dc_args=-g1 -Wno-conversion -fno-sanitize-recover=all"],
+                "-Dc_args=-g1 -Wno-conversion -fno-sanitize-recover=all", *FAST_LINKER],
 }
 PRODUCT = ["--stage", *(f"test/{name}" for name in (
     "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
@@ -112,8 +114,7 @@ def scenarios(full: bool) -> Iterator[Job]:
             name = f"{scenario['file']}/{nodes}{'-alone' if scenario['alone'] else ''}"
             groups[f"cluster/{area}/{name}", nodes, scenario["alone"]].append(scenario["name"])
         elif scenario["name"] in AREAS[area][1].split():
-            alone = scenario["alone"] or nodes == "kernels"
-            groups[f"cluster/{area}/{scenario['file']}", nodes, alone].append(scenario["name"])
+            groups[f"cluster/{area}/{scenario['file']}", nodes, scenario["alone"]].append(scenario["name"])
     for (name, nodes, alone), tests in groups.items():
         job = in_lab(name, nodes, "test/lab/run", *([] if full else ["--tolerant"]), *tests, alone=alone)
         if full and "/differential/" in name:
