@@ -32,7 +32,8 @@
     "SELECT name, IFNULL(global_value, '') AS value FROM (SELECT *, " HF_MARIADB_OPTION_NAME       \
     " AS name FROM information_schema.system_variables) AS v WHERE "
 
-/* A default collation is omitted: it would conflict with a later change of the character set. */
+/* A default collation is omitted: it would conflict with a later change of the character set. So
+ * are command line options, which might be that server's own engine.settings. */
 static const char inherited[] = VARIABLES
     "((global_value_origin = 'CONFIG' AND variable_type <> 'VARCHAR' AND name NOT RLIKE "
     "'" NOT_INHERITED "') "
@@ -40,6 +41,7 @@ static const char inherited[] = VARIABLES
     "innodb_buffer_pool_size') AND (command_line_argument IS NULL OR "
     "IFNULL(global_value, '') <> IFNULL(default_value, '')))) AND (name <> 'collation_server' OR "
     "global_value NOT IN (SELECT default_collate_name FROM information_schema.character_sets)) "
+    "AND (global_value_origin <> 'COMMAND-LINE' OR name = 'lower_case_table_names') "
     "ORDER BY name";
 
 static const char compared[] = VARIABLES "FIND_IN_SET(name, '" VISIBLE "have_ssl') ORDER BY name";
