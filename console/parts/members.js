@@ -34,7 +34,8 @@ export function memberDetail({ role, state, synchronized, lag, progress, synchro
         return "data retained";
     const configured = delay_ms ? `delayed by ${duration(delay_ms)}`
         : [synchronous === false && "asynchronous", promote === false && "never promoted"].filter(Boolean).join(", ");
-    return `${synchronized ? "synchronized" : configured || "not synchronized"} · ${sayLag(lag, state === "streaming")}`;
+    const standing = synchronized ? "synchronized" : configured || "not synchronized";
+    return `${standing} · ${sayLag(lag, state === "streaming")}`;
 }
 
 /** @param {Instance} instance */

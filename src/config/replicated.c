@@ -21,12 +21,18 @@ static unsigned count_members(const struct hf_spec *spec, const struct hf_instan
     return (unsigned)__builtin_popcountll(hf_spec_possible(spec, instance));
 }
 
-const struct hf_instance_spec *hf_member_find(const struct hf_spec *spec,
-                                              const struct hf_instance_spec *group, unsigned node)
+static uint16_t member_slot(const struct hf_spec *spec, const struct hf_instance_spec *group,
+                            unsigned node)
 {
     char name[2 * HF_NAME_MAX];
     (void)snprintf(name, sizeof(name), "%s@%s", group->name, spec->nodes[node].name);
-    uint16_t i = hf_spec_find_instance(spec, name);
+    return hf_spec_find_instance(spec, name);
+}
+
+const struct hf_instance_spec *hf_member_find(const struct hf_spec *spec,
+                                              const struct hf_instance_spec *group, unsigned node)
+{
+    uint16_t i = member_slot(spec, group, node);
     return i == HF_INSTANCE_NONE ? NULL : &spec->instances[i];
 }
 
@@ -51,13 +57,14 @@ static struct roles count_roles(const struct hf_spec *spec, const struct hf_inst
 {
     struct roles roles = {0};
     for (uint64_t nodes = hf_spec_possible(spec, group); nodes; nodes &= nodes - 1) {
-        const struct hf_instance_spec *member =
-            hf_member_find(spec, group, (unsigned)__builtin_ctzll(nodes));
-        bool synchronous = !member || !member->copies.asynchronous;
+        static const struct hf_copies_spec usual;
+        uint16_t i = member_slot(spec, group, (unsigned)__builtin_ctzll(nodes));
+        const struct hf_copies_spec *role =
+            i == HF_INSTANCE_NONE ? &usual : &spec->instances[i].copies;
         roles.all++;
-        roles.delayed += member && member->copies.delay_ms;
-        roles.synchronous += synchronous;
-        roles.candidates += synchronous && !(member && member->copies.never_promoted);
+        roles.delayed += role->delay_ms > 0;
+        roles.synchronous += !role->asynchronous;
+        roles.candidates += !role->asynchronous && !role->never_promoted;
     }
     return roles;
 }
