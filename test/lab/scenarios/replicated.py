@@ -111,7 +111,7 @@ def test_replicated_partition(world):
 
 
 def test_replicated_cold_start(world):
-    orders = Replicated(world).begin()
+    orders = Replicated(world, more="    copies: {commit: all}\n").begin()
     with orders.rows() as client, _no_full_copy(world):
         for node in NODES:
             world.lab.power_off(node)
@@ -123,6 +123,27 @@ def test_replicated_cold_start(world):
         orders.run("offline", "orders", "--yes")
         orders.run("online", "orders")
         expect(orders.wait_healthy() == primary, "a clean stop keeps the roles")
+
+
+def test_replicated_cold_start_under_quorum_commit(world):
+    """Two members serve without proof, so the third retains the WAL that only it has."""
+    orders = Replicated(world).begin()
+    with orders.rows() as client:
+        world.in_node("db1", "ip rule add to 10.77.0.12/31 ipproto tcp sport 5432 blackhole")
+        orders.sql("SET synchronous_commit = local; CREATE TABLE unreplicated ()", "db1")
+        for node in reversed(NODES):
+            world.lab.power_off(node)
+        for node in NODES[1:]:
+            world.lab.power_on(node)
+        primary = orders.wait_healthy(1)
+        client.wait_rows(30, DEADLINE_S)
+        reason = orders.members()[primary]["reason"]
+        expect(reason["code"] == "promoted-unproved", f"the election is not proved: {reason}")
+        world.lab.power_on("db1")
+        world.in_node("db1", "ip rule delete to 10.77.0.12/31", check=False)
+        wait_until(lambda: orders.members("db2")["db1"]["role"] == "kept", DEADLINE_S, "db1 retains its data")
+        world.cluster.run("db2", "recopy", "orders@db1", "--yes")
+        orders.wait_healthy()
 
 
 def test_replicated_wiped_directory(world):

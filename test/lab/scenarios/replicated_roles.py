@@ -139,14 +139,17 @@ def test_roles_preferred_replica_regains_its_place(world):
 
 
 def test_roles_export_applies_after_node_removal(world):
-    orders = Replicated(world, more="    copies: {required: 2}\n").begin()
+    orders = Replicated(world).begin()
+    _apply(orders, "    copies: {required: 2}\n")
     orders.run("offline", "orders@db3", "--yes")
     _wait_rule(orders, 1, "db2")
+    world.lab.power_off("db3")
+    wait_until(lambda: orders.members("db1")["db3"]["state"] == "down", DEADLINE_S, "the loss of db3 is recorded")
     world.cluster.run("db1", "node", "remove", "db3", "--yes")
     _expect_export_applies(world)
     changed = world.cluster.run("db1", "export") + "    stop_timeout: 70s\n"
     world.cluster.run("db1", "apply", "-", "--yes", stdin=changed)
     expect(orders.members("db1")["db1"]["copy"]["required"] == 2, "an unrelated change keeps copies.required")
-    wait_until(lambda: not world.pid("db3", "holdfastd") and not world.pid("db3", "corosync"), DEADLINE_S, "db3 leaves")
+    world.lab.power_on("db3")
     world.cluster.run("db3", "join", "--force", "--node", "db3", "--public", world.lab["db3"].address("public"),
                       stdin=world.cluster.run("db1", "node", "add", "db3"))
