@@ -85,8 +85,6 @@ def test_replicated_forced_quorum_mariadb(world):
     for node in lost:
         _add_again(world, survivor, node)
     world.cluster.apply(yaml, survivor, "--yes", "--no-wait")
-    wait_warning(world, survivor, "copy-kept")
-    orders.run("recopy", "orders", primary, "--yes")
     expect(orders.wait_healthy(1) == survivor, "the former primary replicates again")
 
 

@@ -10,6 +10,7 @@
 #include <mysqld_error.h>
 
 #include "base/clock.h"
+#include "base/copy_differences.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -97,10 +98,7 @@ static void check_source(struct follow *f, uint64_t now_ms)
     if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
     else if (names.length)
-        hf_cut(f->reply.text, sizeof(f->reply.text),
-               "these settings differ from the primary's (check my.cnf, then restart the server "
-               "that is out of date): %s",
-               names.data);
+        hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
 }
 
 static void sample_source(struct follow *f, uint64_t now_ms)

@@ -13,6 +13,7 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
+#include "base/mark.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -38,9 +39,10 @@ struct scan {
     off_t fork; /* of the first transaction that the primary lacks; 0 = none */
 };
 
-static struct hf_ship_path owner_text(const struct hf_driver_request *request)
+/* A forced quorum changes the cluster's tag. With the mark, this gives the original tag. */
+static struct hf_ship_path owner_text(const struct hf_driver_request *request, uint16_t mark)
 {
-    return hf_ship_path("%" PRIx64 " %s\n", (uint64_t)request->cluster_tag, request->instance);
+    return hf_ship_path("%x %s\n", hf_mark_tag(request->cluster_tag, mark), request->instance);
 }
 
 /* Returns 1 for this instance, 0 for another one, or a negative errno. */
@@ -49,13 +51,16 @@ static int is_owner(const struct hf_driver_request *request)
     const struct hf_driver_engine *engine = &request->engine;
     char text[128];
     int r = hf_server_read_file(engine->user, engine->data, OWNER_FILE, text, sizeof(text));
-    return r < 0 ? r : strcmp(text, owner_text(request).text) == 0;
+    if (r < 0)
+        return r;
+    return strcmp(text, owner_text(request, request->mark).text) == 0 ||
+           strcmp(text, owner_text(request, 0).text) == 0; /* as release 0.2.0 wrote it */
 }
 
 void hf_mariadb_record_owner(const struct hf_driver_request *request)
 {
     if (is_owner(request) != 1)
-        (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request).text);
+        (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request, request->mark).text);
 }
 
 json_t *hf_mariadb_list_logs(const struct hf_driver_request *request)
