@@ -237,7 +237,7 @@ static void start_members(size_t count)
 {
     start(A, HF_DATA_SPARE);
     sql(A, "CREATE TABLE t AS SELECT 1 AS n");
-    for (size_t n = 1; n < count; n++) {
+    for (size_t n = 1; n < count && n < sizeof(all) / sizeof(all[0]); n++) {
         start(all[n], HF_DATA_SPARE);
         expect_sum(all[n], 1);
     }
