@@ -205,7 +205,10 @@ def test_replicated_mariadb_retains_manual_start(world):
     _promote_retained(world, former, primary)
     _follow_manual(world, "Discard the retained data", primary)
     expect(orders.wait_healthy() == former and _mariadb(world, primary, COUNT) == "100", "the rows are replicated")
-    world.in_node(former, f"test ! -e {DATA}/holdfast.copy.unmanaged")
+    _wait_warning(world, "copy-amiss")
+    world.in_node(former, f"rm {DATA}/holdfast.copy.unmanaged")
+    wait_until(lambda: all(one["code"] != "copy-amiss" for one in world.cluster.status()["warnings"]), DEADLINE_S,
+               "the warning about unlogged changes ends")
 
 
 def test_replicated_mariadb_retains_replica_writes(world):

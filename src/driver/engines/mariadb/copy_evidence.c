@@ -15,7 +15,6 @@
 
 #define CREATED "multi-master.info"
 #define RENAMED "holdfast." CREATED
-#define UNLOGGED HF_UNMANAGED_STARTED " without its binary log"
 
 void hf_mariadb_watch_starts(const struct hf_driver_request *request)
 {
@@ -30,7 +29,7 @@ void hf_mariadb_unwatch_starts(const struct hf_driver_request *request)
 
 bool hf_mariadb_ran_unlogged(const struct hf_driver_request *request)
 {
-    return strcmp(hf_unmanaged_read(request).cause, UNLOGGED) == 0;
+    return strcmp(hf_unmanaged_read(request).cause, HF_UNMANAGED_UNLOGGED) == 0;
 }
 
 static bool has_logged_since(const struct hf_driver_request *request, struct timespec since)
@@ -51,5 +50,6 @@ const char *hf_mariadb_unmanaged_cause(const struct hf_driver_request *request)
     if (!hf_mariadb_has_file(engine, RENAMED) || hf_mariadb_ran_unlogged(request) ||
         hf_theirs_stat(engine->user, hf_ship_path("%s/" CREATED, engine->data).text, &created) < 0)
         return NULL;
-    return has_logged_since(request, created.st_mtim) ? HF_UNMANAGED_STARTED : UNLOGGED;
+    return has_logged_since(request, created.st_mtim) ? HF_UNMANAGED_STARTED
+                                                      : HF_UNMANAGED_UNLOGGED;
 }

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/cut.h"
+
 struct hf_unmanaged hf_unmanaged_read(const struct hf_driver_request *request)
 {
     struct hf_unmanaged record = {""};
@@ -61,6 +63,16 @@ static bool is_covered(const struct hf_driver_copy *copy, uint64_t said)
 static int forward(void *user, const struct hf_driver_reply *reply)
 {
     struct stream *stream = user;
+    if (!stream->cleared &&
+        strcmp(hf_unmanaged_read(stream->request).cause, HF_UNMANAGED_UNLOGGED) == 0) {
+        struct hf_driver_reply warning = *reply;
+        if (!warning.text[0])
+            hf_cut(warning.text, sizeof(warning.text), "%s",
+                   "the primary was " HF_UNMANAGED_UNLOGGED
+                   "; if it changed any data, run `holdfast recopy` on the replica; then "
+                   "delete " HF_UNMANAGED_FILE " from the primary's data directory");
+        return stream->send(stream->user, &warning);
+    }
     if (!stream->cleared && is_covered(&stream->request->copy, reply->copies.said)) {
         hf_unmanaged_clear(stream->request);
         stream->cleared = true;

@@ -13,6 +13,7 @@
 /* The prefix keeps the file out of new replicas. */
 #define HF_UNMANAGED_FILE HF_COPY_NOTE ".unmanaged"
 #define HF_UNMANAGED_STARTED "started outside Holdfast"
+#define HF_UNMANAGED_UNLOGGED HF_UNMANAGED_STARTED " without its binary log"
 
 struct hf_unmanaged {
     char cause[64]; /* "" = there is no record */
@@ -30,7 +31,7 @@ void hf_unmanaged_clear(const struct hf_driver_request *request);
 uint64_t hf_unmanaged_verdict(const struct hf_driver_request *request, struct hf_error *error);
 
 /* Runs a primary's stream, and clears the record once the commit rule covers the earlier commits.
- */
+ * Unlogged changes never reach a replica, so that record stays and raises a warning. */
 void hf_unmanaged_lead(const struct hf_driver_request *request,
                        void (*lead)(const struct hf_driver_request *, hf_driver_reply_fn, void *),
                        hf_driver_reply_fn send, void *user);
