@@ -175,6 +175,11 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     if (member->edition || server->term > family->term)
         member->writer = ++family->writers;
     member->edition = 0;
+    /* Without a voter, nothing reveals a recent snapshot of the primary. I16 still applies. */
+    if (member->restored && server->term == family->term &&
+        !sim_log_within(&family->acknowledged, &member->log) && world->disk[i].stamp > 1 &&
+        !sim_stored_rule(world, hf_core_state(world->node[n].core)).voters)
+        family->acknowledged = member->log;
     if (server->term <= family->term)
         return;
     family->term = server->term;
