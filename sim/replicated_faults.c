@@ -277,6 +277,25 @@ static void play(struct sim_world *world, const struct run *run, uint64_t after_
         sim_replicated_pass(world, 100 * SIM_MS);
 }
 
+/* Tests the rule and the roles that the run has ended with. */
+static void cut_off_permanently(struct sim_world *world, uint16_t i)
+{
+    const struct hf_state *state = sim_state_of(world);
+    unsigned others = 0;
+    for (uint16_t other = 1; other < (uint16_t)world->family->count; other++)
+        others += other != i && state->instances[other].copy.role == HF_COPY_FOLLOWS &&
+                  hf_copy_may_be_awaited(state, other);
+    if (others < state->spec.instances[0].copies.required)
+        return;
+    world->family->member[i].cut = true;
+    sim_replicated_pass(world, 8 * SIM_S);
+    uint64_t commits = world->family->commits;
+    for (unsigned second = 0; second < 60 && world->family->commits < commits + 10; second++)
+        sim_replicated_pass(world, SIM_S);
+    if (world->family->commits < commits + 10)
+        sim_violation(world, "I15: commits wait for member %u although others could confirm", i);
+}
+
 uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch)
 {
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
@@ -307,6 +326,8 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
         sim_replicated_lose_majority(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     if (!world->violation[0])
         sim_replicated_finish(world);
+    if (!world->violation[0] && sim_chance(&rng, 100))
+        cut_off_permanently(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     return (uint64_t)run->novel * SIM_BRANCHES;
 }
 

@@ -30,6 +30,25 @@ static void replicas_fail_in_turn(struct sim_world *world, unsigned variant)
     }
 }
 
+/* Whatever the rule and the roles, the remaining replicas take over, and the rule then settles. */
+static void replicas_stay_down(struct sim_world *world, unsigned variant)
+{
+    for (unsigned failures = (world->nodes - 1) / 2; failures; failures--) {
+        unsigned awaited = hf_rule_for_commits(sim_state_of(world), 0).members;
+        int i = variant % 2 ? __builtin_ctz(awaited) : 31 - __builtin_clz(awaited);
+        world->family->member[i].cut = true;
+        if (variant < 2)
+            sim_power_off(world, (uint8_t)(i - 1));
+        (void)serves_after(world, 12000);
+        uint64_t order = member(world, 0)->copy.order;
+        (void)serves_after(world, 8000);
+        expect(world,
+               member(world, 0)->copy.order == order &&
+                   member(world, (uint16_t)i)->copy.stand == HF_STAND_OUT,
+               "the rule settles without the failed replica");
+    }
+}
+
 /* Member 3 then lacks acknowledged commits, but is still a voter. */
 static void lag_behind(struct sim_world *world, unsigned variant)
 {
@@ -214,10 +233,30 @@ static void removed_while_frozen(struct sim_world *world, unsigned variant)
 }
 
 #define TRIO .members = 3, .required = 1
+#define FIVE .nodes = 5, .members = 5
 #define QUORUM TRIO, .preferred = 2, .quorum = true
 
 const struct sim_story sim_quorum_stories[] = {
     {"replicas fail in turn", replicas_fail_in_turn, {QUORUM, .nodes = 3}},
+    {"replicas stay down: 1 of 2 of 4",
+     replicas_stay_down,
+     {FIVE, .required = 1, .preferred = 2, .quorum = true}},
+    {"replicas stay down: 2 of 3",
+     replicas_stay_down,
+     {FIVE, .required = 2, .preferred = 3, .quorum = true, .never_promoted = 5}},
+    {"replicas stay down: all",
+     replicas_stay_down,
+     {FIVE, .required = 2, .preferred = 2, .never_promoted = 2}},
+    {"replicas stay down: none required",
+     replicas_stay_down,
+     {FIVE, .preferred = 4, .quorum = true}},
+    {"replicas stay down: a spare", replicas_stay_down, {TRIO, .nodes = 3, .preferred = 1}},
+    {"replicas stay down: never promoted",
+     replicas_stay_down,
+     {QUORUM, .nodes = 3, .never_promoted = 3}},
+    {"replicas stay down: never promoted, all",
+     replicas_stay_down,
+     {TRIO, .nodes = 3, .preferred = 1, .never_promoted = 2}},
     {"two nodes fail together", two_nodes_fail, {QUORUM, .nodes = 5}},
     {"two nodes fail in turn", nodes_fail_one_after_the_other, {QUORUM, .nodes = 5}},
     {"the majority is lost", majority_is_lost, {QUORUM, .nodes = 3}},

@@ -133,6 +133,17 @@ static bool others_caught_up(const struct set *set)
     return hf_rule_is_met(hf_rule_for_elections(set->state, set->g->leader), caught_up(set));
 }
 
+/* A failed replica appears alive after each decision, until the primary has detected it again. A
+ * working replica is therefore surplus only if enough others have confirmed commits since then. */
+static unsigned others_proved(const struct set *set, unsigned but)
+{
+    unsigned count = 0;
+    for (unsigned k = 0; k < set->g->count; k++)
+        count += k != but && set->said & HF_SAID_PROVED(k) && is_alive(set, k) &&
+                 member(set, k)->copy.stand != HF_STAND_LEAVING;
+    return count;
+}
+
 /* ---- Leaving ---- */
 
 /* A primary that has lost its network finds its replicas silent, just when one has to take over. */
@@ -152,8 +163,7 @@ static bool is_surplus(const struct set *set, unsigned k)
     bool named = member(set, k)->copy.stand == HF_STAND_NAMED;
     unsigned required = set->g->spec->required;
     if (!may_vote(set, k))
-        return set->needed > required && !set->joining &&
-               set->alive + set->stand_ins_alive > required;
+        return set->needed > required && !set->joining && others_proved(set, k) >= required;
     if (set->needed <= set->want_k + set->stand_ins || set->alive <= set->want_k)
         return false;
     if (named)
@@ -193,7 +203,9 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
         return HF_REASON_COPY_SILENT;
     if (has_failed(set, k) && hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS))
         return HF_REASON_COPY_SILENT;
-    bool surplus = set->alive > set->want_n || set->needed < set->want_k;
+    bool surplus = set->needed < set->want_k
+                       ? others_proved(set, k) >= set->needed
+                       : others_proved(set, k) >= set->want_n + set->stand_ins;
     return surplus && k == set->lowest ? HF_REASON_COPY_SPARE : doubt(set, k);
 }
 
