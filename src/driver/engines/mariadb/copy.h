@@ -140,6 +140,7 @@ int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf
 /* copy_replica.c. False: the text of own says why. */
 struct hf_replica {
     bool receives, connects, applies;
+    bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
     unsigned receive_error;
     char receive_text[400], apply_text[200], source[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */

@@ -40,6 +40,7 @@ struct follow {
     struct hf_gtids sample; /* the primary's position at sampled_ms */
     uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
     uint64_t next_sample_ms;
+    bool filtered;   /* it was seen to replicate with a filter */
     bool unlogged;   /* it may have changes that are in no binary log */
     char events[32]; /* checksum of the events and their status */
 };
@@ -97,6 +98,10 @@ static void check_source(struct follow *f, uint64_t now_ms)
     }
     if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
+    else if (f->filtered)
+        (void)say(f, 0,
+                  "a replication filter was removed from the replica; if it skipped any "
+                  "changes, rebuild the replica with holdfast recopy");
     else if (names.length)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
 }
@@ -197,8 +202,9 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
         !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
-    bool runs = f->own.value[0] == '1' && replica.applies &&
-                !strcmp(replica.source, f->request->copy.source) &&
+    f->filtered |= replica.filtered && replica.applies;
+    bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
+                !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
                 replica.receive_error != ER_ACCESS_DENIED_ERROR;
     copies->streams = copies->source_serves = replica.receives && replica.applies;
@@ -213,7 +219,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         return confirm(f, replica.receive_text);
     if (copies->streams && streamed)
         hf_unmanaged_clear(f->request);
-    if (copies->streams && (!streamed || now_ms >= f->login_ms || events_changed(f, now_ms)))
+    if (copies->streams &&
+        (!streamed || replica.filtered || now_ms >= f->login_ms || events_changed(f, now_ms)))
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);

@@ -20,6 +20,11 @@
 #define STOP_MS 600000u /* it finishes the transaction that it applies */
 #define LOOK_MS 5u
 
+/* CHANGE MASTER keeps the options that it does not name. It discards the relay log unless it names
+ * a position in it, so these are never reset by a statement of their own. */
+#define NO_DELAY_OR_FILTER                                                                         \
+    "MASTER_DELAY = 0, IGNORE_SERVER_IDS = (), DO_DOMAIN_IDS = (), IGNORE_DOMAIN_IDS = ()"
+
 /* Nothing is left out, all is applied in order, and what is acknowledged is on its disk. */
 static const char faithful[] =
     "SET GLOBAL replicate_do_db = '', GLOBAL replicate_ignore_db = '', "
@@ -65,6 +70,10 @@ static void take_status(void *user, const char *column, const char *value)
         replica->connects = !replica->receives && strcmp(value, "No") != 0;
     } else if (!strcmp(column, "Slave_SQL_Running")) {
         replica->applies = !strcmp(value, "Yes");
+    } else if (!strcmp(column, "SQL_Delay")) {
+        replica->delayed = strtoul(value, NULL, 10) != 0;
+    } else if (strstr(column, "_Do_") || strstr(column, "_Ignore_")) {
+        replica->filtered |= value[0] != '\0';
     } else if (!strcmp(column, "Master_Host")) {
         hf_cut(replica->source, sizeof(replica->source), "%s", value);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
@@ -104,13 +113,13 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
 {
     /* The statement needs a host, although nothing connects to it. */
     const char *host = request->copy.source[0] ? request->copy.source : "localhost";
-    char statement[320];
+    char statement[448];
     struct hf_replica now;
     if (!relay->file[0])
         return true;
     (void)snprintf(statement, sizeof(statement),
                    "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_USE_GTID = no, "
-                   "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64,
+                   "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64 ", " NO_DELAY_OR_FILTER,
                    host, relay->file, relay->offset);
     if (strpbrk(relay->file, "'\\"))
         return fail(own, "the relay log index is corrupt");
@@ -162,11 +171,12 @@ static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *
     hf_strbuf_init(&statement);
     if (hf_mariadb_copy_login(request, &login, &error) < 0)
         return fail(own, error.text);
-    hf_strbuf_addf(&statement,
-                   "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
-                   "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, "
-                   "MASTER_USER = ",
-                   request->copy.source, hf_mariadb_source_port(request));
+    hf_strbuf_addf(
+        &statement,
+        "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
+        "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, " NO_DELAY_OR_FILTER
+        ", MASTER_USER = ",
+        request->copy.source, hf_mariadb_source_port(request));
     hf_mariadb_quote(login.login, &statement);
     hf_strbuf_add(&statement, ", MASTER_PASSWORD = ");
     hf_mariadb_quote(login.password, &statement);

@@ -274,6 +274,53 @@ static void extra_workers_are_removed(void **state)
     (void)stream_until(&primary, is_proved);
 }
 
+static void change_replication(const char *statement)
+{
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, statement);
+    sql(&replica, "START SLAVE");
+}
+
+static bool is_unrestricted(const struct hf_driver_reply *reply)
+{
+    struct hf_mariadb own;
+    struct hf_replica now;
+    hf_mariadb_init(&own);
+    assert_true(hf_mariadb_replica_look(&own, &replica, &now));
+    hf_mariadb_close(&own);
+    return reply->copies.streams && now.receives && !now.delayed && !now.filtered;
+}
+
+static void filters_are_removed_and_reported(void **state)
+{
+    (void)state;
+    change_replication("SET GLOBAL replicate_wild_ignore_table = 'd.%'");
+    expect_part(stream_until(&replica, is_unrestricted).text, "replication filter");
+    change_replication("CHANGE MASTER TO IGNORE_DOMAIN_IDS = (7), IGNORE_SERVER_IDS = (7)");
+    expect_part(stream_until(&replica, is_unrestricted).text, "replication filter");
+}
+
+static void a_manual_delay_holds_back_no_commit(void **state)
+{
+    (void)state;
+    change_replication("CHANGE MASTER TO MASTER_DELAY = 3600");
+    sql(&primary, "CREATE TABLE d.held SELECT 1 AS n");
+    (void)stream_until(&replica, is_unrestricted);
+    assert_string_equal(sql(&replica, "SELECT COUNT(*) FROM d.held"), "1");
+    change_replication("CHANGE MASTER TO MASTER_DELAY = 3600, DO_DOMAIN_IDS = (0)");
+    sql(&primary, "INSERT INTO d.held VALUES (2)");
+    sql(&primary, "FLUSH BINARY LOGS");
+    sql(&primary, "INSERT INTO d.held VALUES (3)");
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+    assert_string_equal(sql(&replica, "SELECT COUNT(*) FROM d.held"), "1");
+    promote();
+    assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.held"), "3");
+    synchronize();
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED)); /* later tests need the original roles */
+    promote();
+    synchronize();
+}
+
 static bool has_text(const struct hf_driver_reply *reply)
 {
     return reply->text[0];
@@ -558,6 +605,8 @@ static int all(void)
         cmocka_unit_test(a_switchover_applies_the_backlog),
         cmocka_unit_test(a_slow_link_counts_as_lag),
         cmocka_unit_test(extra_workers_are_removed),
+        cmocka_unit_test(filters_are_removed_and_reported),
+        cmocka_unit_test(a_manual_delay_holds_back_no_commit),
         cmocka_unit_test(events_run_after_a_promotion),
         cmocka_unit_test(maintenance_statements_need_no_rebuild),
         cmocka_unit_test(a_local_statement_hides_no_commit),
