@@ -321,6 +321,8 @@ class Replicated(unittest.TestCase):
     def test_blocked_commits_are_not_tolerated(self):
         code, answer = plan_json("-", text=self.cluster(32, "    copies: {required: 2}\n"))
         self.assertEqual((code, answer["verdict"]["node"]["carried"]), (NOT_CARRIED, 0))
+        self.assertIn("any single node failure blocks commits on orders",
+                      plan("-", text=self.cluster(32, "    copies: {required: 2}\n"))[1])
 
     def test_roles(self):
         for roles, required, tolerated in (("db2: {promote: false}", 1, 3), ("db2: {synchronous: false}", 1, 1),

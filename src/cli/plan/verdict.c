@@ -16,21 +16,36 @@ struct phrase {
 
 static const struct phrase phrases[HF_PLAN_KINDS] = {
     [HF_PLAN_NODE] = {"any single node failure is tolerated",
-                      "any single node failure loses quorum",
-                      "any single node failure leaves no node for ", "single node failures: "},
+                      "any single node failure loses quorum", "any single node failure",
+                      "single node failures: "},
     [HF_PLAN_SITE] = {"any single site failure is tolerated",
-                      "any single site failure loses quorum",
-                      "any single site failure leaves no node for ", "site failures: "},
+                      "any single site failure loses quorum", "any single site failure",
+                      "site failures: "},
     [HF_PLAN_PAIR] = {"any two-node failure is tolerated", "any two-node failure loses quorum",
-                      "any two-node failure leaves no node for ", "two-node failures: "},
+                      "any two-node failure", "two-node failures: "},
 };
+
+/* An instance that only lacks replicas for copies.required still has a node. */
+static bool only_blocks(const struct hf_plan_case *c)
+{
+    for (unsigned k = 0; k < c->n_left_out; k++)
+        if (c->left_out[k].why != HF_PLAN_FEW_REPLICAS)
+            return false;
+    return true;
+}
+
+static const char *effect(const struct hf_plan_case *c)
+{
+    return only_blocks(c) ? " blocks commits on " : " leaves no node for ";
+}
 
 static bool same_left_out(const struct hf_plan_case *a, const struct hf_plan_case *b)
 {
     for (unsigned k = 0; a->n_left_out == b->n_left_out && k < a->n_left_out; k++)
         if (a->left_out[k].instance != b->left_out[k].instance)
             return false;
-    return a->n_left_out == b->n_left_out && a->proved == b->proved;
+    return a->n_left_out == b->n_left_out && a->proved == b->proved &&
+           only_blocks(a) == only_blocks(b);
 }
 
 static bool leaves_out(const struct hf_plan_case *c, enum hf_plan_kind kind)
@@ -79,7 +94,7 @@ static void say_alike(const struct hf_plan *plan, unsigned first, struct hf_strb
     }
     if (more)
         hf_strbuf_addf(out, " or any of %u more", more);
-    hf_strbuf_add(out, " leaves no node for ");
+    hf_strbuf_add(out, effect(c));
     say_names(plan, c, out);
 }
 
@@ -144,6 +159,7 @@ static void say_kind(const struct hf_plan *plan, const struct hf_plan_verdict *v
         hf_strbuf_add(out, phrases[kind].any_no);
     } else if (same) {
         hf_strbuf_add(out, phrases[kind].any_out);
+        hf_strbuf_add(out, effect(same));
         say_names(plan, same, out);
     } else {
         say_some(plan, v, kind, out);

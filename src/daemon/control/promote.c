@@ -105,17 +105,24 @@ static void say_condition(struct hf_copy_ask *ask)
 static void say_blocked_commits(struct hf_copy_ask *ask)
 {
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned awaited = 0, running = 0;
+    unsigned awaited = 0, running = 0, ahead = 0;
     for (unsigned k = 1, count = hf_copy_members(ask->state, ask->i, members); k < count; k++) {
         uint16_t i = members[k];
         if (i == ask->i || !hf_is_member(ask->state, i) || !hf_copy_may_be_awaited(ask->state, i))
             continue;
         awaited++;
-        running += i != ask->leader && hf_remedy_can_run(ask->state, i);
+        if (i == ask->leader || !hf_remedy_can_run(ask->state, i))
+            continue;
+        running++;
+        ahead += hf_remedy_is_ahead(ask->input, i, ask->i);
     }
-    if (running < awaited && running < ask->state->spec.instances[members[0]].copies.required)
+    unsigned required = ask->state->spec.instances[members[0]].copies.required;
+    if (running < awaited && running < required)
         hf_strbuf_add(&ask->text, " New commits will wait until enough replicas are running, or "
                                   "until you lower copies.required.");
+    else if (ahead && running - ahead < required)
+        hf_strbuf_add(&ask->text, " If the members with newer data are retained, new commits will "
+                                  "block until you rebuild them or lower copies.required.");
 }
 
 static json_t *promote_unsafe(struct hf_copy_ask *ask)
@@ -132,6 +139,9 @@ static json_t *promote_unsafe(struct hf_copy_ask *ask)
         hf_strbuf_addf(&ask->text, " %s will stay stopped with its data retained.", ask->lead_name);
     if (better != HF_INSTANCE_NONE && hf_remedy_is_lossless(ask->state, better))
         hf_strbuf_addf(&ask->text, " %s is synchronized and can be promoted without data loss.",
+                       ask->state->spec.instances[better].name);
+    else if (better != HF_INSTANCE_NONE && hf_remedy_is_ahead(ask->input, better, ask->i))
+        hf_strbuf_addf(&ask->text, " %s has more complete data; promote that member instead.",
                        ask->state->spec.instances[better].name);
     say_blocked_commits(ask);
     return NULL;

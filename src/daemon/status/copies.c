@@ -301,6 +301,15 @@ static json_t *history_json(const struct hf_data_history *history)
                      "unproved", history->unproved);
 }
 
+/* Whether commits would wait for another running member if this one went offline. */
+static bool has_substitute(const struct hf_state *state, uint16_t i)
+{
+    if (!hf_copy_is_replicated(state, i))
+        return false;
+    uint16_t other = hf_copy_substitute(state, i);
+    return other != HF_INSTANCE_NONE && state->instances[other].phase == HF_ONLINE;
+}
+
 json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
 {
     static const char *const turns[HF_TURNS] = {NULL, "gives-way", "promoted"};
@@ -324,9 +333,9 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
     (void)json_object_update_new(
         json, json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:o, s:b, s:I}", "since_ms",
                         (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
-                        hf_copies_needed(state, i), "required", (int)spec->required, "wanted",
-                        (int)hf_copies_to_be_safe(state, i), "safe_copies",
-                        (int)hf_copies_safe(state, i, NULL), "site",
+                        hf_copies_needed(state, i) && !has_substitute(state, i), "required",
+                        (int)spec->required, "wanted", (int)hf_copies_to_be_safe(state, i),
+                        "safe_copies", (int)hf_copies_safe(state, i, NULL), "site",
                         hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
                         state->instances[root].copy.unsure, "promotions",
                         (json_int_t)state->instances[root].copy.term));

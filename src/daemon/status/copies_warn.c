@@ -113,7 +113,11 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                            char ret[HF_ERROR_TEXT_MAX])
 {
     bool answers = hf_json_bool(own, "source_serves") || hf_json_bool(own, "source_rests");
-    if (least_free(of) < FULL)
+    if (hf_json_uint(own, "said") & (HF_SAID_FORKED | HF_SAID_UNMANAGED))
+        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
+                       "This server might have commits that the primary lacks. Keep clients from "
+                       "writing to it, and see docs/how-to/retained-data.md.");
+    else if (least_free(of) < FULL)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
                        "The replica's disk is full. Enlarge it, or reduce transaction log "
                        "retention in engine.settings.");
@@ -328,6 +332,24 @@ static bool warn_waits(const struct of *of)
     return any;
 }
 
+/* A forced quorum can remove members without lowering copies.required. */
+static bool warn_few_members(const struct of *of)
+{
+    unsigned required = of->state->spec.instances[of->members[0]].copies.required, replicas = 0;
+    for (unsigned k = 1; k < of->count; k++)
+        replicas += of->members[k] != of->i && hf_copy_may_be_awaited(of->state, of->members[k]);
+    if (!hf_is_member(of->state, of->i) || replicas >= required)
+        return false;
+    (void)about(
+        of,
+        hf_warning(of->list, HF_WARNING_COPIES_FEW,
+                   "%s has %u replica%s that commits can wait for, but copies.required is %u%s",
+                   of->name, replicas, replicas == 1 ? "" : "s", required,
+                   replicas ? "" : ": new commits might exist only on the primary's disk"),
+        "Add a node as a synchronous member of the instance, or lower copies.required.");
+    return true;
+}
+
 static void warn_few(const struct of *of)
 {
     unsigned safe = hf_copies_safe(of->state, of->i, NULL),
@@ -407,7 +429,7 @@ static void warn_primary(const struct of *of)
             about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data));
     if (of->now->phase != HF_ONLINE)
         return;
-    if (!warn_waits(of))
+    if (!warn_waits(of) && !warn_few_members(of))
         warn_few(of);
     warn_unprotected(of);
     if (amiss[0])

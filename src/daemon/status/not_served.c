@@ -34,6 +34,10 @@ static struct hf_reason held_back(const struct hf_state *state, uint16_t instanc
 struct hf_reason hf_status_to_mend(const struct hf_state *state, uint16_t instance)
 {
     const struct hf_instance_state *now = &state->instances[instance];
+    const struct hf_instance_spec *spec = &state->spec.instances[instance];
+    if (hf_spec_is_member(spec) && now->reason.code == HF_REASON_NO_OWNER_LEFT &&
+        !state->nodes[hf_member_node(spec)].up)
+        return hf_reason_node(HF_REASON_NODE_DOWN, hf_member_node(spec));
     if (now->stamp.refused && now->reason.code == HF_REASON_NO_OWNER_LEFT)
         return hf_reason_node(HF_REASON_DATA_OLDER, now->last_owner);
     bool failed = now->excluded || now->reason.code != HF_REASON_NO_OWNER_LEFT;

@@ -65,40 +65,66 @@ uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
     return possible ? target : (uint16_t)HF_INSTANCE_NONE;
 }
 
-/* The log position decides between members of equal rank. */
+/* Log positions are comparable only between members of equal rank. */
 static unsigned rank_of(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *one = &state->instances[i];
-    const bool merits[] = {!one->excluded || one->phase == HF_ONLINE, /* it has not failed */
-                           !one->stamp.refused,
-                           hf_remedy_is_lossless(state, i),
+    const bool merits[] = {!one->stamp.refused, hf_remedy_is_lossless(state, i),
                            one->copy.role == HF_COPY_FOLLOWS && one->copy.made,
-                           !one->copy.history.term, /* it has followed the latest primary */
-                           !state->spec.instances[i].copies.never_promoted};
-    unsigned rank = 1;
+                           !one->copy.history.term}; /* it has followed the latest primary */
+    unsigned rank = 0;
     for (size_t m = 0; m < sizeof(merits) / sizeof(merits[0]); m++)
         rank = 2 * rank + merits[m];
     return rank;
+}
+
+bool hf_remedy_is_ahead(const struct hf_status_input *input, uint16_t member, uint16_t other)
+{
+    static const char *const measures[] = {"position", "heard_ms"};
+    const struct hf_state *state = input->state;
+    if (rank_of(state, member) != rank_of(state, other))
+        return rank_of(state, member) > rank_of(state, other);
+    for (size_t m = 0; m < sizeof(measures) / sizeof(measures[0]); m++) {
+        uint64_t own = hf_json_uint(hf_copies_last(input, member), measures[m]);
+        uint64_t others = hf_json_uint(hf_copies_last(input, other), measures[m]);
+        if (own && others)
+            return own > others;
+    }
+    return state->instances[member].copy.stand != HF_STAND_OUT &&
+           state->instances[other].copy.stand == HF_STAND_OUT;
+}
+
+static bool has_failed(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].excluded && state->instances[i].phase != HF_ONLINE;
+}
+
+/* The configured role only decides between members whose data is equally complete. */
+static bool is_better(const struct hf_status_input *input, uint16_t i, uint16_t best)
+{
+    const struct hf_state *state = input->state;
+    bool ahead = hf_remedy_is_ahead(input, i, best);
+    bool measured = hf_json_uint(hf_copies_last(input, i), "position") != 0;
+    if (has_failed(state, i) != has_failed(state, best))
+        return has_failed(state, best);
+    if (ahead || hf_remedy_is_ahead(input, best, i))
+        return ahead;
+    if (measured != (hf_json_uint(hf_copies_last(input, best), "position") != 0))
+        return measured;
+    return hf_copy_may_vote(state, i) && !hf_copy_may_vote(state, best);
 }
 
 uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t instance)
 {
     const struct hf_state *state = input->state;
     uint16_t members[HF_MEMBERS_MAX], best = HF_INSTANCE_NONE;
-    uint64_t best_position = 0;
-    unsigned best_rank = 0;
     for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++) {
         uint16_t i = members[k];
         if (state->instances[i].copy.role == HF_COPY_PRIMARY || !hf_copy_has_data(state, i) ||
             is_down(state, i))
             continue;
-        unsigned rank = rank_of(state, i);
-        uint64_t position = hf_json_uint(hf_copies_last(input, i), "position");
-        if (rank < best_rank || (rank == best_rank && position <= best_position))
-            continue;
-        best = i;
-        best_rank = rank;
-        best_position = position;
+        if (best == HF_INSTANCE_NONE || is_better(input, i, best))
+            best = i;
     }
     return best;
 }

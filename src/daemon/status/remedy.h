@@ -18,6 +18,9 @@ bool hf_remedy_can_run(const struct hf_state *state, uint16_t member);
  * root stands for any replica. */
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named);
 
+/* Whether the member's data is more complete than the other's, as far as the cluster knows. */
+bool hf_remedy_is_ahead(const struct hf_status_input *input, uint16_t member, uint16_t other);
+
 /* The best member to promote while no primary serves, or HF_INSTANCE_NONE. */
 uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t instance);
 

@@ -377,6 +377,10 @@ static json_t *hint_json(const struct hf_state *state, uint16_t i)
         return json_null();
     struct hf_reason reason =
         now->stamp.refused ? hf_reason_node(HF_REASON_DATA_OLDER, now->last_owner) : now->reason;
+    if (hf_copy_is_replicated(state, i) && reason.code == HF_REASON_NO_OWNER_LEFT) {
+        i = hf_group_server(state, i);
+        reason = hf_status_to_mend(state, i);
+    }
     (void)hf_hint_text(&reason, &state->spec, i, hint, sizeof(hint));
     if (!now->wanted)
         add_reserved(state, i, hint, sizeof(hint));

@@ -79,7 +79,11 @@ void hf_cause_text(const struct hf_reason *cause, const struct hf_spec *spec, ch
         (void)snprintf(text, room, "the instance had been stopped to free capacity for %s", other);
         return;
     case HF_REASON_WAITS_FOR:
-        (void)snprintf(text, room, "the instance was waiting for %s to come online", other);
+        if (cause->instance < HF_INSTANCES_MAX &&
+            hf_spec_is_group(&spec->instances[cause->instance]))
+            (void)snprintf(text, room, "a primary was selected for %s", other);
+        else
+            (void)snprintf(text, room, "the instance was waiting for %s to come online", other);
         return;
     case HF_REASON_WAITS_FENCE:
     case HF_REASON_WAITS_POWER:

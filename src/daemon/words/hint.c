@@ -182,8 +182,8 @@ static const struct hint hints[] = {
 static const struct hint member_hints[] = {
     {HF_REASON_NO_OWNER_LEFT,
      "Fix the problem on the member's node. {checks}To retry now, run `holdfast online "
-     "{instance}`. If the member is a replica, you can instead erase and rebuild it: holdfast "
-     "recopy {instance}"},
+     "{instance}`."},
+    {HF_REASON_NODE_DOWN, "Check the power and network of {node}, and bring that node back."},
     {HF_REASON_DISK_LOST, "On {node}, check dmesg and the file system of {device}."},
     {HF_REASON_DISK_MISSING, "On {node}, check that the file system of {device} is mounted."},
     {HF_REASON_MOUNT_FAILED,

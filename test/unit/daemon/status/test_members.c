@@ -12,7 +12,6 @@
 #include "daemon/control/copy_verbs.h"
 #include "daemon/modules/alerts/signs.h"
 #include "daemon/words/apply_refusal.h"
-#include "daemon/words/hint.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
 #include "test_control_world.h"
@@ -412,13 +411,99 @@ static void a_reelected_primary_does_not_replace_itself(void **unused)
     assert_non_null(strstr(str(json_object_get(record, "reason"), "text"), "primary again"));
 }
 
+static void strand(uint8_t node)
+{
+    enter(node, HF_STRANDED);
+    state->instances[slot(node)].reason = hf_reason_make(HF_REASON_NO_OWNER_LEFT);
+    state->instances[slot(node)].excluded = 1U << node;
+}
+
 static void a_rebuild_is_advised_only_for_replicas(void **unused)
 {
-    char hint[HF_ERROR_TEXT_MAX];
-    struct hf_reason reason = hf_reason_make(HF_REASON_NO_OWNER_LEFT);
     (void)unused;
-    assert_true(hf_hint_text(&reason, &state->spec, slot(DB1), hint, sizeof(hint)));
-    assert_non_null(strstr(hint, "If the member is a replica"));
+    become_healthy();
+    strand(DB2);
+    assert_non_null(strstr(advice("copy-down", "hint"), "recopy orders@db2"));
+    strand(DB1);
+    assert_null(strstr(advice("stranded", "hint"), "recopy"));
+    lose(DB1);
+    assert_non_null(strstr(advice("stranded", "hint"), "power and network of db1"));
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    assert_null(strstr(advice("copy-down", "hint"), "recopy"));
+}
+
+static void report_figure(json_t *figures, uint8_t node, const char *key, json_int_t value)
+{
+    json_object_set_new(figures, state->spec.instances[slot(node)].name,
+                        json_pack("{s:i, s:I, s:I, s:I}", "role", HF_COPY_FOLLOWS, "edition",
+                                  (json_int_t)state->instances[slot(node)].copy.edition, "at_ms",
+                                  (json_int_t)input.wall_ms, key, value));
+    input.figures = figures;
+}
+
+static void the_most_complete_member_is_recommended(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    state->spec.instances[slot(DB3)].copies.never_promoted = true;
+    state->instances[slot(DB2)].copy.stand = HF_STAND_OUT;
+    state->instances[slot(DB3)].copy.stand = HF_STAND_NAMED;
+    lose(DB1);
+    assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db3"));
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    for (unsigned k = 0; k < 2; k++) {
+        report_figure(figures, DB2, k ? "position" : "heard_ms", 100);
+        report_figure(figures, DB3, k ? "position" : "heard_ms", 200);
+        assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db3"));
+    }
+    const char *text = str(PROMOTE(slot(DB2), .dry_run = true), "text");
+    assert_non_null(strstr(text, "orders@db3 has more complete data"));
+    assert_non_null(strstr(text, "commits will block"));
+    text = str(PROMOTE(slot(DB3), .dry_run = true), "text");
+    assert_null(strstr(text, "more complete"));
+    assert_null(strstr(text, "commits will block"));
+    report_figure(figures, DB2, "position", 200);
+    assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db2"));
+}
+
+static void a_manual_promotion_is_not_a_network_fault(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB2, "said", HF_SAID_FORKED);
+    assert_non_null(strstr(advice("copy-cut-off", "hint"), "commits that the primary lacks"));
+}
+
+static void an_instance_does_not_wait_for_itself(void **unused)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    struct hf_reason cause = {.code = HF_REASON_WAITS_FOR, .instance = ORDERS};
+    (void)unused;
+    hf_cause_text(&cause, &state->spec, text, sizeof(text));
+    assert_string_equal(text, "a primary was selected for orders");
+}
+
+static void a_member_with_a_substitute_is_not_needed(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    assert_false(hf_json_bool(json_object_get(member("db2"), "copy"), "needed"));
+    state->spec.instances[slot(DB3)].copies.asynchronous = true;
+    assert_true(hf_json_bool(json_object_get(member("db2"), "copy"), "needed"));
+}
+
+static void a_sole_member_cannot_meet_the_requirement(void **unused)
+{
+    (void)unused;
+    decide(DB1, HF_COPY_ADOPT, HF_REASON_NONE, 0);
+    enter(DB1, HF_ONLINE);
+    state->instances[ORDERS].copy.count = 1;
+    assert_non_null(strstr(advice("copies-few", "text"), "copies.required is 1"));
+    state->spec.instances[ORDERS].copies.required = 0;
+    assert_false(warns("copies-few"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -472,6 +557,11 @@ int main(void)
         TEST(an_unproved_promotion_raises_an_alert),
         TEST(blocked_commits_have_a_way_out),
         TEST(a_reelected_primary_does_not_replace_itself),
+        TEST(the_most_complete_member_is_recommended),
+        TEST(a_manual_promotion_is_not_a_network_fault),
+        TEST(an_instance_does_not_wait_for_itself),
+        TEST(a_member_with_a_substitute_is_not_needed),
+        TEST(a_sole_member_cannot_meet_the_requirement),
         TEST(a_rebuild_is_advised_only_for_replicas),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
