@@ -216,7 +216,20 @@ static void warn_readiness(const struct of *of)
 
 /* ---- The primary ---- */
 
-/* A retained member is already offline, so only a lower requirement releases the commits. */
+/* An offline member that commits could wait for, or NULL. */
+static const char *offline_replica(const struct of *of)
+{
+    for (unsigned k = 1; k < of->count; k++) {
+        uint16_t i = of->members[k];
+        const struct hf_instance_state *one = &of->state->instances[i];
+        if (hf_is_member(of->state, i) && one->copy.role == HF_COPY_FOLLOWS && !one->wanted &&
+            hf_copy_may_be_awaited(of->state, i) && !hf_member_is_excused(of->state, i))
+            return of->state->spec.instances[i].name;
+    }
+    return NULL;
+}
+
+/* A retained member is already offline, so `holdfast offline` does not release the commits. */
 static void warn_waits_for_retained(const struct of *of, const char *name)
 {
     unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
@@ -229,6 +242,10 @@ static void warn_waits_for_retained(const struct of *of, const char *name)
                    "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
                    "needed, also run: holdfast recopy %s",
                    required, running, name);
+    const char *offline = offline_replica(of);
+    if (offline)
+        (void)snprintf(hint, sizeof(hint),
+                       "To let another replica take its place, run: holdfast online %s", offline);
     (void)about(of,
                 hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
                            "commits on %s are blocked waiting for %s, which is stopped with its "

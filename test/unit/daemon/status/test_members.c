@@ -396,6 +396,8 @@ static void blocked_commits_have_a_way_out(void **unused)
     assert_non_null(strstr(advice("commits-wait", "hint"), "promote orders@db2 --failover"));
     state->instances[slot(DB2)].copy.role = HF_COPY_KEPT;
     assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required"));
+    state->instances[slot(DB3)].wanted = false;
+    assert_non_null(strstr(advice("commits-wait", "hint"), "holdfast online orders@db3"));
 }
 
 static void a_reelected_primary_does_not_replace_itself(void **unused)
