@@ -17,71 +17,12 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
-#include "test_driver_mariadb_server.h"
+#include "test_driver_mariadb_pair.h"
 
 #define CLUSTER_KEY "/etc/corosync/authkey"
-#define DEADLINE_MS 60000u
 #define SEMI_SYNC(name)                                                                            \
     "SELECT variable_value FROM information_schema.global_status WHERE variable_name = "           \
     "'RPL_SEMI_SYNC_MASTER_" name "'"
-
-static struct hf_driver_request primary, replica;
-
-static const char *sql(const struct hf_driver_request *server, const char *statement)
-{
-    static char value[64];
-    mariadb_query(server, statement, value, sizeof(value), NULL);
-    return value;
-}
-
-static void wait_for(const struct hf_driver_request *server, const char *query, const char *value)
-{
-    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS;
-         strcmp(sql(server, query), value) != 0;) {
-        if (hf_monotonic_ms() > until_ms)
-            fail_msg("%s: \"%s\" instead of \"%s\"", query, sql(server, query), value);
-        hf_process_sleep(hf_monotonic_ms() + 20);
-    }
-}
-
-typedef bool (*condition_fn)(const struct hf_driver_reply *reply);
-
-struct watch {
-    condition_fn done;
-    uint64_t until_ms;
-    struct hf_driver_reply last;
-};
-
-static int take_reply(void *user, const struct hf_driver_reply *reply)
-{
-    struct watch *watch = user;
-    watch->last = *reply;
-    if (hf_monotonic_ms() > watch->until_ms)
-        fail_msg("timed out; said %#x: %s", reply->copies.said, reply->text);
-    return watch->done && watch->done(reply) ? -1 : 0;
-}
-
-/* Runs the server's stream until a reply meets the condition. */
-static struct hf_driver_reply stream_until(const struct hf_driver_request *server,
-                                           condition_fn done)
-{
-    struct watch watch = {.done = done, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
-    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, take_reply, &watch);
-    return watch.last;
-}
-
-static struct hf_driver_reply start(const struct hf_driver_request *server)
-{
-    struct watch watch = {.until_ms = hf_monotonic_ms() + 2 * DEADLINE_MS};
-    hf_mariadb_start_member(server, take_reply, &watch);
-    return watch.last;
-}
-
-static void expect_ok(struct hf_driver_reply reply)
-{
-    if (reply.status != HF_DRV_OK)
-        fail_msg("%s", reply.text);
-}
 
 static bool streams(const struct hf_driver_reply *reply)
 {
