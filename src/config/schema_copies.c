@@ -13,8 +13,7 @@ const struct hf_key hf_copies_keys[] = {
      COPIES(quorum),
      .choices = commit_names,
      .unset = "all",
-     .varies = "quorum for a new replicated PostgreSQL instance with three or more members, "
-               "otherwise all",
+     .varies = "quorum for a new instance with three or more members, else all",
      .engines = HF_CAN_COPY,
      .example = "all",
      .doc = "whether a commit waits for all synchronous replicas, or for any copies.required of "
