@@ -14,7 +14,8 @@ import errno
 import fcntl
 import os
 import struct
-from contextlib import contextmanager
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 SET_FD, CLR_FD = 0x4C00, 0x4C01
@@ -24,6 +25,8 @@ CTL_GET_FREE = 0x4C82
 STATUS_BYTES, LIMIT_AT = 232, 32           # struct loop_info64, its lo_sizelimit
 SECTOR = 512                               # the least size there is; 0 means "all of the file"
 ATTEMPTS = 100
+LOOP_MAJOR = 7
+EXT4_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 
 
 @contextmanager
@@ -64,6 +67,30 @@ def vanish(number, limit=SECTOR):
         fcntl.ioctl(device, GET_STATUS64, status, True)
         struct.pack_into("<Q", status, LIMIT_AT, limit)
         fcntl.ioctl(device, SET_STATUS64, bytes(status))
+
+
+@contextmanager
+def shutting_down(pid: int, numbers: list[int]) -> Iterator[None]:
+    """Afterwards shuts down the ext4 file systems that the process has mounted from these devices.
+
+    ext4 takes a block beyond the end of a vanished device for a lack of memory. It retries a truncation
+    forever, which also blocks every sync() on the host.
+    """
+    with ExitStack() as stack:
+        devices, roots = {os.makedev(LOOP_MAJOR, number) for number in numbers}, {}
+        mounts: list[str] = []
+        with suppress(OSError):
+            mounts = Path(f"/proc/{pid}/mountinfo").read_text().splitlines()
+        for fields in (line.split() for line in mounts if " - ext4 " in line):
+            device = os.makedev(*map(int, fields[2].split(":")))
+            if device in devices and device not in roots:
+                with suppress(OSError):
+                    fd = stack.enter_context(_opened(f"/proc/{pid}/root{fields[4]}", os.O_RDONLY))
+                    if os.fstat(fd).st_dev == device:
+                        roots[device] = fd
+        yield
+        for fd in roots.values():
+            fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
 
 
 def detach(number):

@@ -121,10 +121,11 @@ class NativeMachine(Machine):
         if not self.powered:
             return
         network.cut(self.config["name"], self.name, places.NATIVE_NETWORKS)
-        for number in self.loops:
-            loops.vanish(number)
-        self.powered, self.frozen = False, False
-        (self.group / "cgroup.kill").write_text("1")
+        with loops.shutting_down(self.process.pid, self.loops):
+            for number in self.loops:
+                loops.vanish(number)
+            self.powered, self.frozen = False, False
+            (self.group / "cgroup.kill").write_text("1")
         self.process.wait()
         _wait_event(self.group, "populated 0", GONE_S)
         self.kernel = None
