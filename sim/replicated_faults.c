@@ -282,17 +282,19 @@ static void cut_off_permanently(struct sim_world *world, uint16_t i)
 {
     const struct hf_state *state = sim_state_of(world);
     unsigned others = 0;
+    uint32_t term = state->instances[0].copy.term;
     for (uint16_t other = 1; other < (uint16_t)world->family->count; other++)
         others += other != i && state->instances[other].copy.role == HF_COPY_FOLLOWS &&
                   hf_copy_may_be_awaited(state, other);
-    if (others < state->spec.instances[0].copies.required)
+    if (i == hf_copy_leader(state, 0) || others < state->spec.instances[0].copies.required)
         return;
     world->family->member[i].cut = true;
     sim_replicated_pass(world, 8 * SIM_S);
     uint64_t commits = world->family->commits;
     for (unsigned second = 0; second < 60 && world->family->commits < commits + 10; second++)
         sim_replicated_pass(world, SIM_S);
-    if (world->family->commits < commits + 10)
+    /* A fault that is noticed late can still depose the primary. */
+    if (world->family->commits < commits + 10 && state->instances[0].copy.term == term)
         sim_violation(world, "I15: commits wait for member %u although others could confirm", i);
 }
 

@@ -238,10 +238,24 @@ static bool all_pass(struct sim_world *world, const struct sim_story *list)
     return true;
 }
 
+static bool regressions_pass(struct sim_world *world)
+{
+    static const uint64_t runs[][2] = {{2300369005, 38}, {2300405235, 18}}; /* seed and branch */
+    for (size_t r = 0; r < sizeof(runs) / sizeof(runs[0]); r++) {
+        (void)sim_replicated_run(world, runs[r][0], runs[r][1]);
+        if (world->violation[0]) {
+            printf("     regression %zu: %s\n", r, world->violation);
+            return false;
+        }
+    }
+    return true;
+}
+
 unsigned sim_replicated_stories(struct sim_world *world)
 {
     sim_saved_forget(world);
     bool passed = all_pass(world, stories) && all_pass(world, sim_quorum_stories) &&
+                  regressions_pass(world) &&
                   !sim_replicated_hunt(world, world->hunting ? 20000 : 1024);
     sim_saved_forget(world);
     return !passed;

@@ -120,13 +120,14 @@ static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
         return;
     }
     one->wanted = state->instances[hf_copy_leader(state, i)].wanted;
-    /* A node that returns after a forced quorum can have the only copy of a commit. */
-    if (state->format >= HF_FORMAT_FOURTH)
-        one->copy.data = HF_DATA_COMPARE;
+    if (state->format < HF_FORMAT_FOURTH)
+        return;
+    /* A node that returns, for example after a forced quorum, can have the only copy of a commit.
+     * Without a running primary, an administrator may promote that copy. */
+    one->copy.data = HF_DATA_COMPARE;
+    one->copy.history.had_data = state->instances[hf_copy_leader(state, i)].phase != HF_ONLINE;
     hf_history_doubt(state, &one->copy);
-    /* If no primary has been chosen since, an administrator may promote that copy. */
-    if (state->format >= HF_FORMAT_FOURTH && hf_copy_leader(state, i) == hf_copy_root(state, i))
-        one->wanted = one->copy.history.had_data = true;
+    one->wanted |= hf_copy_leader(state, i) == hf_copy_root(state, i);
 }
 
 /* The instance is new, or its `storage` has changed while it was offline. */
