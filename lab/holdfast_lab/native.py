@@ -121,7 +121,7 @@ class NativeMachine(Machine):
         if not self.powered:
             return
         network.cut(self.config["name"], self.name, places.NATIVE_NETWORKS)
-        with loops.shutting_down(self.process.pid, self.loops):
+        with loops.shutting_down(self.kernel["pid"] if self.kernel else self.process.pid, self.loops):
             for number in self.loops:
                 loops.vanish(number)
             self.powered, self.frozen = False, False
