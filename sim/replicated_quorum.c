@@ -56,6 +56,15 @@ static void lag_behind(struct sim_world *world, unsigned variant)
     pass(world, 1000 + 100 * variant);
 }
 
+static void drain_with_lagging_replica(struct sim_world *world, unsigned variant)
+{
+    lag_behind(world, variant);
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    expect_no_pause(world, 2000);
+    world->family->member[3].cut = false;
+    expect(world, serves_after(world, 8000) != 1, "the drain continues when it has caught up");
+}
+
 static void two_nodes_fail(struct sim_world *world, unsigned variant)
 {
     lag_behind(world, variant);
@@ -257,6 +266,7 @@ const struct sim_story sim_quorum_stories[] = {
     {"replicas stay down: never promoted, all",
      replicas_stay_down,
      {TRIO, .nodes = 3, .preferred = 1, .never_promoted = 2}},
+    {"a drain with a lagging replica", drain_with_lagging_replica, {QUORUM, .nodes = 3}},
     {"two nodes fail together", two_nodes_fail, {QUORUM, .nodes = 5}},
     {"two nodes fail in turn", nodes_fail_one_after_the_other, {QUORUM, .nodes = 5}},
     {"the majority is lost", majority_is_lost, {QUORUM, .nodes = 3}},

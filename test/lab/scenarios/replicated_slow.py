@@ -69,6 +69,20 @@ def test_replicated_frozen_replica(world):
         writers.verify()
 
 
+def test_replicated_switchover_with_a_backlog(world):
+    """The replica that is not the target makes progress, but would need minutes for its backlog."""
+    orders, lab = _begin(world), world.lab
+    wait_until(lambda: orders.sql(RULE).startswith("ANY 1 "), DEADLINE_S, "commits wait for either replica")
+    with Writers(lab) as writers:
+        with faults.filtered(lab, "db3", "tcp sport 5432 limit rate over 100 kbytes/second drop"):
+            orders.sql("CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 25000)")
+            orders.run("move", "orders", "db2")
+            expect(writers.wait_commits(but="db1") == "db2", "the switchover reaches its target")
+            expect(orders.sql("SELECT to_regclass('bulk') IS NULL", "db3") == "t", "it did not wait for db3")
+        orders.wait_healthy()
+        writers.verify()
+
+
 def test_replicated_slow_replica_warning(world):
     orders = _begin(world, ALL)
     with Writers(world.lab):

@@ -34,13 +34,13 @@ struct hf_senders {
     unsigned count;
     struct hf_sender {
         pid_t pid;
-        uint64_t confirmed, moved_ms;
+        uint64_t confirmed, due, moved_ms;
         bool awaited, stalled;
         char title[HF_POSTGRESQL_TITLE_MAX];
     } of[HF_MEMBERS_MAX];
 };
 
-/* Call before the shutdown. Takes half a second if a replica has stalled. */
+/* Call before the shutdown. Takes half a second if a replica lags. */
 void hf_postgresql_list_senders(const struct hf_driver_request *request, struct hf_connection *own,
                                 struct hf_senders *ret);
 /* Call repeatedly during the shutdown. since_ms: the server has waited for them since then. */

@@ -1,8 +1,8 @@
 /*
- * copy_senders.c - keeps an unresponsive replica from blocking the shutdown of its primary.
+ * copy_senders.c - keeps a slow or frozen replica from blocking the shutdown of its primary.
  *
- * PostgreSQL waits until every connected replica has confirmed the last record. A replica that has
- * already stalled is disconnected at once, unless the commit rule needs it. Any other is
+ * PostgreSQL waits until every connected replica has confirmed the last record. A replica that is
+ * more than 0.5 s behind is disconnected at once, unless the commit rule needs it. Any other is
  * disconnected when its WAL sender has sent nothing for 5 s. The server accepts no session by then,
  * so the position comes from the sender's process title.
  */
@@ -17,11 +17,11 @@
 #define STALLED_MS 500U
 #define SHUTDOWN_MS 5000U
 
-enum { PID, CONFIRMED, BEHIND, AWAITED, FACTS };
+enum { PID, CONFIRMED, DUE, AWAITED, FACTS };
 
 static const char question[] =
-    "SELECT concat_ws(' ', pid, coalesce((write_lsn - '0/0') + (flush_lsn - '0/0'), 0), "
-    "(flush_lsn >= pg_current_wal_flush_lsn() IS NOT TRUE)::int, (sync_priority > 0)::int) "
+    "SELECT concat_ws(' ', pid, coalesce(flush_lsn - '0/0', 0), "
+    "pg_current_wal_flush_lsn() - '0/0', (sync_priority > 0)::int) "
     "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
     "WHERE slot_name ~ '^" HF_COPY_PREFIX "[0-9]+_'";
 
@@ -38,21 +38,22 @@ static bool read_senders(struct hf_connection *own, struct hf_senders *ret)
         if (hf_pace_numbers(strsep(&rest, "\n"), facts, FACTS))
             ret->of[ret->count++] = (struct hf_sender){.pid = (pid_t)facts[PID],
                                                        .confirmed = facts[CONFIRMED],
-                                                       .stalled = facts[BEHIND],
+                                                       .due = facts[DUE],
+                                                       .stalled = true,
                                                        .awaited = facts[AWAITED]};
     }
     return answered;
 }
 
-/* Returns whether any sender is still stalled. */
+/* Returns whether any sender still lacks the WAL that was flushed at the first check. */
 static bool compare(struct hf_senders *senders, const struct hf_senders *now)
 {
     bool any = false;
     for (struct hf_sender *one = senders->of; one < senders->of + senders->count; one++) {
-        bool same = false;
+        bool behind = false;
         for (unsigned n = 0; n < now->count; n++)
-            same |= now->of[n].pid == one->pid && now->of[n].confirmed == one->confirmed;
-        one->stalled &= same;
+            behind |= now->of[n].pid == one->pid && now->of[n].confirmed < one->due;
+        one->stalled &= behind;
         any |= one->stalled;
     }
     return any;
