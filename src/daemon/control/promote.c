@@ -373,7 +373,7 @@ static json_t *promote(struct hf_copy_ask *ask)
         return promote_primary(ask);
     if (hf_is_group(ask->state, ask->leader) && !ask->lead->copy.term)
         return adopt(ask);
-    if (!hf_copy_has_data(ask->state, ask->i))
+    if (serves ? !copy->made : !hf_copy_has_data(ask->state, ask->i))
         return hf_ask_refuse(ask, HF_REASON_COPY_NOT_MADE, ask->i);
     if (serves && member)
         return switch_to_member(ask);
