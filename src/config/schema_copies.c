@@ -23,7 +23,7 @@ const struct hf_key hf_copies_keys[] = {
      .kind = HF_KIND_NUMBER,
      COPIES(required),
      .unset = "0",
-     .varies = "1 for replicated storage with three or more synchronous members, otherwise 0",
+     .varies = "1 with three or more synchronous members, else 0",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
@@ -34,8 +34,7 @@ const struct hf_key hf_copies_keys[] = {
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),
      .unset = "1",
-     .varies =
-         "2 for replicated storage with three or more synchronous, promotable members, otherwise 1",
+     .varies = "2 with three or more synchronous, promotable members, else 1",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
