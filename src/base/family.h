@@ -64,6 +64,15 @@ enum hf_copy_data {
                                                  */
 #define HF_SAID_INTERRUPTED (UINT64_C(1) << 30) /* set by the core: HF_SAID_IN_FORCE has lapsed */
 #define HF_SAID_LAGS(k) (UINT64_C(1) << (44 + (k))) /* it makes progress, but does not keep up */
+/* Replicated storage. The replica is attached, and its primary answered within HF_CONTACT_MS. */
+#define HF_SAID_PRIMARY_ANSWERS (UINT64_C(1) << 52)
+/* Replicated storage. As far as this replica can see, its primary has been unable to serve commits
+ * for HF_STALL_MS, while the replica's own server and disk worked. */
+#define HF_SAID_PRIMARY_STALLED (UINT64_C(1) << 53)
+/* Replicated storage. The primary heard from this attached replica within HF_CONTACT_MS. */
+#define HF_SAID_ATTACHED(k) (UINT64_C(1) << (54 + (k)))
+#define HF_CONTACT_MS 800u
+#define HF_STALL_MS 5000u
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
  */
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)

@@ -370,7 +370,9 @@
       "the member replicates from %i if that has all its commits; otherwise its data is retained") \
     X(REQUESTED_FAILOVER, "requested-failover", "an administrator forced a failover")              \
     X(NEVER_PROMOTED, "never-promoted",                                                            \
-      "the member of %i on %n is configured as delayed or never promoted")
+      "the member of %i on %n is configured as delayed or never promoted")                         \
+    X(PRIMARY_STALLED, "primary-stalled",                                                          \
+      "the replicas found that the primary on %n could not serve commits")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,
