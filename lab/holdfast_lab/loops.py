@@ -27,6 +27,7 @@ SECTOR = 512                               # the least size there is; 0 means "a
 ATTEMPTS = 100
 LOOP_MAJOR = 7
 EXT4_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 
 
 @contextmanager
@@ -69,6 +70,15 @@ def vanish(number, limit=SECTOR):
         fcntl.ioctl(device, SET_STATUS64, bytes(status))
 
 
+def thaw(fd: int) -> None:
+    """Thaws the file system of an open directory, if it is frozen."""
+    try:
+        fcntl.ioctl(fd, FITHAW)
+    except OSError as error:
+        if error.errno != errno.EINVAL:
+            raise
+
+
 @contextmanager
 def shutting_down(pid: int, numbers: list[int]) -> Iterator[None]:
     """Afterwards shuts down the ext4 file systems that the process has mounted from these devices.
@@ -91,6 +101,7 @@ def shutting_down(pid: int, numbers: list[int]) -> Iterator[None]:
         yield
         for fd in roots.values():
             fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
+            thaw(fd)        # a process that waits for a frozen file system cannot die
 
 
 def detach(number):

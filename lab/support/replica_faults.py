@@ -4,7 +4,6 @@ import fcntl
 import os
 import select
 import struct
-import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
@@ -15,6 +14,7 @@ from typing import Any
 import psycopg2  # type: ignore[import]
 
 from . import database
+from .faults import filtered, repeated
 from .replicated import DEADLINE_S
 from holdfast_lab import Lab, network, places, wait_until
 
@@ -27,22 +27,6 @@ IFF_TAP_NO_PI = 0x1002
 def _in_network(lab: Lab, function: Callable[[], Any]) -> Any:
     with ThreadPoolExecutor(1, initializer=network.enter, initargs=(lab.name,)) as pool:
         return pool.submit(function).result()
-
-
-@contextmanager
-def _repeated(step: Callable[[], object]) -> Iterator[None]:
-    stop = threading.Event()
-
-    def repeat() -> None:
-        while not stop.is_set():
-            step()
-    with ThreadPoolExecutor(1) as pool:
-        running = pool.submit(repeat)
-        try:
-            yield
-        finally:
-            stop.set()
-            running.result()
 
 
 def receiver(lab: Lab, node: str) -> str:
@@ -65,19 +49,8 @@ def frozen(lab: Lab, node: str) -> Iterator[None]:
 def slow(lab: Lab, node: str, pause_s: float = 0.4) -> Iterator[None]:
     """The WAL receiver runs for only 20 ms between pauses."""
     pid = receiver(lab, node)
-    with _repeated(lambda: lab[node].run(f"kill -STOP {pid}; sleep {pause_s}; kill -CONT {pid}; sleep 0.02")):
+    with repeated(lambda: lab[node].run(f"kill -STOP {pid}; sleep {pause_s}; kill -CONT {pid}; sleep 0.02")):
         yield
-
-
-@contextmanager
-def filtered(lab: Lab, node: str, rule: str) -> Iterator[None]:
-    """Applies an nftables rule to the packets that a node receives."""
-    lab[node].run(["nft", "add table inet fault; add chain inet fault input { type filter hook input priority 0; }; "
-                          f"add rule inet fault input {rule}"])
-    try:
-        yield
-    finally:
-        lab[node].run(["nft", "delete table inet fault"])
 
 
 @contextmanager
@@ -130,7 +103,7 @@ def distant(lab: Lab, node: str, round_trip_s: float = 0.04) -> Iterator[None]:
             fcntl.ioctl(taps[-1], TUNSETIFF, struct.pack("16sH22x", name, IFF_TAP_NO_PI))
         ip("link add distant up type bridge", "link set near up master public", "link set far up master distant")
         stack.callback(ip, "link delete distant")
-        stack.enter_context(_repeated(relay))
+        stack.enter_context(repeated(relay))
         ip(f"link set {port} master distant")
         stack.callback(ip, "link set near nomaster", f"link set {port} master public")
         yield
