@@ -1,10 +1,10 @@
 /*
  * check_fence.c - I7 and I8.
  *
- * I7: a node that lost quorum serves nothing after the promised time. I8: no engine starts on a
- * node while another one's engine could still write.
+ * I7: a node that lost quorum serves nothing after the promised time, except in failsafe mode. I8:
+ * no engine starts on a node while another one's engine could still write.
  */
-#include "world.h"
+#include "family.h"
 
 #define MARGIN_US (3 * SIM_S)
 
@@ -66,7 +66,7 @@ void sim_check_i7(struct sim_world *world)
         for (uint16_t i = 0; i < world->instance_end; i++) {
             struct sim_real *real = &node->real[i];
             /* A step that hangs is not the core's: what it can do then is the watchdog's part. */
-            if (hangs(node, i)) {
+            if (hangs(node, i) || sim_may_outlive_quorum(world, n, i)) {
                 real->stuck_us = world->now;
                 continue;
             }

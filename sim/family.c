@@ -60,7 +60,7 @@ bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i)
 static bool writes(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     return sim_server_runs(world, n, i) && sim_disk_works(world, n, i) &&
-           sim_disk_may_write(&world->disk[i], n);
+           sim_disk_may_write(&world->disk[i], n) && !world->family->member[i].hung;
 }
 
 static bool has_root_address(const struct sim_world *world, uint8_t n, uint16_t i)
@@ -79,8 +79,9 @@ static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t
 {
     uint16_t i = *ret_member = world->family->server[n][copy].source;
     uint8_t m = (uint8_t)(i - 1);
-    bool reaches = i && !world->family->member[copy].cut && world->link[n][m] &&
-                   world->link[m][n] && has_network(world, n) && has_network(world, m);
+    bool reaches = i && !world->family->member[copy].cut && !world->family->member[i].blocked &&
+                   (world->family->own_network || (world->link[n][m] && world->link[m][n])) &&
+                   has_network(world, n) && has_network(world, m);
     return reaches && sim_server_runs(world, m, i) ? m : (uint8_t)HF_NODE_NONE;
 }
 
@@ -104,6 +105,17 @@ uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy, u
     bool serves =
         found != HF_NODE_NONE && *ret_member != copy && sim_server_runs(world, found, *ret_member);
     return serves ? found : (uint8_t)HF_NODE_NONE;
+}
+
+bool sim_may_outlive_quorum(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    uint16_t of = 0;
+    if (!sim_is_member(world, i) || !world->family->replicated)
+        return false;
+    const struct sim_server *server = &world->family->server[n][i];
+    if (server->role == HF_COPY_PRIMARY)
+        return server->connected && server->term == world->family->term;
+    return sim_source_of(world, n, i, &of) != HF_NODE_NONE;
 }
 
 static void follow(struct sim_world *world, uint8_t n, uint16_t i)

@@ -28,6 +28,8 @@ struct sim_member {
     bool gone;          /* its array is */
     uint64_t errors_us; /* commands hang until then */
     bool cut;           /* its server reaches no other one */
+    bool blocked;       /* no other server reaches its port */
+    bool hung;          /* its log writes hang, and no local check notices */
     bool slow;          /* it gets rows seldom */
     bool log_gone;      /* its source has thrown away what it needs */
     bool no_replay;     /* it receives rows, and cannot apply them */
@@ -51,6 +53,7 @@ struct sim_server {
     uint64_t said;
     uint64_t position; /* last reported in a switchover */
     uint64_t kept_up_us[HF_MEMBERS_MAX];
+    uint64_t served_us;             /* replica: when it last had no reason to blame its primary */
     struct hf_copy_step main, side; /* of the steps under way */
     uint64_t edition;
     uint8_t data;
@@ -63,6 +66,7 @@ struct sim_server {
 struct sim_family {
     unsigned count;
     bool replicated, taken_offline, reconfigured, patching;
+    bool own_network; /* replication does not use the links of the cluster */
     bool has_history; /* the cluster began with format 4 */
     bool unproved;    /* a promotion or a new member had no proof, so data may be retained */
     bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
@@ -93,6 +97,8 @@ bool sim_is_member(const struct sim_world *world, uint16_t instance);
 uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy,
                       uint16_t *ret_member);
 bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i);
+/* Whether the server still replicates with the latest primary, so that I7 does not apply. */
+bool sim_may_outlive_quorum(const struct sim_world *world, uint8_t n, uint16_t i);
 void sim_family_work(struct sim_world *world);
 void sim_family_tick(struct sim_world *world);
 /* The array of the primary forgets its last rows; nothing of it runs. */

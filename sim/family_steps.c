@@ -88,6 +88,7 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     server->told_slack = action->copy.slack;
     server->next_source = source_at(world, n, action->instance);
     server->said = UINT32_MAX;
+    server->served_us = world->now;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         server->kept_up_us[k] = world->now;
     if (action->copy.role == HF_COPY_FOLLOWS && server->role == HF_COPY_PRIMARY &&
@@ -327,6 +328,8 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     uint64_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
     enforce(world, server, server->told, server->told_slack);
     said |= family->primary_says;
+    /* The replicas are not behind a log that does not get flushed. */
+    bool stalled = family->replicated && (family->member[i].hung || !sim_disk_works(world, n, i));
     uint16_t members[HF_MEMBERS_MAX];
     unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
     for (unsigned k = 0; k < count; k++) {
@@ -334,8 +337,10 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
         uint32_t has = sim_log_rows(&family->member[slot].log);
         bool streams = server->connected >> slot & 1, awaited = server->awaited >> slot & 1;
         bool progresses = family->replicated && family->member[slot].slow && slot % 2;
-        if ((!server->pending && !server->slack) || (streams && has >= rows))
+        if ((!server->pending && !server->slack) || (streams && has >= rows) || stalled)
             server->kept_up_us[k] = world->now;
+        if (streams && family->replicated)
+            said |= HF_SAID_ATTACHED(k);
         if (streams && has + 5 >= rows)
             said |= HF_SAID_NEAR(k);
         if (awaited && ((streams && has == rows) ||
@@ -363,6 +368,20 @@ static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
     if (copy->no_replay)
         return HF_SAID_NO_REPLAY;
     return copy->log_gone ? HF_SAID_LOG_GONE : 0;
+}
+
+static uint64_t of_source(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_server *server = &family->server[n][i];
+    uint16_t of = 0;
+    uint8_t m = sim_source_of(world, n, i, &of);
+    bool answers = m != HF_NODE_NONE && family->server[m][of].role == HF_COPY_PRIMARY;
+    if (!server->source || family->member[i].hung || !sim_disk_works(world, n, i) ||
+        (answers && !family->member[of].hung && sim_disk_works(world, m, of)))
+        server->served_us = world->now;
+    return (answers && family->server[m][of].connected >> i & 1 ? HF_SAID_PRIMARY_ANSWERS : 0) |
+           (world->now > server->served_us + HF_STALL_MS * SIM_MS ? HF_SAID_PRIMARY_STALLED : 0);
 }
 
 static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint64_t said,
@@ -402,6 +421,8 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     server->source = server->next_source;
     uint64_t said =
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
+    if (world->family->replicated && server->role != HF_COPY_PRIMARY)
+        said |= of_source(world, n, i);
     if (world->family->replicated && server->role == HF_COPY_PRIMARY &&
         core->local[i].copy.role == HF_COPY_FOLLOWS)
         said = HF_SAID_FORKED;

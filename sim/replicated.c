@@ -121,7 +121,7 @@ void sim_replicated_heal(struct sim_world *world)
     sim_heal(world);
     for (uint16_t i = 0; i < (uint16_t)world->family->count; i++) {
         struct sim_member *member = &world->family->member[i];
-        member->cut = member->slow = member->gone = false;
+        member->cut = member->slow = member->gone = member->blocked = member->hung = false;
     }
 }
 

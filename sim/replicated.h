@@ -77,7 +77,7 @@ unsigned sim_replicated_hunt(struct sim_world *world, unsigned seeds);
 /* replicated_stories.c: the stories, then seeds; returns how many went wrong. */
 unsigned sim_replicated_stories(struct sim_world *world);
 
-/* replicated_quorum.c; the last entry has no name. */
-extern const struct sim_story sim_quorum_stories[];
+/* replicated_quorum.c and replicated_partial.c; the last entry has no name. */
+extern const struct sim_story sim_quorum_stories[], sim_partial_stories[];
 
 #endif

@@ -130,7 +130,9 @@ static void inject(struct sim_world *world, const struct sim_fault *fault, bool 
     }
     sim_trace(world, "FAULT %u of member %u %s", fault->kind - DISK, i, begins ? "begins" : "ends");
     member->gone = fault->kind == DISK ? begins : member->gone;
-    member->cut = fault->kind == CUT ? begins : member->cut;
+    bool *const breaks[] = {&member->cut, &member->cut, &member->blocked, &member->hung};
+    if (fault->kind == CUT)
+        *breaks[fault->b >> 20 & 3] = begins;
     member->slow = fault->kind == LAGS ? begins : member->slow;
     if (fault->kind >= COMMAND)
         sim_replicated_command(world, (enum sim_command)(fault->kind - COMMAND), i, fault->b,
@@ -318,6 +320,7 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
         schedule(world, run, f, at);
     }
     bool forced = sim_chance(&rng, 40) && run->layout.nodes > 2;
+    world->family->own_network = seed % 5 == 1 && !forced;
     rng.state += branch * 0x9fb21c651e98df25ULL;
     for (unsigned f = 0; branch && f < BRANCH_FAULTS; f++) {
         run->fault[SIM_FAMILY_FAULTS + f] = draw_fault(&rng, UINT64_MAX);

@@ -5,17 +5,6 @@
 #include "core/replication/rule.h"
 #include "replicated_story.h"
 
-/* I15: as with unmanaged servers, commits continue while either replica works. */
-static void expect_no_pause(struct sim_world *world, uint64_t ms)
-{
-    for (; ms >= 500; ms -= 500) {
-        uint64_t commits = world->family->commits;
-        pass(world, 500);
-        if (world->family->commits == commits)
-            sim_violation(world, "I15: commits paused although a replica was working");
-    }
-}
-
 static void replicas_fail_in_turn(struct sim_world *world, unsigned variant)
 {
     for (uint8_t i = 2; i <= 3; i++) {
@@ -131,7 +120,7 @@ static void failover_is_forced(struct sim_world *world, unsigned variant)
         lag_behind(world, variant);
     world->family->member[2].cut = world->family->member[3].cut = true;
     bool level = sim_log_within(&world->family->member[2].log, &world->family->member[3].log);
-    pass(world, 20000);
+    pass(world, 4000);
     ask(world, HF_VERB_FAILOVER, 3, HF_NODE_NONE);
     pass(world, 500);
     world->family->member[2].cut = world->family->member[3].cut = false;

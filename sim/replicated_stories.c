@@ -78,7 +78,9 @@ static void election_forgotten(struct sim_world *world, unsigned variant)
 static void daemon_returns(struct sim_world *world, unsigned variant)
 {
     sim_daemon_kill(world, 0);
-    (void)serves_after(world, 7000 + 100 * variant);
+    expect_no_pause(world, 7000);
+    ask(world, HF_VERB_FAILOVER, 0, HF_NODE_NONE);
+    (void)serves_after(world, 2000 + 100 * variant);
     sim_daemon_start(world, 0);
     pass(world, 5000);
 }
@@ -255,8 +257,8 @@ static bool regressions_pass(struct sim_world *world)
 unsigned sim_replicated_stories(struct sim_world *world)
 {
     sim_saved_forget(world);
-    bool passed = all_pass(world, stories) && all_pass(world, sim_quorum_stories) &&
-                  regressions_pass(world) &&
+    bool passed = all_pass(world, sim_partial_stories) && all_pass(world, stories) &&
+                  all_pass(world, sim_quorum_stories) && regressions_pass(world) &&
                   !sim_replicated_hunt(world, world->hunting ? 20000 : 1024);
     sim_saved_forget(world);
     return !passed;

@@ -30,6 +30,17 @@ static inline uint16_t serves_after(struct sim_world *world, uint64_t ms)
     return hf_copy_leader(sim_state_of(world), 0);
 }
 
+/* I15: as with unmanaged servers, commits continue while either replica works. */
+static inline void expect_no_pause(struct sim_world *world, uint64_t ms)
+{
+    for (; ms >= 500; ms -= 500) {
+        uint64_t commits = world->family->commits;
+        pass(world, 500);
+        if (world->family->commits == commits)
+            sim_violation(world, "I15: commits paused although a replica was working");
+    }
+}
+
 static inline void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t node)
 {
     uint8_t n = sim_member(world);

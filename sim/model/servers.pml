@@ -100,6 +100,16 @@ inline acknowledge(p) {
     fi
 }
 
+/* failsafe.c: a primary may serve without quorum while the attached replicas meet its rule. */
+inline check_failsafe(p) {
+    set = server[p].followers & server[p].rule.replicas;
+    if
+    :: server[p].primary && set && (COUNT(set) >= server[p].rule.k || PLANTED(FAULT_ANY_REPLICA_PROVES)) ->
+        REQUIRE(failsafe_is_primary, p == newest || (variant && !PLANTED(FAULT_ANY_REPLICA_PROVES)))
+    :: else
+    fi
+}
+
 /* Resets what can have no further effect, so that equivalent states are stored once. */
 inline normalize(p) {
     if
@@ -121,6 +131,7 @@ inline finish_step() {
     EACH(i) { WHEN(!delays, server[i].flushed = server[i].log) }
     EACH(i) {
         for (c : 0 .. commits - 1) { WHEN(HAS(server[i].waiting & server[i].flushed, c), acknowledge(i)) }
+        check_failsafe(i);
         normalize(i)
     }
     WHEN(rule_seen, proved = proved | (THOSE(HAS_EARLIER) & LEADER.followers & awaited));

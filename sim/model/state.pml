@@ -13,7 +13,7 @@ hidden byte variant;        /* a planted fault or a goal; 0 = none */
 #define PLANTED(name) (variant == name)
 #define REACH(name, condition) goal_not_reached = !(variant == name && (condition)); assert(goal_not_reached)
 #define REQUIRE(property, condition) property = (condition); assert(property)
-hidden byte no_commit_lost, one_primary, within_slack, rewind_is_safe, goal_not_reached;
+hidden byte no_commit_lost, one_primary, within_slack, rewind_is_safe, failsafe_is_primary, goal_not_reached;
 
 /* Sets of members and sets of commits are bit masks. */
 #define MEMBERS 4

@@ -65,6 +65,13 @@
     X(MAINTENANCE_SUPERVISED, 0, "a server that is stopped in maintenance mode has failed")        \
     X(MAINTENANCE_UNFENCED, 0, "a server in maintenance mode keeps running without quorum")        \
     X(MANUAL_PRIMARY_TRUSTED, 0, "replicas of a manually started primary stay synchronized")       \
+    X(NO_FAILSAFE, 0, "a replicated primary stops when only Corosync has failed")                  \
+    X(FAILSAFE_UNPROVED, 0, "a primary without quorum serves after its replicas have left")        \
+    X(FAILSAFE_IN_MINORITY, 0, "a primary without quorum serves beside a separate majority")       \
+    X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
+    X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
+    X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
+    X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
     X(FULL_PRIMARY_KEPT, 0, "a primary with a full disk stays if its predecessor's was full too")  \
     X(RECOPY_WITHOUT_PRIMARY, 0, "recopy discards a replica after the primary's node was lost")    \
     X(SHUTDOWN_MOVE_CONTINUED, 0, "a cold start continues a move that the shutdown interrupted")   \

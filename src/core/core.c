@@ -22,6 +22,7 @@
 #include "core/node_set.h"
 #include "core/power.h"
 #include "core/remove.h"
+#include "core/replication/failsafe.h"
 #include "core/report.h"
 #include "core/request.h"
 #include "core/shot.h"
@@ -219,6 +220,9 @@ static void take(struct hf_core *core, const struct hf_event *event)
     case HF_EVENT_PATIENCE:
         hf_await_event(core, &event->patience);
         return;
+    case HF_EVENT_SHUTDOWN:
+        core->shutting_down = true;
+        return;
     case HF_EVENT_TYPES:
         return;
     }
@@ -389,6 +393,9 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .address_up = local->address_up,
         .engine_up = local->engine_up,
         .unclean = local->unclean,
+        .failsafe = core->quorum_lost_ms && local->phase == HF_ONLINE &&
+                    local->copy.proof_ms > core->quorum_lost_ms + HF_CONTACT_MS,
+        .replica = hf_failsafe_is_replica(core, instance),
         .patience_ms = local->patience_ms,
     };
 }
@@ -407,6 +414,11 @@ static bool may_serve(const struct hf_core *core, uint16_t i)
     bool unknown = core->state.spec.instances[i].name[0] && !local->inspected;
     if ((unknown || local->unseen) && HF_PLANTED(UNSEEN_FEEDS_WATCHDOG))
         return false;
+    if (hf_failsafe_is_replica(core, i))
+        return false;
+    /* Removing the address has also sent the kill, and no other node uses a member's data. */
+    if (!unknown && hf_spec_is_member(&core->state.spec.instances[i]))
+        return local->address_up || (local->engine_up && !local->kill);
     return unknown || local->engine_up || local->address_up || writes;
 }
 

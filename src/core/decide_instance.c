@@ -23,6 +23,7 @@
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/failsafe.h"
 
 #define STOP_MARGIN_MS 5000u /* beyond its stop timeout an owner is not waited for */
 
@@ -228,7 +229,7 @@ void hf_decide_instance(struct hf_core *core, uint16_t i, struct hf_proposal *pr
             hf_case_start(&v);
     } else if (hf_up_nodes(core) & hf_bit(owner)) {
         owner_up(&v);
-    } else if (hf_node_lost(core, owner)) {
+    } else if (hf_node_lost(core, owner) && !hf_failsafe_spares(core, i)) {
         hf_case_owner_lost(&v);
     }
 }

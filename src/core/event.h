@@ -38,6 +38,7 @@ enum hf_event_type {
     HF_EVENT_WITNESS,   /* of the state on the witness disk */
     HF_EVENT_LACKS,     /* what an instance would need on this node, and is not there */
     HF_EVENT_PATIENCE,  /* how long this node may stand still with an instance (patience.h) */
+    HF_EVENT_SHUTDOWN,  /* this node stops its replicas, and ends failsafe mode */
     HF_EVENT_TYPES
 };
 

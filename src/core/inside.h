@@ -27,8 +27,9 @@ struct hf_core {
     int32_t utc_offset_s; /* of local time; of the last event */
     uint64_t started_ms;
     uint64_t next_id;
-    uint16_t too_new; /* a format that is in use and that this daemon does not speak: it halts */
-    bool halted;      /* and said so */
+    uint16_t too_new;   /* a format that is in use and that this daemon does not speak: it halts */
+    bool halted;        /* and said so */
+    bool shutting_down; /* HF_EVENT_SHUTDOWN */
 
     struct hf_state state;
 

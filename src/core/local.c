@@ -21,6 +21,7 @@
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/path.h"
+#include "core/replication/failsafe.h"
 #include "core/replication/local.h"
 #include "core/size.h"
 
@@ -124,17 +125,21 @@ uint64_t hf_local_duty_starts(const struct hf_core *core)
     return core->quorum_lost_ms + core->state.spec.cluster.quorum_loss_stop_ms / 2;
 }
 
-static bool duty_to_stop(struct hf_core *core, struct hf_local *local)
+static bool duty_to_stop(struct hf_core *core, uint16_t i)
 {
+    struct hf_local *local = &core->local[i];
     uint32_t limit = core->state.spec.cluster.quorum_loss_stop_ms;
     if (!core->quorum_lost_ms || !hf_local_holds(local) || HF_PLANTED(SERVE_WITHOUT_QUORUM))
         return false;
-    if (core->now_ms < hf_local_duty_starts(core)) {
-        hf_wake_at(core, hf_local_duty_starts(core));
+    uint64_t since = hf_failsafe_unproved_since(core, i);
+    if (since == UINT64_MAX)
+        return false;
+    if (core->now_ms < since + limit / 2) {
+        hf_wake_at(core, since + limit / 2);
         return false;
     }
-    local->stop_by_ms = core->quorum_lost_ms + limit;
-    uint64_t kill_at = core->quorum_lost_ms + limit * 3ull / 4;
+    local->stop_by_ms = since + limit;
+    uint64_t kill_at = since + limit * 3ull / 4;
     if (core->now_ms >= kill_at)
         local->kill = true;
     else
@@ -148,7 +153,7 @@ static enum want want_of(struct hf_core *core, uint16_t i)
     const struct hf_instance_state *state = &core->state.instances[i];
     if (local->fenced)
         return WANT_CLEAR;
-    if (!(HF_PLANTED(MAINTENANCE_UNFENCED) && state->maintenance) && duty_to_stop(core, local))
+    if (!(HF_PLANTED(MAINTENANCE_UNFENCED) && state->maintenance) && duty_to_stop(core, i))
         return WANT_DUTY;
     if (!core->synced_self)
         return WANT_HOLD;
@@ -167,6 +172,8 @@ static enum want want_of(struct hf_core *core, uint16_t i)
         return hf_local_holds_disk(local) || local->phase != HF_OFFLINE ? WANT_CLEAR : WANT_HOLD;
     if (state->goal == HF_GOAL_STOP)
         return WANT_STOP;
+    if (core->shutting_down && hf_failsafe_is_replica(core, i))
+        return idle ? WANT_HOLD : WANT_STOP;
     /* What it began early was decided, perhaps while it was away: then only a snapshot tells. */
     if (local->early.generation == state->generation)
         local->ordered = state->generation;

@@ -96,6 +96,7 @@ struct hf_local_copy {
     uint64_t forced_epoch; /* of the root: in it a person has done without a majority */
     uint64_t switchover;   /* turn_order of the switchover that position belongs to; 0 = none */
     uint64_t position;     /* see hf_report.copy_position */
+    uint64_t proof_ms;     /* until then it was allowed to run without quorum (failsafe.c) */
     bool source_fails, source_gone, former_back;
 };
 
@@ -106,6 +107,7 @@ struct hf_gave_way {
     bool unverifiable;              /* an older daemon, or the engine, cannot report positions */
     bool waiting;
     uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
+    uint64_t contact_ms;        /* until then the member replicated without its node (failsafe.c) */
 };
 
 struct hf_local {

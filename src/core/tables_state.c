@@ -98,6 +98,8 @@ static const struct hf_field instance_rows[] = {
     HF_U64_SINCE(4, I, 163, copy.history.position),
     HF_BOOL_SINCE(4, I, 164, copy.history.unproved),
     HF_BOOL_SINCE(4, I, 165, copy.history.had_data),
+    HF_U64_SINCE(4, I, 166, copy.backoff.since_ms),
+    HF_U32_SINCE(4, I, 167, copy.backoff.delay_ms),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

@@ -147,6 +147,7 @@ static void put_body(struct hf_writer_buf *out, const struct hf_event *event)
 {
     switch ((enum hf_event_type)event->type) {
     case HF_EVENT_TICK:
+    case HF_EVENT_SHUTDOWN:
     case HF_EVENT_GROUP_UP:
     case HF_EVENT_GROUP_DOWN:
     case HF_EVENT_TYPES:
@@ -228,6 +229,7 @@ static bool get_body(struct hf_reader_buf *in, struct hf_event *event)
 {
     switch ((enum hf_event_type)event->type) {
     case HF_EVENT_TICK:
+    case HF_EVENT_SHUTDOWN:
     case HF_EVENT_GROUP_UP:
     case HF_EVENT_GROUP_DOWN:
         return true;

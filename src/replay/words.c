@@ -171,6 +171,9 @@ static bool add_event(struct hf_strbuf *out, const struct hf_event *event,
     case HF_EVENT_TICK:
         hf_strbuf_add(out, "timer tick");
         return false;
+    case HF_EVENT_SHUTDOWN:
+        hf_strbuf_add(out, "this node is shutting down");
+        return true;
     case HF_EVENT_GROUP_UP:
         hf_strbuf_add(out, "corosync: connected");
         return true;

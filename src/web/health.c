@@ -138,7 +138,7 @@ static int of_instance(const struct hf_web_route *route, const json_t *instances
     }
     (void)json_object_set_new(*body, "instance", json_string(name));
     (void)json_object_update(*body, one);
-    return up && passes(route, one) ? 200 : 503;
+    return (up || hf_json_bool(one, "failsafe")) && passes(route, one) ? 200 : 503;
 }
 
 int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_t **ret_body)

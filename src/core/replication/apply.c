@@ -3,9 +3,13 @@
 
 #include <string.h>
 
+#include "base/planted.h"
 #include "core/hash.h"
 #include "core/replication/history.h"
 #include "core/replication/rule.h"
+
+#define RELAPSE_MS 20000U /* a failure within this time after the delay doubles it */
+#define BACKOFF_FACTOR_MAX 32U
 
 void hf_update_want(const struct hf_group_update *g, struct hf_instance_state *instance,
                     bool wanted)
@@ -59,6 +63,19 @@ void hf_update_empty_set(const struct hf_group_update *g)
 {
     for (unsigned k = 0; k < g->count; k++)
         hf_update_stand(g, &g->state->instances[g->members[k]].copy, HF_STAND_OUT);
+}
+
+void hf_update_backoff(const struct hf_group_update *g, struct hf_backoff *backoff,
+                       uint32_t first_ms)
+{
+    if (g->state->format < HF_FORMAT_FOURTH)
+        return;
+    if (!backoff->delay_ms || g->wall_ms > backoff->since_ms + backoff->delay_ms + RELAPSE_MS ||
+        HF_PLANTED(NO_BACKOFF))
+        backoff->delay_ms = first_ms;
+    else if (backoff->delay_ms < first_ms * BACKOFF_FACTOR_MAX)
+        backoff->delay_ms *= 2;
+    backoff->since_ms = g->wall_ms;
 }
 
 /* ---- The commit rule ---- */
@@ -159,6 +176,8 @@ static bool apply(const struct hf_group_update *g)
         if (g->change->number >= HF_STANDS)
             return false;
         change_stand(g, (uint8_t)g->change->number);
+        if (g->change->flags & HF_FLAG_ON)
+            hf_update_backoff(g, &copy->backoff, HF_REPLICA_BACKOFF_MS);
         return true;
     case HF_COPY_GIVE_WAY:
         return hf_update_give_way(g);

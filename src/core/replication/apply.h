@@ -24,6 +24,8 @@ void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state 
                       enum hf_copy_data data);
 void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *instance);
 /* Only for a moment without a primary, when no commit can be acknowledged. */
+void hf_update_backoff(const struct hf_group_update *g, struct hf_backoff *backoff,
+                       uint32_t first_ms);
 void hf_update_empty_set(const struct hf_group_update *g);
 
 /* apply_promotion.c. Those that return a value return false for an invalid change. */

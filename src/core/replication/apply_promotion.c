@@ -150,6 +150,8 @@ bool hf_update_vacate(const struct hf_group_update *g)
     hf_update_stand(g, &g->one->copy, HF_STAND_SAFE);
     g->one->copy.proof = HF_PROOF_LAPSED;
     g->root->term++;
+    if (g->change->reason.code == HF_REASON_PRIMARY_STALLED)
+        hf_update_backoff(g, &g->root->backoff, HF_STALL_BACKOFF_MS);
     if (g->change->flags & HF_FLAG_ON && g->change->number < HF_INSTANCES_MAX) {
         g->root->asked = true;
         g->root->successor = (uint16_t)g->change->number;

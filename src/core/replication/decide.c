@@ -274,7 +274,9 @@ static bool decide_replicated(const struct hf_replication *g)
         if (stop_member(g, i) || (serves && decide_on_data(g, k)))
             return true;
     }
-    return serves && (hf_decide_sync_set(g) || hf_decide_switchover(g));
+    /* A stalled primary must keep the voters that are about to replace it. */
+    return serves && !g->core->gave_way[g->members[0]].waiting &&
+           (hf_decide_sync_set(g) || hf_decide_switchover(g));
 }
 
 /* In maintenance mode, an administrator can start a primary that does not wait for replicas. That

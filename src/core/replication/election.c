@@ -73,10 +73,11 @@ struct ballot {
     bool straggles, starting, absent; /* of the voters that have not detached */
 };
 
-/* A primary that an administrator has deposed takes part only if the others do not succeed. */
+/* A primary that was deposed while it ran takes part only if the others do not succeed. */
 static bool is_excluded(const struct hf_replication *g, uint16_t i)
 {
-    return i == g->leader && g->root->asked &&
+    bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
+    return i == g->leader && (g->root->asked || stalled) &&
            !hf_replication_elapsed(g, g->lead->copy.since_ms, ABSENT_MS);
 }
 

@@ -49,6 +49,15 @@ struct hf_data_history {
     bool had_data;     /* a pending rewind or rebuild may not have touched its database yet */
 };
 
+/* A delay that doubles while a failure recurs. Since format 4. */
+struct hf_backoff {
+    uint64_t since_ms; /* wall clock of the latest failure */
+    uint32_t delay_ms;
+};
+
+#define HF_REPLICA_BACKOFF_MS 3000U /* before a replica that failed is awaited again */
+#define HF_STALL_BACKOFF_MS 10000U  /* between two failovers from a stalled primary */
+
 struct hf_copy_state {
     uint8_t role, stand, turn, data;
     uint8_t proof;    /* enum hf_copy_proof; since format 3 */
@@ -60,6 +69,7 @@ struct hf_copy_state {
     bool forked;   /* a proved promotion shows that its extra commits were not acknowledged */
     bool disk_bad; /* its last failure was a disk failure */
     struct hf_data_history history;
+    struct hf_backoff backoff; /* of a replica's readmission; root: of the next stall failover */
     /* While a leader gives way. The root of a replicated instance has `asked` and `successor`
      * during a requested failover. */
     uint16_t successor;
@@ -79,7 +89,7 @@ struct hf_copy_state {
 
 /* The phase of HF_CHANGE_COPY. */
 enum hf_copy_change {
-    HF_COPY_STAND,    /* number = enum hf_copy_stand */
+    HF_COPY_STAND,    /* number = enum hf_copy_stand; flags on: the replica has failed */
     HF_COPY_GIVE_WAY, /* number = the leader's successor; flags: on (asked), planned, forced */
     HF_COPY_STAY,     /* the leader keeps its role after all */
     /* number = set that stays synchronized, and 8 bits higher the set that becomes `named`;

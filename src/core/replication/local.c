@@ -312,7 +312,9 @@ bool hf_local_copy_usurps(const struct hf_core *core, uint16_t i)
 bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
 {
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
-    bool deposed = hf_copy_is_replicated(&core->state, i) && hf_local_copy_usurps(core, i);
+    bool overdue = core->local[i].duty && core->local[i].kill;
+    bool deposed =
+        hf_copy_is_replicated(&core->state, i) && (overdue || hf_local_copy_usurps(core, i));
     return deposed || (copy->turn == HF_TURN_GIVES_WAY && !copy->planned);
 }
 

@@ -4,6 +4,7 @@ core_sources += files(
   'configuration.c',
   'decide.c',
   'election.c',
+  'failsafe.c',
   'group.c',
   'history.c',
   'local.c',

@@ -10,11 +10,11 @@
 #include "base/planted.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
+#include "core/membership.h"
 #include "core/replication/decide.h"
 
 #define NETWORK_MS 1500U /* the primary's node knows by then whether it has lost its network */
-#define REST_MS 3000U    /* before a replica that blocked commits can block them again */
-#define RETURN_MS 30000U /* before that replica displaces a working one of lower priority */
+#define RETURN_MS 30000U /* before a former voter displaces a working one of lower priority */
 #define SILENT_MS 5000U  /* before a running voter that blocks no commit is released */
 
 struct set {
@@ -76,11 +76,29 @@ static bool is_drained(const struct set *set, unsigned k)
     return set->g->replicated && owner != HF_NODE_NONE && set->state->nodes[owner].drained;
 }
 
+/* A replica in failsafe mode confirms commits but cannot vote, so others replace it if they can. */
+static bool yields_to_others(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    uint8_t owner = member(set, k)->owner;
+    unsigned able = 0;
+    if (!g->replicated || owner == HF_NODE_NONE || !hf_node_lost(g->core, owner))
+        return false;
+    for (unsigned other = 1; other < g->count; other++) {
+        bool keeps_up =
+            member(set, other)->copy.stand == HF_STAND_SAFE || set->said & HF_SAID_NEAR(other);
+        able += keeps_up && !(set->said & HF_SAID_SILENT(other)) && may_vote(set, other) &&
+                hf_member_runs(g->core, g->members[other]) && !cannot_replay(set, other);
+    }
+    return able && able >= g->spec->required;
+}
+
 static bool has_failed(const struct set *set, unsigned k)
 {
     if (set->g->replicated && set->said && member(set, k)->owner == HF_NODE_NONE)
         return true;
-    return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k);
+    return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k) ||
+           (set->said && yields_to_others(set, k));
 }
 
 static bool is_alive(const struct set *set, unsigned k)
@@ -146,6 +164,18 @@ static unsigned others_proved(const struct set *set, unsigned but)
 
 /* ---- Leaving ---- */
 
+/* If several running replicas lose contact together, the fault lies with the primary. */
+static bool is_unreachable(const struct hf_replication *g)
+{
+    unsigned running = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        if (hf_replica_observed(g, g->members[k]) & HF_SAID_PRIMARY_ANSWERS)
+            return false;
+        running += g->members[k] != g->leader && hf_member_runs(g->core, g->members[k]);
+    }
+    return running > 1 && g->core->state.format >= HF_FORMAT_FOURTH;
+}
+
 /* A primary that has lost its network finds its replicas silent, just when one has to take over. */
 static bool may_be_needed(const struct set *set, unsigned k)
 {
@@ -155,7 +185,8 @@ static bool may_be_needed(const struct set *set, unsigned k)
         return false;
     uint8_t own = g->core->network[g->lead->owner];
     return (own != HF_NETWORK_UNKNOWN && own < g->core->network[member(set, k)->owner]) ||
-           !hf_replication_waited(g, HF_WAIT_LAST_REPLICA, NETWORK_MS);
+           !hf_replication_waited(g, HF_WAIT_LAST_REPLICA,
+                                  NETWORK_MS + (is_unreachable(g) ? HF_STALL_MS : 0));
 }
 
 static bool is_surplus(const struct set *set, unsigned k)
@@ -199,7 +230,7 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
         return HF_REASON_NONE;
     if (is_drained(set, k))
         return HF_REASON_DRAINED;
-    if (member(set, k)->owner == HF_NODE_NONE)
+    if (member(set, k)->owner == HF_NODE_NONE || yields_to_others(set, k))
         return HF_REASON_COPY_SILENT;
     if (has_failed(set, k) && hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS))
         return HF_REASON_COPY_SILENT;
@@ -218,17 +249,29 @@ static bool has_rested(const struct set *set, unsigned k, uint32_t ms)
            hf_replication_elapsed(set->g, copy->since_ms, ms);
 }
 
+/* A replica that keeps failing stays out for longer each time, unless commits need it. */
+static bool is_flapping(const struct set *set, unsigned k)
+{
+    const struct hf_backoff *backoff = &member(set, k)->copy.backoff;
+    return backoff->delay_ms > HF_REPLICA_BACKOFF_MS && set->alive >= set->g->spec->required &&
+           set->alive + set->stand_ins_alive >= set->needed &&
+           !hf_replication_elapsed(set->g, backoff->since_ms, backoff->delay_ms);
+}
+
 static bool should_join(const struct set *set, unsigned k)
 {
     const struct hf_replication *g = set->g;
     const struct hf_instance_state *one = member(set, k);
     if (!(set->said & HF_SAID_NEAR(k)) || unfit(set, k) != HF_REASON_NONE || !one->copy.made ||
-        !one->wanted || one->phase != HF_ONLINE || cannot_replay(set, k) || is_drained(set, k))
+        !one->wanted || one->phase != HF_ONLINE || cannot_replay(set, k) || is_drained(set, k) ||
+        yields_to_others(set, k))
         return false;
     if (set->said & HF_SAID_LAGS(k))
         return false; /* it receives in time, but commits would also wait for its replay */
     if (!may_vote(set, k))
         return set->alive + set->stand_ins_alive < g->spec->required;
+    if (is_flapping(set, k))
+        return false;
     return set->alive < set->want_n ||
            (set->alive == set->want_n &&
             hf_member_outranks(g, g->members[k], g->members[set->lowest]) &&
@@ -266,6 +309,9 @@ static bool move(const struct set *set, unsigned k, enum hf_copy_stand to, enum 
     struct hf_change change =
         hf_replication_change(set->g->members[k], HF_COPY_STAND, code, set->g->leader);
     change.number = to;
+    if ((to == HF_STAND_LEAVING || to == HF_STAND_RELEASED) && has_failed(set, k) &&
+        set->state->format >= HF_FORMAT_FOURTH)
+        change.flags = HF_FLAG_ON;
     if (code == HF_REASON_DRAINED)
         change.reason.node = member(set, k)->owner;
     return hf_replication_propose(set->g, &change, false);
@@ -288,7 +334,7 @@ static bool decide_out(const struct set *set, unsigned k)
         return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
     if (fits_quorum(set, k) && voters_share_history(set))
         return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
-    return needs_another(set) && has_rested(set, k, REST_MS) &&
+    return needs_another(set) && has_rested(set, k, HF_REPLICA_BACKOFF_MS) &&
            move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
 }
 

@@ -4,6 +4,12 @@
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/replication/decide.h"
+#include "core/replication/failsafe.h"
+#include "core/tiebreak.h"
+
+#define CONFIRM_MS                                                                                 \
+    1000U /* for the replicas to withdraw a report after their network has returned */
+#define UNRESPONSIVE_LEVEL 2U /* the health.level from which an unresponsive server has failed */
 
 static bool is_voter(const struct hf_replication *g, uint16_t i)
 {
@@ -38,6 +44,45 @@ static enum hf_reason_code failure_of_running(const struct hf_replication *g)
     return HF_REASON_NONE;
 }
 
+/* If any voter still gets commits, the fault lies with the others. */
+static bool voters_see_stall(const struct hf_replication *g)
+{
+    unsigned running = 0, stalled = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (is_voter(g, i) && hf_member_runs(g->core, i)) {
+            running++;
+            stalled += (hf_replica_observed(g, i) & HF_SAID_PRIMARY_STALLED) != 0;
+        }
+    }
+    return stalled && (stalled == running || HF_PLANTED(ONE_OBSERVER_DEPOSES));
+}
+
+static bool is_stalled(const struct hf_replication *g)
+{
+    const struct hf_state *state = &g->core->state;
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    const struct hf_backoff *backoff = &g->root->backoff;
+    return state->format >= HF_FORMAT_FOURTH && g->lead->phase == HF_ONLINE &&
+           g->lead->goal == HF_GOAL_RUN &&
+           state->spec.instances[g->leader].health.level >= UNRESPONSIVE_LEVEL &&
+           voters_see_stall(g) && hf_group_can_record(g->core) && !HF_PLANTED(STALL_IGNORED) &&
+           hf_replication_waited(g, HF_WAIT_STALL,
+                                 CONFIRM_MS +
+                                     (cluster->patience_stated ? cluster->patience_ms : 0)) &&
+           hf_replication_elapsed(g, backoff->since_ms, backoff->delay_ms);
+}
+
+/* A primary in failsafe mode has served until its replicas lost contact. */
+static uint64_t lost_at(const struct hf_replication *g, uint8_t node)
+{
+    const struct hf_core *core = g->core;
+    uint64_t contact_ms = core->gave_way[g->leader].contact_ms;
+    if (contact_ms <= core->away[node].since_ms)
+        return core->away[node].wall_ms;
+    return core->wall_ms - (contact_ms < core->now_ms ? core->now_ms - contact_ms : 0);
+}
+
 /* After a clean stop, the data stamp proves that the primary's data is current. */
 static bool restarts_as_primary(const struct hf_replication *g, bool successor_runs)
 {
@@ -68,13 +113,17 @@ bool hf_decide_vacancy(const struct hf_replication *g)
     uint64_t noticed_ms = core->wall_ms;
     if (g->lead->owner == HF_NODE_NONE) {
         code = restarts_as_primary(g, runs) ? HF_REASON_NONE : HF_REASON_ELECTION;
-    } else if (hf_node_lost(core, node)) {
+    } else if (hf_node_lost(core, node) && !hf_failsafe_spares(core, g->leader)) {
         code = core->away[node].down ? HF_REASON_NODE_LOST : HF_REASON_DAEMON_LOST;
-        noticed_ms = core->away[node].wall_ms;
+        noticed_ms = lost_at(g, node);
     } else if (better_network && hf_network_worse(core, g->members[0], node)) {
         code = HF_REASON_NETWORK_LOST;
     } else if (runs) {
         code = failure_of_running(g);
+    }
+    if (code == HF_REASON_NONE && runs && is_stalled(g)) {
+        code = HF_REASON_PRIMARY_STALLED;
+        noticed_ms -= core->now_ms - core->gave_way[g->members[0]].wait_ms + HF_STALL_MS;
     }
     struct hf_change change = hf_replication_change(g->leader, HF_COPY_VACATE, code, g->members[0]);
     change.reason.node = node;

@@ -9,6 +9,7 @@ status_sources = files(
   'examined.c',
   'engines.c',
   'failover.c',
+  'failsafe.c',
   'fence.c',
   'fences.c',
   'health.c',

@@ -1,6 +1,6 @@
 /* serving.c - the little of status that balancers ask for many times a second. */
 #include "daemon/status/copies.h"
-#include "daemon/status/status.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -10,6 +10,8 @@ static bool serves(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     struct hf_local_view here;
+    if (hf_status_failsafe_here(input, i))
+        return true;
     if (!hf_status_current(input) || now->owner != input->self || hf_phase_of(now) != HF_ONLINE ||
         !input->local)
         return false;
@@ -40,7 +42,9 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     if (hf_is_group(state, named))
         (void)json_object_update_new(
             json,
-            json_pack("{s:b, s:b}", "replicated", true, "member_runs",
+            json_pack("{s:b, s:b, s:b}", "replicated", true, "failsafe",
+                      local != HF_INSTANCE_NONE && hf_status_failsafe_here(input, local),
+                      "member_runs",
                       local != HF_INSTANCE_NONE && state->instances[local].phase == HF_ONLINE));
     return json;
 }

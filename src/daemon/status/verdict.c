@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
@@ -96,7 +97,9 @@ static bool is_up(const struct hf_status_input *input, uint16_t i)
     /* Readers can stay on a synchronized member during a failover. */
     bool current = hf_is_member(input->state, i) && now->copy.stand == HF_STAND_SAFE &&
                    now->copy.proof == HF_PROOF_HOLDS;
-    return hf_status_current(input) && hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
+    if (!hf_status_current(input))
+        return hf_status_failsafe_here(input, i);
+    return hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
            !input->awaits_ms[now->owner] &&
            (now->copy.role != HF_COPY_FOLLOWS || current || hf_copies_streaming(input, i));
 }
@@ -120,6 +123,9 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
     memset(ret, 0, sizeof(*ret));
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
         ret->instances[i].available = state->spec.instances[i].name[0] && is_up(input, i);
+    for (uint16_t i = 0; i < state->instance_end; i++) /* a replica vouches for its primary */
+        if (ret->instances[i].available && !hf_status_current(input))
+            ret->instances[hf_copy_leader(state, i)].available = true;
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         const json_t *warning = json_array_get(warnings, at);
         enum hf_severity severity = hf_warning_severity(state, warning);

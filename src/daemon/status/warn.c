@@ -48,14 +48,14 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
     case HF_CORE_NO_GROUP:
         hf_warning_hint(hf_warning(list, HF_WARNING_NO_COROSYNC,
                                    "%s: corosync is not responding; this node is out of the "
-                                   "cluster and cannot run instances",
+                                   "cluster and cannot start instances",
                                    name),
                         "Run: systemctl status corosync; journalctl -u corosync -n 50");
         break;
     case HF_CORE_NO_QUORUM:
         hf_warning_hint(
             hf_warning(list, HF_WARNING_NO_QUORUM,
-                       "%s has no quorum: it has %u of %u votes, so it cannot run instances or "
+                       "%s has no quorum: it has %u of %u votes, so it cannot start instances or "
                        "make changes",
                        name, input->view.votes, input->view.expected),
             "Start more nodes or repair the network between them (check with `corosync-quorumtool "
@@ -449,6 +449,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
             hf_warn_stale(input, list, i);
             hf_warn_instance_notes(input, list, i);
         }
+        hf_warn_failsafe(input, list, i);
         hf_warn_unseen(input, list, i);
         warn_unclean(input, list, i);
     }

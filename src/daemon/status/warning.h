@@ -29,6 +29,10 @@ const json_t *hf_status_notes_of(const struct hf_status_input *input, uint8_t no
 void hf_warning_failure(const struct hf_status_input *input, uint16_t instance, uint8_t node,
                         json_t *warning);
 
+/* failsafe.c */
+bool hf_status_failsafe_here(const struct hf_status_input *input, uint16_t i);
+void hf_warn_failsafe(const struct hf_status_input *input, json_t *list, uint16_t i);
+
 /* lacks.c */
 void hf_warn_lacks(const struct hf_status_input *input, json_t *list, uint8_t node);
 

@@ -53,7 +53,7 @@ struct shutdown {
     bool ever_refused;
     bool unsafe;  /* the last request for an instance might not be on a majority of disks */
     bool exiting; /* waiting only for alerts to be sent */
-    bool waits_logged;
+    bool waits_logged, core_told;
     unsigned seconds, stalled_s, away_s, idle_s, unclean_s, member_s;
     uint64_t
         owned[(HF_INSTANCES_MAX + 63) / 64]; /* instances that were here when the shutdown began */
@@ -142,6 +142,23 @@ static void explain(struct shutdown *shutdown, const char *when)
                    shutdown->host->node.name);
 }
 
+static uint8_t who_needs_vote(const struct shutdown *shutdown);
+
+/* Whether this is a replica that the cluster has not released, and whose primary keeps serving. The
+ * replica outlives the daemon, or stops with the host. */
+static bool is_left_behind(const struct shutdown *shutdown, uint16_t i)
+{
+    const struct hf_state *state = state_of(shutdown);
+    const struct hf_instance_state *now = &state->instances[i];
+    if (now->owner != self_of(shutdown) || !hf_is_replica_member(state, i) ||
+        now->goal != HF_GOAL_RUN || !now->wanted || shutdown->stalled_s < MOVES_S ||
+        hf_copy_is_vacant(state, i))
+        return false;
+    uint8_t primary = state->instances[hf_copy_leader(state, i)].owner;
+    return primary != HF_NODE_NONE && !hf_report_stops(shutdown->host, primary) &&
+           who_needs_vote(shutdown) == HF_NODE_NONE;
+}
+
 enum held { HELD_NOTHING, HELD_UNCLEAN, HELD_SOMETHING };
 
 /* An instance that was not inspected might be here. With a hung disk, that never changes. */
@@ -154,6 +171,8 @@ static enum held held(const struct shutdown *shutdown)
         hf_core_local_view(shutdown->host->core, i, &view);
         bool unknown = state->spec.instances[i].name[0] && !view.inspected;
         bool here = view.engine_up || view.mounted || view.address_up || view.acquired;
+        if (view.phase == HF_ONLINE && !shutdown->host_stops && is_left_behind(shutdown, i))
+            continue;
         if (here && !view.unclean)
             return HELD_SOMETHING;
         if (here || unknown)
@@ -236,7 +255,7 @@ static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
     }
     if (leaves || !now->wanted)
         return false;
-    if (may_still_leave(shutdown, i))
+    if (may_still_leave(shutdown, i) || is_left_behind(shutdown, i))
         return false;
     if (recorded) {
         shutdown->stop_saved = HF_INSTANCE_NONE;
@@ -271,7 +290,8 @@ static bool is_moving(const struct shutdown *shutdown, bool arrives)
             &state->instances[hf_copy_is_replicated(state, i) ? hf_copy_leader(state, i) : i];
         bool starts = (next->owner != HF_NODE_NONE && next->phase != HF_ONLINE) ||
                       (hf_is_member(state, i) && next->copy.turn != HF_TURN_NONE);
-        if (now->owner == self_of(shutdown) || (arrives && owned && starts))
+        if ((now->owner == self_of(shutdown) && !is_left_behind(shutdown, i)) ||
+            (arrives && owned && starts))
             return true;
     }
     return false;
@@ -328,6 +348,20 @@ static bool is_finished(struct shutdown *shutdown)
     return !is_moving(shutdown, shutdown->idle_s < ARRIVES_S) && !vote_is_needed(shutdown);
 }
 
+/* No decision stops a member in failsafe mode, or a replica that is left behind. */
+static void stop_remaining(struct shutdown *shutdown)
+{
+    for (uint16_t i = 0; i < state_of(shutdown)->instance_end && !shutdown->core_told; i++) {
+        struct hf_local_view view;
+        hf_core_local_view(shutdown->host->core, i, &view);
+        shutdown->core_told = is_left_behind(shutdown, i)
+                                  ? shutdown->host_stops || view.phase != HF_ONLINE
+                                  : view.failsafe && shutdown->away_s > MOVES_S;
+        if (shutdown->core_told)
+            hf_host_submit(shutdown->host, &(struct hf_event){.type = HF_EVENT_SHUTDOWN});
+    }
+}
+
 static void hand_over(struct shutdown *shutdown)
 {
     bool member = is_member(shutdown);
@@ -336,6 +370,7 @@ static void hand_over(struct shutdown *shutdown)
         return;
     }
     drop_superseded(shutdown);
+    stop_remaining(shutdown);
     bool writing =
         shutdown->writes && shutdown->writing_s < WRITE_S && !HF_PLANTED(DRAIN_BEFORE_SAVED);
     if (member && (shutdown->busy || shutdown->refused || writing))

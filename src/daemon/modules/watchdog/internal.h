@@ -13,6 +13,7 @@ struct hf_last_boot {
     char path[HF_PATH_MAX];
     char note_path[HF_PATH_MAX];
     int note; /* socket to the process of note.h; negative = none */
+    int hang; /* the same for hang.h */
     char boot[BOOT_SIZE];
     char how[64];   /* how the last boot ended; "" = nothing to report */
     uint64_t up_ms; /* wall clock at boot */

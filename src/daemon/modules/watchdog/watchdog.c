@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/watchdog/hang.h"
 #include "daemon/modules/watchdog/internal.h"
 #include "driver/process/process.h"
 
@@ -37,14 +38,14 @@ static struct hf_watchdog device;
 static unsigned configured_s; /* UINT_MAX = not yet known */
 static uint64_t inherited_ms; /* the previous daemon's promise (hf_core_promise_ms), or 0 */
 
-/* An instance that has not been inspected yet counts too. */
+/* An instance that has not been inspected yet counts too. A replica on a local disk does not. */
 static bool holds_anything(struct hf_host *host)
 {
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         struct hf_local_view view;
         hf_core_local_view(host->core, i, &view);
         bool unknown = hf_core_state(host->core)->spec.instances[i].name[0] && !view.inspected;
-        if (view.engine_up || view.mounted || unknown)
+        if ((view.engine_up || view.mounted || unknown) && !view.replica)
             return true;
     }
     return false;
@@ -97,6 +98,7 @@ static void on_close(struct hf_host *host)
     if (promise.reset_ms && symlink(".no-daemon", host->socket_path) == 0)
         write_promise(promise.promised_ms, promise.reset_ms, true);
     hf_last_boot_close(last);
+    hf_hang_monitor_update(&last->hang, false);
 }
 
 const struct hf_watchdog *hf_watchdog_begin(struct hf_host *host, const char *path)
@@ -163,12 +165,22 @@ static void renew_promise(struct hf_host *host, const struct hf_cluster_spec *cl
         (void)unlink(PROMISE);
 }
 
+static bool has_replicated(const struct hf_state *state)
+{
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (hf_spec_is_group(&state->spec.instances[i]))
+            return true;
+    }
+    return false;
+}
+
 static void on_tick(struct hf_host *host)
 {
     struct hf_last_boot *last = HF_STATE(host, watchdog);
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
     uint64_t now_ms = hf_boottime_ms();
     hf_last_boot_tick(last);
+    hf_hang_monitor_update(&last->hang, has_replicated(hf_core_state(host->core)));
     if (hf_core_may_feed_watchdog(host->core, now_ms, inherited_ms)) {
         update_timeout(host, cluster);
         (void)hf_watchdog_pet(&device);
@@ -198,7 +210,7 @@ void hf_watchdog_exit(struct hf_host *host, const char *event)
     hf_log("%s%s", event,
            holds ? "; instances are still running on this node: restart holdfastd soon, or the "
                    "watchdog will reset the node"
-                 : "; no instances are running on this node");
+                 : "; no instance on this node needs the watchdog");
     if (holds)
         hf_last_boot_unfed(last, "holdfastd did not restart");
     else
@@ -221,6 +233,7 @@ static int on_open(struct hf_host *host)
 {
     struct hf_last_boot *last = HF_STATE(host, watchdog);
     last->device = &device;
+    last->hang = -1;
     hf_last_boot_open(last, host->state_dir);
     return 0;
 }

@@ -1,0 +1,154 @@
+/*
+ * replicated_partial.c - scripted cases for partial failures: a primary that runs but cannot
+ * commit, a failed cluster layer, and a flapping replica. Member 1 on the first node starts as the
+ * primary.
+ */
+#include "replicated_story.h"
+
+static void stall(struct sim_world *world, uint16_t i, bool disk, bool begins)
+{
+    struct sim_member *one = &world->family->member[i];
+    one->blocked = begins && !disk;
+    one->hung = begins && disk;
+}
+
+static void primary_stalls(struct sim_world *world, unsigned variant)
+{
+    stall(world, 1, variant % 2 || world->family->count == 3, true);
+    expect(world, serves_after(world, 8000) != 1, "a replica replaces the stalled primary");
+}
+
+/* I11: a short stall, one that all members share, and one that only one replica sees. */
+static void stall_is_tolerated(struct sim_world *world, unsigned variant)
+{
+    uint32_t term = member(world, 0)->copy.term;
+    unsigned stalled = variant % 3 == 1 ? 3 : variant % 3 == 0;
+    world->family->member[2].cut = !stalled;
+    for (uint16_t i = 1; i <= (uint16_t)stalled; i++)
+        stall(world, i, true, true);
+    pass(world, stalled == 1 ? 4500 : 20000);
+    sim_replicated_heal(world);
+    (void)serves_after(world, 5000);
+    if (member(world, 0)->copy.term != term)
+        sim_violation(world, "I11: a failover that could not help");
+}
+
+/* The workload stalls whichever member is the primary. */
+static void stall_follows_primary(struct sim_world *world, unsigned variant)
+{
+    unsigned failovers = 0;
+    for (uint64_t end = world->now + 200 * SIM_S; world->now < end && !world->violation[0];) {
+        uint16_t primary = serves_after(world, 4000 + 100 * variant);
+        stall(world, primary, true, true);
+        for (unsigned s = 0; s < 400 && hf_copy_leader(sim_state_of(world), 0) == primary; s++)
+            pass(world, 1000);
+        stall(world, primary, true, false);
+        failovers++;
+    }
+    expect(world, failovers >= 3 && failovers <= 6, "the failovers become less frequent");
+}
+
+static uint64_t starts(const struct sim_world *world)
+{
+    uint64_t sum = 0;
+    for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
+        sum += member(world, i)->generation;
+    return sum;
+}
+
+static void cluster_layer_fails(struct sim_world *world, unsigned variant)
+{
+    static const uint8_t sets[] = {1, 6, 7, 2, 3, 0};
+    uint64_t before = starts(world), stopped = sets[variant] & world->first;
+    world->family->own_network = true;
+    if (!stopped)
+        sim_fault_start(world, &(struct sim_fault){.kind = SIM_F_PARTITION, .b = 1});
+    for (; stopped; stopped &= stopped - 1) {
+        sim_group_stop(world, (uint8_t)__builtin_ctzll(stopped));
+        expect_no_pause(world, 2000);
+    }
+    expect_no_pause(world, 30000);
+    sim_replicated_heal(world);
+    expect_no_pause(world, 15000);
+    expect(world, starts(world) == before, "no server is restarted");
+}
+
+static void fails_in_failsafe_mode(struct sim_world *world, unsigned variant)
+{
+    sim_group_stop(world, variant == 5);
+    expect_no_pause(world, 8000);
+    if (variant == 0)
+        ask(world, HF_VERB_FAILOVER, 0, HF_NODE_NONE);
+    else if (variant == 1)
+        sim_power_off(world, 0);
+    else if (variant == 2 || variant == 3)
+        stall(world, 1, variant % 2, true);
+    else
+        sim_engine_exit(world, 0, 1);
+    expect(world, serves_after(world, 8000) != 1 || variant == 5, "a replica takes over");
+    pass(world, 10000);
+    expect(world, !sim_server_runs(world, 0, 1) || variant == 5, "the deposed primary stops");
+}
+
+/* The other three nodes can promote a member on an administrator's command. */
+static void minority_stops(struct sim_world *world, unsigned variant)
+{
+    sim_fault_start(world, &(struct sim_fault){.kind = SIM_F_PARTITION, .b = variant % 2 ? 3 : 5});
+    pass(world, 10000);
+    if (sim_server_runs(world, 0, 1))
+        sim_violation(world, "I7: a primary serves although a majority could have replaced it");
+}
+
+static void replica_flaps(struct sim_world *world, unsigned variant)
+{
+    unsigned admissions = 0;
+    for (unsigned step = 0; step < 1200 + variant; step++) {
+        bool awaited = member(world, 3)->copy.stand != HF_STAND_OUT;
+        admissions += awaited && !world->family->member[3].cut;
+        world->family->member[3].cut = awaited;
+        pass(world, 100);
+    }
+    expect(world, admissions >= 3 && admissions <= 7, "the replica stays out for longer each time");
+    world->family->member[3].cut = false;
+    sim_power_off(world, 1);
+    (void)serves_after(world, 4000);
+}
+
+static void replica_stops_slowly(struct sim_world *world, unsigned variant)
+{
+    uint8_t n = (uint8_t)(1 + variant % 2);
+    const struct hf_core *core = world->node[n].core;
+    sim_fault_start(world, &(struct sim_fault){.kind = SIM_F_PARTITION, .b = sim_bit(n)});
+    for (unsigned ms = 0; ms < 10000 && core->local[n + 1].phase != HF_STOPPING; ms++)
+        pass(world, 1);
+    expect(world, core->local[n + 1].phase == HF_STOPPING, "the isolated replica stops");
+    if (!hf_core_may_feed_watchdog(core, core->now_ms + 60000, 0))
+        sim_violation(world, "I15: a replica that is slow to stop would reset its node");
+}
+
+const struct sim_story sim_partial_stories[] = {
+#define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1
+#define QUORUM TRIO, .required = 1, .quorum = true
+#define DUO .members = 2, .preferred = 1, .holder = 1
+    {"the primary stalls", primary_stalls, {QUORUM}},
+    {"the primary stalls: all", primary_stalls, {TRIO, .required = 1}},
+    {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
+    {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
+    {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
+    {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
+    {"a stall follows the primary", stall_follows_primary, {QUORUM}},
+    {"the cluster layer fails", cluster_layer_fails, {QUORUM}},
+    {"the cluster layer fails: all", cluster_layer_fails, {TRIO, .required = 1}},
+    {"the cluster layer fails: two members", cluster_layer_fails, {DUO, .nodes = 3}},
+    {"the cluster layer fails: two nodes",
+     cluster_layer_fails,
+     {DUO, .nodes = 2, .witness_host = true}},
+    {"a failure in failsafe mode", fails_in_failsafe_mode, {QUORUM}},
+    {"a minority stops",
+     minority_stops,
+     {.nodes = 5, .members = 3, .preferred = 2, .required = 1, .quorum = true, .holder = 1}},
+    {"a replica flaps", replica_flaps, {QUORUM}},
+    {"a replica flaps: all", replica_flaps, {TRIO, .required = 1}},
+    {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
+    {0},
+};

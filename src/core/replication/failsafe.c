@@ -1,0 +1,155 @@
+/* failsafe.c - judges a member by its replication connections when its node is out of the cluster.
+ */
+#include "core/replication/failsafe.h"
+
+#include "base/planted.h"
+#include "core/actions.h"
+#include "core/inside.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+#include "core/replication/decide.h"
+
+#define GRACE_MS 2000U /* for a spared member to regain contact */
+
+/* Tracks when a condition last held: UINT64_MAX while it holds, and 0 if it never has. */
+static uint64_t held_until(const struct hf_core *core, uint64_t *until_ms, bool holds)
+{
+    if (holds || *until_ms == UINT64_MAX)
+        *until_ms = holds ? UINT64_MAX : core->now_ms;
+    return *until_ms;
+}
+
+static bool is_eligible(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    return hf_spec_is_member(&state->spec.instances[i]) && state->format >= HF_FORMAT_FOURTH &&
+           one->wanted && one->goal == HF_GOAL_RUN && one->copy.turn == HF_TURN_NONE &&
+           !hf_copy_is_vacant(state, i) && !HF_PLANTED(NO_FAILSAFE);
+}
+
+/* ---- On the node without quorum ---- */
+
+/* An election needs one of the replicas that meet the commit rule. An administrator's promotion
+ * needs another member and a majority of the nodes, one of which would detach its replica. */
+static bool excludes_other_primary(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_state *state = &core->state;
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned attached = 0, count = hf_copy_members(state, i, members);
+    uint64_t others = hf_state_voters(state) & ~hf_bit(core->config.node);
+    for (unsigned k = 1; k < count; k++) {
+        if (members[k] != i && core->local[i].copy.said & HF_SAID_ATTACHED(k)) {
+            attached |= 1U << k;
+            others &= ~hf_bit(hf_member_node(&state->spec.instances[members[k]]));
+        }
+    }
+    bool all = attached && hf_count_bits(attached) + 2 == count;
+    return hf_rule_is_met(hf_rule_for_commits(state, i), (uint8_t)attached) &&
+           (all || !hf_enough_nodes(others, hf_state_voters(state)) ||
+            HF_PLANTED(FAILSAFE_IN_MINORITY));
+}
+
+bool hf_failsafe_has_proof(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    const struct hf_instance_state *one = &core->state.instances[i];
+    if (!local->copy.id || local->phase != HF_ONLINE || core->shutting_down ||
+        !is_eligible(&core->state, i) || one->owner != core->config.node ||
+        local->generation != one->generation || local->copy.role != one->copy.role)
+        return false;
+    if (local->copy.role != HF_COPY_PRIMARY)
+        return local->copy.said & HF_SAID_PRIMARY_ANSWERS &&
+               local->copy.subject == hf_copy_subject(&core->state, i);
+    return excludes_other_primary(core, i) || HF_PLANTED(FAILSAFE_UNPROVED);
+}
+
+uint64_t hf_failsafe_unproved_since(struct hf_core *core, uint16_t i)
+{
+    uint64_t until_ms =
+        held_until(core, &core->local[i].copy.proof_ms, hf_failsafe_has_proof(core, i));
+    return until_ms > core->quorum_lost_ms ? until_ms : core->quorum_lost_ms;
+}
+
+bool hf_failsafe_is_replica(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    bool served = (local->engine_up && local->copy.role == HF_COPY_PRIMARY) ||
+                  (local->address_up && local->copy.addressed == HF_COPY_PRIMARY);
+    const struct hf_copy_state *copy = &core->state.instances[i].copy;
+    /* A server that an earlier daemon has left could be a deposed primary. */
+    bool known = local->copy.role != HF_COPY_NONE || (copy->made && copy->data == HF_DATA_SPARE);
+    return hf_spec_is_member(&core->state.spec.instances[i]) && copy->role != HF_COPY_PRIMARY &&
+           known && !served && !HF_PLANTED(REPLICA_RESETS_NODE);
+}
+
+/* ---- On the coordinator ---- */
+
+/* Whether the member's node is in the ring, but its daemon has not reported. It gets time to join,
+ * without limit while the primary's node is in the ring too. */
+static bool report_is_due(const struct hf_replication *g, uint16_t i)
+{
+    struct hf_core *core = g->core;
+    const struct hf_instance_state *one = &core->state.instances[i];
+    if (i == g->leader || one->owner == HF_NODE_NONE || one->phase != HF_ONLINE ||
+        !(core->quorum.nodes & hf_bit(one->owner)) || hf_member_report(core, i))
+        return false;
+    uint64_t until_ms = core->ring_since_ms[one->owner] + core->state.spec.cluster.daemon_grace_ms;
+    if (core->now_ms < until_ms)
+        hf_wake_at(core, until_ms);
+    return core->now_ms < until_ms || hf_up_nodes(core) & hf_bit(one->owner) ||
+           core->quorum.nodes & hf_bit(g->lead->owner);
+}
+
+/* Without a virtual IP address, a load balancer needs the daemon to find the primary. */
+static bool lacks_health_checks(const struct hf_replication *g)
+{
+    uint8_t node = g->lead->owner;
+    return g->core->quorum.nodes & ~g->core->membership.members & hf_bit(node) &&
+           !g->core->away[node].down && !hf_copy_has_address(&g->core->state, g->members[0]);
+}
+
+/* A vacancy detaches the replicas, so it must not begin unless an election can end it. */
+static bool primary_is_in_contact(const struct hf_replication *g)
+{
+    unsigned answered = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        if (hf_replica_observed(g, g->members[k]) & HF_SAID_PRIMARY_ANSWERS ||
+            report_is_due(g, g->members[k]))
+            answered |= 1U << k;
+    }
+    bool commits =
+        hf_rule_is_met(hf_rule_for_commits(&g->core->state, g->leader), (uint8_t)answered);
+    return answered && ((commits && !lacks_health_checks(g)) || !hf_election_is_possible(g));
+}
+
+static bool replica_is_in_contact(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_report *primary = hf_member_report(g->core, g->leader);
+    if (g->lead->phase != HF_ONLINE)
+        return false;
+    for (unsigned k = 1; primary && primary->copy_said && k < g->count; k++) {
+        if (g->members[k] == i)
+            return primary->copy_said & HF_SAID_ATTACHED(k);
+    }
+    return true; /* until the primary reports, or is deposed */
+}
+
+/* Only a member that has outlived its node's loss gets the grace period, so a power cut gets none.
+ */
+bool hf_failsafe_spares(struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *one = &core->state.instances[i];
+    if (!is_eligible(&core->state, i) || one->phase != HF_ONLINE ||
+        core->state.nodes[one->owner].fenced)
+        return false;
+    struct hf_replication g = hf_replication_of(core, i, NULL);
+    uint64_t lost_ms = core->away[one->owner].since_ms;
+    uint64_t until_ms =
+        held_until(core, &core->gave_way[i].contact_ms,
+                   i == g.leader ? primary_is_in_contact(&g) : replica_is_in_contact(&g, i));
+    if (until_ms == UINT64_MAX || until_ms <= lost_ms + HF_CONTACT_MS)
+        return until_ms == UINT64_MAX;
+    if (core->now_ms < until_ms + GRACE_MS)
+        hf_wake_at(core, until_ms + GRACE_MS);
+    return core->now_ms < until_ms + GRACE_MS;
+}
