@@ -157,7 +157,8 @@ static const struct hf_key timing_keys[] = {
      .min = SECOND,
      .max = 5 * MINUTE,
      .example = "5s",
-     .doc = "time within which a node that has lost quorum stops all its instances"},
+     .doc = "time within which a node that has lost quorum stops its instances, except in failsafe "
+            "mode"},
     {.name = "daemon_grace",
      .kind = HF_KIND_DURATION,
      CLUSTER(daemon_grace_ms),
