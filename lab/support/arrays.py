@@ -143,7 +143,9 @@ class ArraysWorld(World):
 
     def _format(self, one: Member) -> None:
         argv = ["mkfs.ext4", "-q", "-F", self.lab.device(one.lun)]
-        wait_until(lambda: self.in_node("db3", argv, check=False, timeout=SOON_S).rc == 0, SOON_S,
+        # The node that last tried to start the member holds the reservation.
+        wait_until(lambda: any(self.in_node(node, argv, check=False, timeout=SOON_S).rc == 0
+                               for node in ("db3", "db2", "db1")), SOON_S,
                    f"a file system for {one.name}")
 
     # -- looks
