@@ -23,7 +23,8 @@ struct hf_driver_addresses {
     /* Further addresses to listen on, each after a comma. A replica holds some only once promoted.
      */
     char listen[HF_DRIVER_LISTEN_MAX];
-    char node[48]; /* this node's address if the engine listens on it, or "" */
+    char node[48];        /* this node's address if the engine listens on it, or "" */
+    char unreachable[48]; /* keep: other nodes cannot reach this address, so its agent is started */
     /* hf_each_address sets these two for the address that it is working on. */
     uint8_t index; /* HF_DRIVER_ADDRESSES_MAX = the reader address */
     bool routed;   /* an agent routes it here, so it need not be in a subnet of this node */

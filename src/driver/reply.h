@@ -129,6 +129,8 @@ struct hf_driver_reply {
             uint16_t data_version; /* major, of the engine's data; 0 = it is not known */
             bool written;          /* where it does not run: who uses its disks may write to them */
             bool incomplete;       /* a volume group lacks a LUN on this node */
+            bool keys_read;        /* the reservation was read, and */
+            uint16_t holder;       /* this Corosync node ID holds it; 0 = none does */
         } uses;
         struct {
             uint64_t place; /* where it stands on the disk (heartbeat/block.h) */
