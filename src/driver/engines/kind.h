@@ -38,6 +38,8 @@ struct hf_engine_driver {
     /* Of a kind that is HF_CAN_COPY; its start goes by request->copy, too (server/copy.h). */
     void (*copies)(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
     void (*promote)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    /* Why a stopped replica could not start as the primary, or NULL. Only reads its files. */
+    const char *(*promotion_obstacle)(const struct hf_driver_request *request);
     /* Of a kind that is pooled: what a planned stop does while clients are served. The text has
      * "PROCESS:SECONDS " for each of the oldest transactions that are open for a second or more. */
     void (*settle)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
