@@ -186,6 +186,15 @@ void sim_replicated_administer(struct sim_world *world, bool overdue)
         ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
     if (overdue && !serves && family->damaged && longest_intact(world, state))
         ask(world, HF_VERB_PROMOTE, longest_intact(world, state), HF_NODE_NONE);
+    /* In format 3 a promotion does not accept older data. That takes `offline` and `online`. */
+    uint16_t leader = hf_copy_leader(state, 0);
+    if (overdue && !family->has_history && family->member[leader].accepted &&
+        state->instances[leader].stamp.refused &&
+        state->instances[leader].copy.role == HF_COPY_PRIMARY) {
+        ask(world, HF_VERB_OFFLINE, leader, HF_NODE_NONE);
+        sim_replicated_pass(world, SIM_S);
+        ask(world, HF_VERB_ONLINE, leader, HF_NODE_NONE);
+    }
 }
 
 /* ---- A lost majority ---- */
