@@ -15,7 +15,8 @@
 # make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
-# make soak           inject random faults; FAULTS=200 SEED=N JSON=FILE
+# make soak           combine random faults and workloads; ENGINE=mariadb ROUNDS=150 SEED=N JSON=FILE
+# make soak-array     inject random faults into nodes with an iSCSI array; FAULTS=200 SEED=N JSON=FILE
 # make sim            run the simulator; SEEDS=100000 FIRST=1
 # make swarm          a long simulator run, optimised for this processor; SEEDS=2000000 FIRST=1
 # make swarm-copies   the same for replicas, plus every order of three faults; SEEDS=1000000 FIRST=0
@@ -45,7 +46,7 @@ CHECK_OPTIONS = $(if $(filter-out 0 no false,$(RESUME)),--resume) $(if $(filter-
 LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
-.PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
+.PHONY: all build install deb demo docs check check-full stage lab guide drill soak soak-array sim swarm swarm-copies fuzz format clean
 .PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election
 .NOTPARALLEL:
 
@@ -114,8 +115,12 @@ guide: lab
 drill: lab
 	@$(IN_LAB) drill/run $(if $(JSON),--json $(JSON)) $(if $(HTML),--html $(HTML)) $(ARGS)
 
-soak: $(if $(REPLICATED),stage,lab)
-	@$(IN_LAB) drill/soak$(REPLICATED:%=-%) --faults $(or $(FAULTS),$(if $(REPLICATED),300,200)) \
+soak: stage
+	@$(IN_LAB) drill/soak --storage $(STORAGE) --keep-going $(ENGINE:%=--engine %) $(ROUNDS:%=--rounds %) \
+		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
+
+soak-array: lab
+	@$(IN_LAB) drill/soak-array --faults $(or $(FAULTS),200) \
 		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
 
 bench: lab

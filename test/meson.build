@@ -380,6 +380,7 @@ test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], 
   timeout: 600, priority: 5)
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
+test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 60)
 
 test('transcript', python, args: files('guide/test_transcript.py'), timeout: 60)
 

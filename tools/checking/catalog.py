@@ -150,8 +150,6 @@ def end_to_end(full: bool) -> Iterator[Job]:
     replicated = ("--storage", "replicated")
     yield replace(in_lab("guide/replicated", "native", "test/guide/run", *replicated), counted=False)
     yield replace(in_lab("demo/replicated", "native", "demo/run", "--check", *replicated, alone=True), counted=False)
-    yield replace(in_lab("soak/replicated", "native", "drill/soak-replicated", "--only", "primary", "--faults", "20",
-                         "--seed", str(secrets.randbelow(10 ** 6)), alone=True), counted=False)
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
                   prepare=("tools/deb", packages))
@@ -159,8 +157,22 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms))
 
 
+def soak(full: bool) -> Iterator[Job]:
+    def job(name: str, *arguments: str) -> Job:
+        return replace(in_lab(f"soak/{name}", "native", "drill/soak", *arguments, alone=full), counted=False)
+
+    if not full:
+        yield job("fixed", "--tolerant", "--draw", "port-blocked/primary+storm", "stop-corosync/others+lock",
+                  "power-cut/replica+bulk+role-settings")
+        return
+    for engine in ("postgresql", "mariadb"):
+        for storage, rounds in (("replicated", "25"), ("shared", "10")):
+            yield job(f"{storage}/{engine}", "--engine", engine, "--storage", storage, "--rounds", rounds,
+                      "--seed", str(secrets.randbelow(10 ** 6)))
+
+
 def jobs(full: bool, selectors: list[str]) -> list[Job]:
-    found = [job for part in (static, simulator, unit, end_to_end, scenarios) for job in part(full)]
+    found = [job for part in (static, simulator, unit, end_to_end, soak, scenarios) for job in part(full)]
     if any(word.startswith("engine-versions") for word in selectors):       # Only on request: it downloads servers.
         found += engine_versions()
     if selectors:                   # Only on request: they download Debian 11 and 13.

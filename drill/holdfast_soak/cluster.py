@@ -1,0 +1,195 @@
+"""The cluster of the soak test: one instance on three native nodes, its clients and a receiver for its alerts.
+
+Each node keeps its cluster state, and a replicated database, on its own loop device. A power cut therefore loses
+unsynced writes, the file system can fill up or hang, and a copy of the device is a snapshot of the node.
+"""
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+from . import judge
+from .clients import Clients
+from .expectation import NODES, Layout
+from .sessions import MARIADB, POSTGRESQL, Engine, Session, SqlError
+from support import REPOSITORY, database
+from support.cluster import TOLERANT
+from support.evidence import kept
+from support.marks import ID
+from support.native_world import SWITCH, connect_switch
+from support.replicated import ADDRESS, DATA, DEADLINE_S, DISK, YAML, ReplicatedWorld
+from holdfast_lab import NodeGone, wait_until
+
+RECEIVER = "10.77.9.1"
+SHARED = "/srv/orders"
+# The default limits stop a node or server that fails several times an hour. Here one fails every few seconds.
+CONFIGURATION = """quarantine: {{failures: 0}}
+alerts: {{webhook: "http://{receiver}/"}}
+instances:
+  orders:
+    engine: {{type: {engine}, data: {data}{settings}}}
+    address: {address}
+    owners: {{possible: [{members}]}}
+    failure: {{restarts: unlimited, failovers: unlimited, retry: 2s}}
+"""
+POSTGRESQL_SETTINGS = "shared_buffers = 16MB\nmax_connections = 40\nmin_wal_size = 32MB\nmax_wal_size = 64MB\n"
+MARIADB_SETTINGS = (", settings: {innodb_buffer_pool_size: 32M, innodb_log_file_size: 16M, skip_name_resolve: on, "
+                    "max_connections: 40}")
+MARIADB_INSTALL = ("install -d -o mysql -g mysql {0} && mariadb-install-db --no-defaults --user=mysql --datadir={0} "
+                   "--innodb-log-file-size=16M --skip-test-db && sync -f {0}")
+MARIADB_ACCOUNTS = ("CREATE DATABASE hf; CREATE USER app, dba; GRANT ALL ON hf.* TO app; "
+                    "GRANT ALL ON *.* TO dba WITH GRANT OPTION")
+POSTGRESQL_ACCOUNTS = "CREATE USER app; CREATE USER dba SUPERUSER; ALTER USER app SET log_min_messages = fatal"
+
+Status = dict[str, Any]
+
+
+class SoakCluster:
+    def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool) -> None:
+        self.world = ReplicatedWorld(name, folder, install, len(NODES), YAML)
+        self.world.disk_size = "2G"
+        self.lab, self.engine, self.folder = self.world.lab, engine, Path(folder)
+        self.clients = Clients(name, engine)
+        self.mount, self.data = (SHARED, f"{SHARED}/data") if shared else (DISK, DATA)
+        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if engine is MARIADB
+                       else Layout(required=1, quorum_commit=True))
+        self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
+        self.remedies: list[judge.Remedy] = []
+
+    @contextmanager
+    def running(self, tolerant: bool) -> Iterator[None]:
+        self.world.bring_up()
+        with self.lab, kept(self.lab, "soak"):
+            self._create_database()
+            self.world.yaml += (TOLERANT if tolerant else "") + self._configuration(self._start_receiver())
+            self.apply()
+            self._create_schema()
+            direct = [] if self.layout.shared else [self.lab[node].address() for node in self.layout.members]
+            with self.clients.writing([ADDRESS]), self.clients.writing(direct, 0.2):
+                self.wait_whole()
+                yield
+
+    def _start_receiver(self) -> str:
+        (self.folder / "taken").touch()
+        self.lab.client_popen([sys.executable, "-IS", REPOSITORY / "test/alerts/receiver.py", RECEIVER, "0",
+                               self.folder])
+        wait_until((self.folder / "port").exists, DEADLINE_S, "the webhook's receiver listens")
+        return f"{RECEIVER}:{(self.folder / 'port').read_text()}"
+
+    def _configuration(self, receiver: str) -> str:
+        text = CONFIGURATION.format(receiver=receiver, engine=self.engine.name, data=self.data, address=ADDRESS,
+                                    settings=MARIADB_SETTINGS if self.engine is MARIADB else "",
+                                    members=", ".join(self.layout.members))
+        if not self.layout.shared:
+            return f"{text}    storage: replicated\n"
+        return (f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{text}    health: {{timeout: 10s}}\n"
+                f"    disks: [{{device: {self.lab.device(len(NODES) + 1)}, mount: {SHARED}, type: ext4}}]\n")
+
+    def _create_database(self) -> None:
+        first, device = self.lab[NODES[0]], self.lab.device(len(NODES) + 1)
+        if self.layout.shared:
+            connect_switch(self.world)
+            first.run(f"mkfs.ext4 -q {device} && mount --mkdir {device} {SHARED}")
+        if self.engine is POSTGRESQL:
+            database.unpack(first, self.data, settings=POSTGRESQL_SETTINGS)
+        else:
+            for node in self.lab.nodes:
+                node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}; "
+                         f"install -d -o mysql -g mysql {DATA} && sync -f {DATA}")
+            first.run(MARIADB_INSTALL.format(self.data), timeout=DEADLINE_S)
+        if self.layout.shared:
+            first.run(["umount", SHARED])
+
+    def _create_schema(self) -> None:
+        owner = self.world.cluster.wait_online("orders", deadline_s=DEADLINE_S)["owner"]
+        if self.engine is POSTGRESQL:
+            database.sql(self.lab, ADDRESS, POSTGRESQL_ACCOUNTS, DEADLINE_S)
+        else:
+            self.lab[owner].run(f"mariadb --no-defaults -S /run/holdfast/orders*/mariadb.sock -e '{MARIADB_ACCOUNTS}'")
+        self.sql(*self.engine.schema)
+
+    def apply(self, more: str = "") -> None:
+        """`more` has further keys of the instance."""
+        self.world.cluster.apply(self.world.yaml + more, NODES[0], "--yes", "--no-wait")
+
+    def session(self, node: str | None = None, user: str = "dba") -> Session:
+        address = self.lab[node].address() if node and not self.layout.shared else ADDRESS
+        return Session(self.lab.name, self.engine, address, user)
+
+    def sql(self, *statements: str, node: str | None = None) -> list[tuple[Any, ...]]:
+        """Returns the rows of the last statement."""
+        with self.session(node) as session:
+            return [session.sql(statement) for statement in statements][-1]
+
+    def primary(self) -> str:
+        return self.clients.served[-1].node
+
+    def servers(self) -> tuple[str, ...]:
+        return (self.primary(),) if self.layout.shared else self.layout.members
+
+    def alerts(self) -> list[judge.Alert]:
+        return [json.loads(line)["body"] for line in (self.folder / "taken").read_text().split("\n")[:-1]]
+
+    def status(self, node: str) -> Status | None:
+        """None unless the node answers and is a member."""
+        with suppress(NodeGone, OSError, ValueError, KeyError, subprocess.TimeoutExpired):
+            answer = json.loads(self.world.cluster.attempt(node, "status", "--json", timeout=5).out)
+            status: Status = answer.get("data", answer)
+            return status if status["cluster"]["current"] else None
+        return None
+
+    def _checksum(self, node: str, last_row: int) -> object:
+        tables = {f"written WHERE id <= {last_row}": "id, pad", **self.tables}
+        return sorted(self.sql(" UNION ALL ".join(f"SELECT count(*), {self.engine.checksum.format(columns)} "
+                                                  f"FROM {table}" for table, columns in tables.items()), node=node))
+
+    def _status_defect(self, node: str) -> str | None:
+        status = self.status(node)
+        if not status or any(one["state"] != "up" for one in status["nodes"]):
+            return f"no-redundancy: {node} does not see all nodes as members"
+        instance = status["instances"][0]
+        for member in instance.get("members") or ():
+            if member["role"] != "primary" and not (member["phase"] == "online" and member["synchronized"]
+                                                    and member["copy"]["streams"]):
+                return f"no-redundancy: {member['name']} is not synchronized ({member['state']})"
+        if not instance["next"]:
+            return "no-redundancy: there is no failover target"
+        if instance["owner"] != self.primary() or not instance["health"]["available"]:
+            return f"wrong-status: {self.primary()} commits, but {node} shows {instance['owner']}, {instance['health']}"
+        return None
+
+    def defect(self, since: float) -> str | None:
+        """Why the cluster is not ready for the next fault."""
+        if not self.clients.serving(max(since, time.time() - 3)):
+            return "no-service: clients cannot commit, although no fault remains"
+        last = self.clients.served[-3]
+        if found := next(filter(None, map(self._status_defect, NODES)), None):
+            return found
+        try:
+            holders = [node for node in NODES if self.lab[node].run(["ip", "-o", "address", "show", "to", ADDRESS]).out]
+            if holders != [last.node]:
+                return f"wrong-address: {last.node} is the primary, but the virtual IP address is on {holders}"
+            return next(judge.checksums({node: self._checksum(node, last.row) for node in self.servers()}), None)
+        except (SqlError, NodeGone) as error:
+            return f"no-redundancy: a member cannot be read: {error}"
+
+    def wait_whole(self) -> None:
+        since = time.time()
+        while defect := self.defect(since):
+            if time.time() > since + DEADLINE_S:
+                raise Finding(defect)
+            time.sleep(0.4)
+
+    def wait_served(self, but: str) -> str:
+        since = time.time()
+        wait_until(lambda: self.clients.serving(since) not in (None, but), DEADLINE_S, f"commits without {but}")
+        return self.primary()
+
+
+class Finding(Exception):
+    """A fault of the product after which the round cannot go on."""

@@ -1,0 +1,126 @@
+"""The workloads and database histories that a round can draw.
+
+A workload lasts until service has returned after the faults. A history lasts for the whole round and is then undone,
+so that a round can be replayed alone. After a failed round the cluster is discarded instead.
+"""
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
+
+from .cluster import SoakCluster
+from .sessions import POSTGRESQL, SqlError
+from support.replicated import ADDRESS
+
+
+class Condition(NamedTuple):
+    begin: Callable[[SoakCluster], AbstractContextManager[None]]
+    needs: str = ""
+
+
+def storm(cluster: SoakCluster) -> AbstractContextManager[None]:
+    """Clients give up after half a second and reconnect. Their waiting commits fill max_connections in about 3 s."""
+    return cluster.clients.writing([ADDRESS] * 15, 0.5, 0.5)
+
+
+@contextmanager
+def bulk(cluster: SoakCluster) -> Iterator[None]:
+    """The first fault follows as soon as the statement returns."""
+    cluster.sql(f"UPDATE bulk SET n = n + 1, pad = repeat('{time.time_ns():020}', 10)")
+    yield
+
+
+@contextmanager
+def report(cluster: SoakCluster) -> Iterator[None]:
+    """An open transaction on each replica holds a lock that replay needs."""
+    with ExitStack() as stack:
+        for node in set(cluster.servers()) - {cluster.primary()}:
+            session = stack.enter_context(cluster.session(node, "app"))
+            session.sql("BEGIN")
+            session.sql("SELECT * FROM report")
+        cluster.sql("TRUNCATE report")
+        yield
+
+
+@contextmanager
+def lock(cluster: SoakCluster) -> Iterator[None]:
+    """Three writers wait for a table lock on the primary."""
+    def wait() -> None:
+        with suppress(SqlError), cluster.session(user="app") as waiter:
+            waiter.sql("DELETE FROM busy", None)
+    with cluster.session(user="app") as session:
+        session.sql(cluster.engine.lock)
+        for _ in range(3):
+            threading.Thread(target=wait, daemon=True).start()
+        yield
+
+
+@contextmanager
+def _altered(cluster: SoakCluster, accounts: list[str], change: str, undo: str) -> Iterator[None]:
+    cluster.sql(*(f"ALTER USER {account} {change}" for account in accounts))
+    yield
+    cluster.sql(*(f"ALTER USER {account} {undo}" for account in accounts))
+
+
+def root_password(cluster: SoakCluster) -> AbstractContextManager[None]:
+    if cluster.engine is POSTGRESQL:
+        return _altered(cluster, ["postgres"], "PASSWORD 'secret'", "PASSWORD NULL")
+    return _altered(cluster, ["root@localhost"], "IDENTIFIED BY 'secret'", "IDENTIFIED VIA unix_socket")
+
+
+def expired_login(cluster: SoakCluster) -> AbstractContextManager[None]:
+    if cluster.engine is POSTGRESQL:
+        return _altered(cluster, ["holdfast_replication"], "VALID UNTIL '2001-01-01'", "VALID UNTIL 'infinity'")
+    logins = cluster.sql("SELECT user, host FROM mysql.user WHERE user = 'holdfast_replication'")
+    return _altered(cluster, [f"IF EXISTS {user}@'{host}'" for user, host in logins], "ACCOUNT LOCK", "ACCOUNT UNLOCK")
+
+
+def role_settings(cluster: SoakCluster) -> AbstractContextManager[None]:
+    return _altered(cluster, ["postgres"], "SET synchronous_commit = local", "RESET ALL")
+
+
+@contextmanager
+def float_column(cluster: SoakCluster) -> Iterator[None]:
+    """A dump would round these values."""
+    cluster.sql("CREATE TABLE measured (id int PRIMARY KEY, x float(24))",
+                "INSERT INTO measured VALUES (1, 1.2345678), (2, 16777215)")
+    cluster.tables["measured"] = "id, x * 1e0"
+    yield
+    del cluster.tables["measured"]
+    cluster.sql("DROP TABLE measured")
+
+
+@contextmanager
+def stray_files(cluster: SoakCluster) -> Iterator[None]:
+    """Each data directory has a file that only root can read."""
+    path = f"{cluster.data}/settings.bak"
+    for node in cluster.servers():
+        cluster.lab[node].run(f"install -m 600 /etc/hosts {path} && sync {path} {cluster.data}")
+    yield
+    for node in cluster.servers():
+        cluster.lab[node].run(f"rm -f {path} && sync {cluster.data}")
+
+
+@contextmanager
+def commit_rule(required: int, cluster: SoakCluster) -> Iterator[None]:
+    """Commits wait for all synchronized replicas, and for at least `required`."""
+    usual = cluster.layout
+    cluster.apply(f"    copies: {{required: {required}{', commit: all' * usual.quorum_commit}}}\n")
+    cluster.layout = replace(usual, required=required, quorum_commit=False)
+    yield
+    cluster.apply("    copies: {commit: quorum}\n" * usual.quorum_commit)
+    cluster.layout = usual
+
+
+WORKLOADS = {"storm": Condition(storm), "bulk": Condition(bulk), "report": Condition(report, "replicated"),
+             "lock": Condition(lock)}
+HISTORIES = {
+    "root-password": Condition(root_password), "float": Condition(float_column), "stray-files": Condition(stray_files),
+    "expired-login": Condition(expired_login, "replicated"), "role-settings": Condition(role_settings, "postgresql"),
+    "required-0": Condition(partial(commit_rule, 0), "replicated"),
+    "required-1": Condition(partial(commit_rule, 1), "replicated"),
+}

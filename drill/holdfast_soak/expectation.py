@@ -1,0 +1,50 @@
+"""Decides from the faults alone whether clients must be served while those faults last."""
+
+import enum
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+NODES = ("db1", "db2", "db3")
+
+
+class Harm(enum.Flag):
+    """What a fault takes from a node."""
+    NONE = 0
+    SERVER = enum.auto()
+    REPLICATION = enum.auto()
+    VOTE = enum.auto()          # Corosync
+    MANAGER = enum.auto()       # holdfastd
+    DATA = SERVER | REPLICATION
+    CLUSTER = VOTE | MANAGER
+    ALL = DATA | CLUSTER
+
+
+@dataclass(frozen=True)
+class Layout:
+    members: tuple[str, ...] = NODES        # the nodes that can run the server
+    shared: bool = False
+    required: int = 0
+    quorum_commit: bool = False
+
+
+def harmed(harms: Mapping[str, Harm], kind: Harm) -> set[str]:
+    return {node for node, harm in harms.items() if harm & kind}
+
+
+def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
+    broken, absent = harmed(harms, Harm.DATA) & set(layout.members), harmed(harms, Harm.CLUSTER)
+    spare = set(layout.members) - broken - {primary}
+    majority = 2 * len(absent) < len(NODES)
+    if layout.shared:
+        return majority and bool(set(layout.members) - broken - absent)
+    if primary in broken:
+        return majority and broken == {primary} and not spare & absent and len(spare) > layout.required
+    if not broken or (layout.quorum_commit and spare):
+        return True
+    return majority and primary not in absent and len(spare) >= layout.required
+
+
+def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
+    """Whether the same server process must go on committing."""
+    tolerated = Harm.NONE if layout.shared else Harm.VOTE
+    return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)

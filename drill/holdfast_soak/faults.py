@@ -1,0 +1,108 @@
+"""The faults that a round can draw, and what each takes from its node."""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from functools import partial
+
+from . import sequences
+from .cluster import SoakCluster
+from .expectation import Harm
+from .sequences import others
+from .sessions import POSTGRESQL, SqlError
+from support import faults
+from support.replicated import DISK
+
+NEXT_SEGMENT = "SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()"
+REACTION_S = 8          # longer than timings.quorum_loss_stop and timings.daemon_grace
+
+
+@dataclass(frozen=True)
+class Kind:
+    inject: Callable[[SoakCluster, str], faults.Fault | None]       # None: the fault is already over
+    harm: Harm
+    roles: str = "primary replica"
+    hold_s: float = 2           # at least so long, unless the primary changes
+    needs: str = ""             # an engine, a kind of storage or both
+    gradual: bool = False       # some commits still succeed, so the outage has no clear start
+    planned: bool = False       # a change of primary needs no alert
+    alone: bool = False         # never combined with anything
+    power: bool = False         # the node reboots
+
+
+def short_cut(seconds: float, cluster: SoakCluster, node: str) -> None:
+    with faults.unplugged(cluster.lab, node):
+        time.sleep(seconds)
+
+
+@contextmanager
+def full_disk(cluster: SoakCluster, node: str, user: str = "") -> Iterator[None]:
+    directory = f"{DISK}/filled"
+    cluster.lab[node].run(["install", "-d", "-m", "777", directory])
+    with faults.disk_full(cluster.lab, node, user or cluster.engine.user, directory):
+        if cluster.engine is POSTGRESQL:
+            with suppress(SqlError):        # uses up the preallocated WAL segments
+                cluster.sql(*[NEXT_SEGMENT] * 5)
+        yield
+
+
+def replication_blocked(cluster: SoakCluster, node: str) -> faults.Fault:
+    peers = ", ".join(cluster.lab[other].address() for other in others(node))
+    return faults.filtered(cluster.lab, node, f"ip saddr {{ {peers} }} meta l4proto tcp drop")
+
+
+def end_senders(cluster: SoakCluster, _: str) -> None:
+    if cluster.engine is POSTGRESQL:
+        cluster.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        return
+    for (sender,) in cluster.sql("SELECT id FROM information_schema.processlist WHERE command = 'Binlog Dump'"):
+        cluster.sql(f"KILL {sender}")
+
+
+ANY = "primary replica others"
+FAULTS = {
+    "none": Kind(lambda c, n: None, Harm.NONE, "", 10),
+    "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third", power=True),
+    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", power=True),
+    "freeze": Kind(lambda c, n: faults.node_frozen(c.lab, n), Harm.ALL),
+
+    "unplug": Kind(lambda c, n: faults.unplugged(c.lab, n), Harm.ALL),
+    "cut-1s": Kind(partial(short_cut, 1), Harm.ALL),
+    "cut-5s": Kind(partial(short_cut, 5), Harm.ALL, "replica", 0),
+    "partition": Kind(lambda c, n: faults.partitioned(c.lab, n), Harm.ALL),
+    "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, others(n), [n]), Harm.ALL),
+    "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)), Harm.ALL),
+    "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)[:1]), Harm.ALL, "primary", REACTION_S,
+                          gradual=True, alone=True),
+    "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, hold_s=REACTION_S, gradual=True),
+    "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, needs="replicated"),
+    "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, "replica others", needs="replicated"),
+    "end-senders": Kind(end_senders, Harm.REPLICATION, "primary", needs="replicated"),
+
+    "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), Harm.SERVER | Harm.MANAGER),
+    "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, hold_s=4,
+                            gradual=True),
+    "full-disk": Kind(full_disk, Harm.SERVER, hold_s=4, needs="replicated", gradual=True),
+    "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, "primary", 4, "replicated", gradual=True),
+
+    "kill-server": Kind(lambda c, n: faults.kill(c.lab, n, c.engine.program), Harm.SERVER),
+    "hung-server": Kind(lambda c, n: faults.hung(c.lab, n, c.engine.program), Harm.SERVER),
+    "kill-holdfastd": Kind(lambda c, n: faults.kill(c.lab, n, "holdfastd"), Harm.MANAGER, ANY),
+    "hung-holdfastd": Kind(lambda c, n: faults.hung(c.lab, n, "holdfastd"), Harm.MANAGER, hold_s=REACTION_S),
+    "stop-holdfastd": Kind(lambda c, n: faults.service_stopped(c.lab, n, "holdfastd"), Harm.MANAGER, ANY, REACTION_S,
+                           planned=True),
+    "kill-corosync": Kind(lambda c, n: faults.kill(c.lab, n, "corosync"), Harm.VOTE, ANY),
+    "stop-corosync": Kind(lambda c, n: faults.service_stopped(c.lab, n, "corosync"), Harm.VOTE, ANY, REACTION_S),
+    "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, ANY, REACTION_S),
+
+    "switchover": Kind(sequences.switchover, Harm.SERVER, "primary", planned=True, alone=True),
+    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, gradual=True, alone=True, power=True),
+    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, needs="replicated", alone=True),
+    "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, "primary",
+                              needs="replicated", planned=True, alone=True),
+    "rewind-loses-target": Kind(sequences.rewind_loses_target, Harm.ALL, "primary", needs="postgresql replicated",
+                                alone=True),
+    "rewind-loses-source": Kind(sequences.rewind_loses_source, Harm.ALL, "primary", needs="postgresql replicated",
+                                alone=True),
+}

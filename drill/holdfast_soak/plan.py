@@ -1,0 +1,76 @@
+"""Draws the rounds from the seed, the engine and the kind of storage, and from nothing else.
+
+A draw is written as words with plus signs between them: `power-cut/replica+storm+required-1`.
+"""
+
+import random
+from collections.abc import Iterator, Set
+from dataclasses import dataclass
+
+from .conditions import HISTORIES, WORKLOADS
+from .expectation import Harm
+from .faults import FAULTS
+
+ROLES = ("primary", "replica", "third", "others", "all")
+AT_ONCE = "at-once"         # the second fault does not wait for the cluster's reaction to the first
+# Combinations that chance would rarely produce.
+INCIDENTS = (
+    "hung-holdfastd/primary+kill-server/primary+at-once", "replication-blocked/others+power-cut/primary+required-0",
+    "power-cut/primary+root-password", "power-cut/primary+bulk", "power-cut/replica+storm+required-1",
+    "cut-5s/replica+storm+required-1", "partition/primary+reset/primary+float+required-1",
+    "partition/primary+stray-files", "end-senders/primary+expired-login", "kill-server/primary+role-settings",
+    "replication-blocked/others+report", "none/primary+lock+bulk",
+)
+
+
+@dataclass(frozen=True)
+class Draw:
+    text: str
+
+    @property
+    def words(self) -> list[str]:
+        return self.text.split("+")
+
+    @property
+    def faults(self) -> list[tuple[str, str]]:
+        """Each with the role of its victims."""
+        return [(name, role) for name, _, role in (word.partition("/") for word in self.words) if role]
+
+    def fits(self, setup: Set[str]) -> bool:
+        """Whether all words are known and apply to this engine and kind of storage."""
+        return bool(self.faults) and all(_fits(word, setup) for word in self.words)
+
+
+def _fits(word: str, setup: Set[str]) -> bool:
+    name, _, role = word.partition("/")
+    if condition := (WORKLOADS | HISTORIES).get(word):
+        return set(condition.needs.split()) <= setup
+    if name not in FAULTS or role not in ROLES:
+        return word == AT_ONCE
+    needs_server = Harm.SERVER in FAULTS[name].harm and FAULTS[name].harm != Harm.ALL
+    return set(FAULTS[name].needs.split()) <= setup and not (needs_server and "shared" in setup and role != "primary")
+
+
+def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str]) -> Draw:
+    words, (name, role) = [first], Draw(first).faults[0]
+    if first in INCIDENTS or FAULTS[name].alone:
+        return Draw(first)
+    if role in ROLES[:3] and dice.random() < 0.2:
+        words.append(dice.choice([single for single in singles for second, victim in Draw(single).faults
+                                  if victim in ROLES[:3] and victim != role and not FAULTS[second].alone]))
+        words += [AT_ONCE] * dice.randrange(2)
+    for table in (WORKLOADS, HISTORIES):
+        if dice.random() < 0.4:
+            words.append(dice.choice([word for word in table if _fits(word, setup)]))
+    return Draw("+".join(words))
+
+
+def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:
+    """Every fault in each of its roles, and every incident, begins a round before any is repeated."""
+    dice = random.Random(seed)
+    singles = [f"{name}/{role}" for name, kind in FAULTS.items() for role in kind.roles.split()
+               if _fits(f"{name}/{role}", setup)]
+    deck = singles + [incident for incident in INCIDENTS if Draw(incident).fits(setup)]
+    while True:
+        for first in dice.sample(deck, len(deck)):
+            yield _combine(dice, first, singles, setup)

@@ -1,0 +1,190 @@
+"""Plays one round: histories, workloads, faults, the verdict on service, repair, and the remaining verdicts."""
+
+import itertools
+import shlex
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+
+from . import judge
+from .cluster import Finding, SoakCluster, Status
+from .conditions import HISTORIES, WORKLOADS
+from .expectation import NODES, Harm, harmed, must_keep_primary, must_serve
+from .faults import FAULTS, Kind
+from .plan import AT_ONCE, Draw
+from .sessions import SqlError
+from holdfast_lab import NodeGone
+
+SAMPLE_S = 1
+ADVICE_S = 3        # status has so long to add a command after it has admitted an outage
+
+
+class Round:
+    def __init__(self, cluster: SoakCluster, draw: Draw, deadline_s: float) -> None:
+        self.cluster, self.clients, self.draw, self.deadline_s = cluster, cluster.clients, draw, deadline_s
+        self.kinds = [FAULTS[name] for name, _ in draw.faults]
+        self.primary = cluster.primary()
+        self.possible_primaries = {self.primary}
+        self.harms: dict[str, Harm] = {}
+        self.lasting = False                    # some fault is still in effect
+        self.rebooted: set[str] = set()
+        self.samples: list[judge.Sample] = []
+        self.status: Status | None = None
+        self.commands: list[str] = []
+        self.unplanned: list[judge.Failover] = []
+        self.log: list[str] = []
+        self._asked, self._turn = time.time(), itertools.count()
+
+    def _note(self, text: str) -> None:
+        self.log.append(f"{judge.clock(time.time())}.{int(time.time() % 1 * 10)} {text}")
+
+    # -- Watching
+
+    def _sample(self) -> None:
+        nodes = sorted(set(NODES) - (harmed(self.harms, Harm.CLUSTER) if self.lasting else set()))
+        node = nodes[next(self._turn) % len(nodes)] if nodes else ""
+        self.status, self._asked = self.cluster.status(node) if node else None, time.time()
+        if self.status:
+            instance = self.status["instances"][0]
+            health = instance["health"]
+            self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"], health["code"]))
+            self._note(f"status on {node}: {instance['phase']} on {instance['owner']}, available "
+                       f"{health['available']}, {[warning['code'] for warning in self.status['warnings']]}")
+
+    def _watch(self, done: Callable[[], object], seconds: float, pause_s: float = 0.1) -> bool:
+        end = time.time() + seconds
+        while not done():
+            if time.time() > end:
+                return False
+            time.sleep(pause_s)
+            if time.time() > self._asked + SAMPLE_S:
+                self._sample()
+                self._power_on_fenced()
+        return True
+
+    def _is_served(self, within_s: float) -> bool:
+        since = time.time()
+        return self._watch(lambda: self.clients.serving(since), within_s)
+
+    def _require_service(self, when: str) -> None:
+        if not self._is_served(self.deadline_s):
+            raise Finding(f"no-service: no commits for {self.deadline_s:.0f} s {when}")
+
+    # -- The administrator
+
+    def _power_on_fenced(self) -> None:
+        if self.cluster.layout.shared and not self.lasting:
+            for node in set(NODES) - set(self.cluster.world.cluster.members()):
+                self.cluster.lab.power_on(node)
+
+    def _run(self, command: str) -> None:
+        self._note(command)
+        self.commands.append(command)
+        self.cluster.remedies.append(judge.Remedy(time.time(), command))
+        done = self.cluster.lab[self.samples[-1].node].run(shlex.split(command), check=False, timeout=150)
+        self.status = None
+        if done.rc:
+            raise Finding(f"bad-advice: `{command}` exits with {done.rc}: {(done.err or done.out).strip()}")
+
+    def _advice(self) -> str | None:
+        """The recommended command, unless it promotes a server that the round is still breaking."""
+        commands = [warning["command"] for warning in (self.status or {}).get("warnings", ()) if "command" in warning]
+        return next((command for command in commands if command not in self.commands and not any(
+            f"promote orders@{node}" in command for node in harmed(self.harms, Harm.SERVER))), None)
+
+    def _restore_members(self) -> None:
+        """The manual leaves a member to the administrator only after a command or the reboot of a majority."""
+        if self.status and (self.commands or len(self.rebooted) > 1):
+            for member in self.status["instances"][0].get("members") or ():
+                command = (f"holdfast recopy {member['name']} --yes --no-wait" if member["role"] == "kept"
+                           else None if member["wanted"] else f"holdfast online {member['name']} --no-wait")
+                if command and command not in self.commands:
+                    self._run(command)
+
+    # -- The steps
+
+    def _inject(self, stack: ExitStack, name: str, role: str) -> None:
+        kind, others = FAULTS[name], [node for node in NODES if node != self.primary]
+        if self.primary in self.harms:
+            self.possible_primaries = set(self.cluster.layout.members)
+        victims = {"primary": [self.primary], "replica": others[:1], "third": others[1:], "others": others,
+                   "all": list(NODES)}[role]
+        for node in victims:
+            self._note(f"{name} on {node}")
+            try:
+                if fault := kind.inject(self.cluster, node):
+                    stack.enter_context(fault)
+                    self.lasting = True
+            except (NodeGone, OSError, SqlError) as error:
+                if not self.harms:
+                    raise
+                self._note(f"an earlier fault has removed the target: {error}")
+            for hit in NODES if name == "cold-start" else [node]:
+                self.harms[hit] = self.harms.get(hit, Harm.NONE) | kind.harm
+                self.rebooted |= {hit} if kind.power else set()
+
+    def _must_serve(self) -> bool:
+        return all(must_serve(self.cluster.layout, primary, self.harms) for primary in self.possible_primaries)
+
+    def _judge_service(self, kind: Kind, server: int) -> None:
+        self._watch(lambda: self.clients.served[-1].timeline > server, kind.hold_s)
+        if not self.lasting or self._must_serve():
+            self._require_service("while the fault lasted" if self.lasting else "after the fault")
+            return
+        since = time.time()
+        self._watch(lambda: self.clients.serving(since) or not (self.status and self.samples[-1].available),
+                    judge.NOTICE_S + 5)
+        while not self._is_served(ADVICE_S) and (command := self._advice()):
+            self._run(command)
+            if not self.cluster.layout.required and not self._watch(self._advice, ADVICE_S):
+                self._require_service(f"after `{command}`")
+
+    def _break_and_repair(self) -> None:
+        with ExitStack() as stack:
+            for count, (name, role) in enumerate(self.draw.faults, 1):
+                server = self.clients.served[-1].timeline
+                self._inject(stack, name, role)
+                if count == len(self.kinds) or AT_ONCE not in self.draw.words:
+                    self._judge_service(FAULTS[name], server)
+            self._note("ending the faults")
+        self.lasting = False
+        self._require_service("after all faults had ended")
+
+    def _wait_redundant(self) -> None:
+        since = time.time()
+
+        def whole() -> bool:
+            self._restore_members()
+            return not self.cluster.defect(since - 1)
+        if not self._watch(whole, self.deadline_s, 0.5) and (defect := self.cluster.defect(since)):
+            raise Finding(defect)
+        self._note("redundancy has returned")
+
+    def _judge_records(self, start: float) -> Iterator[str]:
+        commits, end = self.clients.commits[:], time.time()
+        present = set(map(int, (self.cluster.sql(self.cluster.engine.ids)[0][0] or "0").split(",")))
+        yield from judge.rows(commits, present, self.cluster.remedies)
+        own = [commit for commit in commits if commit.acknowledged >= start]
+        if must_keep_primary(self.cluster.layout, self.primary, self.harms):
+            yield from judge.undisturbed(own, start, end)
+        if not self.commands and not any(kind.planned for kind in self.kinds):
+            self.unplanned = judge.failovers(own)
+        if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and not self.kinds[0].gradual:
+            yield from judge.outage(self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")["last"])
+
+    def play(self) -> Iterator[str]:
+        """Yields the findings that leave the cluster usable, and raises the others."""
+        histories = [HISTORIES[word] for word in self.draw.words if word in HISTORIES]
+        with ExitStack() as past:
+            for history in histories:
+                past.enter_context(history.begin(self.cluster))
+                self.cluster.wait_whole()
+            start = self.clients.commits[-1].acknowledged
+            with ExitStack() as load:
+                for word in filter(WORKLOADS.__contains__, self.draw.words):
+                    load.enter_context(WORKLOADS[word].begin(self.cluster))
+                self._break_and_repair()
+            self._wait_redundant()
+            yield from self._judge_records(start)
+        if histories:
+            self.cluster.wait_whole()

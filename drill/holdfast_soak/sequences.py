@@ -1,0 +1,78 @@
+"""Faults that consist of several steps. Each function returns when it has removed the cause again."""
+
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+from .cluster import SoakCluster
+from .expectation import NODES
+from support import faults
+from support.replicated import DEADLINE_S
+from holdfast_lab import places
+
+# Stops pg_rewind once it has begun to overwrite files, and prints its process ID.
+STOP_REWIND = """
+import contextlib, os, pathlib, signal, sys, time
+while True:
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            while os.readlink(f"/proc/{pid}/exe").endswith("/pg_rewind"):
+                if int(pathlib.Path(f"/proc/{pid}/io").read_text().split()[3]) > 100_000:
+                    os.kill(int(pid), signal.SIGSTOP)
+                    print(pid)
+                    sys.exit()
+                time.sleep(0.001)
+    time.sleep(0.01)
+"""
+
+
+def others(node: str) -> list[str]:
+    return [other for other in NODES if other != node]
+
+
+def switchover(cluster: SoakCluster, node: str) -> None:
+    cluster.world.cluster.run(node, "move", "orders")
+
+
+def cold_start(cluster: SoakCluster, node: str) -> None:
+    """All nodes lose power, and the victim returns only after the other two have resumed service."""
+    with faults.powered_off(cluster.lab, node):
+        for action in (cluster.lab.power_off, cluster.lab.power_on):
+            for other in others(node):
+                action(other)
+        cluster.wait_served(but=node)
+
+
+def restore_snapshot(cluster: SoakCluster, node: str, old_role: bool = False) -> None:
+    """The node boots with a database and a cluster state that lack acknowledged commits, or even a switchover."""
+    image = places.disk_folder(cluster.lab.name) / f"lun{NODES.index(node) + 1}.img"
+    with faults.disk_hung(cluster.lab, node):
+        subprocess.run(["cp", "--sparse=always", image, image.with_name("snapshot")], check=True)
+    cluster.wait_whole()
+    if old_role:
+        switchover(cluster, node)
+        cluster.wait_whole()
+    with faults.powered_off(cluster.lab, node):
+        image.with_name("snapshot").replace(image)
+
+
+def _begin_rewind(cluster: SoakCluster, node: str) -> tuple[str, int]:
+    """Returns the new primary, and the process ID of the stopped pg_rewind on the old one."""
+    with ThreadPoolExecutor() as pool:
+        with cluster.session(node) as session, faults.one_way(cluster.lab, [node], others(node)):
+            session.sql("SET synchronous_commit = local; CREATE TABLE diverged ()")
+            stopped = pool.submit(cluster.lab[node].run, ["/usr/bin/python3", "-c", STOP_REWIND], timeout=DEADLINE_S)
+            primary = cluster.wait_served(but=node)
+        return primary, int(stopped.result().out)
+
+
+def rewind_loses_target(cluster: SoakCluster, node: str) -> None:
+    _begin_rewind(cluster, node)
+    cluster.lab.reset(node)
+
+
+def rewind_loses_source(cluster: SoakCluster, node: str) -> None:
+    """Only one intact member remains. Commits resume when the half-rewound one has been rebuilt from it."""
+    primary, pid = _begin_rewind(cluster, node)
+    with faults.powered_off(cluster.lab, primary):
+        cluster.lab[node].run(f"kill -CONT {pid}", check=False)
+        cluster.wait_served(but=primary)

@@ -1,0 +1,114 @@
+"""Database sessions through the engines' ordinary Python drivers, and the SQL that differs between the engines."""
+
+import os
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+import psycopg2  # type: ignore[import]
+import pymysql  # type: ignore[import]
+
+from holdfast_lab import network
+
+CONNECT_S = 2
+TCP_USER_TIMEOUT = 18
+BULK_ROWS = 20_000
+TABLES = ("CREATE TABLE written (id bigint PRIMARY KEY, pad text)",
+          "CREATE TABLE bulk (id bigint PRIMARY KEY, n int, pad text)",
+          "CREATE TABLE report (id bigint PRIMARY KEY)", "CREATE TABLE busy (id bigint PRIMARY KEY)")
+
+
+@dataclass(frozen=True)
+class Engine:
+    name: str
+    program: str
+    user: str
+    port: int
+    schema: tuple[str, ...]
+    identity: str           # the node, and a value that changes when the server restarts
+    ids: str
+    checksum: str           # of the columns in the braces
+    lock: str
+
+
+POSTGRESQL = Engine(
+    "postgresql", "postgres", "postgres", 5432,
+    (*TABLES, f"INSERT INTO bulk SELECT generate_series(1, {BULK_ROWS}), 0, repeat('x', 200)",
+     "GRANT ALL ON written, bulk, report, busy TO app",
+     "CREATE FUNCTION node() RETURNS text SECURITY DEFINER RETURN pg_read_file('/proc/sys/kernel/hostname')"),
+    "SELECT node(), pg_postmaster_start_time()", "SELECT string_agg(id::text, ',') FROM written",
+    "sum(hashtext(concat_ws(',', {})))", "BEGIN; LOCK busy")
+MARIADB = Engine(
+    "mariadb", "mariadbd", "mysql", 3306,
+    (*TABLES, f"INSERT INTO bulk SELECT seq, 0, repeat('x', 200) FROM seq_1_to_{BULK_ROWS}"),
+    "SELECT @@hostname, uuid_short() >> 24",
+    "SET STATEMENT group_concat_max_len = 1000000000 FOR SELECT group_concat(id) FROM written",
+    "sum(crc32(concat_ws(',', {})))", "LOCK TABLES busy WRITE")
+ENGINES = {engine.name: engine for engine in (POSTGRESQL, MARIADB)}
+
+
+class SqlError(Exception):
+    """A connection or a statement failed. The outcome of a commit is then unknown."""
+
+
+class ReadOnly(SqlError):
+    """The server is a replica. The session remains usable."""
+
+
+def _connect(engine: Engine, address: str, user: str) -> tuple[Any, socket.socket]:
+    if engine is POSTGRESQL:
+        connection = psycopg2.connect(hostaddr=address, user=user, dbname="postgres", connect_timeout=CONNECT_S,
+                                      sslmode="disable", gssencmode="disable")
+        connection.autocommit = True
+        return connection, socket.socket(fileno=os.dup(connection.fileno()))
+    connection = pymysql.connect(user=user, database="hf", autocommit=True, defer_connect=True)
+    link = socket.create_connection((address, engine.port), CONNECT_S)
+    link.recv(1, socket.MSG_PEEK)       # the driver would wait forever for the greeting of a hung server
+    return connection, link
+
+
+class Session:
+    """Breaks when the server's host has been silent for `silence_s`. It never cancels a statement."""
+
+    def __init__(self, lab: str, engine: Engine, address: str, user: str, silence_s: int = 10) -> None:
+        try:
+            with ThreadPoolExecutor(1, initializer=network.enter, initargs=(lab,)) as pool:
+                self._connection, self._link = pool.submit(_connect, engine, address, user).result()
+            self._link.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_NODELAY, 1),
+                                  (TCP_USER_TIMEOUT, 1000 * silence_s)):
+                self._link.setsockopt(socket.IPPROTO_TCP, option, value)
+            if engine is MARIADB:
+                self._connection.connect(self._link.dup())
+        except (psycopg2.Error, pymysql.Error, OSError) as error:
+            raise SqlError(f"{address}: {error}".strip()) from None
+
+    def __enter__(self) -> "Session":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with suppress(pymysql.Error):
+            self._connection.close()
+        self._link.close()
+
+    def _hang_up(self) -> None:
+        with suppress(OSError):
+            self._link.shutdown(socket.SHUT_RDWR)
+
+    def sql(self, statement: str, timeout_s: float | None = 60) -> list[tuple[Any, ...]]:
+        """At the timeout, the client closes its socket and leaves the statement running."""
+        timer = threading.Timer(timeout_s or 0, self._hang_up)
+        if timeout_s:
+            timer.start()
+        try:
+            cursor = self._connection.cursor()
+            cursor.execute(statement)
+            return list(cursor.fetchall()) if cursor.description else []
+        except (psycopg2.Error, pymysql.Error) as error:
+            read_only = getattr(error, "pgcode", None) == "25006" or error.args[:1] == (1290,)
+            raise (ReadOnly if read_only else SqlError)(f"{statement[:60]}: {error}".strip()) from None
+        finally:
+            timer.cancel()

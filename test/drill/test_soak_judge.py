@@ -1,0 +1,140 @@
+#!/usr/bin/python3
+"""The soak test's judge accepts a correct history and finds each planted fault. No lab is needed."""
+
+import itertools
+import sys
+import unittest
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "drill"))
+
+try:
+    from holdfast_soak import judge, plan
+    from holdfast_soak.expectation import Harm, Layout, must_keep_primary, must_serve
+    from support.writers import Commit
+except ModuleNotFoundError as missing:
+    if missing.name not in ("psycopg2", "pymysql"):
+        raise
+    print(missing)
+    sys.exit(77)
+
+
+def commits(node, server, start, end):
+    """Two in each second. The row is twice the time."""
+    return [Commit(row, node, server, row / 2 - 0.01, row / 2) for row in range(2 * start, 2 * end + 1)]
+
+
+def codes(findings):
+    return [finding.partition(":")[0] for finding in findings]
+
+
+def alert(code, done, since=101, sent=145):
+    return {"code": code, "title": "orders", "what": [], "done": [done], "nodes": ["db1"],
+            "since_ms": 1000 * since, "time_ms": 1000 * sent}
+
+
+STEADY = commits("db1", 0, 1, 200)
+FAILED_OVER = commits("db1", 0, 1, 100) + commits("db2", 1, 140, 200)
+BLOCKED = commits("db1", 0, 1, 100) + commits("db1", 0, 140, 200)
+FAILOVER, = judge.failovers(FAILED_OVER)
+ROWS = set(range(1000))
+
+
+class Data(unittest.TestCase):
+    def test_lost_row(self):
+        self.assertEqual(codes(judge.rows(FAILED_OVER, ROWS, [])), [])
+        self.assertEqual(codes(judge.rows(FAILED_OVER, ROWS - {200}, [])), ["lost-commits"])
+
+    def test_only_the_announced_period_may_be_lost(self):
+        seconds, after = "--lose 'up to 5 s, 2 or more transactions'", "--lose 'all after 1970-01-01 00:01:35 UTC'"
+        for option, second, accepted in ((seconds, 96, True), (seconds, 94, False), (seconds, 150, False),
+                                         (after, 96, True), (after, 94, False), ("--force", 100, False)):
+            with self.subTest(option=option, second=second):
+                found = judge.rows(FAILED_OVER, ROWS - {2 * second}, [judge.Remedy(139, f"holdfast promote {option}")])
+                self.assertEqual(codes(found), [] if accepted else ["lost-commits"])
+
+    def test_a_late_acknowledgement_is_not_a_second_primary(self):
+        late, new = ([*FAILED_OVER, Commit(999, "db1", 0, sent, 201)] for sent in (100, 150))
+        self.assertEqual(codes(judge.rows(late, ROWS, [])), [])
+        self.assertEqual(judge.failovers(late), [FAILOVER])
+        self.assertEqual(codes(judge.rows(new, ROWS, [])), ["two-primaries"])
+
+    def test_checksums(self):
+        self.assertEqual(codes(judge.checksums({"db1": [(2, 7)], "db2": [(2, 7)]})), [])
+        self.assertEqual(codes(judge.checksums({"db1": [(2, 7)], "db2": [(2, 8)]})), ["checksums-differ"])
+
+
+class Service(unittest.TestCase):
+    def test_own_outage(self):
+        self.assertEqual(codes(judge.undisturbed(STEADY, 1, 200)), [])
+        for history in (BLOCKED, STEADY[:200], commits("db1", 0, 1, 100) + commits("db1", 1, 101, 200)):
+            self.assertEqual(codes(judge.undisturbed(history, 1, 200)), ["own-outage"])
+
+    def test_expectations(self):
+        three, shared = Layout(required=1, quorum_commit=True), Layout(shared=True)
+        pair, strict = Layout(("db1", "db2")), Layout(("db1", "db2"), required=1)
+        for layout, harms, serves, keeps in (
+                (three, {"db1": Harm.SERVER}, True, False), (three, {"db1": Harm.VOTE}, True, True),
+                (three, {"db2": Harm.VOTE, "db3": Harm.VOTE}, True, True),
+                (three, {"db1": Harm.ALL, "db2": Harm.SERVER}, False, False),
+                (three, {"db2": Harm.REPLICATION, "db3": Harm.SERVER}, False, False),
+                (pair, {"db2": Harm.ALL}, True, True), (pair, {"db2": Harm.ALL, "db3": Harm.VOTE}, False, False),
+                (strict, {"db1": Harm.ALL}, False, False), (strict, {"db2": Harm.ALL}, False, False),
+                (strict, {"db3": Harm.ALL}, True, True), (shared, {"db1": Harm.VOTE}, True, False),
+                (shared, {"db2": Harm.VOTE, "db3": Harm.VOTE}, False, False)):
+            with self.subTest(layout=layout, harms=harms):
+                self.assertEqual(must_serve(layout, "db1", harms), serves)
+                self.assertEqual(must_keep_primary(layout, "db1", harms), keeps)
+
+
+class Reports(unittest.TestCase):
+    def test_status(self):
+        for at, available, true in ((90, True, True), (110, True, True), (125, True, False), (125, False, True),
+                                    (145, False, True), (170, False, False)):
+            with self.subTest(at=at, available=available):
+                found = judge.status(BLOCKED, [judge.Sample(at, "db2", available, "commits-wait")])
+                self.assertEqual(codes(found), [] if true else ["wrong-status"])
+
+    def test_outage(self):
+        true = {"time_ms": 139_500, "outage_ms": 39_000, "planned": False}
+        self.assertEqual(codes(judge.outage(FAILOVER, true)), [])
+        for wrong in ({"outage_ms": 230}, {"outage_ms": 99_000}, {"time_ms": 50_000}, {"planned": True}):
+            self.assertEqual(codes(judge.outage(FAILOVER, true | wrong)), ["wrong-outage"])
+
+    def test_missing_alert(self):
+        text = "orders failed over to db2"
+        self.assertTrue(judge.is_alerted(FAILOVER, [alert("node-down", text)]))
+        for wrong in (alert("node-down", text, 40, 50), alert("node-down", text, sent=300),
+                      alert("node-down", "orders failed over to db3"), alert("restarted", "restarted on db2")):
+            self.assertFalse(judge.is_alerted(FAILOVER, [wrong]))
+
+    def test_false_alert(self):
+        for message, true, false in ((alert("failover", "orders failed over"), FAILED_OVER, BLOCKED),
+                                     (alert("commits-wait", ""), BLOCKED, STEADY),
+                                     (alert("node-down", "Holdfast took no action."), STEADY, FAILED_OVER)):
+            self.assertEqual(codes(judge.alert(message, true)), [])
+            self.assertEqual(codes(judge.alert(message, false)), ["false-alert"])
+
+
+class Plan(unittest.TestCase):
+    def draws(self, seed, *setup):
+        return list(itertools.islice(plan.draws(seed, set(setup)), 150))
+
+    def test_the_seed_determines_rounds_that_fit(self):
+        for setup in itertools.product(("postgresql", "mariadb"), ("shared", "replicated")):
+            self.assertEqual(self.draws(1, *setup), self.draws(1, *setup))
+            self.assertNotEqual(self.draws(1, *setup), self.draws(2, *setup))
+            self.assertTrue(all(draw.fits(set(setup)) for draw in self.draws(1, *setup)))
+
+    def test_a_run_draws_everything(self):
+        words = {word.partition("/")[0] for draw in self.draws(1, "postgresql", "replicated") for word in draw.words}
+        self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, plan.AT_ONCE})
+
+    def test_wrong_draws(self):
+        for text in ("storm", "reset", "reset/db1", "reset/primary+strom", "reset/primary+role-settings"):
+            self.assertFalse(plan.Draw(text).fits({"mariadb", "replicated"}), text)
+
+
+if __name__ == "__main__":
+    unittest.main()
