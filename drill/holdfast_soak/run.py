@@ -50,7 +50,8 @@ class Run:
             self.usable = all(finding.startswith(REPORTING) for finding in findings)
         except Exception as error:
             findings.append(str(error) if isinstance(error, Finding) else f"error: {type(error).__name__}: {error}")
-            played.log += [traceback.format_exc(), f"the clients' last error: {clients.error}"]
+            played.log += [traceback.format_exc(), f"the clients' last error: {clients.error}",
+                           *map(json.dumps, played.status["warnings"] if played.status else ())]
             self.usable = False
         findings += judge.status(clients.commits[max(0, known - 2000):], played.samples)
         result.seconds, result.commands = round(time.time() - result.began, 1), played.commands

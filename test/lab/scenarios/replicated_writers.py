@@ -1,12 +1,15 @@
-"""The client of the soak test and the benchmark detects a lost commit and a second writer."""
+"""The client of the benchmarks detects a cancelled commit, a lost commit and a second writer."""
 
 from unittest import TestCase
 
-from support.replicated import Replicated
-from support.world import Expectation, expect
+from support.replica_faults import stalled
+from support.replicated import DEADLINE_S, Replicated
+from support.world import Expectation, expect, wait_until
 from support.writers import TABLE, Commit, Writers, find_second_writer
 
 CLUSTER = "replicated"
+CANCEL = ("SELECT pg_cancel_backend(pid) FROM pg_stat_activity "
+          "WHERE application_name = 'writer' AND wait_event = 'SyncRep'")
 
 
 def test_replicated_writers_detect_violations(world):
@@ -17,6 +20,10 @@ def test_replicated_writers_detect_violations(world):
     orders = Replicated(world).begin()
     orders.sql(TABLE)
     with Writers(world.lab) as writers:
+        writers.wait_commits(10)
+        with stalled(world.lab, ("db2", "db3")):
+            wait_until(lambda: orders.sql(CANCEL), DEADLINE_S, "a waiting commit")
+            wait_until(lambda: writers.warned, DEADLINE_S, "a warning for the cancelled commit")
         writers.wait_commits(10)
         expect(writers.verify() >= 10, "all commits are present")
         orders.sql(f"DELETE FROM written WHERE id = {writers.commits[3].row}")
