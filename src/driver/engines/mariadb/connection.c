@@ -16,10 +16,9 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/process/process.h"
-
-#define ADMINISTRATOR "root"
 
 static const char read_only[] = "SET SESSION TRANSACTION READ ONLY";
 
@@ -53,13 +52,6 @@ static void keep_error(struct hf_mariadb *connection)
                    message);
 }
 
-static enum hf_answer fail(struct hf_mariadb *connection)
-{
-    keep_error(connection);
-    hf_mariadb_close(connection);
-    return HF_ANSWER_ERROR;
-}
-
 /* What has happened of that which the library waits for; 0: the time is over. */
 static int wait_for(const struct hf_mariadb *connection, uint64_t until_ms)
 {
@@ -82,36 +74,56 @@ void hf_mariadb_without_tls(MYSQL *client)
     (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &no);
 }
 
-static enum hf_answer begin(struct hf_mariadb *connection, const char *instance)
+static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
 {
-    char folder[HF_DRIVER_PATH_MAX];
-    char path[HF_DRIVER_PATH_MAX + 16];
-    MYSQL *done = NULL;
-    const my_bool no = 0;
+    const my_bool no = 0, yes = 1;
     unsigned no_files = 0;
-    (void)hf_server_directory(instance, folder, sizeof(folder));
-    (void)snprintf(path, sizeof(path), "%s/" HF_MARIADB_SOCKET, folder);
-    connection->client = mysql_init(NULL);
-    HF_ASSERT(connection->client);
-    hf_mariadb_without_tls(connection->client);
-    (void)mysql_options(connection->client, MYSQL_OPT_NONBLOCK, 0);
-    (void)mysql_options(connection->client, MYSQL_OPT_RECONNECT, &no);
+    hf_mariadb_without_tls(client);
+    (void)mysql_options(client, MYSQL_OPT_NONBLOCK, 0);
+    (void)mysql_options(client, MYSQL_OPT_RECONNECT, &no);
     /* A server may ask its client for files: this one is root's. */
-    (void)mysql_options(connection->client, MYSQL_OPT_LOCAL_INFILE, &no_files);
-    connection->wants =
-        mysql_real_connect_start(&done, connection->client, "localhost", ADMINISTRATOR, "",
-                                 connection->database, 0, path, 0);
-    if (!connection->wants && !done)
-        return fail(connection);
-    connection->state = HF_MARIADB_OPENING;
-    return HF_ANSWER_YES;
+    (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    if (!route->port)
+        return;
+    (void)mysql_options(client, MYSQL_OPT_BIND, strchr(route->address, ':') ? "::1" : "127.0.0.1");
+    /* Uses TLS if the server offers it, which require_secure_transport needs. */
+    (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &yes);
+#if MARIADB_PACKAGE_VERSION_ID >= 30300
+    (void)mysql_options(client, MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password");
+#endif
 }
 
-enum hf_answer hf_mariadb_open(struct hf_mariadb *connection, const char *instance,
-                               uint64_t until_ms)
+/* The arguments are passed as options, which the library copies: it reads them after this returns.
+ */
+static bool begin(struct hf_mariadb *connection, const char *directory)
 {
-    HF_ASSERT(connection->state <= HF_MARIADB_OPENING);
-    if (connection->state == HF_MARIADB_CLOSED && begin(connection, instance) == HF_ANSWER_ERROR)
+    char path[HF_DRIVER_PATH_MAX + 16], password[HF_MARIADB_PASSWORD_SIZE] = "";
+    struct hf_mariadb_route route = {.address = "localhost"};
+    const char *other = connection->account ? connection->account : "root";
+    MYSQL *done = NULL;
+    if (connection->way == HF_MARIADB_BY_RESERVED_PORT &&
+        !hf_mariadb_reserved_route(directory, &route))
+        return false;
+    if (connection->way != HF_MARIADB_AS_OTHER && !hf_mariadb_read_password(directory, password))
+        connection->way = HF_MARIADB_AS_OTHER;
+    (void)snprintf(path, sizeof(path), "%s/" HF_MARIADB_SOCKET, directory);
+    MYSQL *client = connection->client = mysql_init(NULL);
+    HF_ASSERT(client);
+    set_options(client, &route);
+    (void)mysql_options(client, MARIADB_OPT_HOST, route.address);
+    (void)mysql_options(client, MARIADB_OPT_UNIXSOCKET, path);
+    (void)mysql_options(client, MARIADB_OPT_PASSWORD, password);
+    connection->state = HF_MARIADB_OPENING;
+    connection->wants = mysql_real_connect_start(
+        &done, client, NULL, connection->way == HF_MARIADB_AS_OTHER ? other : HF_MARIADB_ACCOUNT,
+        NULL, connection->database, route.port, NULL, 0);
+    return connection->wants || done;
+}
+
+static enum hf_answer attempt(struct hf_mariadb *connection, const char *directory,
+                              uint64_t until_ms)
+{
+    if (connection->state == HF_MARIADB_CLOSED && !begin(connection, directory))
         return HF_ANSWER_ERROR;
     while (connection->wants) {
         MYSQL *done = NULL;
@@ -120,10 +132,50 @@ enum hf_answer hf_mariadb_open(struct hf_mariadb *connection, const char *instan
             return HF_ANSWER_NOT_YET;
         connection->wants = mysql_real_connect_cont(&done, connection->client, came);
         if (!connection->wants && !done)
-            return fail(connection);
+            return HF_ANSWER_ERROR;
     }
+    return HF_ANSWER_YES;
+}
+
+/* After a failed attempt: whether there is another way. The first error is the one to report. */
+static bool fall_back(struct hf_mariadb *connection)
+{
+    if (!connection->error)
+        keep_error(connection);
+    hf_mariadb_close(connection);
+    if (connection->way != HF_MARIADB_BY_SOCKET || !hf_mariadb_shows_life(connection) ||
+        connection->error == ER_BAD_DB_ERROR)
+        return false;
+    connection->way =
+        connection->error == ER_CON_COUNT_ERROR ? HF_MARIADB_BY_RESERVED_PORT : HF_MARIADB_AS_OTHER;
+    return true;
+}
+
+enum hf_answer hf_mariadb_open_at(struct hf_mariadb *connection, const char *directory,
+                                  uint64_t until_ms)
+{
+    enum hf_answer answer;
+    HF_ASSERT(connection->state <= HF_MARIADB_OPENING);
+    if (connection->state == HF_MARIADB_CLOSED) {
+        connection->way = connection->account ? HF_MARIADB_AS_OTHER : HF_MARIADB_BY_SOCKET;
+        connection->error = 0;
+    }
+    do
+        answer = attempt(connection, directory, until_ms);
+    while (answer == HF_ANSWER_ERROR && fall_back(connection));
+    if (answer != HF_ANSWER_YES)
+        return answer;
     connection->state = HF_MARIADB_IDLE;
+    connection->error = 0;
     return connection->read_only ? hf_mariadb_ask(connection, read_only, until_ms) : HF_ANSWER_YES;
+}
+
+enum hf_answer hf_mariadb_open(struct hf_mariadb *connection, const char *instance,
+                               uint64_t until_ms)
+{
+    char directory[HF_DRIVER_PATH_MAX];
+    (void)hf_server_directory(instance, directory, sizeof(directory));
+    return hf_mariadb_open_at(connection, directory, until_ms);
 }
 
 /* The statement failed, or the connection with it. */

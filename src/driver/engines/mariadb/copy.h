@@ -11,6 +11,7 @@
 #define HF_DRIVER_MARIADB_COPY_H
 
 #include "base/engine.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/credentials.h"
 #include "driver/process/command.h"
@@ -60,8 +61,14 @@ bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *re
 /* copy_source.c */
 enum hf_source_said { HF_SOURCE_ADMITS, HF_SOURCE_REFUSES, HF_SOURCE_SILENT };
 
+/* The client port, or the reserved port if hf_mariadb_source_open has just needed that. */
 unsigned hf_mariadb_source_port(const struct hf_driver_request *request);
-/* Logs in as the copy does. The caller closes *ret, whatever was said. */
+/* Whether replication must be restarted, because the port that it retries is full or gone. */
+struct hf_replica;
+bool hf_mariadb_needs_other_port(const struct hf_driver_request *request,
+                                 const struct hf_replica *replica);
+/* Logs in to the primary with the replication account: on the client port or, if that has no free
+ * connection, on the reserved port. The caller closes *ret in every case. */
 enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
                                            unsigned connect_s, unsigned answer_s, MYSQL **ret,
                                            struct hf_error *error);
@@ -141,7 +148,7 @@ int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf
 struct hf_replica {
     bool receives, connects, applies;
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
-    unsigned receive_error;
+    unsigned receive_error, port;
     char receive_text[400], apply_text[200], source[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
     struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
@@ -208,9 +215,10 @@ bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_
 /* Whether an option sets the location of data or transaction logs. */
 bool hf_mariadb_is_location(const char *name);
 extern const struct hf_provisioner hf_mariadb_provisioner;
-/* Creates or updates the replication login for a host, unless it equals *granted. */
-bool hf_mariadb_admit(const struct hf_driver_request *request, const char *host,
-                      struct hf_credentials *granted, struct hf_error *error);
+/* Creates or repairs the replication account, if `own` is open. Call it once a second on every
+ * member. An error becomes the reply's text. */
+void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *request,
+                      struct hf_mariadb_upkeep *upkeep, struct hf_driver_reply *reply);
 
 /* copy_transfer.c */
 #define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)

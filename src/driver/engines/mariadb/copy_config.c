@@ -24,7 +24,7 @@
 
 /* These belong to one server, need a file or a plugin, or would keep the dump from loading. */
 #define NOT_INHERITED                                                                              \
-    "encrypt|^(wsrep|rpl|slave|relay|replicate|report|gtid|sync|server_id|port|extra_port|"        \
+    "encrypt|^(wsrep|rpl|slave|relay|replicate|report|gtid|sync|server_id|port|"                   \
     "read_only|skip_networking|skip_grant|require_secure|secure_timestamp|aria_block|sql_safe|"    \
     "max_join|innodb_(force|read_only$|undo_tablespaces|compression_algorithm))"
 

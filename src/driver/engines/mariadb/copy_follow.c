@@ -35,6 +35,7 @@ struct follow {
     struct hf_driver_reply reply;
     uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
     uint64_t failed_ms; /* since then an error has kept it from applying anything; 0 = none */
+    struct hf_mariadb_upkeep account;
     struct hf_apply_timer timer;
     MYSQL *source;          /* NULL = not connected */
     struct hf_gtids sample; /* the primary's position at sampled_ms */
@@ -206,7 +207,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
-                replica.receive_error != ER_ACCESS_DENIED_ERROR;
+                replica.receive_error != ER_ACCESS_DENIED_ERROR &&
+                !hf_mariadb_needs_other_port(f->request, &replica);
     copies->streams = copies->source_serves = replica.receives && replica.applies;
     note_progress(f, &replica, now_ms);
     if (f->request->copy.detach)
@@ -263,6 +265,8 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
             (switchover && applied != f.reply.copies.applied)) {
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
+            if (!switchover && !request->copy.detach)
+                hf_mariadb_admit(&f.own, request, &f.account, &f.reply);
         }
         hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
     }

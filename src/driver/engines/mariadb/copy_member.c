@@ -1,16 +1,18 @@
-/* copy_member.c - the survey and the replication login of `storage: replicated`. */
+/* copy_member.c - the survey of `storage: replicated`, and the replication account. */
 #include "driver/engines/server/copy_member.h"
 
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/ship/ship.h"
 
-#define GRANT_MS 1000U
+/* HF_MARIADB_PRIVILEGES as bits of mysql.global_priv, in the same order. */
+#define REPLICATION_SLAVE (1U << 19U)
+#define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
 
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {
@@ -55,42 +57,68 @@ uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_
                : HF_SAID_HOLDS_PRIMARY;
 }
 
-/* The statement is not logged: a logged one would wait for the replica that needs this login. */
-static bool grant(const struct hf_driver_request *request, const char *host,
-                  const struct hf_credentials *login, struct hf_error *error)
+static void take_account(void *user, const char *column, const char *value)
 {
-    struct hf_mariadb own;
-    struct hf_strbuf HF_STRBUF_CLEANUP sql;
-    hf_strbuf_init(&sql);
-    hf_strbuf_add(&sql, "GRANT " HF_MARIADB_PRIVILEGES " ON *.* TO ");
-    hf_mariadb_quote(login->login, &sql);
-    hf_strbuf_add(&sql, "@");
-    hf_mariadb_quote(host, &sql);
-    hf_strbuf_add(&sql, " IDENTIFIED BY ");
-    hf_mariadb_quote(login->password, &sql);
-    if (!hf_strbuf_ok(&sql)) {
-        hf_error_set(error, "out of memory");
-        return false;
-    }
-    hf_mariadb_init(&own);
-    bool done = hf_mariadb_do(&own, request, sql.data, hf_monotonic_ms() + GRANT_MS);
-    if (!done)
-        hf_error_set(error, "cannot create the replication login: %s", own.text);
-    hf_mariadb_close(&own);
-    explicit_bzero(sql.data, sql.length);
-    return done;
+    struct hf_mariadb_upkeep *upkeep = user;
+    if (strcmp(column, "Host") == 0)
+        hf_cut(upkeep->host, sizeof(upkeep->host), "%s", value);
+    else
+        hf_cut(upkeep->definition, sizeof(upkeep->definition), "%s", value);
 }
 
-bool hf_mariadb_admit(const struct hf_driver_request *request, const char *host,
-                      struct hf_credentials *granted, struct hf_error *error)
+/* With shared storage, the administrator chooses the account's host and password. If there are
+ * several such accounts, a usable one is preferred, so that the others can be retired. */
+static void remember_account(struct hf_mariadb *own, const char *name,
+                             struct hf_mariadb_upkeep *upkeep)
+{
+    const struct hf_mariadb before = *own;
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    hf_strbuf_add(&sql, "SET STATEMENT lock_wait_timeout = 0 FOR "
+                        "SELECT Host, Priv FROM mysql.global_priv WHERE User = ");
+    hf_mariadb_quote(name, &sql);
+    hf_strbuf_addf(&sql,
+                   " AND Host <> 'localhost' AND LENGTH(Priv) < %zu AND "
+                   "CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & %u ORDER BY "
+                   "JSON_CONTAINS(Priv, '{\"account_locked\":true}') OR "
+                   "JSON_CONTAINS(Priv, '{\"password_last_changed\":0}'), Host LIMIT 1",
+                   sizeof(upkeep->definition), REPLICATION_SLAVE);
+    own->each = take_account;
+    own->user = upkeep;
+    (void)hf_mariadb_account_ask(own, &sql);
+    own->each = before.each;
+    own->user = before.user;
+}
+
+/* Every member has the account for every node, so that ALTER USER and DROP USER replicate. */
+void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *request,
+                      struct hf_mariadb_upkeep *upkeep, struct hf_driver_reply *reply)
 {
     struct hf_credentials login;
-    bool done = hf_mariadb_copy_login(request, &login, error) >= 0;
-    if (done && (strcmp(login.login, granted->login) != 0 ||
-                 strcmp(login.password, granted->password) != 0))
-        done = grant(request, host, &login, error);
-    if (done)
-        *granted = login;
+    struct hf_error error;
+    struct hf_mariadb_account account = {.name = login.login, .privileges = PRIVILEGES};
+    unsigned count = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        if (request->copy.nodes[k][0])
+            account.hosts[count++] = request->copy.nodes[k];
+    }
+    if (own->state != HF_MARIADB_IDLE || (!count && !request->copy.credentials[0]))
+        return;
+    if (hf_mariadb_copy_login(request, &login, &error) < 0) {
+        if (count)
+            hf_cut(reply->text, sizeof(reply->text), "%s", error.text);
+        return;
+    }
+    if (count) {
+        account.password = login.password;
+    } else {
+        remember_account(own, login.login, upkeep);
+        account.hosts[0] = upkeep->host;
+        account.definition = upkeep->definition;
+        account.privileges = REPLICATION_SLAVE;
+    }
+    if (account.hosts[0][0] && !hf_mariadb_account_keep(own, request, &account, upkeep))
+        hf_cut(reply->text, sizeof(reply->text), "cannot check the replication account: %s",
+               own->text);
     explicit_bzero(&login, sizeof(login));
-    return done;
 }

@@ -67,7 +67,7 @@ struct lead {
     struct hf_mariadb main, probe;
     struct hf_mariadb_schema schema;
     struct hf_driver_reply reply;
-    struct hf_credentials granted;
+    struct hf_mariadb_upkeep account;
     uint64_t facts[FACTS];
     unsigned other;                /* which member its copy is */
     bool told, streams, filters;   /* the server was; its copy does; the binary log does */
@@ -188,20 +188,22 @@ static void measure_delivery(struct lead *lead, uint64_t now_ms)
     struct hf_strbuf HF_STRBUF_CLEANUP query;
     struct hf_credentials login;
     struct hf_error error;
-    uint64_t ports[2];
+    uint64_t ports[3];
     hf_strbuf_init(&query);
     if (hf_mariadb_copy_login(lead->request, &login, &error) < 0)
         return;
-    hf_strbuf_add(&query,
-                  "SELECT CONCAT_WS(' ', @@port, SUBSTRING_INDEX(HOST, ':', -1)) FROM "
-                  "information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = ");
+    hf_strbuf_add(
+        &query, "SELECT CONCAT_WS(' ', @@port, SUBSTRING_INDEX(HOST, ':', -1), @@extra_port) FROM "
+                "information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = ");
     hf_mariadb_quote(login.login, &query);
     hf_strbuf_add(&query, " ORDER BY ID DESC LIMIT 1");
     explicit_bzero(&login, sizeof(login));
     if (!hf_strbuf_ok(&query) || !ask(lead, query.data) ||
-        !hf_pace_numbers(lead->main.value, ports, 2))
+        !hf_pace_numbers(lead->main.value, ports, 3))
         return;
     uint64_t bytes = hf_copy_delivered_bytes((uint16_t)ports[0], (uint16_t)ports[1]);
+    if (!bytes && ports[2])
+        bytes = hf_copy_delivered_bytes((uint16_t)ports[2], (uint16_t)ports[1]);
     if (lead->delivered && bytes > lead->delivered + HEARTBEAT_BYTES)
         lead->delivered_ms = now_ms;
     lead->delivered = bytes;
@@ -312,14 +314,6 @@ static unsigned other_member(const struct hf_driver_copy *copy)
     return copy->self == first ? first + 1 : first;
 }
 
-static void admit_replica(struct lead *lead)
-{
-    const char *host = lead->request->copy.nodes[lead->other]; /* empty on shared disks */
-    struct hf_error error;
-    if (host[0] && !hf_mariadb_admit(lead->request, host, &lead->granted, &error))
-        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", error.text);
-}
-
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct lead lead = {.request = request,
@@ -342,11 +336,10 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
             told_ms = due ? now_ms : told_ms;
         }
         if (due)
-            admit_replica(&lead);
+            hf_mariadb_admit(&lead.main, request, &lead.account, &lead.reply);
         unsigned intervals = lead.facts[WAITING] ? 1 : 2;
         hf_process_sleep(now_ms + (request->copy.awaited ? intervals : 4) * request->interval_ms);
     }
-    explicit_bzero(&lead.granted, sizeof(lead.granted));
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
     hf_mariadb_close(&lead.schema.connection);

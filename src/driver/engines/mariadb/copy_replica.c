@@ -76,6 +76,8 @@ static void take_status(void *user, const char *column, const char *value)
         replica->filtered |= value[0] != '\0';
     } else if (!strcmp(column, "Master_Host")) {
         hf_cut(replica->source, sizeof(replica->source), "%s", value);
+    } else if (!strcmp(column, "Master_Port")) {
+        replica->port = (unsigned)strtoul(value, NULL, 10);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
         (void)hf_gtids_add(&replica->received, value);
     } else if (!strcmp(column, "Last_IO_Errno")) {

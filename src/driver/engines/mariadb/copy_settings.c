@@ -75,13 +75,11 @@ void hf_mariadb_quote(const char *value, struct hf_strbuf *out)
 bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *request,
                    const char *statement, uint64_t until_ms)
 {
-    static const char session[] =
-        "SET SESSION sql_log_bin = 0, sql_mode = '', max_statement_time = 0, autocommit = 1";
     enum hf_answer answer = HF_ANSWER_YES;
     if (own->state == HF_MARIADB_CLOSED) {
         answer = hf_mariadb_open(own, request->instance, until_ms);
         if (answer == HF_ANSWER_YES)
-            answer = hf_mariadb_ask(own, session, until_ms);
+            answer = hf_mariadb_ask(own, HF_MARIADB_SESSION, until_ms);
     }
     if (answer == HF_ANSWER_YES)
         answer = hf_mariadb_ask(own, statement, until_ms);

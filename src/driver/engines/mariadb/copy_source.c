@@ -11,18 +11,42 @@
 #include <errmsg.h>
 #include <mysqld_error.h>
 
+#include "base/clock.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/ship/ship.h"
 
 #define BRIEF_S 1u
+#define RESERVED_MS 10000u
 
-unsigned hf_mariadb_source_port(const struct hf_driver_request *request)
+/* The primary's reserved port, if this process needed it recently. A full server has a free
+ * connection now and then, which does not mean that the next attempt gets one. */
+static struct {
+    unsigned port;
+    uint64_t until_ms;
+} reserved;
+
+static unsigned client_port(const struct hf_driver_request *request)
 {
     return request->engine.port ? request->engine.port : MYSQL_PORT;
 }
 
-enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
-                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
-                                           struct hf_error *error)
+unsigned hf_mariadb_source_port(const struct hf_driver_request *request)
+{
+    return hf_monotonic_ms() < reserved.until_ms ? reserved.port : client_port(request);
+}
+
+bool hf_mariadb_needs_other_port(const struct hf_driver_request *request,
+                                 const struct hf_replica *replica)
+{
+    return !replica->receives && replica->receive_error &&
+           (replica->port != client_port(request) ||
+            hf_mariadb_is_full(replica->receive_error, replica->receive_text));
+}
+
+static enum hf_source_said open_port(const struct hf_driver_request *request, unsigned port,
+                                     unsigned connect_s, unsigned answer_s, MYSQL **ret,
+                                     struct hf_error *error)
 {
     const unsigned no_files = 0;
     struct hf_credentials login;
@@ -37,13 +61,13 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
     (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
     (void)mysql_options(*ret, MYSQL_OPT_LOCAL_INFILE, &no_files);
     bool in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
-                                 hf_mariadb_source_port(request), NULL, CLIENT_REMEMBER_OPTIONS);
+                                 port, NULL, CLIENT_REMEMBER_OPTIONS);
     /* Connector/C 3.4 uses TLS if the primary offers it, but also rejects one that does not. */
     if (!in && mysql_errno(*ret) == CR_SSL_CONNECTION_ERROR &&
         !((*ret)->server_capabilities & CLIENT_SSL)) {
         hf_mariadb_without_tls(*ret);
-        in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
-                                hf_mariadb_source_port(request), NULL, 0);
+        in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL, port,
+                                NULL, 0);
     }
     explicit_bzero(&login, sizeof(login));
     if (in)
@@ -54,6 +78,35 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
                           "before this login"
                         : "");
     return denied ? HF_SOURCE_REFUSES : HF_SOURCE_SILENT;
+}
+
+enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
+                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
+                                           struct hf_error *error)
+{
+    enum hf_source_said said =
+        open_port(request, client_port(request), connect_s, answer_s, ret, error);
+    if (said != HF_SOURCE_SILENT || !*ret ||
+        !hf_mariadb_is_full(mysql_errno(*ret), mysql_error(*ret)))
+        return said;
+    MYSQL *second = NULL;
+    struct hf_error why = {"extra_port is 0"};
+    struct hf_ship_path same = hf_ship_path(
+        "SELECT IF(@@port = %u, '', 'another server listens there')", client_port(request));
+    reserved.port = hf_mariadb_reserved_port(request);
+    reserved.until_ms = 0;
+    if (!reserved.port ||
+        open_port(request, reserved.port, connect_s, answer_s, &second, &why) != HF_SOURCE_ADMITS ||
+        !hf_mariadb_source_check(second, same.text, &why)) {
+        hf_error_set(error, "Too many connections, and reserved port %u is unavailable: %s",
+                     reserved.port, why.text);
+        mysql_close(second);
+        return said;
+    }
+    reserved.until_ms = hf_monotonic_ms() + RESERVED_MS;
+    mysql_close(*ret);
+    *ret = second;
+    return HF_SOURCE_ADMITS;
 }
 
 json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query)

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -368,8 +369,13 @@ static bool load(struct start *start)
     }
     hf_mariadb_close(&own); /* it may have been idle for too long */
     /* The account tables are not InnoDB tables, so they must be flushed. */
-    static const char *const after_dump[] = {"FLUSH LOCAL PRIVILEGES", "FLUSH LOCAL TABLES",
-                                             "SELECT @@gtid_slave_pos"};
+    static const char *const after_dump[] = {"FLUSH LOCAL TABLES", "SELECT @@gtid_slave_pos"};
+    char directory[HF_DRIVER_PATH_MAX];
+    (void)hf_server_directory(request->instance, directory, sizeof(directory));
+    done =
+        done && hf_mariadb_do(&own, request, "FLUSH LOCAL PRIVILEGES", hf_monotonic_ms() + ASK_MS);
+    if (done)
+        (void)hf_mariadb_restore_login(own.client, directory);
     for (size_t t = 0; done && t < sizeof(after_dump) / sizeof(after_dump[0]); t++)
         done = hf_mariadb_do(&own, request, after_dump[t], hf_monotonic_ms() + ASK_MS);
     char position[HF_GTID_TEXT];

@@ -21,6 +21,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/ship/ship.h"
@@ -159,11 +160,10 @@ static void serve(const struct hf_driver_request *request)
     gnutls_session_t session = accept_replica(server);
     if (!session || ftruncate(log, 0) < 0)
         return;
-    struct hf_ship_path socket = hf_ship_path("%s/" HF_MARIADB_SOCKET, directory);
+    struct hf_mariadb_argument options = hf_mariadb_client_options(ship.user, directory);
     struct hf_program program = hf_mariadb_tool(&request->engine, "mariadb-backup");
-    const char *const argv[] = {"/usr/bin/env",  "--chdir",  directory,           program.path,
-                                "--no-defaults", "--backup", "--stream=xbstream", "--socket",
-                                socket.text,     "--user",   ship.user,           NULL};
+    const char *const argv[] = {"/usr/bin/env", "--chdir",  directory,           program.path,
+                                options.text,   "--backup", "--stream=xbstream", NULL};
     struct hf_child backup;
     int r = hf_command_begin(&(struct hf_command){.argv = argv, .output = log, .writes = ends[1]},
                              &backup);

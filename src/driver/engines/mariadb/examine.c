@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
@@ -112,7 +113,7 @@ static const char read_files[] =
     "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM "
     "information_schema.SYSTEM_VARIABLES "
     "WHERE GLOBAL_VALUE LIKE '/%' AND VARIABLE_NAME IN ('SSL_CA', 'SSL_CAPATH', 'SSL_CERT', "
-    "'SSL_KEY', 'SSL_CRL', 'INIT_FILE') ORDER BY 1";
+    "'SSL_KEY', 'SSL_CRL') ORDER BY 1";
 
 /* Without one of these it does not start. Ours, below /tmp, is made at each start. */
 static const char read_folders[] =
@@ -152,9 +153,20 @@ static int ask_server(const struct hf_driver_request *request, const char *quest
     return answer == HF_ANSWER_YES ? 0 : -EIO;
 }
 
+/* The server knows only Holdfast's init_file, which contains a copy of the configured one. */
+static int ask_files(const struct hf_driver_request *request, const char *question,
+                     uint64_t until_ms, struct hf_strbuf *out)
+{
+    int r = ask_server(request, question, until_ms, out);
+    json_auto_t *options = r == 0 ? hf_mariadb_configured(&request->engine) : NULL;
+    if (hf_json_text(options, "init_file")[0] == '/')
+        hf_strbuf_addf(out, "init_file %s\n", hf_json_text(options, "init_file"));
+    return r;
+}
+
 static int needs(const struct hf_driver_request *request, uint64_t until_ms, struct hf_strbuf *out)
 {
-    int r = hf_server_files(request, ask_server, read_files, until_ms, out);
+    int r = hf_server_files(request, ask_files, read_files, until_ms, out);
     if (r == 0)
         hf_mark_tell(request, out);
     if (r == 0)
@@ -226,7 +238,7 @@ int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examinat
     case HF_EXAMINE_DURABLE:
         return ask_server(request, losing, until_ms, out);
     case HF_EXAMINE_FILES:
-        return hf_server_files(request, ask_server, read_files, until_ms, out);
+        return hf_server_files(request, ask_files, read_files, until_ms, out);
     case HF_EXAMINE_NEEDS:
         return needs(request, until_ms, out);
     case HF_EXAMINE_LACKS:

@@ -105,6 +105,9 @@ bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, s
 json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
                            const char *settings);
 
+/* The same for an instance's data directory and engine.settings. */
+json_t *hf_mariadb_configured(const struct hf_driver_engine *engine);
+
 /* Converts the value of an option to an SQL literal. */
 void hf_mariadb_sql_value(const char *value, char *ret, size_t size);
 
@@ -132,10 +135,19 @@ int hf_mariadb_write_file(const char *user, const char *data, const char *name, 
     "'transaction_isolation' ELSE LOWER(variable_name) END"
 
 /*
- * One connection over the instance's socket, every wait bounded: as engines/postgresql/connection.h
- * has it for PostgreSQL. It is made as the local administrator: MariaDB knows the user root of this
- * computer by the socket (unix_socket), without any password.
+ * One connection to a server on this node, with a deadline for every wait. It logs in as Holdfast's
+ * own account (access.h).
  */
+enum hf_mariadb_way {
+    HF_MARIADB_BY_SOCKET,
+    HF_MARIADB_BY_RESERVED_PORT, /* clients have taken all connections */
+    HF_MARIADB_AS_OTHER,         /* the server lacks that account: unix_socket authentication */
+};
+
+/* Makes a session independent of the server's defaults, and keeps it out of the binary log. */
+#define HF_MARIADB_SESSION                                                                         \
+    "SET SESSION sql_log_bin = 0, sql_mode = '', max_statement_time = 0, autocommit = 1"
+
 enum hf_mariadb_state {
     HF_MARIADB_CLOSED,
     HF_MARIADB_OPENING,
@@ -147,6 +159,8 @@ enum hf_mariadb_state {
 struct hf_mariadb {
     MYSQL *client;
     enum hf_mariadb_state state;
+    enum hf_mariadb_way way;
+    const char *account;  /* NULL = Holdfast's own account, or else root */
     int wants;            /* what the library waits for: MYSQL_WAIT_... */
     const char *database; /* NULL = none; of the caller */
     bool read_only;       /* for questions of others: their statements change nothing */
@@ -165,6 +179,9 @@ void hf_mariadb_close(struct hf_mariadb *connection);
 
 enum hf_answer hf_mariadb_open(struct hf_mariadb *connection, const char *instance,
                                uint64_t until_ms);
+/* The same for the server whose socket is in that directory. */
+enum hf_answer hf_mariadb_open_at(struct hf_mariadb *connection, const char *directory,
+                                  uint64_t until_ms);
 enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *statement,
                               uint64_t until_ms);
 

@@ -1,6 +1,7 @@
 mariadb = dependency('libmariadb')
 engine_dependencies += mariadb
 driver_sources += files(
+  'account.c',
   'command.c',
   'connection.c',
   'copy_backup.c',
@@ -23,6 +24,7 @@ driver_sources += files(
   'definitions.c',
   'examine.c',
   'log.c',
+  'login.c',
   'manual.c',
   'mariadb.c',
   'options.c',
@@ -31,6 +33,7 @@ driver_sources += files(
   'probe.c',
   'provision.c',
   'reload.c',
+  'reserved.c',
   'resize.c',
   'replace.c',
   'restore.c',

@@ -64,6 +64,12 @@ json_t *hf_mariadb_options(const char *print_defaults, const char *user, const c
     return json_incref(options);
 }
 
+json_t *hf_mariadb_configured(const struct hf_driver_engine *engine)
+{
+    return hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path, engine->user,
+                              engine->data, engine->settings);
+}
+
 void hf_mariadb_option_line(const char *name, const char *value, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "loose_%s = \"", name);

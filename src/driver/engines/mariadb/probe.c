@@ -1,8 +1,8 @@
 /*
- * probe.c - what is MariaDB's own in the probe of a server (engines/server/probe.h). It asks as the
- * local administrator.
+ * probe.c - what is MariaDB's own in the probe of a server (engines/server/probe.h).
  */
 #include "driver/engines/server/probe.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 
 #include <limits.h>
@@ -155,7 +155,9 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
         connections[i] = (struct hf_probe_connection){&own[i], own[i].value, own[i].text};
     }
     pid_t syncer = hf_mariadb_sync_definitions(&request->engine);
+    pid_t keeper = hf_mariadb_keep_login(request);
     hf_server_probe(request, &kind, connections, send, user);
+    (void)hf_child_stop(&(struct hf_child){.pid = keeper});
     (void)hf_child_stop(&(struct hf_child){.pid = syncer});
 }
 

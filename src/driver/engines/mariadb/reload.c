@@ -64,7 +64,8 @@ static json_t *first_record(const struct reload *reload, pid_t pid)
     json_object_foreach(reload->settings, name, value)
     {
         bool hidden = hf_is_secret(name, json_string_value(value)) ||
-                      json_object_get(reload->managed, name) ||
+                      json_object_get(reload->managed, name) || strcmp(name, "init_file") == 0 ||
+                      strcmp(name, "extra_max_connections") == 0 ||
                       hf_manual_was_captured(reload->request->instance);
         (void)json_object_set(settings, name, hidden ? value : json_object_get(passed, name));
     }

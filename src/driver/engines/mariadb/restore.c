@@ -3,7 +3,7 @@
  * server started on it, and the binary log played into that. It has no log of its own, follows
  * nobody and runs no events.
  */
-#include <errmsg.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 
@@ -92,11 +93,9 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
 
 int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database)
 {
-    struct hf_ship_path socket = hf_ship_path("%s/" HF_MARIADB_SOCKET, ship->into);
     int r;
     (void)port;
-    while ((r = hf_mariadb_ship_open(ship, socket.text, ship->user, database)) < 0 &&
-           ship->connection && mysql_errno(ship->connection) >= CR_MIN_ERROR) {
+    while ((r = hf_mariadb_ship_open(ship, ship->into, database)) == -ENOTCONN) {
         if (hf_ship_server_ended(ship))
             return hf_ship_server_failed(ship);
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
@@ -185,13 +184,12 @@ static int replay(struct hf_ship *ship, const struct span *span)
     hf_ship_add(reader, "--verify-binlog-checksum");
     json_t *player =
         json_pack("[s, s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb").path,
-                  "--no-defaults", "--binary-mode", "--max-allowed-packet=1G");
+                  hf_mariadb_client_options(ship->user, ship->into).text, "--binary-mode",
+                  "--max-allowed-packet=1G");
     hf_ship_add(reader, "--start-position=%llu", span->from);
     hf_ship_add(reader, "--stop-position=%llu", span->to);
     for (unsigned n = span->first; n <= span->last; n++)
         hf_ship_add(reader, HF_MARIADB_SHIPPED, span->line, n);
-    hf_ship_add(player, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
-    hf_ship_add(player, "--user=%s", ship->user);
     /* A session may have changed these to get its DDL accepted, which the log does not record. */
     hf_ship_add(player, "--init-command=SET innodb_strict_mode = 0, "
                         "system_versioning_alter_history = KEEP");
@@ -233,6 +231,8 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
         r = hf_mariadb_reach(ship, 0, NULL);
     if (r == 0 && (span.first < span.last || span.from < span.to))
         r = replay(ship, &span);
+    if (r == 0)
+        (void)hf_mariadb_restore_login(ship->connection, ship->into);
     return r < 0                             ? r
            : hf_ship_remove(folder.text) < 0 ? hf_ship_fail(ship, "cannot remove %s", folder.text)
                                              : 0;

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 
@@ -40,6 +41,8 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     if (!settings)
         return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", data.text);
     hf_strbuf_addf(&file, "!include %s/backup-my.cnf\n[mysqld]\n", data.text);
+    hf_mariadb_option_line("init_file", hf_ship_path("%s/" HF_MARIADB_INIT, ship->into).text,
+                           &file);
     json_object_foreach(settings, name, value)
     {
         if (json_is_string(value) && strstr(HF_MARIADB_RESULT_OPTIONS "lower_case_table_names,",
@@ -48,5 +51,7 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     }
     int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(ship->user, ship->into, "my.cnf", file.data)
                                 : -ENOMEM;
-    return r < 0 ? hf_ship_fail(ship, "cannot write %s/my.cnf: %s", ship->into, strerror(-r)) : 0;
+    if (r == 0)
+        r = hf_mariadb_write_init(ship->user, ship->into, "");
+    return r < 0 ? hf_ship_fail(ship, "cannot write to %s: %s", ship->into, strerror(-r)) : 0;
 }

@@ -18,12 +18,14 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 
 #define RECORD HF_MARIADB_RECORD
 #define PURGE_MS 86400000 /* so long a shipped file stays with the server, for who follows it */
-#define EMPTY 4u          /* bytes before a file's first event */
+#define OPEN_MS 60000u
+#define EMPTY 4u /* bytes before a file's first event */
 
 static struct {
     struct hf_ship_path stem;      /* of the files' paths */
@@ -45,23 +47,20 @@ static void disconnect(void)
     session.client = NULL;
 }
 
-int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *account,
-                         const char *database)
+int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database)
 {
-    unsigned no_files = 0;
+    struct hf_mariadb own = {.database = database};
     if (!session.owner)
         (void)atexit(disconnect);
     disconnect();
     session.owner = getpid();
-    MYSQL *client = ship->connection = session.client = mysql_init(NULL);
-    if (!client)
-        return hf_ship_fail(ship, "out of memory");
-    hf_mariadb_without_tls(client);
-    (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
-    (void)mysql_options(client, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-    return mysql_real_connect(client, "localhost", account, "", database, 0, socket, 0)
-               ? 0
-               : hf_ship_fail(ship, "%s", mysql_error(client));
+    while (hf_mariadb_open_at(&own, directory, hf_monotonic_ms() + OPEN_MS) == HF_ANSWER_NOT_YET)
+        continue;
+    ship->connection = session.client = own.client;
+    if (own.client)
+        return hf_mariadb_ship_ask(ship, "SET NAMES utf8mb4", NULL);
+    int r = hf_ship_fail(ship, "%s", own.text);
+    return own.error ? r : -ENOTCONN;
 }
 
 int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
@@ -87,16 +86,17 @@ unsigned hf_mariadb_file_number(const char *name)
                                                           : 0;
 }
 
-static struct hf_ship_path socket_of(const struct hf_ship *ship)
+static struct hf_ship_path directory_of(const struct hf_ship *ship)
 {
-    char folder[HF_DRIVER_PATH_MAX] = "";
-    (void)hf_server_directory(hf_json_text(ship->order, "serves"), folder, sizeof(folder));
-    return hf_ship_path("%s/" HF_MARIADB_SOCKET, folder);
+    struct hf_ship_path directory = {""};
+    (void)hf_server_directory(hf_json_text(ship->order, "serves"), directory.text,
+                              sizeof(directory.text));
+    return directory;
 }
 
 static int connect_to(struct hf_ship *ship)
 {
-    int r = hf_mariadb_ship_open(ship, socket_of(ship).text, "root", NULL);
+    int r = hf_mariadb_ship_open(ship, directory_of(ship).text, NULL);
     return r < 0 ? r : hf_ship_become(ship);
 }
 
@@ -238,8 +238,7 @@ static int push_one(struct hf_ship *ship, unsigned number)
                                    &ship->error);
     }
     /* Tools store a file by the name that it has. */
-    struct hf_ship_path folder = socket_of(ship);
-    *strrchr(folder.text, '/') = '\0';
+    struct hf_ship_path folder = directory_of(ship);
     struct hf_ship_path named = hf_ship_path("%s/%s", folder.text, name.text);
     (void)hf_theirs_unlink(ship->user, named.text);
     int r = hf_ship_run(ship, NULL, json_pack("[s, s, s, s]", "ln", "-s", path.text, named.text));
@@ -349,7 +348,8 @@ static int push_all(struct hf_ship *ship)
 /* A mark ships as well: one at a time. */
 static int locked(struct hf_ship *ship, int (*work)(struct hf_ship *ship))
 {
-    struct hf_ship_path lock = hf_ship_path("%s.ship", socket_of(ship).text);
+    struct hf_ship_path lock =
+        hf_ship_path("%s/" HF_MARIADB_SOCKET ".ship", directory_of(ship).text);
     int fd = hf_theirs_open(ship->user, lock.text, O_RDWR | O_CREAT, 0600);
     if (fd < 0)
         return hf_ship_fail(ship, "%s: %s", lock.text, strerror(errno));
@@ -396,10 +396,8 @@ static int base(struct hf_ship *ship, const char *folder)
     struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
     json_t *argv =
         json_pack("[s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
-                  "--no-defaults", "--backup");
+                  hf_mariadb_client_options(ship->user, directory_of(ship).text).text, "--backup");
     hf_ship_add(argv, "--target-dir=%s", folder);
-    hf_ship_add(argv, "--socket=%s", socket_of(ship).text);
-    hf_ship_add(argv, "--user=%s", ship->user);
     int r = hf_ship_run(ship, NULL, argv);
     return r < 0 || hf_theirs_access(ship->user, settings.text, F_OK) < 0
                ? r

@@ -16,9 +16,8 @@
 
 extern const struct hf_shipper hf_mariadb_shipper;
 
-/* account: known by the socket, as the user of that name. */
-int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *account,
-                         const char *database);
+/* `directory` has the server's socket. Returns -ENOTCONN if no server answers there. */
+int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database);
 int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
 
 /* What follows the last dot of a file's name; 0 = no number. */

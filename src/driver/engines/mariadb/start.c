@@ -3,7 +3,7 @@
  *
  * It tells how far its recovery is, and then that it is ready, as it would tell systemd
  * (sd_notify(3)), through a socket in the instance's folder. It serves once it has answered a query
- * of the local administrator. One that was built without sd_notify is asked now and then.
+ * from Holdfast's account. One that was built without sd_notify is asked now and then.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +15,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
@@ -141,6 +143,26 @@ static void name_temporary(struct hf_server_start *start)
         own->more[1] = own->temporary;
 }
 
+/* If my.cnf or its init_file is unreadable, the command stays as it is and the server reports why.
+ */
+static int add_access(struct hf_server_start *start)
+{
+    const struct hf_driver_engine *engine = &start->request->engine;
+    char directory[HF_DRIVER_PATH_MAX], theirs[PATH_MAX];
+    json_auto_t *options = hf_mariadb_configured(engine);
+    const char *name = hf_json_text(options, "init_file");
+    bool relative = name[0] && name[0] != '/';
+    (void)snprintf(theirs, sizeof(theirs), "%s%s%s", relative ? engine->data : "",
+                   relative ? "/" : "", name);
+    if (!options || (name[0] && hf_theirs_access(engine->user, theirs, R_OK) < 0))
+        return 0;
+    (void)hf_server_directory(start->request->instance, directory, sizeof(directory));
+    int r = hf_mariadb_write_init(engine->user, directory, theirs);
+    if (r == 0 && !hf_server_add(&start->command, "--init-file=%s/" HF_MARIADB_INIT, directory))
+        r = -E2BIG;
+    return r < 0 ? r : hf_mariadb_reserve(start->request, options, &start->user, &start->command);
+}
+
 static enum hf_driver_status prepare(struct hf_server_start *start)
 {
     static const char *const files[] = {HF_MARIADB_SOCKET, HF_MARIADB_NOTIFY, HF_MARIADB_PIDFILE};
@@ -156,6 +178,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         r = open_notify(start);
     if (r == 0)
         r = hf_mariadb_give_secrets(start->request, &start->user, &start->command);
+    if (r == 0)
+        r = add_access(start);
     if (r < 0)
         return hf_server_refuse(start, HF_DRV_FAILED, -r,
                                 "cannot prepare socket directory %s/%s: %s", HF_SERVER_RUN,

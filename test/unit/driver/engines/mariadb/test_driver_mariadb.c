@@ -119,7 +119,7 @@ static void test_start_and_planned_stop(void **state)
     struct mariadb_replies replies = mariadb_must_start(&request);
     mariadb_query(&request, "SELECT CONCAT(CURRENT_USER(), ' ', @@bind_address)", value,
                   sizeof(value), NULL);
-    assert_string_equal(value, "root@localhost 127.0.0.2");
+    assert_string_equal(value, "holdfast_local@localhost 127.0.0.2");
     hf_server_inspect(&request, &found);
     assert_true(found.inspect.engine_running);
     assert_int_equal(found.inspect.engine_pid, replies.last.pid);
@@ -398,11 +398,11 @@ static void test_exhausted(void **state)
     (void)mariadb_must_start(&request);
     struct server_probe probe = begin_probe(&request);
     (void)server_probe_expect(&probe, HF_DRV_OK);
-    for (int i = 0; i < 9; i++)
+    for (int i = 0; i < 8; i++)
         mariadb_query(&request, "SELECT 1", NULL, 0, &others[i]);
     struct hf_driver_reply reply = server_probe_expect(&probe, HF_DRV_EXHAUSTED);
     expect_part(reply.text, "10 of 10 connections are in use");
-    for (int i = 0; i < 9; i++)
+    for (int i = 0; i < 8; i++)
         hf_mariadb_close(&others[i]);
     (void)server_probe_expect(&probe, HF_DRV_OK);
     server_probe_end(&probe);
