@@ -173,6 +173,16 @@ bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request
                           const char *position);
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 
+/* copy_cut.c. Makes the binary log end there. Needs stopped replication threads. */
+struct hf_mariadb_log_end {
+    unsigned file;
+    off_t offset;
+    const char *position, *state; /* gtid_slave_pos and gtid_binlog_state at that point */
+};
+
+bool hf_mariadb_cut_log(struct hf_mariadb *own, const struct hf_driver_request *request,
+                        const struct hf_mariadb_log_end *end);
+
 /* copy_history.c */
 enum hf_mariadb_history {
     HF_BINLOG_UNRELATED, /* another database */

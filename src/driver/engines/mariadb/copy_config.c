@@ -20,6 +20,7 @@
     HF_MARIADB_RESULT_OPTIONS "autocommit,event_scheduler,init_connect,innodb_lock_wait_timeout,"  \
                               "log_bin_trust_function_creators,lower_case_table_names,max_"        \
                               "allowed_packet,max_connections,"                                    \
+                              "binlog_expire_logs_seconds,"                                        \
                               "max_statement_time,transaction_isolation,wait_timeout,"
 
 /* These belong to one server, need a file or a plugin, or would keep the dump from loading. */

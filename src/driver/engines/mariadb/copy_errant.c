@@ -3,7 +3,7 @@
  *
  * FLUSH PRIVILEGES or ANALYZE TABLE changes no rows, but takes the sequence number of the primary's
  * next transaction, which stops replication. If all local transactions are of this kind, the
- * replica's binary log is reset to the last replicated transaction. A replica gets a new server_id
+ * replica's binary log is cut after the last replicated transaction. A replica gets a new server_id
  * with each edition, so every GTID with its current server_id is local.
  */
 #include <stdlib.h>
@@ -15,12 +15,16 @@
 
 #define ASK_MS 5000u
 
-enum { EVENT_TYPE = 2, EVENT_SERVER = 3, EVENT_INFO = 5 }; /* columns of SHOW BINLOG EVENTS */
+/* Columns of SHOW BINLOG EVENTS. */
+enum { EVENT_OFFSET = 1, EVENT_TYPE = 2, EVENT_SERVER = 3, EVENT_INFO = 5 };
 
 struct history {
     struct hf_ship_path file, state;
     unsigned long server;
-    uint64_t local, harmless; /* transactions found so far */
+    uint64_t local, harmless;      /* transactions found so far */
+    struct hf_mariadb_log_end end; /* the first local one */
+    bool replicated;               /* a file that was read has a replicated transaction */
+    bool interleaved;              /* such a transaction, of another domain, follows a local one */
 };
 
 static void take_cell(void *user, const char *column, const char *value)
@@ -71,10 +75,19 @@ static bool count_local(MYSQL *client, struct history *history, unsigned number)
     MYSQL_RES *events = mysql_query(client, query.text) == 0 ? mysql_use_result(client) : NULL;
     if (!events)
         return false;
+    history->interleaved |= history->replicated;
     for (MYSQL_ROW row; (row = mysql_fetch_row(events)) != NULL;) {
-        if (strtoul(row[EVENT_SERVER], NULL, 10) != history->server)
+        bool begins = !strcmp(row[EVENT_TYPE], "Gtid");
+        if (strtoul(row[EVENT_SERVER], NULL, 10) != history->server) {
+            history->replicated |= begins;
+            history->interleaved |= begins && history->end.file == number;
             continue;
-        history->local += !strcmp(row[EVENT_TYPE], "Gtid");
+        }
+        if (begins && history->end.file != number) {
+            history->end.file = number;
+            history->end.offset = strtoll(row[EVENT_OFFSET], NULL, 10);
+        }
+        history->local += begins;
         history->harmless += !strcmp(row[EVENT_TYPE], "Query") && is_harmless(row[EVENT_INFO]);
     }
     bool complete = mysql_errno(client) == 0;
@@ -96,6 +109,19 @@ static uint64_t split_state(const struct history *history, struct hf_gtids *repl
             (void)hf_gtids_add(replicated, gtid);
     }
     return hf_gtids_sum(&all) - hf_gtids_sum(replicated);
+}
+
+/* Consumers can resume from the GTIDs of earlier primaries only if the state still lists them. The
+ * position comes last, because the last entry of a domain counts as its newest. */
+static struct hf_ship_path replicated_state(const struct history *history, const char *position)
+{
+    struct hf_ship_path state = history->state, kept = {""};
+    for (char *rest = state.text; rest;) {
+        const char *gtid = strsep(&rest, ","), *server = strchr(gtid, '-');
+        if (server && strtoul(server + 1, NULL, 10) != history->server)
+            kept = hf_ship_path("%s%s,", kept.text, gtid);
+    }
+    return hf_ship_path("%s%s", kept.text, position);
 }
 
 bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -127,5 +153,9 @@ bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_reque
     if (!read_history(own, request, &later) || strcmp(history.state.text, later.state.text) != 0)
         return false;
     hf_gtids_text(&replica.applied, position);
-    return hf_mariadb_reset_log(own, request, position);
+    struct hf_ship_path state = replicated_state(&history, position);
+    history.end.position = position;
+    history.end.state = state.text;
+    return history.interleaved ? hf_mariadb_reset_log(own, request, position)
+                               : hf_mariadb_cut_log(own, request, &history.end);
 }

@@ -1,32 +1,45 @@
 /*
  * copy_purge.c - binary logs of a member never fill its disk.
  *
- * Those that are there for the copy alone go when it has them; the one before the newest stays, for
- * what was sent may not have arrived. Any go when they endanger the disk: a copy that needed them
- * is made anew. A primary that ships its log removes none that is not shipped.
+ * Logs that exist only for the replica are removed once it has them, except for the last
+ * RECENT_BYTES, or after the server's expiry time if one is set. Any log is removed if it endangers
+ * the disk; a replica that needed it is rebuilt. A primary that archives its logs removes only
+ * archived ones.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy.h"
 
 #define ASK_MS 400u
+#define RECENT_BYTES (UINT64_C(64) << 20)
+#define RECENT_FILES 16u
 
 struct logs {
     char newest[200];
     unsigned first;
-    uint64_t bytes;
+    uint64_t bytes, sizes[RECENT_FILES]; /* by file number, modulo RECENT_FILES */
+    uint64_t expiry_s;                   /* 0 = none */
+    struct hf_ship_path stem;
 };
 
 static void take_log(void *user, const char *column, const char *value)
 {
     struct logs *logs = user;
-    if (!strcmp(column, "File_size"))
-        logs->bytes += strtoull(value, NULL, 10);
+    if (!strcmp(column, "File_size")) {
+        uint64_t size = strtoull(value, NULL, 10);
+        logs->sizes[hf_mariadb_file_number(logs->newest) % RECENT_FILES] = size;
+        logs->bytes += size;
+    } else if (!strcmp(column, "expiry")) {
+        logs->expiry_s = strtoull(value, NULL, 10);
+    } else if (!strcmp(column, "stem")) {
+        logs->stem = hf_ship_path("%s", value);
+    }
     if (strcmp(column, "Log_name") != 0)
         return;
     (void)snprintf(logs->newest, sizeof(logs->newest), "%.199s", value);
@@ -42,6 +55,28 @@ static bool is_for_the_copy(const struct hf_driver_request *request, const char 
            !hf_mariadb_names_log(&request->engine);
 }
 
+/* The file before the newest always stays, because what was sent may not have arrived. */
+static unsigned first_recent(const struct logs *logs, unsigned newest)
+{
+    unsigned n = newest - 1;
+    uint64_t bytes = logs->sizes[n % RECENT_FILES];
+    while (n > logs->first && newest - n < RECENT_FILES - 1 && bytes < RECENT_BYTES)
+        bytes += logs->sizes[--n % RECENT_FILES];
+    return n;
+}
+
+/* From 11.4 on, a server does not apply its expiry time unless a replica is connected. */
+static unsigned first_unexpired(const char *user, const struct logs *logs, unsigned newest)
+{
+    struct stat file;
+    unsigned n = logs->first;
+    while (n + 1 < newest &&
+           hf_theirs_stat(user, hf_ship_path("%s.%06u", logs->stem.text, n).text, &file) == 0 &&
+           (uint64_t)file.st_mtime + logs->expiry_s < hf_wall_ms() / 1000)
+        n++;
+    return n;
+}
+
 static unsigned first_to_stay(const struct hf_driver_request *request, const struct logs *logs,
                               bool needed)
 {
@@ -49,9 +84,10 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
     unsigned newest = hf_mariadb_file_number(logs->newest), stays = 0;
     bool ships = engine->ship[0] && request->copy.role == HF_COPY_PRIMARY;
     if (hf_copy_keeps_too_much(request, engine->data, logs->bytes))
-        stays = needed ? newest : newest - 1;
+        stays = needed ? newest : (logs->first + newest) / 2;
     else if (!needed && is_for_the_copy(request, logs->newest, ships))
-        stays = newest - 1;
+        stays = logs->expiry_s ? first_unexpired(engine->user, logs, newest)
+                               : first_recent(logs, newest);
     if (!ships || !stays)
         return stays;
     json_auto_t *record =
@@ -62,13 +98,16 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
 
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
 {
+    static const char settings[] =
+        "SELECT CEIL(@@expire_logs_days * 86400) AS expiry, @@log_bin_basename AS stem";
     struct hf_mariadb own;
     struct logs logs = {0};
     uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
     hf_mariadb_init(&own);
     own.each = take_log;
     own.user = &logs;
-    bool listed = hf_mariadb_do(&own, request, "SHOW BINARY LOGS", until_ms) && logs.first &&
+    bool listed = hf_mariadb_do(&own, request, settings, until_ms) &&
+                  hf_mariadb_do(&own, request, "SHOW BINARY LOGS", until_ms) && logs.first &&
                   !strpbrk(logs.newest, "'\\");
     unsigned stays = listed ? first_to_stay(request, &logs, needed) : 0;
     if (stays > logs.first) {

@@ -258,6 +258,58 @@ static void the_own_account_is_repaired(void **state)
     expect_replication();
 }
 
+static void logs_stay_until_they_expire(void **state)
+{
+    (void)state;
+    sql(&primary, "SET GLOBAL binlog_expire_logs_seconds = 604800");
+    struct hf_ship_path first = hf_ship_path("%s", sql(&primary, "SHOW BINARY LOGS"));
+    for (unsigned n = 0; n < 20; n++)
+        sql(&primary, "FLUSH BINARY LOGS");
+    expect_replication();
+    UNTIL(hf_mariadb_purge(&primary, false));
+    assert_string_equal(sql(&primary, "SHOW BINARY LOGS"), first.text);
+    run(HF_ARGV("touch", "-d", "8 days ago",
+                hf_ship_path("%s/%s", primary.engine.data, first.text).text));
+    for (unsigned n = 0; n < 2; n++) {
+        UNTIL(hf_mariadb_purge(&primary, false) &&
+              strcmp(sql(&primary, "SHOW BINARY LOGS"), first.text) != 0);
+        first = hf_ship_path("%s", sql(&primary, "SHOW BINARY LOGS"));
+        sql(&primary, "SET GLOBAL binlog_expire_logs_seconds = 0");
+    }
+}
+
+static void expect_three_transactions_after(const char *gtid)
+{
+    run(HF_ARGV(
+        "sh", "-c",
+        "test $(mariadb-binlog --no-defaults -R -h 127.0.0.3 -u app -pApp-pass1 --to-last-log "
+        "--start-position=$0 $1 | grep -c 'GTID 0-') = 3",
+        gtid, sql(&replica, "SHOW BINARY LOGS")));
+}
+
+static void a_local_flush_keeps_the_history(void **state)
+{
+    (void)state;
+    begin_stream(&replica);
+    expect_replication();
+    struct hf_ship_path place = hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos"));
+    expect_replication();
+    for (unsigned n = 0; n < 2; n++) {
+        sql(&replica, "FLUSH STATUS");
+        if (n)
+            sql(&replica, "FLUSH BINARY LOGS");
+        expect_replication();
+    }
+    UNTIL(hf_mariadb_purge(&replica, false));
+    expect_three_transactions_after(place.text);
+    (void)clean_up(state);
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    expect_ok(start(&replica));
+    expect_three_transactions_after(place.text);
+    begin_stream(&replica);
+    expect_replication();
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -267,6 +319,8 @@ static int all(void)
         cmocka_unit_test_teardown(replication_changes_ports, clean_up),
         cmocka_unit_test_teardown(the_replication_account_is_repaired, clean_up),
         cmocka_unit_test_teardown(the_own_account_is_repaired, clean_up),
+        cmocka_unit_test_teardown(logs_stay_until_they_expire, clean_up),
+        cmocka_unit_test_teardown(a_local_flush_keeps_the_history, clean_up),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
