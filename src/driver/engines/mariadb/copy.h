@@ -173,6 +173,11 @@ bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request
                           const char *position);
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 
+/* copy_backlog.c. Sets `unapplied`, and raises `apply_lag_ms` to the duration of the pending DDL.
+ */
+void hf_mariadb_measure_backlog(struct hf_mariadb *own, const struct hf_driver_request *request,
+                                struct hf_driver_copies *copies);
+
 /* copy_cut.c. Makes the binary log end there. Needs stopped replication threads. */
 struct hf_mariadb_log_end {
     unsigned file;

@@ -170,6 +170,7 @@ static void note_progress(struct follow *f, const struct hf_replica *replica, ui
     copies->applied = hf_gtids_position(&replica->applied);
     copies->apply_lag_ms =
         hf_apply_lag_ms(&f->timer, hf_gtids_position(&replica->received), copies->applied, now_ms);
+    hf_mariadb_measure_backlog(&f->own, f->request, copies);
     copies->readers_block =
         !hf_gtids_cover(&replica->applied, &replica->received) && waits_for_lock(f, now_ms);
 }

@@ -310,6 +310,25 @@ static void a_local_flush_keeps_the_history(void **state)
     expect_replication();
 }
 
+static bool lags_an_hour(const struct hf_driver_reply *reply)
+{
+    return reply->copies.apply_lag_ms >= 3600000;
+}
+
+static void pending_ddl_counts_as_lag(void **state)
+{
+    (void)state;
+    struct hf_mariadb reader;
+    mariadb_query(&replica, "LOCK TABLES d.t READ", NULL, 0, &reader);
+    sql(&primary, "INSERT INTO d.t VALUES ()");
+    /* The log records this statement as one that took an hour. */
+    sql(&primary,
+        "BEGIN NOT ATOMIC SET timestamp = UNIX_TIMESTAMP() - 3600; ALTER TABLE d.t FORCE; END");
+    assert_true(stream_until(&replica, lags_an_hour).copies.unapplied > 0);
+    hf_mariadb_close(&reader);
+    expect_replication();
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -321,6 +340,7 @@ static int all(void)
         cmocka_unit_test_teardown(the_own_account_is_repaired, clean_up),
         cmocka_unit_test_teardown(logs_stay_until_they_expire, clean_up),
         cmocka_unit_test_teardown(a_local_flush_keeps_the_history, clean_up),
+        cmocka_unit_test_teardown(pending_ddl_counts_as_lag, clean_up),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
