@@ -18,6 +18,7 @@
 #include "base/json.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
+#include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
@@ -28,6 +29,8 @@
 #define TEMPORARY "TMPDIR="
 #define ASK_MS 1000u     /* for the answer of a server that says it is ready */
 #define UNASKED_MS 1000u /* between questions to one that says nothing */
+#define LOCK_MS 300000u  /* longer than the lease and grace period of an NFS server */
+#define LOCK_POLL_MS 250u
 
 struct own {
     char notify_variable[HF_DRIVER_PATH_MAX + 32];
@@ -163,10 +166,26 @@ static int add_access(struct hf_server_start *start)
     return r < 0 ? r : hf_mariadb_reserve(start->request, options, &start->user, &start->command);
 }
 
+/* NFS keeps a failed node's locks until its lease expires, and the server gives up after 30 s. */
+static void wait_for_lock(struct hf_server_start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_driver_reply reply = {.id = request->id, .op = request->op, .more = true};
+    uint64_t until_ms = hf_monotonic_ms() + LOCK_MS;
+    hf_reply_fail(&reply, HF_DRV_RECOVERS, 0,
+                  "waiting for the lock on aria_log_control, for example until a failed node's NFS "
+                  "lease expires");
+    while (hf_mariadb_lock_holder(&request->engine, "aria_log_control") &&
+           !hf_mariadb_has_foreign_server(request, NULL) && hf_left_ms(until_ms) &&
+           start->send(start->listener, &reply) >= 0)
+        hf_process_sleep(hf_monotonic_ms() + LOCK_POLL_MS);
+}
+
 static enum hf_driver_status prepare(struct hf_server_start *start)
 {
     static const char *const files[] = {HF_MARIADB_SOCKET, HF_MARIADB_NOTIFY, HF_MARIADB_PIDFILE};
     const char *instance = start->request->instance;
+    wait_for_lock(start);
     int fd = hf_server_open_directory(instance, &start->user);
     int r = fd < 0 ? fd : 0;
     for (size_t f = 0; r == 0 && f < sizeof(files) / sizeof(files[0]); f++)

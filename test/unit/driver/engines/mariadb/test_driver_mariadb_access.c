@@ -329,6 +329,30 @@ static void pending_ddl_counts_as_lag(void **state)
     expect_replication();
 }
 
+static int release_lock(void *user, const struct hf_driver_reply *reply)
+{
+    int *fd = user;
+    if (*fd >= 0) {
+        expect_part(reply->text, "waiting for the lock");
+        assert_false(server_runs(&primary));
+        assert_int_equal(close(*fd), 0);
+    }
+    *fd = -1;
+    return 0;
+}
+
+static void a_start_waits_for_a_stale_lock(void **state)
+{
+    (void)state;
+    const struct flock lock = {.l_type = F_WRLCK};
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+    int fd =
+        open(hf_ship_path("%s/aria_log_control", primary.engine.data).text, O_RDWR | O_CLOEXEC);
+    assert_int_equal(fcntl(fd, F_OFD_SETLK, &lock), 0);
+    hf_mariadb_start(&primary, release_lock, &fd);
+    assert_true(holdfast_logs_in());
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +365,7 @@ static int all(void)
         cmocka_unit_test_teardown(logs_stay_until_they_expire, clean_up),
         cmocka_unit_test_teardown(a_local_flush_keeps_the_history, clean_up),
         cmocka_unit_test_teardown(pending_ddl_counts_as_lag, clean_up),
+        cmocka_unit_test_teardown(a_start_waits_for_a_stale_lock, clean_up),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
