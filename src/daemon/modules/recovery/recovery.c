@@ -282,10 +282,11 @@ static void on_tick(struct hf_host *host)
     if (all->config_version != state->config_version)
         hf_report_changed(host); /* the timings are part of the estimate */
     all->config_version = state->config_version;
-    if (all->seconds++ % REPORT_S != 0 && !all->sampled)
-        return;
+    bool due = all->seconds++ % REPORT_S == 0 || all->sampled;
     all->sampled = false;
     for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (!due && !hf_is_member(state, i)) /* a replica's backlog can grow at any moment */
+            continue;
         uint64_t now = expected_ms(host, i), before = all->reported_ms[i];
         if (!now != !before || (now > before ? now - before : before - now) > before / 8 + 100)
             hf_report_changed(host);
