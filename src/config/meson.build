@@ -32,6 +32,7 @@ config_sources = files(
   'kind_text.c',
   'line.c',
   'member_settings.c',
+  'reserved_port.c',
   'names.c',
   'parse.c',
   'read.c',

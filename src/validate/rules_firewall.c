@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "config/address.h"
+#include "config/reserved_port.h"
 #include "validate/family.h"
 #include "validate/firewall.h"
 #include "validate/platform.h"
@@ -237,7 +238,10 @@ void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *
                               ? instance->address
                               : run->spec->nodes[n].public_address;
     const unsigned ports[] = {hf_engine_port(instance),
-                              hf_engine(instance->engine.type)->backup_port};
+                              hf_engine(instance->engine.type)->backup_port,
+                              hf_reserved_port(run->spec, instance)};
+    static const char *const purposes[] = {"replication", "physical backups",
+                                           "reserved connections"};
     if (!ports[0]) {
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s has no known port",
                instance->name);
@@ -251,12 +255,12 @@ void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *
         check_clients(run, instance, n, facts, instance->copies.reader);
     bool replicates = instance->storage == HF_STORAGE_REPLICATED ||
                       hf_source_of(run->spec, instance)->copies.credentials[0];
-    for (unsigned p = 0; replicates && p < 2 && ports[p]; p++) {
+    for (unsigned p = 0; replicates && p < 3 && ports[p]; p++) {
         char what[HF_VALUE_MAX];
         struct probe probe = probe_of(facts, "tcp", address, ports[p]);
         enum hf_firewall_answer answer = from_nodes(run, n, false, &probe);
         (void)snprintf(what, sizeof(what), "TCP port %u for %s of instance %s", ports[p],
-                       p ? "physical backups" : "replication", instance->name);
+                       purposes[p], instance->name);
         if (answer != HF_FIREWALL_OPEN)
             report(run, n, &probe, answer, HF_RESULT_WARNING, what);
         json_decref(probe.rules);

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "config/config.h"
+#include "config/reserved_port.h"
 #include "core/force.h"
 #include "daemon/module/module.h"
 #include "daemon/status/status.h"
@@ -247,6 +248,7 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     fill_companions(spec, ret);
     fill_owner(&state->spec, action, ret);
     hf_family_request(state, hf_core_self(host->core), action, ret);
+    hf_reserved_port_add(&state->spec, spec, ret->engine.settings);
     if (action->step == HF_STEP_HEARTBEAT_WATCH)
         fill_watch(host->core, action, ret);
     bool kill =

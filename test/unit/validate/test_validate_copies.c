@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "config/reserved_port.h"
 #include "unit/config/test_copies_file.h"
 #include "validate/facts_impl.h"
 #include "validate/validate.h"
@@ -225,6 +226,15 @@ static void mariadb_replicas_need_the_backup_port(void **unused)
     spec.instances[0].engine.type = spec.instances[1].engine.type = HF_ENGINE_MARIADB;
     expect("network.firewall-engine", HF_RESULT_WARNING, "n1", "5413");
     json_array_append_new(opens, json_string("tcp/5413"));
+    expect("network.firewall-engine", HF_RESULT_WARNING, "n1", "25306");
+    json_array_append_new(opens, json_string("tcp/25306"));
+    expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
+    spec.instances[2].engine.port = 25306;
+    expect("network.firewall-engine", HF_RESULT_WARNING, "n1", "25307");
+    char settings[HF_SETTINGS_MAX] = "a = 1";
+    hf_reserved_port_add(&spec, &spec.instances[0], settings);
+    assert_string_equal(settings, "a = 1\nextra_port = 25307\n");
+    strcpy(spec.instances[0].engine.settings, "extra_port = 0\n");
     expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
 }
 
