@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 
 #include "base/child.h"
+#include "driver/engines/mariadb/shipper.h"
 
 #define CLIENTS_MAX 32
 #define OWN HF_MARIADB_ACCOUNT "@localhost"
@@ -301,6 +302,10 @@ static void a_local_flush_keeps_the_history(void **state)
         expect_replication();
     }
     UNTIL(hf_mariadb_purge(&replica, false));
+    json_auto_t *logs = hf_mariadb_list_logs(&replica);
+    for (size_t n = 0; n < json_array_size(logs); n++)
+        assert_false(hf_mariadb_log_is_corrupt(&(struct hf_ship){.user = SERVER_USER},
+                                               json_string_value(json_array_get(logs, n))));
     expect_three_transactions_after(place.text);
     (void)clean_up(state);
     expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
@@ -353,6 +358,28 @@ static void a_start_waits_for_a_stale_lock(void **state)
     assert_true(holdfast_logs_in());
 }
 
+static void the_reserved_port_works_with_ipv6_and_tls(void **state)
+{
+    struct hf_mariadb sessions[12];
+    (void)state;
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+    run(HF_ARGV(
+        "sh", "-c",
+        "cd $0 && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a "
+        "-keyout key.pem -out cert.pem 2>/dev/null && chmod 644 *.pem",
+        primary.engine.data));
+    mariadb_settings(&primary,
+                     "innodb_log_file_size = 8M\nmax_connections = 10\nssl_key = key.pem\n"
+                     "ssl_cert = cert.pem\nrequire_secure_transport = ON");
+    (void)snprintf(primary.address, sizeof(primary.address), "::1");
+    expect_ok(start(&primary));
+    for (unsigned n = 0; n < 12; n++)
+        mariadb_query(&primary, "SELECT 1", NULL, 0, &sessions[n]);
+    assert_int_equal(sessions[11].way, HF_MARIADB_BY_RESERVED_PORT);
+    for (unsigned n = 0; n < 12; n++)
+        hf_mariadb_close(&sessions[n]);
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +393,7 @@ static int all(void)
         cmocka_unit_test_teardown(a_local_flush_keeps_the_history, clean_up),
         cmocka_unit_test_teardown(pending_ddl_counts_as_lag, clean_up),
         cmocka_unit_test_teardown(a_start_waits_for_a_stale_lock, clean_up),
+        cmocka_unit_test_teardown(the_reserved_port_works_with_ipv6_and_tls, clean_up),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

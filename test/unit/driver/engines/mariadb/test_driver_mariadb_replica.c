@@ -483,7 +483,9 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     struct hf_ship_path log = hf_ship_path(HF_SERVER_LOGS "/%s-backup.log", primary.instance);
     (void)state;
     sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
-    sql(&primary, "ALTER USER " SERVER_USER "@localhost ACCOUNT LOCK");
+    struct hf_ship_path login = hf_ship_path(HF_SERVER_RUN "/%s/client.cnf", primary.instance);
+    (void)unlink(login.text);
+    mariadb_write(login.text, "[invalid\n"); /* owned by root, so the sender cannot rewrite it */
     (void)unlink(log.text);
     hf_mariadb_backup_offer(&primary);
     /* The sender opens its log after it has read the key. */
@@ -493,7 +495,7 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     assert_int_equal(receive_backup(), HF_TRANSFER_DENIED);
     mariadb_write(CLUSTER_KEY, "the key of this test");
     assert_int_equal(receive_backup(), HF_TRANSFER_INCOMPLETE);
-    sql(&primary, "ALTER USER " SERVER_USER "@localhost ACCOUNT UNLOCK");
+    assert_int_equal(unlink(login.text), 0);
 }
 
 static void a_physical_backup_copies_any_table(void **state)

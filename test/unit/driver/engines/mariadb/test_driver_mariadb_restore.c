@@ -130,7 +130,7 @@ static int set_up(void **state)
     run((const char *[]){"install", "-d", "-o", SERVER_USER, home.text, NULL});
     order = make_order();
     (void)mariadb_must_start(&source);
-    sql("GRANT ALL ON *.* TO " SERVER_USER "@localhost IDENTIFIED VIA unix_socket");
+    sql("DROP USER IF EXISTS root@localhost, " SERVER_USER "@localhost");
     sql("CREATE DATABASE d");
     mariadb_query(&source, "CREATE TEMPORARY TABLE d.scratch SELECT 7 AS n", NULL, 0, &session);
     json_decref(job(back_up, json_object()));
