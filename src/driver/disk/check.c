@@ -14,6 +14,8 @@
  *
  * Each answer of a file system that lives says how much room it has.
  */
+#include "driver/disk/check.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <semaphore.h>
@@ -140,6 +142,13 @@ static enum hf_driver_status status_of(int error)
     default:
         return HF_DRV_OK;
     }
+}
+
+enum hf_driver_status hf_disk_test_write(const char *directory)
+{
+    struct place place = {0};
+    (void)snprintf(place.path, sizeof(place.path), "%s", directory);
+    return status_of(write_block(&place));
 }
 
 /* What does not say anything of the disk (no such folder, no right) is told and counts as well. */

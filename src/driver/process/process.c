@@ -257,6 +257,7 @@ static struct {
     int count; /* below 0: nothing is borrowed */
 } own = {.count = -1};
 
+/* The C library's wrappers would change every thread, and deadlock a child that one is forking. */
 int hf_process_borrow(const struct hf_process_user *user)
 {
     int on_parent_death = parent_death_signal();
@@ -264,8 +265,9 @@ int hf_process_borrow(const struct hf_process_user *user)
     if (geteuid() != 0)
         return geteuid() == user->uid ? 0 : -EPERM;
     own.count = getgroups(HF_PROCESS_GROUPS_MAX, own.groups);
-    bool taken = own.count >= 0 && setgroups((size_t)user->group_count, user->groups) == 0 &&
-                 setegid(user->gid) == 0 && seteuid(user->uid) == 0;
+    bool taken = own.count >= 0 && syscall(SYS_setgroups, user->group_count, user->groups) == 0 &&
+                 syscall(SYS_setresgid, -1, user->gid, -1) == 0 &&
+                 syscall(SYS_setresuid, -1, user->uid, -1) == 0;
     int r = taken ? 0 : -errno;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
     if (r < 0)
@@ -278,7 +280,8 @@ void hf_process_give_back(void)
     int on_parent_death = parent_death_signal();
     if (own.count < 0)
         return;
-    HF_ASSERT(seteuid(0) == 0 && setegid(0) == 0 && setgroups((size_t)own.count, own.groups) == 0);
+    HF_ASSERT(syscall(SYS_setresuid, -1, 0, -1) == 0 && syscall(SYS_setresgid, -1, 0, -1) == 0 &&
+              syscall(SYS_setgroups, own.count, own.groups) == 0);
     own.count = -1;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
 }

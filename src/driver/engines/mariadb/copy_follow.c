@@ -13,6 +13,7 @@
 #include "base/copy_differences.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
 #define LOOK_MS 250u
@@ -211,6 +212,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
                 replica.receive_error != ER_ACCESS_DENIED_ERROR &&
                 !hf_mariadb_needs_other_port(f->request, &replica);
     copies->streams = copies->source_serves = replica.receives && replica.applies;
+    hf_observer_note_replica(replica.receives && !strcmp(replica.source, f->request->copy.source),
+                             hf_gtids_position(&replica.received));
     note_progress(f, &replica, now_ms);
     if (f->request->copy.detach)
         return detach(f, &replica);

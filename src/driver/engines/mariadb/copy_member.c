@@ -13,6 +13,7 @@
 /* HF_MARIADB_PRIVILEGES as bits of mysql.global_priv, in the same order. */
 #define REPLICATION_SLAVE (1U << 19U)
 #define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
+#define PROCESS (1U << 8U) /* for copy_observer.c */
 
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {
@@ -96,7 +97,7 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
 {
     struct hf_credentials login;
     struct hf_error error;
-    struct hf_mariadb_account account = {.name = login.login, .privileges = PRIVILEGES};
+    struct hf_mariadb_account account = {.name = login.login, .privileges = PRIVILEGES | PROCESS};
     unsigned count = 0;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         if (request->copy.nodes[k][0])

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
@@ -201,6 +202,7 @@ static void measure_delivery(struct lead *lead, uint64_t now_ms)
     if (!hf_strbuf_ok(&query) || !ask(lead, query.data) ||
         !hf_pace_numbers(lead->main.value, ports, 3))
         return;
+    hf_observer_note_port(lead->other, (uint16_t)ports[1]);
     uint64_t bytes = hf_copy_delivered_bytes((uint16_t)ports[0], (uint16_t)ports[1]);
     if (!bytes && ports[2])
         bytes = hf_copy_delivered_bytes((uint16_t)ports[2], (uint16_t)ports[1]);
@@ -292,6 +294,8 @@ static uint64_t one_round(struct lead *lead, bool all)
     if (!lead->looked && (!lead->facts[WAITING] || lead->streams))
         lead->looked = ask(lead, "SHOW MASTER STATUS");
     lead->reply.copies.of[lead->other].streams = lead->streams;
+    if (lead->streams && hf_observer_needs_port(lead->other))
+        measure_delivery(lead, now_ms);
     const char *why = defiance(lead, now_ms);
     if (why) {
         forget_proof(lead);

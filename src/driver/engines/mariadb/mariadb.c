@@ -3,16 +3,22 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_observer.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
-static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+static void watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     hf_mariadb_watch_starts(request); /* an older release may have started the server */
     if (request->copy.role == HF_COPY_PRIMARY)
         hf_unmanaged_lead(request, hf_mariadb_lead, send, user);
     else
         hf_mariadb_follow(request, send, user);
+}
+
+static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    hf_observer_run(request, &hf_mariadb_observer, watch, send, user);
 }
 
 const struct hf_engine_driver hf_mariadb_driver = {

@@ -14,6 +14,7 @@ driver_sources += files(
   'copy_follow.c',
   'copy_history.c',
   'copy_member.c',
+  'copy_observer.c',
   'copy_primary.c',
   'copy_purge.c',
   'copy_relay.c',

@@ -28,6 +28,8 @@
     "THEN format('ALTER ROLE %%I LOGIN REPLICATION;', login) END, "                                \
     "CASE WHEN has_database_privilege(r.oid, 'postgres', 'CONNECT') IS NOT TRUE "                  \
     "THEN format('GRANT CONNECT ON DATABASE postgres TO %%I;', login) END, "                       \
+    "CASE WHEN pg_has_role(r.oid, 'pg_read_all_stats', 'MEMBER') IS NOT TRUE "                     \
+    "THEN format('GRANT pg_read_all_stats TO %%I;', login) END, "                                  \
     "(SELECT string_agg(format('GRANT EXECUTE ON FUNCTION %%s TO %%I;', p.oid::regprocedure, "     \
     "login), '') FROM pg_proc p WHERE pronamespace = 'pg_catalog'::regnamespace AND proname IN "   \
     "('pg_ls_dir', 'pg_stat_file', 'pg_read_binary_file') "                                        \

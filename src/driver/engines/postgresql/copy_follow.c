@@ -18,6 +18,7 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -342,6 +343,9 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
         bool streamed = f.reply.copies.streams;
         if (!f.verdict && look(&f, now_ms) && !switchover)
             ask_source(&f, now_ms);
+        /* Other WAL is no evidence of commits, but only replay can tell the difference. */
+        hf_observer_note_replica(f.facts[RECEIVER] && f.main.pg && !f.verdict,
+                                 f.facts[f.reply.copies.unapplied ? RECEIVED : XID]);
         if (!f.verdict)
             compare_with_primary(&f);
         hf_postgresql_link_poll(request, &f.main, &f.link,

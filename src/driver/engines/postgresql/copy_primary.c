@@ -19,6 +19,7 @@
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
@@ -255,6 +256,17 @@ static void track(struct lead *lead, unsigned k, uint64_t now_ms)
         other->steady_ms = now_ms;
 }
 
+static void note_port(struct lead *lead, unsigned k)
+{
+    char query[96];
+    uint64_t port;
+    (void)snprintf(query, sizeof(query),
+                   "SELECT client_port FROM pg_stat_get_activity(%" PRIu64 ")",
+                   facts_of(lead, k)[SENDER]);
+    if (ask(lead, query) && hf_pace_numbers(lead->main.value, &port, 1))
+        hf_observer_note_port(k, (uint16_t)port);
+}
+
 static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
@@ -263,6 +275,8 @@ static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
     track(lead, k, now_ms);
     if (k >= copy->count)
         return 0;
+    if (facts[FLUSHED] && hf_observer_needs_port(k))
+        note_port(lead, k);
     bool awaited = copy->awaited >> k & 1;
     /* After a start, the replicas have to find the primary first. */
     bool found = lead->facts[RUNS_MS] > (copy->replicated ? PROMOTED_MS : 3 * SILENT_MS);

@@ -16,6 +16,7 @@ driver_sources += files(
   'copy_limits.c',
   'copy_link.c',
   'copy_mirror.c',
+  'copy_observer.c',
   'copy_primary.c',
   'copy_promote.c',
   'copy_received.c',

@@ -3,14 +3,20 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/shipper.h"
 
-static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+static void watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     if (request->copy.role == HF_COPY_PRIMARY)
         hf_unmanaged_lead(request, hf_postgresql_lead, send, user);
     else
         hf_postgresql_follow(request, send, user);
+}
+
+static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    hf_observer_run(request, &hf_postgresql_observer, watch, send, user);
 }
 
 const struct hf_engine_driver hf_postgresql_driver = {

@@ -1,8 +1,12 @@
 driver_sources += files(
   'checks.c',
   'copy.c',
+  'copy_contact.c',
   'copy_member.c',
+  'copy_observer.c',
   'copy_progress.c',
+  'copy_socket.c',
+  'copy_stall.c',
   'copy_unmanaged.c',
   'credentials.c',
   'examine.c',

@@ -482,6 +482,37 @@ static void slots_advance_on_every_member(void **unused)
     UNTIL(!server_has(&members[B], "pg_replslot/holdfast_2_orders"));
 }
 
+static void expect_unsaid(unsigned m, uint64_t said)
+{
+    UNTIL((last = server_probe_next(&streams[m]), !(last.copies.said & said)));
+}
+
+static void members_observe_each_other(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    expect_said(B, HF_SAID_PRIMARY_ANSWERS);
+    pid_t postmaster = hf_postgresql_find_pid(&members[A].engine, members[A].instance);
+    assert_true(postmaster > 0 && kill(postmaster, SIGSTOP) == 0);
+    expect_said(B, HF_SAID_PRIMARY_STALLED);
+    assert_non_null(strstr(last.text, "new connections"));
+    assert_int_equal(kill(postmaster, SIGCONT), 0);
+    expect_unsaid(B, HF_SAID_PRIMARY_STALLED);
+
+    unwatch(B); /* as if its holdfastd had died */
+    watch(A);
+    expect_said(A, HF_SAID_ATTACHED(B));
+    assert_false(last.copies.said & HF_SAID_ATTACHED(C));
+    detach(B);
+    expect_unsaid(A, HF_SAID_ATTACHED(B));
+
+    assign(A, B);
+    watch(B);
+    expect_said(B, HF_SAID_PRIMARY_ANSWERS);
+    crash(A);
+    expect_unsaid(B, HF_SAID_PRIMARY_ANSWERS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -489,6 +520,7 @@ static int tests(void)
     const struct CMUnitTest list[] = {
         TEST(failover_and_rewind),
         TEST(a_quorum_is_proved_without_a_frozen_replica),
+        TEST(members_observe_each_other),
         TEST(a_member_ignores_restore_command),
         TEST(switchover_and_cold_start),
         TEST(a_standby_without_sessions_can_be_elected),

@@ -1,0 +1,176 @@
+/*
+ * copy_observer.c - MariaDB's part of the observer (engines/server/copy_observer.h).
+ *
+ * The port check is a complete login, because the server logs an abandoned handshake and counts it
+ * towards max_connect_errors. Failure mode: the login lacks the PROCESS privilege, as on a primary
+ * of an older release -> it sees no other sessions, so the log never appears to stall.
+ */
+#include "driver/engines/mariadb/copy_observer.h"
+
+#include <string.h>
+
+#include <errmsg.h>
+
+#include "base/assert.h"
+#include "base/file.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/pace.h"
+
+/* A commit copies the whole transaction to the binary log, and shows no progress meanwhile. That
+ * may take this many times as long as the transaction has run. */
+#define COPY_FACTOR 3U
+
+enum step { SETUP, ANY_SLOW, DETAILS };
+enum { COMMITTING, LARGE_MS, COMMITS, REPLICA_WAITS, REDO_WRITTEN, REDO_FLUSHED, FACTS };
+
+struct session {
+    struct hf_mariadb connection;
+    enum step step;
+};
+
+/* From the last greeting. Connector/C 3.4 rejects such a server unless TLS is turned off. */
+static _Thread_local bool lacks_tls;
+
+#define SLOW                                                                                       \
+    "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND TIME_MS > 200 AND ID <> CONNECTION_ID()"
+#define STATUS(name) "MAX(IF(VARIABLE_NAME = '" name "', VARIABLE_VALUE, NULL))"
+
+/* A COMMIT statement can remain in the state "starting". */
+/* clang-format off */
+static const char *const questions[] = {
+    [SETUP] = "SET SESSION sql_mode = '', autocommit = 1, time_zone = 'SYSTEM', wait_timeout = 10, "
+              "max_statement_time = 0",
+    [ANY_SLOW] = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE " SLOW,
+    [DETAILS] =
+        "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), IFNULL(ROUND(MAX(CASE "
+        "WHEN trx_id IS NULL THEN TIME_MS WHEN trx_rows_modified >= 20 THEN "
+        "GREATEST(TIME_MS, 1000 * (TIMESTAMPDIFF(SECOND, trx_started, NOW()) - 1)) END)), 0)) "
+        "FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON "
+        "trx_mysql_thread_id = ID WHERE " SLOW " AND (STATE IN ('Commit', 'Writing to binlog', "
+        "'Waiting for someone to free space') OR STATE = 'starting' AND trx_rows_modified AND "
+        "trx_state <> 'ROLLING BACK')), "
+        STATUS("BINLOG_COMMITS") ", " STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS") ", "
+        "IF(@@innodb_flush_log_at_timeout <= 1, " STATUS("INNODB_LSN_CURRENT") ", 0), "
+        STATUS("INNODB_LSN_FLUSHED") ") FROM information_schema.GLOBAL_STATUS",
+};
+/* clang-format on */
+
+static enum hf_contact pending(struct hf_channel *channel)
+{
+    const struct hf_mariadb *connection = &((struct session *)channel->state)->connection;
+    channel->wait.fd = mysql_get_socket(connection->client);
+    channel->wait.events = connection->wants & MYSQL_WAIT_WRITE ? POLLOUT : POLLIN;
+    return HF_CONTACT_PENDING;
+}
+
+/* The event with which the library can continue, or 0. */
+static int ready(const struct hf_channel *channel)
+{
+    if (hf_file_wait(channel->wait.fd, channel->wait.events, 0) <= 0)
+        return 0;
+    return channel->wait.events == POLLOUT ? MYSQL_WAIT_WRITE : MYSQL_WAIT_READ;
+}
+
+static void begin_login(struct hf_channel *channel, MYSQL **done)
+{
+    struct session *session = channel->state;
+    struct hf_mariadb *connection = &session->connection;
+    const unsigned no_files = 0;
+    connection->client = mysql_init(NULL);
+    HF_ASSERT(connection->client);
+    if (lacks_tls)
+        hf_mariadb_without_tls(connection->client);
+    (void)mysql_options(connection->client, MYSQL_OPT_NONBLOCK, 0);
+    (void)mysql_options(connection->client, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    connection->state = HF_MARIADB_OPENING;
+    connection->wants = mysql_real_connect_start(
+        done, connection->client, channel->host, channel->login->login, channel->login->password,
+        NULL, channel->port, NULL, CLIENT_REMEMBER_OPTIONS);
+}
+
+static enum hf_contact log_in(struct hf_channel *channel)
+{
+    struct hf_mariadb *connection = &((struct session *)channel->state)->connection;
+    MYSQL *done = NULL;
+    int event = connection->client ? ready(channel) : 0;
+    if (!connection->client)
+        begin_login(channel, &done);
+    else if (event)
+        connection->wants = mysql_real_connect_cont(&done, connection->client, event);
+    if (connection->wants)
+        return pending(channel);
+    unsigned error = mysql_errno(connection->client);
+    unsigned long offers = connection->client->server_capabilities;
+    if (offers)
+        lacks_tls = !(offers & CLIENT_SSL);
+    if (done) {
+        connection->state = HF_MARIADB_IDLE;
+        return HF_CONTACT_ANSWERED;
+    }
+    /* Newer libraries wrap an error that comes instead of the greeting in one of their own. */
+    bool spoke = offers || error < CR_MIN_ERROR ||
+                 strstr(mysql_error(connection->client), "Received error packet");
+    return spoke ? HF_CONTACT_REJECTED : HF_CONTACT_FAILED;
+}
+
+/* Commits also queue behind one that waits for the replica. InnoDB flushes its redo log every
+ * second even then, and even if sessions hang before they reach their commit. */
+static struct hf_log_sample interpret(const uint64_t *facts)
+{
+    bool commits = facts[COMMITTING] && !facts[REPLICA_WAITS];
+    return (struct hf_log_sample){.waits = commits || facts[REDO_WRITTEN] > facts[REDO_FLUSHED],
+                                  .position = commits ? facts[COMMITS] : facts[REDO_FLUSHED],
+                                  .needed_ms = COPY_FACTOR * facts[LARGE_MS]};
+}
+
+static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *ret)
+{
+    struct session *session = channel->state;
+    struct hf_mariadb *connection = &session->connection;
+    uint64_t facts[FACTS];
+    enum hf_contact login =
+        connection->state < HF_MARIADB_IDLE ? log_in(channel) : HF_CONTACT_ANSWERED;
+    if (login != HF_CONTACT_ANSWERED)
+        return login;
+    for (;; session->step++) {
+        enum hf_answer answer = hf_mariadb_ask(connection, questions[session->step], 0);
+        if (answer == HF_ANSWER_NOT_YET)
+            return pending(channel);
+        if (answer == HF_ANSWER_ERROR)
+            return hf_mariadb_shows_life(connection) ? HF_CONTACT_REJECTED : HF_CONTACT_FAILED;
+        if (session->step == DETAILS || connection->value[0] == '0')
+            break;
+    }
+    if (session->step == DETAILS && hf_pace_numbers(connection->value, facts, FACTS))
+        *ret = interpret(facts);
+    session->step = ANY_SLOW;
+    return HF_CONTACT_ANSWERED;
+}
+
+static enum hf_contact ping(struct hf_channel *channel)
+{
+    struct hf_mariadb *connection = &((struct session *)channel->state)->connection;
+    int failed = 0, event = connection->wants ? ready(channel) : 0;
+    if (!connection->wants)
+        connection->wants = mysql_ping_start(&failed, connection->client);
+    else if (event)
+        connection->wants = mysql_ping_cont(&failed, connection->client, event);
+    connection->state = connection->wants ? HF_MARIADB_ASKING : HF_MARIADB_IDLE;
+    if (connection->wants)
+        return pending(channel);
+    return failed ? HF_CONTACT_FAILED : HF_CONTACT_ANSWERED;
+}
+
+static void close_channel(struct hf_channel *channel)
+{
+    hf_mariadb_close(&((struct session *)channel->state)->connection);
+}
+
+const struct hf_observer_kind hf_mariadb_observer = {.state_size = sizeof(struct session),
+                                                     .log_directory = ".",
+                                                     .heartbeats = true,
+                                                     .login = hf_mariadb_copy_login,
+                                                     .check_port = log_in,
+                                                     .sample = sample,
+                                                     .ping = ping,
+                                                     .close = close_channel};

@@ -1,0 +1,160 @@
+/*
+ * copy_observer.c - PostgreSQL's part of the observer (engines/server/copy_observer.h).
+ *
+ * Failure mode: the login lacks pg_read_all_stats, as on a primary of an older release -> it sees
+ * no wait events, so the log never appears to stall.
+ */
+#include "driver/engines/postgresql/copy_observer.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cut.h"
+#include "base/file.h"
+#include "driver/engines/postgresql/connection.h"
+#include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/pace.h"
+
+#define FILE_WAITS 2U /* consecutive samples */
+
+enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, FACTS };
+
+struct session {
+    struct hf_connection connection;
+    bool bare, prepared; /* bare: a socket without libpq */
+    uint64_t flushed;
+    unsigned file_waits;
+};
+
+#define SAMPLE "EXECUTE observe"
+
+/* The WAL writer may leave an incomplete page unflushed, so the positions alone prove nothing. */
+static const char first_sample[] =
+    "PREPARE observe AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN concat_ws(' ', "
+    "pg_current_wal_flush_lsn() - '0/0', (pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn() "
+    "AND bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync', "
+    "'walinsert', 'walbufmapping')) IS TRUE)::int, "
+    "count(backend_xid) FILTER (WHERE wait_event IN ('DataFileExtend', 'DataFileWrite'))) END "
+    "FROM pg_stat_get_activity(NULL) WHERE backend_type IN ('client backend', "
+    "'walwriter'); " SAMPLE;
+
+/* Writers can hang on a data file before they produce WAL. An empty asynchronous commit then gives
+ * the WAL writer something to flush, which distinguishes a hung disk from a busy one. */
+static const char sample_with_commit[] = "SELECT txid_current(); " SAMPLE;
+
+static const char options[] =
+    "-csearch_path=pg_catalog -cjit=off -csynchronous_commit=off -clock_timeout=300 "
+    "-cstatement_timeout=0 -cdefault_transaction_isolation=read\\ committed "
+    "-ctcp_keepalives_idle=5 -ctcp_keepalives_interval=1 -ctcp_user_timeout=10s";
+
+/* The postmaster forks a backend, which closes an empty connection without logging an error. */
+static enum hf_contact check_port(struct hf_channel *channel)
+{
+    struct session *session = channel->state;
+    struct pollfd *wait = &channel->wait;
+    char byte;
+    if (!session->bare) {
+        struct sockaddr_storage address = {0};
+        socklen_t length = hf_server_socket_address(channel->host, channel->port, &address);
+        wait->fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        wait->events = POLLOUT;
+        session->bare = wait->fd >= 0;
+        if (wait->fd < 0 ||
+            (connect(wait->fd, (struct sockaddr *)&address, length) < 0 && errno != EINPROGRESS))
+            return HF_CONTACT_FAILED;
+    }
+    if (hf_file_wait(wait->fd, wait->events, 0) <= 0)
+        return HF_CONTACT_PENDING;
+    if (wait->events == POLLIN)
+        return recv(wait->fd, &byte, 1, 0) < 0 ? HF_CONTACT_FAILED : HF_CONTACT_ANSWERED;
+    wait->events = POLLIN;
+    return shutdown(wait->fd, SHUT_WR) < 0 ? HF_CONTACT_FAILED : HF_CONTACT_PENDING;
+}
+
+static void ignore_notice(void *user, const char *notice)
+{
+    (void)user;
+    (void)notice;
+}
+
+static bool begin_login(const struct hf_channel *channel, struct hf_connection *connection)
+{
+    const struct hf_credentials *login = channel->login;
+    char port[8];
+    hf_cut(port, sizeof(port), "%u", channel->port);
+    const char *const names[] = {"host",   "port",       "user",    "password",
+                                 "dbname", "gssencmode", "options", "application_name",
+                                 NULL};
+    const char *const values[] = {channel->host,   port,       login->login,
+                                  login->password, "postgres", "disable",
+                                  options,         "holdfast", NULL};
+    connection->pg = PQconnectStartParams(names, values, 0);
+    connection->wants = PGRES_POLLING_WRITING;
+    connection->state = HF_CONNECTION_OPENING;
+    (void)PQsetErrorVerbosity(connection->pg, PQERRORS_VERBOSE);
+    (void)PQsetNoticeProcessor(connection->pg, ignore_notice, NULL);
+    return PQstatus(connection->pg) != CONNECTION_BAD;
+}
+
+static enum hf_contact result_of(struct hf_channel *channel, enum hf_answer answer)
+{
+    const struct hf_connection *connection = &((struct session *)channel->state)->connection;
+    channel->wait.fd = PQsocket(connection->pg);
+    channel->wait.events = connection->wants == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
+    if (answer != HF_ANSWER_ERROR)
+        return answer == HF_ANSWER_YES ? HF_CONTACT_ANSWERED : HF_CONTACT_PENDING;
+    /* 57P01: the session was terminated, so a new one is worth trying at once. */
+    return connection->sqlstate[0] && strcmp(connection->sqlstate, "57P01") != 0
+               ? HF_CONTACT_REJECTED
+               : HF_CONTACT_FAILED;
+}
+
+static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *ret)
+{
+    struct session *session = channel->state;
+    struct hf_connection *connection = &session->connection;
+    const char *next = session->file_waits == FILE_WAITS ? sample_with_commit : SAMPLE;
+    enum hf_answer answer = HF_ANSWER_YES;
+    uint64_t facts[FACTS];
+    if (!connection->pg && !begin_login(channel, connection))
+        return HF_CONTACT_FAILED;
+    if (connection->state == HF_CONNECTION_OPENING)
+        answer = hf_connection_open(connection, NULL, 0, NULL, 0);
+    if (answer == HF_ANSWER_YES)
+        answer = hf_connection_ask(connection, session->prepared ? next : first_sample, 0);
+    session->prepared |= answer == HF_ANSWER_YES;
+    if (answer == HF_ANSWER_YES && hf_pace_numbers(connection->value, facts, FACTS)) {
+        bool stuck = facts[WAITS_FOR_FILE] && facts[FLUSHED] == session->flushed;
+        session->file_waits = stuck ? session->file_waits + 1 : 0;
+        session->flushed = facts[FLUSHED];
+        *ret = (struct hf_log_sample){.waits = facts[WAITS_FOR_WAL], .position = facts[FLUSHED]};
+    }
+    return result_of(channel, answer);
+}
+
+static enum hf_contact ping(struct hf_channel *channel)
+{
+    struct hf_connection *connection = &((struct session *)channel->state)->connection;
+    if (connection->state == HF_CONNECTION_IDLE &&
+        !PQsendDescribePrepared(connection->pg, "observe"))
+        return HF_CONTACT_FAILED;
+    connection->state = HF_CONNECTION_ASKING;
+    return result_of(channel, hf_connection_ask(connection, "", 0));
+}
+
+static void close_channel(struct hf_channel *channel)
+{
+    struct session *session = channel->state;
+    if (session->bare)
+        (void)close(channel->wait.fd);
+    hf_connection_close(&session->connection);
+}
+
+const struct hf_observer_kind hf_postgresql_observer = {.state_size = sizeof(struct session),
+                                                        .log_directory = "pg_wal",
+                                                        .login = hf_copy_login,
+                                                        .check_port = check_port,
+                                                        .sample = sample,
+                                                        .ping = ping,
+                                                        .close = close_channel};

@@ -1,0 +1,388 @@
+/*
+ * copy_observer.c - the thread in which a primary and its replicas observe each other.
+ *
+ * A replica pings its primary in one session. While no commits arrive, it also checks that the
+ * client port answers. Those checks replace the pings if the server refuses the session.
+ *
+ * A primary asks the kernel whether each replication connection is alive, and when the replica's
+ * node last sent anything, such as a ping. A node without holdfastd sends no pings, so the primary
+ * then checks the replica's port. It calls a replica silent only after testing its own port and
+ * disk, because a replica that is dropped cannot take over.
+ *
+ * Failure mode: the thread cannot be created -> the watcher's replies pass unchanged.
+ */
+#include "driver/engines/server/copy_observer.h"
+
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/server/copy_contact.h"
+#include "driver/engines/server/copy_socket.h"
+#include "driver/process/turns.h"
+
+#define QUIET_MS (HF_CONTACT_MS / 2) /* then another sign of life is requested */
+#define PORT_MS 2000U
+#define KEEPALIVE_MS 3500U /* the longest silence of a working replication connection */
+#define WITHHOLD_MS 12000U /* long enough for a failover, if one is possible */
+#define TEST_VALID_MS 500U
+#define ANSWER_MS 100U
+#define LOGIN_MS 5000U
+#define FIRST_REPLY_MS 50U /* a primary's commit rule waits for that reply */
+#define SLOW_TEXT "commits are slow because the primary waits for its disk; check that disk's load"
+
+struct replica {
+    uint16_t port;            /* from the watcher, and not looked up yet */
+    struct hf_socket link;    /* the replication connection */
+    struct hf_socket busiest; /* of all connections from its node */
+    struct hf_exchange check;
+    uint64_t heard_ms;
+};
+
+struct observer {
+    pthread_mutex_t lock; /* of everything here */
+    pthread_cond_t polled;
+    pthread_t thread;
+    int wake_fd;
+    bool runs, ends, has_reply;
+    bool settled; /* every member that the watcher calls attached has been heard */
+    hf_driver_reply_fn send;
+    void *user;
+    int send_error;
+    struct hf_driver_reply reply; /* the watcher's latest */
+    uint64_t said, sent;          /* the observer's bits; all bits of the last reply */
+    uint64_t wake_ms, login_ms;
+    struct hf_contacts contacts;
+    struct hf_self_test self;
+
+    /* On a replica: */
+    bool attached;
+    uint64_t commits;
+    struct hf_contact_session session;
+    struct hf_exchange port;
+    struct hf_stall stall;
+    enum hf_stall_cause cause;
+
+    /* On a primary: */
+    struct replica replicas[HF_MEMBERS_MAX];
+    uint64_t confirmed;   /* the HF_SAID_SILENT bits that may be reported */
+    uint64_t withheld_ms; /* others have been withheld since then; 0 = none */
+};
+
+static _Thread_local struct observer *current; /* of the watcher's thread */
+
+/* Whether that time is still to come. The thread then wakes for it. */
+static bool before(struct observer *o, uint64_t at_ms)
+{
+    if (at_ms > o->contacts.now_ms && at_ms < o->wake_ms)
+        o->wake_ms = at_ms;
+    return at_ms > o->contacts.now_ms;
+}
+
+/* ---- On a replica ---- */
+
+static bool port_is_due(struct observer *o)
+{
+    if (o->port.unanswered_ms ||
+        (o->attached && !before(o, o->session.exchange.answered_ms + QUIET_MS)))
+        return !before(o, o->port.began_ms + QUIET_MS);
+    return o->contacts.now_ms >= o->stall.commit_ms + QUIET_MS &&
+           o->contacts.now_ms >= o->port.began_ms + PORT_MS;
+}
+
+static void observe_primary(struct observer *o)
+{
+    struct hf_contacts *contacts = &o->contacts;
+    /* A new primary may not have the login yet, and has more urgent work. */
+    if (o->attached || o->session.exchange.began_ms)
+        hf_contact_query(contacts, &o->session, &o->stall);
+    hf_contact_check_port(contacts, &o->port, contacts->request->copy.source, port_is_due(o));
+    o->stall.unreached_ms = o->port.unanswered_ms;
+    hf_contact_test_self(contacts, &o->self, hf_stall_is_suspected(&o->stall, contacts->now_ms));
+    o->stall.tested_ms = o->self.passed_ms;
+    o->stall.testing_ms = o->self.testing_ms;
+    o->cause = hf_stall_judge(&o->stall, contacts->now_ms);
+    bool answers = o->attached && (before(o, o->session.exchange.answered_ms + HF_CONTACT_MS) ||
+                                   before(o, o->port.answered_ms + HF_CONTACT_MS));
+    o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
+              (o->cause != HF_STALL_NONE ? HF_SAID_PRIMARY_STALLED : 0);
+    o->settled = answers || !o->attached;
+}
+
+void hf_observer_note_replica(bool attached, uint64_t commits)
+{
+    struct observer *o = current;
+    if (!o)
+        return;
+    pthread_mutex_lock(&o->lock);
+    if (attached && o->attached && commits != o->commits)
+        o->stall.commit_ms = hf_monotonic_ms();
+    if (attached != o->attached)
+        (void)eventfd_write(o->wake_fd, 1);
+    o->attached = attached;
+    o->commits = commits;
+    pthread_mutex_unlock(&o->lock);
+}
+
+/* ---- On a primary ---- */
+
+static bool is_linked(const struct replica *replica)
+{
+    return replica->link.family && replica->link.silent_ms < KEEPALIVE_MS;
+}
+
+static void read_sockets(const struct observer *o, struct replica *replica, const char *host)
+{
+    struct hf_socket *busiest = &replica->busiest;
+    if (replica->port)
+        replica->link = hf_socket_find(0, host, replica->port);
+    else
+        (void)hf_socket_refresh(&replica->link);
+    if (replica->port && !replica->link.family) /* its node may have several addresses */
+        replica->link = hf_socket_find(o->contacts.request->engine.port, NULL, replica->port);
+    replica->port = 0;
+    if (!replica->link.family)
+        return;
+    uint32_t silent_ms = replica->link.silent_ms;
+    if (silent_ms >= HF_CONTACT_POLL_MS) {
+        if (!hf_socket_refresh(busiest) || busiest->silent_ms >= QUIET_MS)
+            *busiest = hf_socket_find(o->contacts.request->engine.port, host, 0);
+        if (busiest->family && busiest->silent_ms < silent_ms)
+            silent_ms = busiest->silent_ms;
+    }
+    replica->heard_ms = hf_monotonic_ms() - silent_ms;
+}
+
+static bool is_attached(struct observer *o, struct replica *replica, const char *host)
+{
+    read_sockets(o, replica, host);
+    bool wanted = o->withheld_ms ? replica->link.family != 0
+                                 : is_linked(replica) && !o->contacts.kind->heartbeats;
+    bool due = wanted && !before(o, replica->heard_ms + QUIET_MS) &&
+               !before(o, replica->check.began_ms + QUIET_MS);
+    hf_contact_check_port(&o->contacts, &replica->check, host, due);
+    return is_linked(replica) && (before(o, replica->heard_ms + HF_CONTACT_MS) ||
+                                  before(o, replica->check.answered_ms + HF_CONTACT_MS));
+}
+
+static uint64_t silent_bits(const struct observer *o)
+{
+    uint64_t all = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        all |= HF_SAID_SILENT(k);
+    return o->reply.copies.said & all;
+}
+
+/* A firewall may exempt local connections. Its sign is that a replica's server answers this node,
+ * while that replica and all clients fell silent together. */
+static bool seems_blocked(struct observer *o)
+{
+    uint64_t heard_ms = 0;
+    for (const struct replica *one = o->replicas; one < o->replicas + HF_MEMBERS_MAX; one++) {
+        bool answers = before(o, one->check.answered_ms + PORT_MS) ||
+                       (one->check.pending && before(o, o->withheld_ms + ANSWER_MS));
+        if (one->link.family && answers && one->heard_ms > heard_ms)
+            heard_ms = one->heard_ms;
+    }
+    if (!heard_ms)
+        return false;
+    struct hf_socket last = hf_socket_find(o->contacts.request->engine.port, HF_SOCKET_REMOTE, 0);
+    return last.silent_ms >= QUIET_MS && o->contacts.now_ms < heard_ms + QUIET_MS + last.silent_ms;
+}
+
+static void confirm_silence(struct observer *o)
+{
+    bool withholds = o->withheld_ms != 0;
+    hf_contact_test_self(&o->contacts, &o->self, withholds);
+    if (!withholds || (o->self.passed_ms + TEST_VALID_MS > o->withheld_ms && !seems_blocked(o)) ||
+        !before(o, o->withheld_ms + WITHHOLD_MS)) {
+        o->confirmed = silent_bits(o);
+        o->withheld_ms = 0;
+    }
+}
+
+static void observe_replicas(struct observer *o)
+{
+    const struct hf_driver_copy *copy = &o->contacts.request->copy;
+    bool withholds = silent_bits(o) & ~o->confirmed;
+    if (!withholds || !o->withheld_ms)
+        o->withheld_ms = withholds ? o->contacts.now_ms : 0;
+    o->said = 0;
+    o->settled = true;
+    for (unsigned k = 1; k < copy->count; k++) {
+        if (is_attached(o, &o->replicas[k], copy->nodes[k]))
+            o->said |= HF_SAID_ATTACHED(k);
+        else if (o->replicas[k].check.pending)
+            o->settled = false;
+    }
+    confirm_silence(o);
+}
+
+bool hf_observer_needs_port(unsigned k)
+{
+    struct observer *o = current;
+    if (!o)
+        return false;
+    pthread_mutex_lock(&o->lock);
+    bool needs = !is_linked(&o->replicas[k]);
+    pthread_mutex_unlock(&o->lock);
+    return needs;
+}
+
+void hf_observer_note_port(unsigned k, uint16_t port)
+{
+    struct observer *o = current;
+    if (!o)
+        return;
+    pthread_mutex_lock(&o->lock);
+    if (!is_linked(&o->replicas[k]))
+        o->replicas[k].port = port;
+    pthread_mutex_unlock(&o->lock);
+}
+
+/* ---- The stream ---- */
+
+static bool is_primary(const struct observer *o)
+{
+    return o->contacts.request->copy.role == HF_COPY_PRIMARY;
+}
+
+static uint64_t all_said(const struct observer *o)
+{
+    uint64_t withheld = o->runs ? silent_bits(o) & ~o->confirmed : 0;
+    return (o->reply.copies.said & ~withheld) | o->said;
+}
+
+static void report(struct observer *o)
+{
+    struct hf_driver_reply reply = o->reply;
+    if (o->cause != HF_STALL_NONE && !reply.copies.said)
+        hf_cut(reply.text, sizeof(reply.text), "%s", hf_stall_text(o->cause));
+    else if (o->stall.slowness.slow && !reply.text[0])
+        hf_cut(reply.text, sizeof(reply.text), SLOW_TEXT);
+    reply.copies.said = o->sent = all_said(o);
+    if (o->send_error >= 0)
+        o->send_error = o->send(o->user, &reply);
+    o->reply.copies.held = 0; /* true only at the moment of the watcher's reply */
+}
+
+static void observe(struct observer *o)
+{
+    struct hf_contacts *contacts = &o->contacts;
+    contacts->now_ms = hf_monotonic_ms();
+    contacts->waits[0] = (struct pollfd){.fd = o->wake_fd, .events = POLLIN};
+    contacts->wait_count = 1;
+    o->wake_ms = hf_turns_next(contacts->now_ms, HF_CONTACT_POLL_MS);
+    if (is_primary(o))
+        observe_replicas(o);
+    else
+        observe_primary(o);
+}
+
+static void *run_thread(void *argument)
+{
+    struct observer *o = argument;
+    eventfd_t count;
+    pthread_mutex_lock(&o->lock);
+    while (!o->ends) {
+        observe(o);
+        if (o->has_reply && all_said(o) != o->sent)
+            report(o);
+        pthread_cond_signal(&o->polled);
+        pthread_mutex_unlock(&o->lock);
+        if (poll(o->contacts.waits, o->contacts.wait_count, hf_left_ms(o->wake_ms)) > 0 &&
+            o->contacts.waits[0].revents)
+            (void)eventfd_read(o->wake_fd, &count);
+        pthread_mutex_lock(&o->lock);
+    }
+    pthread_mutex_unlock(&o->lock);
+    return NULL;
+}
+
+/* The first reply of a restarted stream must not suggest that contact was lost. */
+static void start_thread(struct observer *o)
+{
+    (void)hf_process_find_user(o->contacts.request->engine.user, &o->contacts.owner);
+    o->runs = o->wake_fd >= 0 && hf_turns_thread(run_thread, o, &o->thread) == 0;
+    if (!o->runs)
+        return;
+    pthread_cond_wait(&o->polled, &o->lock);
+    uint64_t until_ms = hf_monotonic_ms() + (is_primary(o) ? FIRST_REPLY_MS : QUIET_MS);
+    const struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
+    while (!o->settled && hf_monotonic_ms() < until_ms)
+        (void)pthread_cond_clockwait(&o->polled, &o->lock, CLOCK_MONOTONIC, &until);
+}
+
+/* In the watcher's thread, because reading a file can block. */
+static void refresh_login(struct observer *o)
+{
+    struct hf_credentials login;
+    struct hf_error error;
+    if (hf_monotonic_ms() < o->login_ms)
+        return;
+    o->login_ms = hf_monotonic_ms() + LOGIN_MS;
+    if (o->contacts.kind->login(o->contacts.request, &login, &error) >= 0) {
+        pthread_mutex_lock(&o->lock);
+        o->contacts.login = login;
+        pthread_mutex_unlock(&o->lock);
+    }
+    explicit_bzero(&login, sizeof(login));
+}
+
+static int relay(void *user, const struct hf_driver_reply *reply)
+{
+    struct observer *o = user;
+    refresh_login(o);
+    pthread_mutex_lock(&o->lock);
+    o->reply = *reply;
+    if (!o->runs)
+        start_thread(o);
+    if (silent_bits(o) != o->confirmed)
+        (void)eventfd_write(o->wake_fd, 1);
+    o->has_reply = true;
+    report(o);
+    int r = o->send_error;
+    pthread_mutex_unlock(&o->lock);
+    return r;
+}
+
+static void finish(struct observer *o)
+{
+    pthread_mutex_lock(&o->lock);
+    o->ends = true;
+    pthread_mutex_unlock(&o->lock);
+    (void)eventfd_write(o->wake_fd, 1);
+    if (o->runs)
+        (void)pthread_join(o->thread, NULL);
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        hf_exchange_close(&o->contacts, &o->replicas[k].check);
+    hf_exchange_close(&o->contacts, &o->session.exchange);
+    hf_exchange_close(&o->contacts, &o->port);
+    hf_self_test_close(&o->contacts, &o->self);
+    explicit_bzero(&o->contacts.login, sizeof(o->contacts.login));
+    (void)close(o->wake_fd);
+}
+
+void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
+                     void (*watch)(const struct hf_driver_request *, hf_driver_reply_fn, void *),
+                     hf_driver_reply_fn send, void *user)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    if (!copy->replicated ||
+        (copy->role != HF_COPY_PRIMARY && (copy->detach || !copy->source[0]))) {
+        watch(request, send, user);
+        return;
+    }
+    struct observer o = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                         .polled = PTHREAD_COND_INITIALIZER,
+                         .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                         .send = send,
+                         .user = user,
+                         .contacts = {.request = request, .kind = kind}};
+    current = &o;
+    watch(request, relay, &o);
+    current = NULL;
+    finish(&o);
+}

@@ -1,0 +1,27 @@
+/* copy_socket.h - reads the kernel's statistics of a server's TCP connections. Nothing blocks. */
+#ifndef HF_DRIVER_SERVER_COPY_SOCKET_H
+#define HF_DRIVER_SERVER_COPY_SOCKET_H
+
+#include <linux/inet_diag.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct hf_socket {
+    uint8_t family; /* 0 = no such connection is established */
+    struct inet_diag_sockid id;
+    uint32_t silent_ms; /* since the peer last sent data or an acknowledgement */
+    uint64_t acked_bytes;
+};
+
+#define HF_SOCKET_REMOTE "" /* any peer but this host */
+
+/* Of the matching connections, the one with the shortest silence. 0 and NULL match anything. */
+struct hf_socket hf_socket_find(uint16_t port, const char *peer, uint16_t peer_port);
+
+/* Much cheaper than another search. Returns whether the connection is still established. */
+bool hf_socket_refresh(struct hf_socket *known);
+
+/* Whether a socket of this process is connected, and the peer has acknowledged all its data. */
+bool hf_socket_has_delivered(int fd);
+
+#endif

@@ -1,0 +1,59 @@
+/*
+ * copy_stall.h - decides from a replica's observations whether its primary can serve commits.
+ *
+ * The functions make no system calls. Times are monotonic and never 0.
+ */
+#ifndef HF_DRIVER_SERVER_COPY_STALL_H
+#define HF_DRIVER_SERVER_COPY_STALL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "driver/engines/server/copy_progress.h"
+
+enum hf_stall_cause {
+    HF_STALL_NONE,
+    HF_STALL_PORT,     /* new connections get no answer, not even a rejection */
+    HF_STALL_QUERIES,  /* the host receives a query, but the server does not answer it */
+    HF_STALL_LOG,      /* sessions wait for the log, which does not advance */
+    HF_STALL_REPEATED, /* the log advances only for moments between such waits */
+};
+
+/* The state of the primary's transaction log. */
+struct hf_log_sample {
+    bool waits;         /* a session waits for a log write, rather than for a lock or a replica */
+    uint64_t position;  /* changes when such a write completes; in bytes if possible */
+    uint64_t needed_ms; /* how long a large transaction may legitimately take to be written */
+};
+
+/* Starts zeroed. */
+struct hf_stall {
+    /* The caller keeps these current. 0 = never, or not at present. */
+    uint64_t commit_ms;     /* a commit last arrived from the primary */
+    uint64_t unreached_ms;  /* new connections have had no answer since then */
+    uint64_t unanswered_ms; /* queries have had no answer since then */
+    uint64_t tested_ms;     /* start of the last test that this node's server and disk passed */
+    uint64_t testing_ms;    /* start of the first such test since then */
+
+    uint64_t judged_ms;
+    uint64_t excused_ms; /* until then, this node was paused or no better than the primary */
+    struct hf_log_sample wait;
+    uint64_t wait_ms, sampled_ms;      /* the first and the latest sample of the current wait */
+    uint64_t series_ms, series_end_ms; /* a series of long waits */
+    struct hf_copy_slowness slowness;  /* `slow`: commits wait for the log most of the time */
+};
+
+void hf_stall_note_log(struct hf_stall *stall, const struct hf_log_sample *sample, uint64_t now_ms);
+
+/* Whether the log should be sampled at every poll. */
+bool hf_stall_wants_samples(const struct hf_stall *stall, uint64_t now_ms);
+
+/* Whether this node should test its own server and disk, as every verdict requires. */
+bool hf_stall_is_suspected(const struct hf_stall *stall, uint64_t now_ms);
+
+/* Call several times a second. A longer interval counts as a pause of this node. */
+enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms);
+
+const char *hf_stall_text(enum hf_stall_cause cause);
+
+#endif

@@ -1,0 +1,154 @@
+/* When a replica concludes that its primary cannot serve commits. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "base/family.h"
+#include "driver/engines/server/copy_stall.h"
+
+#define POLL_MS 250U
+#define LONG_MS 60000U
+#define ALMOST_MS (HF_STALL_MS - POLL_MS)
+
+static struct world {
+    struct hf_stall stall;
+    struct hf_log_sample log;
+    uint64_t now_ms;
+    bool commits, own_disk_hangs;
+    unsigned tests;
+} w;
+
+/* Returns the first verdict within that time. */
+static enum hf_stall_cause pass(uint64_t ms)
+{
+    enum hf_stall_cause cause = HF_STALL_NONE;
+    for (uint64_t until_ms = w.now_ms + ms; cause == HF_STALL_NONE && w.now_ms < until_ms;) {
+        w.now_ms += POLL_MS;
+        if (w.commits)
+            w.stall.commit_ms = w.now_ms;
+        hf_stall_note_log(&w.stall, &w.log, w.now_ms);
+        if (hf_stall_is_suspected(&w.stall, w.now_ms) && !w.stall.testing_ms) {
+            w.stall.testing_ms = w.now_ms;
+            w.tests++;
+        }
+        if (w.stall.testing_ms && !w.own_disk_hangs) {
+            w.stall.tested_ms = w.stall.testing_ms;
+            w.stall.testing_ms = 0;
+        }
+        cause = hf_stall_judge(&w.stall, w.now_ms);
+    }
+    return cause;
+}
+
+static int reset(void **unused)
+{
+    (void)unused;
+    w = (struct world){.now_ms = LONG_MS};
+    return (int)pass(LONG_MS);
+}
+
+static void expect_after_stall_time(enum hf_stall_cause cause)
+{
+    assert_int_equal(pass(ALMOST_MS), HF_STALL_NONE);
+    assert_int_equal(pass(UINT64_C(2) * POLL_MS), cause);
+}
+
+/* Twenty log writes of that duration and size, each followed by a time without waits. */
+static enum hf_stall_cause write_slowly(uint64_t wait_ms, uint64_t bytes, uint64_t rest_ms)
+{
+    enum hf_stall_cause cause = HF_STALL_NONE;
+    for (unsigned n = 0; n < 40 && cause == HF_STALL_NONE; n++) {
+        w.log.waits = n % 2 == 0;
+        w.commits = !w.log.waits;
+        w.log.position += w.commits ? bytes : 0;
+        cause = pass(w.log.waits ? wait_ms : rest_ms);
+    }
+    return cause;
+}
+
+static void each_symptom_counts_until_it_ends(void **unused)
+{
+    (void)unused;
+    w.stall.unreached_ms = w.now_ms;
+    expect_after_stall_time(HF_STALL_PORT);
+    w.stall.unreached_ms = 0;
+    w.stall.unanswered_ms = w.now_ms;
+    expect_after_stall_time(HF_STALL_QUERIES);
+    w.stall.unanswered_ms = 0;
+    w.log.waits = true;
+    expect_after_stall_time(HF_STALL_LOG);
+    w.log.waits = false;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+}
+
+static void an_idle_or_busy_primary_causes_no_test_write(void **unused)
+{
+    (void)unused;
+    assert_int_equal(write_slowly(POLL_MS, 100, 0), HF_STALL_NONE);
+    assert_int_equal(w.tests, 0);
+}
+
+static void arriving_commits_outweigh_symptoms(void **unused)
+{
+    (void)unused;
+    w.stall.unreached_ms = w.stall.unanswered_ms = w.now_ms;
+    w.commits = w.log.waits = true;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+    assert_false(w.stall.slowness.slow);
+    w.commits = false;
+    expect_after_stall_time(HF_STALL_PORT);
+}
+
+static void the_time_starts_again_after_a_shared_freeze(void **unused)
+{
+    (void)unused;
+    w.log.waits = w.own_disk_hangs = true;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+    w.own_disk_hangs = false;
+    expect_after_stall_time(HF_STALL_LOG);
+}
+
+static void the_time_starts_again_after_a_pause_of_the_replica(void **unused)
+{
+    (void)unused;
+    w.stall.unreached_ms = w.now_ms;
+    w.now_ms += LONG_MS;
+    expect_after_stall_time(HF_STALL_PORT);
+}
+
+static void a_large_transaction_gets_its_time(void **unused)
+{
+    (void)unused;
+    w.log = (struct hf_log_sample){.waits = true, .needed_ms = LONG_MS};
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+    assert_int_equal(pass(POLL_MS), HF_STALL_LOG);
+}
+
+static void only_long_small_consecutive_writes_are_a_stall(void **unused)
+{
+    (void)unused;
+    assert_int_equal(write_slowly(1500, 100, POLL_MS), HF_STALL_NONE);
+    assert_true(w.stall.slowness.slow);
+    assert_int_equal(write_slowly(3000, 16U << 20U, 0), HF_STALL_NONE);
+    assert_int_equal(write_slowly(3000, 100, 2000), HF_STALL_NONE);
+    w.own_disk_hangs = true;
+    assert_int_equal(write_slowly(3000, 100, POLL_MS), HF_STALL_NONE);
+    w.own_disk_hangs = false;
+    assert_int_equal(write_slowly(3000, 100, POLL_MS), HF_STALL_REPEATED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(each_symptom_counts_until_it_ends, reset),
+        cmocka_unit_test_setup(an_idle_or_busy_primary_causes_no_test_write, reset),
+        cmocka_unit_test_setup(arriving_commits_outweigh_symptoms, reset),
+        cmocka_unit_test_setup(the_time_starts_again_after_a_shared_freeze, reset),
+        cmocka_unit_test_setup(the_time_starts_again_after_a_pause_of_the_replica, reset),
+        cmocka_unit_test_setup(a_large_transaction_gets_its_time, reset),
+        cmocka_unit_test_setup(only_long_small_consecutive_writes_are_a_stall, reset),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
