@@ -4,11 +4,39 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/pages.h"
+#include "cli/control_client.h"
 #include "cli/exits.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
 #include "core/format.h"
+
+#define WAIT_MS 3000
+
+struct hf_spec *hf_spec_of_cluster(void)
+{
+    struct hf_error error = {0};
+    json_auto_t *request = json_pack("{s:s}", "verb", "export"), *reply = NULL;
+    if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) != 0)
+        return NULL;
+    const char *text = hf_json_text(json_object_get(reply, "data"), "text");
+    return hf_config_try_parse(text, strlen(text));
+}
+
+/* A forced quorum can leave fewer members than a new cluster may have. `apply` accepts a file that
+ * describes this state, so the other commands do too. */
+static bool parse_as_change(const char *text, size_t length, uint16_t format, struct hf_spec *spec)
+{
+    struct hf_config_errors errors;
+    struct hf_spec *lenient = hf_config_try_parse(text, length);
+    struct hf_spec *current = lenient ? hf_spec_of_cluster() : NULL;
+    bool valid =
+        current && hf_config_parse_for(format, "", text, length, current, spec, &errors) == 0;
+    free(lenient);
+    free(current);
+    return valid;
+}
 
 static int parse(const char *verb, const char *file_name, const char *text, size_t length,
                  bool in_force, uint16_t format, const struct hf_spec *current,
@@ -16,7 +44,7 @@ static int parse(const char *verb, const char *file_name, const char *text, size
 {
     int r = in_force ? hf_config_parse_in_force(file_name, text, length, spec, errors)
                      : hf_config_parse_for(format, file_name, text, length, current, spec, errors);
-    if (r == 0)
+    if (r == 0 || (r > 0 && !current && parse_as_change(text, length, format, spec)))
         return HF_EXIT_OK;
     if (r < 0) {
         (void)fprintf(stderr, "holdfast %s: %s\n", verb, strerror(-r));

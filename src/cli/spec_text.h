@@ -7,6 +7,9 @@
 
 #include "core/spec.h"
 
+/* The configuration of this node's cluster (free it), or NULL if no daemon provides one. */
+struct hf_spec *hf_spec_of_cluster(void);
+
 /* HF_EXIT_OK with *ret, owned by the caller (free); HF_EXIT_FILE after telling on standard error
  * what is wrong with the text. */
 int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,

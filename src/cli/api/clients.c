@@ -16,6 +16,7 @@ struct outlook {
     const struct hf_control_request *request;
     struct hf_plan *without, *with; /* the action: normal times alone */
     json_t *moved_ms;               /* by instance: what its last planned move took */
+    const json_t *instances;        /* from status */
     struct hf_strbuf *text;
 };
 
@@ -138,12 +139,17 @@ static int64_t say_wait(struct outlook *outlook, const struct hf_plan_instance *
         outlook->moved_ms = ask_moves();
     int64_t moved_ms = hf_json_int(outlook->moved_ms, instance->name);
     int64_t ms = moved_ms ? moved_ms : instance->recovery_ms;
+    int64_t detect_ms =
+        hf_json_int(hf_json_named(outlook->instances, instance->name), "recovery_detect_ms");
+    if (!moved_ms && ms > detect_ms)
+        ms -= detect_ms;
     hf_strbuf_add(out, "clients are disconnected and can reconnect ");
     if (ms < 0)
         hf_strbuf_add(out, "when the instance has started there");
     else
         hf_strbuf_addf(out, "after about %.1f s, based on %s", ms < 100 ? 0.1 : (double)ms / 1000,
-                       moved_ms ? "its last move" : "the estimated failover time");
+                       moved_ms ? "its last move"
+                                : "the estimated failover time without failure detection");
     return ms;
 }
 
@@ -216,7 +222,9 @@ static json_t *look_at(struct outlook *outlook, unsigned i)
 json_t *hf_api_clients(const struct hf_api_command *command, const struct hf_api_cluster *cluster,
                        const struct hf_admit_plans *plans, struct hf_strbuf *text)
 {
-    struct outlook outlook = {.request = &command->parsed, .text = text};
+    struct outlook outlook = {.request = &command->parsed,
+                              .instances = json_object_get(cluster->data, "instances"),
+                              .text = text};
     json_t *list = place(&outlook, cluster, plans) ? json_array() : NULL;
     for (unsigned i = 0; list && i < outlook.with->input->n_instances; i++) {
         json_t *one = look_at(&outlook, i);

@@ -29,12 +29,8 @@ static int judge(const char *verb, const char *name, const struct hf_cluster_spe
 
 int hf_admit_timings(const char *verb, const char *name, const char *text, size_t length)
 {
-    struct hf_spec *spec = calloc(1, sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    int code = spec && errors && hf_config_parse(name, text, length, NULL, spec, errors) == 0
-                   ? judge(verb, name, &spec->cluster)
-                   : HF_EXIT_OK;
-    free(errors);
+    struct hf_spec *spec = hf_config_try_parse(text, length);
+    int code = spec ? judge(verb, name, &spec->cluster) : HF_EXIT_OK;
     free(spec);
     return code;
 }

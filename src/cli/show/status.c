@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/warning_code.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 #include "cli/show/copies.h"
@@ -180,8 +181,24 @@ static void recovery_text(const json_t *instance, char *text, size_t room)
         (void)snprintf(text, room, "about %s%s", hf_time_period(ms).text, assumed);
 }
 
-static void show_instance(const json_t *instance, int64_t now_ms, struct hf_table *table)
+/* Why the loss of the owner would not lead to a failover, or NULL. */
+static const char *failover_obstacle(const json_t *data, const json_t *instance)
 {
+    const json_t *warnings = json_object_get(data, "warnings");
+    if (!hf_json_is(instance, "phase", "online"))
+        return NULL;
+    for (size_t w = 0; w < json_array_size(warnings); w++)
+        if (hf_warning_is(json_array_get(warnings, w), HF_WARNING_LAST_VOTE))
+            return "no failover (quorum)";
+    /* On shared disks, a primary can also take the node of its replica. */
+    bool displaces = json_is_object(json_object_get(instance, "copy")) &&
+                     !hf_json_is(instance, "storage", "replicated");
+    return hf_json_text(instance, "next")[0] || displaces ? NULL : "no failover";
+}
+
+static void show_instance(const json_t *data, const json_t *instance, struct hf_table *table)
+{
+    int64_t now_ms = hf_json_int(data, "time_ms");
     char text[HF_TABLE_CELL_MAX];
     struct hf_time_text time;
     const char *target = hf_json_text(instance, "target");
@@ -204,9 +221,10 @@ static void show_instance(const json_t *instance, int64_t now_ms, struct hf_tabl
     hf_table_cell(table, HF_PLAIN, addresses > 1 ? text : hf_json_text(instance, "address"));
     priority_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
-    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "next"));
+    const char *obstacle = failover_obstacle(data, instance);
+    hf_table_cell(table, HF_PLAIN, obstacle ? "" : hf_json_text(instance, "next"));
     recovery_text(instance, text, sizeof(text));
-    hf_table_cell(table, HF_PLAIN, text);
+    hf_table_cell(table, HF_PLAIN, obstacle ? obstacle : text);
 }
 
 static void show_instances(const json_t *data, const struct hf_terminal *terminal,
@@ -219,7 +237,7 @@ static void show_instances(const json_t *data, const struct hf_terminal *termina
     size_t i = 0;
     json_t *instance = NULL;
     json_array_foreach(json_object_get(data, "instances"), i, instance)
-        show_instance(instance, hf_json_int(data, "time_ms"), table);
+        show_instance(data, instance, table);
     if (i > 0)
         hf_strbuf_add(out, "\n");
     hf_table_render(table, terminal, out);

@@ -14,30 +14,12 @@
 #include "base/finding_wire.h"
 #include "base/json.h"
 #include "base/pages.h"
-#include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/read_file.h"
+#include "cli/spec_text.h"
 #include "cli/validate/source.h"
 #include "config/config.h"
 #include "config/member_settings.h"
-
-#define WAIT_MS 3000
-
-/* NULL also without a daemon. */
-static struct hf_spec *in_force(void)
-{
-    struct hf_error error = {0};
-    struct hf_spec *spec = NULL;
-    json_t *reply = NULL;
-    json_t *request = json_pack("{s:s}", "verb", "export");
-    if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) == 0) {
-        const char *text = hf_json_text(json_object_get(reply, "data"), "text");
-        spec = hf_config_try_parse(text, strlen(text));
-    }
-    json_decref(request);
-    json_decref(reply);
-    return spec;
-}
 
 static bool is_as_before(const struct hf_instance_spec *new, const struct hf_instance_spec *old)
 {
@@ -104,7 +86,7 @@ int hf_inspect_settings(const char *file)
     free(text);
     if (!spec)
         return HF_EXIT_FILE;
-    struct hf_spec *before = in_force();
+    struct hf_spec *before = hf_spec_of_cluster();
     merge_overrides(before);
     merge_overrides(spec);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {

@@ -6,6 +6,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/replication/decide.h"
+#include "core/replication/local.h"
 #include "core/tiebreak.h"
 
 #define AFTER_ROLLBACK_MS 30000U
@@ -80,18 +81,31 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
     return reason;
 }
 
-/* An asynchronous member becomes the primary only if an administrator names it. */
+static bool is_paused(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    uint16_t member = hf_copy_member_on(&core->state, i, node);
+    const struct hf_report *report =
+        member == HF_INSTANCE_NONE ? NULL : hf_member_report(core, member);
+    return report && report->copy_said & HF_SAID_REPLAY_PAUSED;
+}
+
+/* An asynchronous member becomes the primary only if an administrator names it. A member with
+ * paused replay comes last, because its switchover is rolled back unless replay is resumed. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint8_t nodes[HF_NODES_MAX], from = state->instances[hf_copy_leader(state, i)].owner;
+    uint8_t paused = HF_NODE_NONE;
     for (unsigned k = 0, count = hf_owners_order(state, hf_copy_root(state, i), from, nodes);
          k < count; k++) {
-        if (hf_switchover_obstacle(core, i, nodes[k]).code == HF_REASON_NONE &&
-            hf_copy_may_vote(state, hf_copy_member_on(state, i, nodes[k])))
+        if (hf_switchover_obstacle(core, i, nodes[k]).code != HF_REASON_NONE ||
+            !hf_copy_may_vote(state, hf_copy_member_on(state, i, nodes[k])))
+            continue;
+        if (!is_paused(core, i, nodes[k]))
             return nodes[k];
+        paused = paused == HF_NODE_NONE ? nodes[k] : paused;
     }
-    return HF_NODE_NONE;
+    return paused;
 }
 
 struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t node,
@@ -133,7 +147,8 @@ bool hf_decide_switchover(const struct hf_replication *g)
         return false;
     for (unsigned p = 0;
          p < group.spec->preferred_count && group.spec->preferred[p] != g->lead->owner; p++) {
-        if (hf_switch_over(g, group.spec->preferred[p], HF_REASON_FAILBACK))
+        if (!is_paused(g->core, g->leader, group.spec->preferred[p]) &&
+            hf_switch_over(g, group.spec->preferred[p], HF_REASON_FAILBACK))
             return true;
     }
     return false;

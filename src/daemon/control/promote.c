@@ -323,6 +323,14 @@ static json_t *refuse_node(const struct hf_copy_ask *ask)
     return hf_control_refusal(&reason, &ask->state->spec, ask->i);
 }
 
+static json_t *refuse_unusable(struct hf_copy_ask *ask)
+{
+    hf_remedy_advise(ask->input, ask->i, &ask->text);
+    return hf_control_errorf(hf_reason_word(HF_REASON_COPY_NOT_MADE), ask->text.data,
+                             "cannot promote %s: %s", ask->name,
+                             hf_remedy_obstacle(ask->input, ask->i));
+}
+
 static json_t *promote_primary(struct hf_copy_ask *ask)
 {
     if (hf_is_member(ask->state, ask->i) && ask->one->reason.code == HF_REASON_COPY_IN_DOUBT) {
@@ -375,6 +383,8 @@ static json_t *promote(struct hf_copy_ask *ask)
         return adopt(ask);
     if (serves ? !copy->made : !hf_copy_has_data(ask->state, ask->i))
         return hf_ask_refuse(ask, HF_REASON_COPY_NOT_MADE, ask->i);
+    if (!serves && hf_remedy_obstacle(ask->input, ask->i))
+        return refuse_unusable(ask);
     if (serves && member)
         return switch_to_member(ask);
     if (!member && (ask->i == ask->leader || ask->lead->copy.role != HF_COPY_PRIMARY))

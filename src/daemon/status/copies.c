@@ -11,6 +11,7 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define STARTED_MS 3000u
 #define STALE_MS (3u * HF_FIGURES_AGAIN_MS)
 
 const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t i)
@@ -46,6 +47,8 @@ bool hf_copies_streaming(const struct hf_status_input *input, uint16_t i)
                                 ? hf_copies_now(input, leader)
                                 : NULL;
     uint64_t said = hf_json_uint(primary, "said");
+    if (leader != i && input->state->instances[leader].owner == HF_NODE_NONE)
+        return false;
     for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
         bool connected = hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
         if (members[k] == i &&
@@ -53,6 +56,22 @@ bool hf_copies_streaming(const struct hf_status_input *input, uint16_t i)
             return false;
     }
     return hf_json_bool(hf_copies_now(input, i), "streams");
+}
+
+bool hf_copies_catching_up(const struct hf_status_input *input, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    const json_t *primary = hf_copies_now(input, hf_copy_leader(input->state, i));
+    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
+        if (members[k] == i && hf_json_uint(primary, "said") & HF_SAID_LAGS(k))
+            return !hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
+    }
+    return false;
+}
+
+bool hf_copies_just_started(const struct hf_status_input *input, uint16_t i)
+{
+    return input->wall_ms < input->state->instances[i].since_ms + STARTED_MS;
 }
 
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
@@ -156,6 +175,8 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         hf_strbuf_addf(out, "the replica was not synchronized when %s stopped", source);
     else if (hf_json_uint(hf_copies_now(input, leader), "said") & HF_SAID_DEFIED)
         hf_strbuf_addf(out, "a setting on %s prevents commits from waiting for replicas", source);
+    else if (hf_copies_catching_up(input, i))
+        hf_strbuf_addf(out, "the replica is catching up with %s", source);
     else if (own && !hf_json_bool(own, "streams"))
         hf_strbuf_addf(out, "the replica is not receiving changes from %s", source);
     else if (now->copy.stand == HF_STAND_NAMED || now->copy.stand == HF_STAND_ADDED)

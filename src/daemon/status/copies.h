@@ -22,6 +22,12 @@ const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t instan
 /* Whether a replica is connected to its primary, as far as both know. */
 bool hf_copies_streaming(const struct hf_status_input *input, uint16_t instance);
 
+/* Whether a replica receives old log after connecting. It confirms no commit until it streams. */
+bool hf_copies_catching_up(const struct hf_status_input *input, uint16_t instance);
+
+/* Whether the server has come online so recently that the statistics might not show it yet. */
+bool hf_copies_just_started(const struct hf_status_input *input, uint16_t instance);
+
 /* What its start waits for, or how far it is; "" = nothing is told. */
 const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t instance);
 
@@ -76,6 +82,11 @@ const char *hf_copies_tables_at_risk(const struct hf_status_input *input, uint16
 /* ---- copies_warn.c ---- */
 
 void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
+/* ---- commits_wait.c ---- */
+
+/* Returns whether it added a warning. */
+bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uint16_t primary);
 
 /* ---- copies_why.c ---- */
 

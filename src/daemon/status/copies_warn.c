@@ -4,7 +4,6 @@
 
 #include "base/error.h"
 #include "base/size.h"
-#include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/remedy.h"
@@ -216,139 +215,6 @@ static void warn_readiness(const struct of *of)
 
 /* ---- The primary ---- */
 
-/* An offline member that commits could wait for, or NULL. */
-static const char *offline_replica(const struct of *of)
-{
-    for (unsigned k = 1; k < of->count; k++) {
-        uint16_t i = of->members[k];
-        const struct hf_instance_state *one = &of->state->instances[i];
-        if (hf_is_member(of->state, i) && one->copy.role == HF_COPY_FOLLOWS && !one->wanted &&
-            hf_copy_may_be_awaited(of->state, i) && !hf_member_is_excused(of->state, i))
-            return of->state->spec.instances[i].name;
-    }
-    return NULL;
-}
-
-/* A retained member is already offline, so `holdfast offline` does not release the commits. */
-static void warn_waits_for_retained(const struct of *of, const char *name)
-{
-    unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
-    char hint[HF_ERROR_TEXT_MAX];
-    for (unsigned k = 0; k < of->count; k++)
-        running += hf_copies_needed(of->state, of->members[k]) &&
-                   of->state->instances[of->members[k]].phase == HF_ONLINE;
-    (void)snprintf(hint, sizeof(hint),
-                   "To continue with less redundancy and keep that data, lower copies.required "
-                   "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
-                   "needed, also run: holdfast recopy %s",
-                   required, running, name);
-    const char *offline = offline_replica(of);
-    if (offline)
-        (void)snprintf(hint, sizeof(hint),
-                       "To let another replica take its place, run: holdfast online %s", offline);
-    (void)about(of,
-                hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
-                           "commits on %s are blocked waiting for %s, which is stopped with its "
-                           "data retained and is needed for copies.required",
-                           of->name, name),
-                hint);
-}
-
-/* It cannot be let off without a majority. A primary that has started among too few says nothing,
- * and waits for every copy that may have become safe. */
-static bool is_held(const struct of *of, uint16_t copy)
-{
-    bool unheard = !hf_copies_now(of->input, of->i) && lasts(of, of->now->since_ms) &&
-                   copy != of->i && !hf_is_group(of->state, copy) &&
-                   hf_copy_wanted(of->state, of->i) && hf_copy_may_be_awaited(of->state, copy);
-    return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
-           !hf_remedy_has_majority(of->state);
-}
-
-static bool responds(const struct of *of, unsigned k)
-{
-    return of->state->instances[of->members[k]].phase == HF_ONLINE &&
-           !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
-}
-
-/* Under quorum commit, commits can block although no single replica is required. */
-static bool lacks_quorum(const struct of *of)
-{
-    struct hf_commit_rule rule = hf_rule_for_commits(of->state, of->i);
-    unsigned responding = 0;
-    for (unsigned k = 0; k < of->count; k++)
-        responding |= (unsigned)responds(of, k) << k;
-    return hf_rule_slack(rule) &&
-           rule.needed <= of->state->spec.instances[of->members[0]].copies.required &&
-           !hf_rule_is_met(rule, (uint8_t)responding);
-}
-
-static bool is_cut_off_from_all(const struct of *of)
-{
-    for (unsigned k = 0; k < of->count; k++) {
-        if (hf_copies_streaming(of->input, of->members[k]))
-            return false;
-    }
-    return true;
-}
-
-/* Taking a replica offline gives up a failover target, and does not release a retained member. */
-static void advise_waits(const struct of *of, uint16_t replica, bool required,
-                         char ret[HF_ERROR_TEXT_MAX])
-{
-    const char *name = of->state->spec.instances[replica].name;
-    char failover[HF_NAME_MAX + 128] = "";
-    if (required && of->state->instances[replica].copy.role == HF_COPY_KEPT) {
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX,
-                       "The member is stopped with its data retained. Save that data and run "
-                       "`holdfast recopy %s`. To continue with less redundancy instead, lower "
-                       "copies.required: holdfast config edit",
-                       name);
-        return;
-    }
-    if (is_cut_off_from_all(of) && hf_remedy_failover_target(of->state, replica) == replica &&
-        hf_remedy_has_majority(of->state))
-        (void)snprintf(
-            failover, sizeof(failover),
-            " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
-            name);
-    (void)snprintf(ret, HF_ERROR_TEXT_MAX,
-                   "%s%s To continue without this replica, with less redundancy for new commits, "
-                   "run: holdfast offline %s%s",
-                   required ? "Commits continue when the replica is back." : "Start more nodes.",
-                   failover, name, hf_remedy_has_majority(of->state) ? "" : " --force");
-}
-
-static bool warn_waits(const struct of *of)
-{
-    unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
-    bool any = false;
-    for (unsigned k = 0; k < of->count; k++) {
-        const char *name = of->state->spec.instances[of->members[k]].name;
-        bool required = blocking >> k & 1 || hf_copies_needed(of->state, of->members[k]);
-        bool held = is_held(of, of->members[k]);
-        char hint[HF_ERROR_TEXT_MAX];
-        if (!(required || held) || responds(of, k))
-            continue;
-        any = true;
-        if (required && of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT) {
-            warn_waits_for_retained(of, name);
-            continue;
-        }
-        advise_waits(of, of->members[k], required, hint);
-        (void)about(
-            of,
-            hf_warning(
-                of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
-                of->name, name,
-                required
-                    ? "which is not responding and is needed for copies.required"
-                    : "until a majority of nodes can record that the replica is not synchronized"),
-            hint);
-    }
-    return any;
-}
-
 /* A forced quorum can remove members without lowering copies.required. */
 static bool warn_few_members(const struct of *of)
 {
@@ -446,7 +312,7 @@ static void warn_primary(const struct of *of)
             about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data));
     if (of->now->phase != HF_ONLINE)
         return;
-    if (!warn_waits(of) && !warn_few_members(of))
+    if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of))
         warn_few(of);
     warn_unprotected(of);
     if (amiss[0])

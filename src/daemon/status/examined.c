@@ -66,7 +66,10 @@ void hf_warn_examined(const struct hf_status_input *input, json_t *list, uint16_
         hint, sizeof(hint),
         "%s Fix this on %s%s. For details, run: holdfast validate --only engine",
         loses ? "A crash or power loss can discard committed transactions."
-              : "Once the instance stops, fails or moves, no node will be able to start it.",
+        : input->state->instances[instance].copy.role != HF_COPY_NONE
+            ? "Once this server stops, it will stay down. Other members are affected only if they "
+              "have the same problem."
+            : "Once the instance stops, fails or moves, no node will be able to start it.",
         hf_name_node(spec, owner), loses ? "" : " before that happens");
     hf_warning_hint(warning, hint);
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, instance));

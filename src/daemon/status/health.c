@@ -2,6 +2,8 @@
  * missing. */
 #include <string.h>
 
+#include "base/json.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 
@@ -16,7 +18,7 @@ static const struct problem {
     {HF_WARNING_NOT_RESPONDING, "is not responding to health checks",
      "Check the load on that node, and read the server log in /var/log/holdfast."},
     {HF_WARNING_COMMITS_BLOCKED, "cannot commit",
-     "Fix what is blocking commits on the database server. A failover would not fix it."},
+     "Fix what is blocking commits on the database server."},
     {HF_WARNING_HEALTH_UNCHECKED, "rejects the health check, so its health is unknown",
      "Allow the database administrator account to log in through the Unix socket."},
 };
@@ -31,7 +33,8 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
     const struct hf_instance_state *now = &input->state->instances[i];
     const char *name = input->state->spec.instances[i].name;
     const json_t *note = json_object_get(note_of(input, now->owner, "probe"), name);
-    if (!note)
+    bool disk = !note;
+    if (disk)
         note = json_object_get(note_of(input, now->owner, "disk"), name);
     const char *text = json_string_value(json_object_get(note, "text"));
     if (now->phase != HF_ONLINE || !text)
@@ -41,13 +44,21 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
          hf_warnings_have(warnings, HF_WARNING_COMMITS_WAIT, name)))
         return;
     const char *node = input->state->spec.nodes[now->owner].name;
-    for (size_t p = 0; p < sizeof(problems) / sizeof(problems[0]); p++)
-        if (hf_warning_is(note, problems[p].code))
-            (void)json_object_update_new(hf_warning(warnings, problems[p].code, "%s on %s %s%s%s",
-                                                    name, node, problems[p].text,
-                                                    text[0] ? ": " : "", text),
-                                         json_pack("{s:s, s:s, s:s}", "instance", name, "node",
-                                                   node, "hint", problems[p].hint));
+    bool local = disk || hf_warning_is(note, HF_WARNING_NOT_RESPONDING) ||
+                 hf_warning_is(note, HF_WARNING_CONNECTIONS_FAIL);
+    for (size_t p = 0; p < sizeof(problems) / sizeof(problems[0]); p++) {
+        if (!hf_warning_is(note, problems[p].code))
+            continue;
+        json_t *warning = hf_warning(warnings, problems[p].code, "%s on %s %s%s%s", name, node,
+                                     problems[p].text, text[0] ? ": " : "", text);
+        (void)json_object_update_new(warning, json_pack("{s:s, s:s, s:s}", "instance", name, "node",
+                                                        node, "hint", problems[p].hint));
+        if (local && hf_remedy_attach_failover(input->state, i, warning))
+            (void)json_object_set_new(warning, "hint",
+                                      json_sprintf("%s To continue on a replica, run: %s",
+                                                   problems[p].hint,
+                                                   hf_json_text(warning, "command")));
+    }
 }
 
 static void warn_web(json_t *warnings, const char *node)

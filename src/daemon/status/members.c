@@ -53,6 +53,18 @@ static bool is_stopped_manually(const struct hf_status_input *input, uint16_t me
     return hf_in_maintenance(state, member) && json_is_false(json_object_get(server, "running"));
 }
 
+static const char *replica_state(const struct hf_status_input *input, uint16_t member)
+{
+    uint16_t leader = hf_copy_leader(input->state, member);
+    if (hf_copy_is_vacant(input->state, member) ||
+        input->state->instances[leader].phase != HF_ONLINE)
+        return "waiting";
+    if (hf_copies_streaming(input, member) || hf_copies_catching_up(input, member))
+        return "streaming";
+    bool connects = hf_copies_just_started(input, member) || hf_copies_just_started(input, leader);
+    return connects || !hf_copies_now(input, member) ? "starting" : "disconnected";
+}
+
 const char *hf_member_state(const struct hf_status_input *input, uint16_t member)
 {
     const struct hf_state *state = input->state;
@@ -73,13 +85,7 @@ const char *hf_member_state(const struct hf_status_input *input, uint16_t member
         return starting_state(&now->copy);
     if (is_stopped_manually(input, member))
         return "stopped";
-    if (now->copy.role == HF_COPY_PRIMARY)
-        return "running";
-    if (hf_copy_is_vacant(state, member))
-        return "waiting";
-    if (!hf_copies_now(input, member))
-        return "starting";
-    return hf_copies_streaming(input, member) ? "streaming" : "disconnected";
+    return now->copy.role == HF_COPY_PRIMARY ? "running" : replica_state(input, member);
 }
 
 json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)

@@ -86,7 +86,9 @@ static bool describe_votes(const struct hf_status_input *input, uint16_t group,
     for (unsigned k = 1; k < count; k++) {
         if (!(rule.members >> k & 1))
             continue;
-        available |= (unsigned)hf_remedy_can_run(state, members[k]) << k;
+        available |= (unsigned)(hf_remedy_can_run(state, members[k]) &&
+                                !hf_remedy_obstacle(input, members[k]))
+                     << k;
         if (k == former)
             continue;
         if (!listed)

@@ -1,6 +1,7 @@
 status_sources = files(
   'addresses.c',
   'commit_rule.c',
+  'commits_wait.c',
   'condition.c',
   'copies.c',
   'copies_loss.c',

@@ -398,7 +398,9 @@ static json_t *warn_ended(const struct hf_status_input *input, json_t *list, uin
     char often[32] = "", then[HF_NAME_MAX + 32];
     if (times > 1)
         (void)snprintf(often, sizeof(often), " %" PRId64 " times", times);
-    if (owner == n)
+    if (input->state->instances[i].copy.role == HF_COPY_FOLLOWS)
+        (void)snprintf(then, sizeof(then), "and now runs as a replica");
+    else if (owner == n)
         (void)snprintf(then, sizeof(then), "and was restarted%s", times > 1 ? " each time" : "");
     else
         (void)snprintf(then, sizeof(then), "and now runs on %s", hf_name_node(spec, owner));

@@ -2,9 +2,12 @@
  * agree with what control/copy_verbs.c and core/replication/request.c accept. */
 #include "daemon/status/remedy.h"
 
+#include <stdarg.h>
+
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
@@ -43,6 +46,17 @@ bool hf_remedy_can_run(const struct hf_state *state, uint16_t member)
 {
     const struct hf_instance_state *now = &state->instances[member];
     return now->wanted && !hf_gave_up(now) && !is_down(state, member);
+}
+
+const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t member)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *one = &state->instances[member];
+    const json_t *report = hf_status_notes_of(
+        input, hf_is_member(state, member) ? node_of(state, member) : one->owner);
+    const json_t *cause = json_object_get(json_object_get(report, "unpromotable"),
+                                          state->spec.instances[member].name);
+    return one->phase == HF_ONLINE ? NULL : json_string_value(cause);
 }
 
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
@@ -121,7 +135,7 @@ uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t insta
     for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++) {
         uint16_t i = members[k];
         if (state->instances[i].copy.role == HF_COPY_PRIMARY || !hf_copy_has_data(state, i) ||
-            is_down(state, i))
+            is_down(state, i) || hf_remedy_obstacle(input, i))
             continue;
         if (best == HF_INSTANCE_NONE || is_better(input, i, best))
             best = i;
@@ -130,8 +144,9 @@ uint16_t hf_remedy_candidate(const struct hf_status_input *input, uint16_t insta
 }
 
 /* A voter that an administrator has stopped, if starting all of those completes an election. */
-static uint16_t stopped_voter(const struct hf_state *state, uint16_t instance)
+static uint16_t stopped_voter(const struct hf_status_input *input, uint16_t instance)
 {
+    const struct hf_state *state = input->state;
     uint16_t members[HF_MEMBERS_MAX], found = HF_INSTANCE_NONE;
     struct hf_commit_rule rule = hf_rule_for_elections(state, instance);
     unsigned possible = 0;
@@ -139,7 +154,7 @@ static uint16_t stopped_voter(const struct hf_state *state, uint16_t instance)
         uint16_t i = members[k];
         const struct hf_instance_state *one = &state->instances[i];
         if (!(rule.members >> k & 1) || !hf_is_member(state, i) || is_down(state, i) ||
-            one->copy.role != HF_COPY_FOLLOWS || !one->copy.made)
+            one->copy.role != HF_COPY_FOLLOWS || !one->copy.made || hf_remedy_obstacle(input, i))
             continue;
         if (!one->wanted || is_drained(state, i))
             found = i;
@@ -154,7 +169,7 @@ static const char *choose(const struct hf_status_input *input, uint16_t instance
 {
     const struct hf_state *state = input->state;
     const char *force = hf_remedy_has_majority(state) ? "" : " --force";
-    uint16_t voter = stopped_voter(state, instance), leader = hf_copy_leader(state, instance);
+    uint16_t voter = stopped_voter(input, instance), leader = hf_copy_leader(state, instance);
     uint16_t i = voter != HF_INSTANCE_NONE ? voter : hf_remedy_candidate(input, instance);
     if (hf_in_maintenance(state, instance)) {
         hf_strbuf_addf(command, "holdfast maintenance off %s%s",
@@ -207,4 +222,43 @@ void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, js
     hf_strbuf_init(&command);
     if (choose(input, instance, &command))
         (void)json_object_set_new(warning, "command", json_string(command.data));
+}
+
+void hf_remedy_set(const struct hf_state *state, json_t *warning, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    json_auto_t *arguments = json_vsprintf(format, args);
+    va_end(args);
+    if (arguments)
+        (void)json_object_set_new(warning, "command",
+                                  json_sprintf("holdfast %s%s", json_string_value(arguments),
+                                               hf_remedy_has_majority(state) ? "" : " --force"));
+}
+
+void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instance, json_t *warning)
+{
+    const struct hf_state *state = input->state;
+    struct hf_reason cause = hf_status_to_mend(state, instance);
+    bool failed = cause.code == HF_REASON_TOO_MANY_FAILOVERS ||
+                  (cause.code == HF_REASON_NO_OWNER_LEFT && state->instances[instance].excluded);
+    bool alone = state->instances[instance].copy.role == HF_COPY_NONE ||
+                 hf_remedy_candidate(input, instance) == HF_INSTANCE_NONE;
+    if (hf_in_maintenance(state, instance))
+        hf_remedy_attach(input, instance, warning);
+    else if (cause.code == HF_REASON_NODE_DRAINED || cause.code == HF_REASON_NODE_QUARANTINED)
+        hf_remedy_set(state, warning, "resume %s", state->spec.nodes[cause.node].name);
+    else if (failed && alone)
+        hf_remedy_set(state, warning, "online %s", state->spec.instances[instance].name);
+}
+
+bool hf_remedy_attach_failover(const struct hf_state *state, uint16_t primary, json_t *warning)
+{
+    uint16_t root = hf_copy_root(state, primary), target = hf_remedy_failover_target(state, root);
+    if (state->instances[primary].copy.role != HF_COPY_PRIMARY || target == HF_INSTANCE_NONE ||
+        !hf_remedy_has_majority(state) || hf_in_maintenance(state, primary))
+        return false;
+    hf_remedy_set(state, warning, "promote %s --failover",
+                  state->spec.instances[hf_is_group(state, root) ? root : target].name);
+    return true;
 }

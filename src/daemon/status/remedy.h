@@ -14,6 +14,9 @@ bool hf_remedy_is_lossless(const struct hf_state *state, uint16_t member);
 /* Whether the member of a replicated instance runs, or will start without an administrator. */
 bool hf_remedy_can_run(const struct hf_state *state, uint16_t member);
 
+/* Why the member's data could not start as a primary, as its node reports; or NULL. */
+const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t member);
+
 /* A replica that a forced failover can promote now, or HF_INSTANCE_NONE. The name of the group's
  * root stands for any replica. */
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named);
@@ -30,5 +33,16 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
 
 /* Sets the warning's "command" to that step, if it is a command. */
 void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, json_t *warning);
+
+/* Sets the warning's "command" to `holdfast ARGUMENTS`, with --force if that is needed. */
+__attribute__((format(printf, 3, 4))) void hf_remedy_set(const struct hf_state *state,
+                                                         json_t *warning, const char *format, ...);
+
+/* Sets the "command" that starts a stranded or failed instance, if no replica can replace it. */
+void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instance,
+                            json_t *warning);
+
+/* Sets the "command" that replaces a running primary without loss. Returns false if none can. */
+bool hf_remedy_attach_failover(const struct hf_state *state, uint16_t primary, json_t *warning);
 
 #endif

@@ -175,6 +175,14 @@ void hf_status_add_times(const struct hf_status_input *input, uint16_t instance,
 {
     bool assumed;
     uint64_t ms = hf_status_expected_ms(input, instance, &assumed);
+    const struct hf_state *state = input->state;
+    if (hf_is_member(state, instance) && hf_status_next(input, instance) == HF_NODE_NONE)
+        ms = 0;
+    const json_t *report = ms ? hf_status_notes_of(input, state->instances[instance].owner) : NULL;
+    json_t *detection =
+        json_object_get(json_object_get(report, "detection"), state->spec.instances[instance].name);
+    (void)json_object_set(json, "recovery_detect_ms",
+                          json_is_integer(detection) ? detection : json_null());
     (void)json_object_update_new(
         json, json_pack("{s:o, s:b, s:o, s:o, s:o, s:o}", "recovery_ms",
                         ms ? json_integer((json_int_t)ms) : json_null(), "recovery_assumed",

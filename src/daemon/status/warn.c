@@ -5,6 +5,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/patch.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -225,6 +226,8 @@ static void tell_more(const struct hf_status_input *input, uint16_t i, json_t *w
     hf_warning_advise(warning, &mend, &state->spec, i);
     if (mend.code == HF_REASON_NO_OWNER_LEFT)
         offer_rebuild(state, i, warning);
+    if (now->copy.role != HF_COPY_FOLLOWS)
+        hf_remedy_attach_start(input, i, warning);
     (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, i));
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)now->since_ms));
     (void)json_object_set_new(warning, "retry_ms", json_integer((json_int_t)now->retry_ms));

@@ -1,6 +1,8 @@
 /* reply.c - converts a driver's reply to an event of the core. */
 #include "daemon/steps/reply.h"
 
+#include "core/replication/local.h"
+
 static enum hf_step_status status_of(enum hf_driver_status status)
 {
     switch (status) {
@@ -107,7 +109,7 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
     } else if (reply->op == HF_OP_KEY_WATCH) {
         ret->silent_ms = reply->key_watch.rest_ms;
     } else if (reply->op == HF_OP_ENGINE_COPIES || reply->op == HF_OP_ENGINE_START) {
-        ret->found = reply->copies.said;
+        ret->found = reply->copies.said | (reply->copies.replay_paused ? HF_SAID_REPLAY_PAUSED : 0);
         ret->position =
             ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;
     } else if (reply->op == HF_OP_ENGINE_STOP) {

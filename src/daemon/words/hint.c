@@ -20,6 +20,8 @@ static const struct hint hints[] = {
                             "corosync -u holdfastd -n 50"},
     {HF_REASON_ENGINE_EXITED, "On {node}, check the server log and run: journalctl -u holdfastd"},
     {HF_REASON_ENGINE_SILENT, "On {node}, check the server log and the system load (top, iostat)."},
+    {HF_REASON_PRIMARY_STALLED,
+     "On {node}, check the firewall, the disk (dmesg, iostat) and the server log."},
     {HF_REASON_ENGINE_UNWELL, "On {node}, check the server log and crash dumps. 'health.level' "
                               "sets which errors count as failures."},
     {HF_REASON_ENGINE_START_FAILED,

@@ -298,13 +298,17 @@ static void on_report(struct hf_host *host, json_t *report)
     struct hf_recoveries *all = HF_STATE(host, recovery);
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_recovery_past past = past_of(host);
-    json_t *times = json_object();
+    json_t *times = json_object(), *detection = json_object();
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        all->reported_ms[i] = expected_ms(host, i);
-        if (all->reported_ms[i])
-            (void)json_object_set_new(times, state->spec.instances[i].name,
-                                      json_integer((json_int_t)all->reported_ms[i]));
+        const char *name = state->spec.instances[i].name;
+        struct hf_recovery_estimate expected = {0};
+        all->reported_ms[i] = hf_recovery_now(host, i, &expected) ? expected.total_ms : 0;
+        if (!all->reported_ms[i])
+            continue;
+        (void)json_object_set_new(times, name, json_integer((json_int_t)expected.total_ms));
+        (void)json_object_set_new(detection, name, json_integer((json_int_t)expected.detect_ms));
     }
+    (void)json_object_set_new(report, "detection", detection);
     (void)json_object_set_new(report, "recovery", times);
     (void)json_object_set_new(report, HF_REPLAYS_NOTE, hf_replays_json(&past, engine_of));
 }

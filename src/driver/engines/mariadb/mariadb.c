@@ -1,6 +1,8 @@
 /* What MariaDB can be asked. */
 #include "driver/engines/mariadb/mariadb.h"
 
+#include <errno.h>
+
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_observer.h"
@@ -21,6 +23,15 @@ static void copies(const struct hf_driver_request *request, hf_driver_reply_fn s
     hf_observer_run(request, &hf_mariadb_observer, watch, send, user);
 }
 
+static const char *promotion_obstacle(const struct hf_driver_request *request)
+{
+    if (hf_copy_data_look(request) == HF_FOUND_HALF)
+        return "its rebuild is incomplete";
+    if (!hf_mariadb_has_file(&request->engine, HF_MARIADB_SYSTEM_TABLE) && errno == ENOENT)
+        return "its data directory contains no database";
+    return NULL;
+}
+
 const struct hf_engine_driver hf_mariadb_driver = {
     .start = hf_mariadb_start_member,
     .stop = hf_mariadb_stop,
@@ -33,6 +44,7 @@ const struct hf_engine_driver hf_mariadb_driver = {
     .remember = hf_mariadb_remember,
     .copies = copies,
     .promote = hf_mariadb_promote,
+    .promotion_obstacle = promotion_obstacle,
     .inspect = hf_server_inspect,
     .examine = hf_mariadb_examine,
     .is_installed = hf_mariadb_is_installed,

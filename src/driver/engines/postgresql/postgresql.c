@@ -1,6 +1,8 @@
 /* What PostgreSQL can be asked. */
 #include "driver/engines/postgresql/postgresql.h"
 
+#include <errno.h>
+
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_observer.h"
@@ -19,6 +21,17 @@ static void copies(const struct hf_driver_request *request, hf_driver_reply_fn s
     hf_observer_run(request, &hf_postgresql_observer, watch, send, user);
 }
 
+static const char *promotion_obstacle(const struct hf_driver_request *request)
+{
+    if (hf_copy_data_look(request) == HF_FOUND_HALF)
+        return "its rebuild is incomplete";
+    if (hf_postgresql_is_rewinding(request))
+        return "its rewind is incomplete";
+    if (!hf_postgresql_has_file(&request->engine, "global/pg_control") && errno == ENOENT)
+        return "its data directory contains no database";
+    return NULL;
+}
+
 const struct hf_engine_driver hf_postgresql_driver = {
     .start = hf_postgresql_start,
     .stop = hf_postgresql_stop,
@@ -33,6 +46,7 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .warm = hf_postgresql_warm,
     .copies = copies,
     .promote = hf_postgresql_promote,
+    .promotion_obstacle = promotion_obstacle,
     .inspect = hf_server_inspect,
     .examine = hf_postgresql_examine,
     .together = hf_postgresql_together,

@@ -1,0 +1,186 @@
+/* commits_wait.c - warns that a primary's commits wait for a replica, and names the way out. */
+#include <stdio.h>
+
+#include "base/error.h"
+#include "core/replication/rule.h"
+#include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/group.h"
+#include "daemon/words/json.h"
+
+struct of {
+    const struct hf_status_input *input;
+    const struct hf_state *state;
+    uint16_t i, members[HF_MEMBERS_MAX];
+    unsigned count;
+    const char *name;
+    json_t *list;
+};
+
+static json_t *about(const struct of *of, json_t *warning, const char *hint)
+{
+    (void)json_object_set_new(warning, "instance", hf_json_instance(&of->state->spec, of->i));
+    hf_warning_hint(warning, hint);
+    return warning;
+}
+
+/* An offline member that commits could wait for, or NULL. */
+static const char *offline_replica(const struct of *of)
+{
+    for (unsigned k = 1; k < of->count; k++) {
+        uint16_t i = of->members[k];
+        const struct hf_instance_state *one = &of->state->instances[i];
+        if (hf_is_member(of->state, i) && one->copy.role == HF_COPY_FOLLOWS && !one->wanted &&
+            hf_copy_may_be_awaited(of->state, i) && !hf_member_is_excused(of->state, i))
+            return of->state->spec.instances[i].name;
+    }
+    return NULL;
+}
+
+/* A retained member is already offline, so `holdfast offline` does not release the commits. */
+static void warn_waits_for_retained(const struct of *of, const char *name)
+{
+    unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
+    char hint[HF_ERROR_TEXT_MAX];
+    for (unsigned k = 0; k < of->count; k++)
+        running += hf_copies_needed(of->state, of->members[k]) &&
+                   of->state->instances[of->members[k]].phase == HF_ONLINE;
+    (void)snprintf(hint, sizeof(hint),
+                   "To continue with less redundancy and keep that data, lower copies.required "
+                   "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
+                   "needed, also run: holdfast recopy %s",
+                   required, running, name);
+    const char *offline = offline_replica(of);
+    if (offline)
+        (void)snprintf(hint, sizeof(hint),
+                       "To let another replica take its place, run: holdfast online %s", offline);
+    json_t *warning =
+        about(of,
+              hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
+                         "commits on %s are blocked waiting for %s, which is stopped with its "
+                         "data retained and is needed for copies.required",
+                         of->name, name),
+              hint);
+    /* Without an accepted loss, the retained data may be the only copy of acknowledged commits. */
+    const struct hf_history_record *promotion = hf_copies_newest(of->state, of->i, HF_COPY_PROMOTE);
+    if (offline)
+        hf_remedy_set(of->state, warning, "online %s", offline);
+    else if (promotion && promotion->reason.code == HF_REASON_PROMOTED_UNSAFE)
+        hf_remedy_set(of->state, warning, "recopy %s --yes", name);
+}
+
+/* It cannot be let off without a majority. A primary that has started among too few says nothing,
+ * and waits for every copy that may have become safe. */
+static bool is_held(const struct of *of, uint16_t copy)
+{
+    bool unheard = !hf_copies_now(of->input, of->i) && !hf_copies_just_started(of->input, of->i) &&
+                   copy != of->i && !hf_is_group(of->state, copy) &&
+                   hf_copy_wanted(of->state, of->i) && hf_copy_may_be_awaited(of->state, copy);
+    return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
+           !hf_remedy_has_majority(of->state);
+}
+
+static bool responds(const struct of *of, unsigned k)
+{
+    return of->state->instances[of->members[k]].phase == HF_ONLINE &&
+           !hf_copies_catching_up(of->input, of->members[k]) &&
+           !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
+}
+
+/* Under quorum commit, commits can block although no single replica is required. */
+static bool lacks_quorum(const struct of *of)
+{
+    struct hf_commit_rule rule = hf_rule_for_commits(of->state, of->i);
+    unsigned responding = 0;
+    for (unsigned k = 0; k < of->count; k++)
+        responding |= (unsigned)responds(of, k) << k;
+    return hf_rule_slack(rule) &&
+           rule.needed <= of->state->spec.instances[of->members[0]].copies.required &&
+           !hf_rule_is_met(rule, (uint8_t)responding);
+}
+
+static bool is_cut_off_from_all(const struct of *of)
+{
+    for (unsigned k = 0; k < of->count; k++) {
+        if (hf_copies_streaming(of->input, of->members[k]) ||
+            hf_copies_catching_up(of->input, of->members[k]))
+            return false;
+    }
+    return true;
+}
+
+/* Taking a replica offline gives up a failover target. */
+static void advise_waits(const struct of *of, uint16_t replica, bool required,
+                         char ret[HF_ERROR_TEXT_MAX])
+{
+    const char *name = of->state->spec.instances[replica].name;
+    char failover[HF_NAME_MAX + 128] = "";
+    if (is_cut_off_from_all(of) && hf_remedy_failover_target(of->state, replica) == replica &&
+        hf_remedy_has_majority(of->state))
+        (void)snprintf(
+            failover, sizeof(failover),
+            " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
+            name);
+    (void)snprintf(ret, HF_ERROR_TEXT_MAX,
+                   "%s%s To continue without this replica, with less redundancy for new commits, "
+                   "run: holdfast offline %s%s",
+                   required ? "Commits continue when the replica is back and has caught up."
+                            : "Start more nodes.",
+                   failover, name, hf_remedy_has_majority(of->state) ? "" : " --force");
+}
+
+static void attach_command(const struct of *of, uint16_t replica, json_t *warning)
+{
+    const char *offline = offline_replica(of);
+    if (hf_json_uint(hf_copies_now(of->input, replica), "said") & HF_SAID_PRIMARY_STALLED &&
+        hf_remedy_attach_failover(of->state, of->i, warning))
+        return;
+    if (offline && hf_remedy_has_majority(of->state))
+        hf_remedy_set(of->state, warning, "online %s", offline);
+    else
+        hf_remedy_set(of->state, warning, "offline %s --yes",
+                      of->state->spec.instances[replica].name);
+}
+
+static bool warn_waits(const struct of *of)
+{
+    unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
+    bool any = false;
+    for (unsigned k = 0; k < of->count; k++) {
+        const char *name = of->state->spec.instances[of->members[k]].name;
+        bool required = blocking >> k & 1 || hf_copies_needed(of->state, of->members[k]);
+        bool held = is_held(of, of->members[k]);
+        char hint[HF_ERROR_TEXT_MAX];
+        if (!(required || held) || responds(of, k))
+            continue;
+        any = true;
+        if (required && of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT) {
+            warn_waits_for_retained(of, name);
+            continue;
+        }
+        advise_waits(of, of->members[k], required, hint);
+        const char *why = hf_copies_catching_up(of->input, of->members[k])
+                              ? "which is catching up and is needed for copies.required"
+                              : "which is not responding and is needed for copies.required";
+        json_t *warning = hf_warning(
+            of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
+            of->name, name,
+            required ? why
+                     : "until a majority of nodes can record that the replica is not synchronized");
+        attach_command(of, of->members[k], about(of, warning, hint));
+    }
+    return any;
+}
+
+bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uint16_t primary)
+{
+    const struct hf_state *state = input->state;
+    struct of of = {.input = input,
+                    .state = state,
+                    .i = primary,
+                    .name = state->spec.instances[hf_group_served(state, primary)].name,
+                    .list = list};
+    of.count = hf_copy_members(state, primary, of.members);
+    return warn_waits(&of);
+}
