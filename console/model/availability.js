@@ -15,7 +15,8 @@ const INTERRUPTIONS = new Set(["stop", "cleared", "assign", "restart", "phase"])
 const UNDATED = /^(quorum-lost|cold-start|stopped-on-owner|daemon-lost|quorum-forced)$/;
 const PLANNED = /^(requested-.*|drained|failback|configured|demoted|patch-tries|patch-home|maintenance-off)$/;
 /** Failures of a running instance. */
-const FAILURE = /-lost$|^(heartbeat-stopped|engine-(exited|silent|unwell)|exhausted|check-failed|read-only)$/;
+const FAILURE =
+    /-lost$|^(heartbeat-stopped|primary-stalled|engine-(exited|silent|unwell)|exhausted|check-failed|read-only)$/;
 /** These are recorded before the failure that caused them. */
 const CONSEQUENCE = /^(waits-power|waits-fence|not-fenced|election)$/;
 
@@ -49,12 +50,13 @@ class Timeline {
         this.open = this.upSince = null;
     }
 
-    /** @param {number} ms @param {Entry} record */
-    online(ms, { outage_ms = 0, planned }) {
-        const { open, upSince } = this;
+    /** @param {number} onlineMs @param {Entry} record */
+    online(onlineMs, { outage_ms = 0, blocked_ms = 0, planned }) {
+        const { open, upSince } = this, ms = onlineMs + blocked_ms;
         if (open) {
             open.from = Math.max(upSince ?? 0, Math.min(open.from, ms - outage_ms));
-            open.exact &&= outage_ms > 0 || open.planned;
+            open.exact = (open.exact && open.planned)
+                || (outage_ms > 0 && (open.exact || open.cause?.code === "daemon-lost"));
             open.planned &&= planned !== false || open.cause?.code === "requested-offline";
         }
         this.close(ms);

@@ -60,6 +60,7 @@
  * @typedef {{name: string, at_ms: number, took_ms?: number}} Phase
  * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,
  *     text: string, reason: Reason?, choice: Reason?, by?: string, planned?: boolean, outage_ms?: number,
+ *     blocked_ms?: number,
  *     phases?: Phase[], how?: string, version?: Version, promotion?: {planned: boolean, replaces: string?},
  *     member?: string, replica?: boolean, generation?: number}} Entry
  * @typedef {{cluster: string, kept: number, ever: number, records: Entry[], before?: number?,

@@ -25,10 +25,9 @@ function together({ start: a }, { start: b }) {
         && (isFailover(a) ? isFailover(b) : a.reason?.code === "drained" && b.reason?.code === "drained");
 }
 
-/** @param {{planned?: boolean, outage_ms?: number}} end */
-function outage({ planned, outage_ms }) {
-    return !outage_ms ? "" : planned ? `; down for ${duration(outage_ms)}`
-        : `; down for ${duration(outage_ms)} (excluding detection time)`;
+/** @param {{outage_ms?: number}} end */
+function outage({ outage_ms }) {
+    return outage_ms ? `; down for ${duration(outage_ms)}` : "";
 }
 
 /** @param {Status} status */

@@ -90,7 +90,7 @@ export function availability(status) {
     return [card(`Last ${DAYS} days`, [searchField("Search instances", view.search, search => change(view, { search })),
         button("Export CSV", () => download(file, "text/csv", asCsv(all)))],
     data.from > status.time_ms - DAYS * DAY_MS && h("p", null, `The history starts at ${moment(data.from)}.`),
-    quiet("Each percentage refers only to the time with data. Outages exclude the time to detect a failure."),
+    quiet("Each percentage refers only to the time with data. Outages count from the last sign of life."),
     h("ul.keys", null, Object.entries(LEGEND).map(([tone, text]) => h(`li.${tone}`, null, text)))),
     all.slice(0, view.most).map(one => reportCard(one, status.time_ms)),
     all.length ? more(view, all.length) : quiet("No instance matches.")];

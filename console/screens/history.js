@@ -92,7 +92,7 @@ function row(record, n, all) {
         h("td.of", null, instance && whyLink(instance, record.member)),
         h("td.what", null, isFailover(record) && h("b", null, "Failover: "), text,
             outage_ms ? h("b", null, ` after ${duration(outage_ms)}`) : null,
-            outage_ms && !record.planned ? " (excluding detection time)" : null, why && quiet(why),
+            why && quiet(why),
             version && [h("p", null, versionLink(version.version), ": ", h("bdi", null, origin(version))),
                 fewOf(version.changes ?? []).map(line => h("p.change", null, line))]),
         h("td.by", null, by && h("bdi", null, by)))];

@@ -40,7 +40,7 @@ function timeline({ timeline: steps, outage_ms, planned, fenced, failover, fence
     };
     return card("Timeline", h("span.quiet", null, moment(beginMs)),
         outage_ms > 0 && h("p.outage", null, h("b", null, duration(outage_ms)),
-            planned ? " from the request until online" : " without service, excluding detection time"),
+            planned ? " from the request until online" : " without service"),
         h("ol.timeline", null, steps.map(row)),
         failover && h("p", null, failover.text),
         fence_attempts.map(({ time_ms, text }) => quiet(`Fencing, ${moment(time_ms)}: ${text}.`)),
@@ -74,7 +74,7 @@ function earlier(instance) {
     const takeovers = takeoversOf(records.get({ instance, count: 512 }).data?.records ?? [])
         .filter(one => one.end.outage_ms);
     const shown = takeovers.slice(0, EARLIER_MOST), longest = Math.max(...shown.map(one => one.end.outage_ms ?? 0));
-    return shown.length > 1 && card("Recent outages, excluding detection time", null, h("ol.timeline.earlier", null,
+    return shown.length > 1 && card("Recent outages", null, h("ol.timeline.earlier", null,
         shown.map(({ start, end }) => h("li", null, h("span.at", null, moment(end.time_ms)),
             h("span.what", null, start?.text ?? end.text, start?.reason && quiet(start.reason.text)),
             h("span.lane", null, bar(0, end.outage_ms ?? 0, longest, "whole"),

@@ -190,14 +190,18 @@ static void put_phases(struct hf_metrics *m, const json_t *record)
                                            {"recovered", "recovery"}};
     const char *name = hf_json_text(record, "instance");
     const json_t *phase = NULL;
-    json_int_t stop_ms = 0;
+    json_int_t stop_ms = 0, detect_ms = 0;
     HF_METRICS_EACH(phase, json_object_get(record, "phases"))
     {
+        if (hf_json_is(phase, "name", "noticed") && hf_json_int(phase, "at_ms")) {
+            detect_ms = hf_json_int(phase, "at_ms");
+            hf_metrics_put(m, (double)detect_ms / 1000, "name", name, "phase", "detection", NULL);
+        }
         if (hf_json_is(phase, "name", "stopped"))
             stop_ms = hf_json_int(phase, "took_ms");
         if (hf_json_is(phase, "name", "decided"))
-            hf_metrics_put(m, (double)(hf_json_int(phase, "at_ms") - stop_ms) / 1000, "name", name,
-                           "phase", "decision", NULL);
+            hf_metrics_put(m, (double)(hf_json_int(phase, "at_ms") - stop_ms - detect_ms) / 1000,
+                           "name", name, "phase", "decision", NULL);
         for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
             if (hf_json_is(phase, "name", words[w][0]))
                 hf_metrics_known(m, json_object_get(phase, "took_ms"), 1000, "name", name, "phase",
@@ -213,7 +217,7 @@ void hf_metrics_newest(struct hf_metrics *m)
     put_failovers(m, failovers);
     hf_metrics_family(
         m, "instance_last_outage_seconds",
-        "Duration of the last outage in the cluster history, excluding failure detection time.");
+        "Duration of the last outage in the cluster history, from the last sign of life.");
     put_outages(m, outages, "outage_ms");
     hf_metrics_family(m, "instance_last_outage_end_timestamp_seconds",
                       "Time when the last outage ended.");

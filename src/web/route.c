@@ -272,9 +272,12 @@ static enum hf_web_kind find_open(const char *path, const char *instance,
             continue;
         (void)snprintf(route->name, sizeof(route->name), "%.*s", (int)length, name);
         route->replicas = checks[o].replicas;
-        if (length || !instance || !checks[o].of_instance)
+        bool readiness = checks[o].kind == HF_WEB_READINESS;
+        if (length || !instance || !(checks[o].of_instance || readiness))
             return checks[o].kind;
         (void)snprintf(route->name, sizeof(route->name), "%s", instance);
+        if (readiness)
+            return HF_WEB_READ_ONLY;
         return checks[o].kind == HF_WEB_HEALTH ? HF_WEB_RUNNING : checks[o].kind;
     }
     return HF_WEB_REFUSED;
@@ -292,7 +295,7 @@ static bool take_limit(const char *pair, struct hf_web_route *route)
                  {"ms", 1, true},        {"s", 1000, true},      {"min", 60000, true},
                  {"h", 3600000, true}};
     char *unit = NULL;
-    if (strncmp(pair, "lag=", 4) != 0 || !isdigit((unsigned char)pair[4]))
+    if (!isdigit((unsigned char)pair[4]))
         return false;
     json_int_t number = strtoll(pair + 4, &unit, 10);
     unit += strspn(unit, " ");
@@ -309,7 +312,7 @@ static void take_limits(const char *query, struct hf_web_route *route)
     for (; *query; query += strspn(query, "&")) {
         size_t length = strcspn(query, "&");
         char *pair = decode(query, length, true);
-        bool valid = pair && take_limit(pair, route);
+        bool valid = pair && (strncmp(pair, "lag=", 4) != 0 || take_limit(pair, route));
         free(pair);
         if (!valid) {
             refuse(route,

@@ -78,7 +78,7 @@ class Pages(unittest.TestCase):
         promoted = record("copy", "promoted", promotion={"planned": False, "from": "db3", "node": "db1"})
         page, _ = self.page([*FIRST, promoted, online(1)])
         self.assertIn("msgbox failed over db3 → db1", page.text)
-        self.assertIn("excludes detection time", page.text)
+        self.assertIn("last sign of life", page.text)
 
     def test_two_instances_at_once_are_kept_apart(self):
         other = [dict(r, instance="main") for r in FAILOVER]

@@ -67,7 +67,7 @@ class Health(WebTest):
         self.start()
         self.becomes(200, 503, 200, 200, 200, 200)
         expected = {"": 200, "lag=2kB": 200, "lag=2047": 503, "lag=2min": 200, "lag=83s": 503, "lag=1GB&lag=1s": 503,
-                    "lag=": 400, "lag=-1": 400, "lag=1.5s": 400, "lga=1s": 400, "lag=99999999999999999999GB": 400}
+                    "lag=": 400, "lag=-1": 400, "lag=1.5s": 400, "tag_a=b": 200, "lag=99999999999999999999GB": 400}
         self.assertEqual({query: self.health(f"/instances/main/replica?{query}") for query in expected}, expected)
         self.assertEqual(self.health("/instances/msgbox/replica"), 503)
         lag["apply_ms"] = None

@@ -50,14 +50,12 @@ void hf_show_record_text(const json_t *record, char *text, size_t room)
     const char *reason = adds_something(record, because) ? hf_json_text(because, "text") : "";
     int64_t outage_ms = hf_json_int(record, "outage_ms");
     const char *by = hf_json_text(record, "by");
-    (void)snprintf(text, room, "%s%s%s%s%s%s%s%s%s", hf_json_text(record, "text"),
+    (void)snprintf(text, room, "%s%s%s%s%s%s%s%s", hf_json_text(record, "text"),
                    !outage_ms                        ? ""
                    : hf_json_bool(record, "planned") ? " after "
                                                      : ", back online after ",
-                   outage_ms ? hf_time_seconds(outage_ms).text : "",
-                   outage_ms && !hf_json_bool(record, "planned") ? " (excluding detection time)"
-                                                                 : "",
-                   reason[0] ? ": " : "", reason, by[0] ? " (" : "", by, by[0] ? ")" : "");
+                   outage_ms ? hf_time_seconds(outage_ms).text : "", reason[0] ? ": " : "", reason,
+                   by[0] ? " (" : "", by, by[0] ? ")" : "");
 }
 
 void hf_show_history(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)

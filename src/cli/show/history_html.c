@@ -80,7 +80,8 @@ static const char *why(const struct interruption *one)
 
 static int64_t began_ms(const struct interruption *one)
 {
-    return hf_json_int(one->online, "time_ms") - hf_json_int(one->online, "outage_ms");
+    return hf_json_int(one->online, "time_ms") + hf_json_int(one->online, "blocked_ms") -
+           hf_json_int(one->online, "outage_ms");
 }
 
 static void row(const struct interruption *one, size_t number, struct hf_strbuf *out)
@@ -202,11 +203,12 @@ void hf_history_html(const json_t *data, struct hf_strbuf *out)
     heading(records, out);
     if (sum.failures + sum.planned > 0) {
         hf_strbuf_add(out, "<div "
-                           "class=\"scroll\"><table><tr><th>Detected</th><th>Instance</"
+                           "class=\"scroll\"><table><tr><th>Began</th><th>Instance</"
                            "th><th>Event</th><th>Cause</th><th>Downtime</th></tr>\n");
         interruptions(records, out, row);
-        hf_strbuf_add(out,
-                      "</table></div>\n<p class=\"dim\">Downtime excludes detection time.</p>\n");
+        hf_strbuf_add(
+            out,
+            "</table></div>\n<p class=\"dim\">Downtime counts from the last sign of life.</p>\n");
         interruptions(records, out, section);
     }
     records_table(records, out);

@@ -368,14 +368,13 @@ static void show_last(const json_t *data, const struct hf_terminal *terminal, st
     char text[2400];
     int64_t outage_ms = hf_json_int(last, "outage_ms");
     const char *reason = hf_json_text(json_object_get(last, "reason"), "text");
-    (void)snprintf(text, sizeof(text), "%s  %s%s%s%s%s%s%s     holdfast why %s",
+    (void)snprintf(text, sizeof(text), "%s  %s%s%s%s%s%s     holdfast why %s",
                    hf_time_ago(hf_json_int(data, "time_ms") - hf_json_int(last, "time_ms")).text,
                    hf_json_text(last, "text"), reason[0] ? " (" : "", reason, reason[0] ? ")" : "",
                    !outage_ms                      ? ""
                    : hf_json_bool(last, "planned") ? ", which took "
                                                    : ", back online after ",
                    outage_ms ? hf_time_seconds(outage_ms).text : "",
-                   outage_ms && !hf_json_bool(last, "planned") ? " (excluding detection time)" : "",
                    hf_json_text(last, "instance"));
     hf_strbuf_add(out, "\nlast event: ");
     hf_terminal_wrap(terminal, out, 12, 2, text);

@@ -84,7 +84,7 @@ static void show_outage(const json_t *data, struct hf_strbuf *out, int indent)
     if (outage_ms)
         hf_strbuf_addf(out, "%*s%s %s", indent, "",
                        hf_json_bool(data, "planned") ? "time from request to online:"
-                                                     : "time from detection to online:",
+                                                     : "time without service:",
                        hf_time_seconds(outage_ms).text);
     if (json_is_object(fenced))
         hf_strbuf_addf(out, "%*s%s fenced: yes, by %s", outage_ms ? 5 : indent, "",

@@ -13,7 +13,7 @@
 
 struct failover {
     struct hf_past_told told;
-    bool whole;         /* took_ms counts from the last sign of life */
+    bool whole;         /* the disk heartbeat detected the failure */
     bool fenced;        /* the takeover waited for a fence agent or the watchdog */
     uint32_t within_ms; /* 0 = there was no target */
     uint64_t took_ms, waited_ms;
@@ -55,7 +55,7 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct failove
         ret->beyond_ms = before_ms - borne_ms;
     ret->fenced =
         !ret->whole && !hf_spec_reserves(&state->spec, i) && !hf_copy_is_replicated(state, i);
-    ret->took_ms = outage_ms + (ret->whole ? before_ms : 0);
+    ret->took_ms = outage_ms;
     if (hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE &&
         ret->told.within_ms != HF_WITHIN_UNLIMITED)
         ret->within_ms = ret->told.within_ms ? ret->told.within_ms : HF_TARGET_DEFAULT_MS;
@@ -65,7 +65,7 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct failove
 static void add_words(const struct failover *one, const char *from, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "The failover took %.1f s from %s", seconds(one->took_ms),
-                   one->whole ? "the last heartbeat" : "the detection of the failure");
+                   one->whole ? "the last heartbeat" : "the last sign of life");
     if (one->within_ms)
         hf_strbuf_addf(out, "%s %g s%s",
                        one->took_ms > one->within_ms ? ", more than the target of"

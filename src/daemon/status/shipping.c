@@ -6,9 +6,12 @@
 #include "base/json.h"
 #include "base/size.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/json.h"
 #include "daemon/words/orders.h"
 
 #define BEHIND_MS 300000
+#define PENDING_MS 1800000U /* for the restart that enables archiving */
+#define RETRY_MS 70000U     /* for a failed restore point to be retried after it */
 
 static json_t *told(const struct hf_status_input *input, const char *word, const char *of)
 {
@@ -81,19 +84,53 @@ static void about(json_t *warning, const char *key, const char *name, const char
     hf_warning_hint(warning, hint);
 }
 
+/* `status` shows the pending restart. Its effects become warnings only if it is forgotten. */
+static bool awaits_restart(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    uint16_t serving = hf_order_serving(state, i);
+    const json_t *all =
+        json_object_get(hf_status_notes_of(input, state->instances[serving].owner), "settings");
+    const json_t *pending =
+        json_object_get(json_object_get(all, state->spec.instances[serving].name), "pending");
+    const struct hf_history_record *record;
+    if (!hf_json_contains(pending, "archive_mode") && !hf_json_contains(pending, "log_bin"))
+        return false;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++)
+        if (record->type == HF_CHANGE_CONFIG)
+            return input->wall_ms < record->wall_ms + PENDING_MS;
+    return false;
+}
+
+static bool restart_explains_mark(const struct hf_status_input *input)
+{
+    const struct hf_state *state = input->state;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (!state->spec.instances[i].name[0] || state->spec.instances[i].ship == HF_SHIP_NO)
+            continue;
+        const struct hf_takeover *start = &state->instances[hf_order_serving(state, i)].takeover;
+        bool restarted = hf_takeover_planned(start) && !hf_reason_was_down(start->cause.code);
+        if (awaits_restart(input, i) ||
+            (restarted && input->wall_ms < start->decided_ms + RETRY_MS))
+            return true;
+    }
+    return false;
+}
+
 static void warn_instance(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     const char *name = input->state->spec.instances[i].name;
     const json_t *look = told_of(input, "look", i), *tidy = told_of(input, "tidy", i);
     json_int_t waiting = hf_json_int(look, "waiting_bytes"),
                left = hf_json_int(look, "source_free_bytes");
-    if (hf_json_text(look, "fault")[0])
+    bool expected = (look || tidy) && awaits_restart(input, i);
+    if (!expected && hf_json_text(look, "fault")[0])
         about(hf_warning(list, HF_WARNING_SHIPPING_FAILS, "%s: log archiving is failing: %s", name,
                          hf_json_text(look, "fault")),
               "instance", name,
               "Unarchived log files accumulate on the instance's disk and would be lost with it. "
               "Archiving resumes automatically once the cause is fixed.");
-    else if (hf_json_text(tidy, "fault")[0])
+    else if (!expected && hf_json_text(tidy, "fault")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_FAILS,
                          "%s: the base backup or the cleanup of old backups failed: %s", name,
                          hf_json_text(tidy, "fault")),
@@ -182,13 +219,14 @@ void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
         warn_backlog(input, list, i);
     }
     const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
-    if (spec->mark_ms && hf_json_text(schedule, "fault")[0])
+    if (spec->mark_ms && hf_json_text(schedule, "fault")[0] && !restart_explains_mark(input))
         about(hf_warning(list, HF_WARNING_MARK_FAILED,
                          "the last scheduled restore point failed: %s",
                          hf_json_text(schedule, "fault")),
               "node", hf_json_text(schedule, "node"), "Holdfast retries within a minute.");
     if (spec->drill_ms && hf_json_text(drill, "fault")[0])
-        about(hf_warning(list, HF_WARNING_DRILL_FAILED, "the restore drill failed: %s",
+        about(hf_warning(list, HF_WARNING_DRILL_FAILED, "the restore drill %s: %s",
+                         json_object_get(drill, "mark") ? "failed" : "cannot run",
                          hf_json_text(drill, "fault")),
               "node", hf_json_text(drill, "node"),
               "A real restore might fail too; test one with `holdfast restore`. The drill is "

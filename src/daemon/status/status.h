@@ -235,6 +235,7 @@ bool hf_takeover_planned(const struct hf_takeover *takeover);
 
 /* The newest time without service, which a takeover of instance ended. */
 struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t instance);
+bool hf_outage_was_planned(const struct hf_state *state, uint16_t instance);
 
 /* unseen.c: by instance, why this node does not know what of it runs here. */
 json_t *hf_status_unseen_json(const struct hf_status_input *input);

@@ -19,17 +19,29 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     if (takeover->online_ms == 0 || takeover->noticed_ms == 0 || takeover->from == HF_NODE_NONE)
         return (struct hf_outage){0}; /* a first start interrupts nobody */
     struct hf_outage outage = hf_last_outage(state, instance);
-    outage.undated |= hf_reason_undated(takeover->cause.code); /* history may have lost it */
-    if (outage.undated)
-        outage.ms = 0;
-    else if (outage.ms && hf_is_member(state, instance) &&
-             takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE)
+    struct hf_promotion promotion;
+    if (hf_promotion_before(state, instance, state->history_count, &promotion))
         return outage;
-    else if (!outage.failed && !outage.wanted_ms && !hf_reason_is_promotion(takeover->cause.code))
-        outage.ms = takeover->online_ms > takeover->noticed_ms
-                        ? takeover->online_ms - takeover->noticed_ms
-                        : 0;
+    outage.undated |= hf_reason_undated(takeover->cause.code); /* history may have lost it */
+    if (outage.undated) {
+        outage.ms = outage.detect_ms = 0;
+    } else if (!outage.failed && !outage.wanted_ms &&
+               !hf_reason_is_promotion(takeover->cause.code) &&
+               takeover->online_ms > takeover->noticed_ms) {
+        outage.detect_ms = hf_detection_ms(state, &takeover->cause);
+        outage.ms = outage.detect_ms + takeover->online_ms - takeover->noticed_ms;
+    }
     return outage;
+}
+
+/* `holdfast promote` has the same cause in a switchover and after the loss of the primary. */
+bool hf_outage_was_planned(const struct hf_state *state, uint16_t instance)
+{
+    struct hf_promotion promotion;
+    if (hf_promotion_before(state, instance, state->history_count, &promotion))
+        return promotion.planned;
+    return !hf_takeover_outage(state, instance).failed &&
+           hf_takeover_planned(&state->instances[instance].takeover);
 }
 
 static bool was_elsewhere(const struct hf_takeover *takeover)
@@ -44,8 +56,15 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
     const char *name = hf_name_instance(spec, hf_group_served(state, instance));
     const char *from = hf_name_node(spec, takeover->from);
     const char *to = hf_name_node(spec, takeover->to);
-    if (hf_reason_is_promotion(takeover->cause.code) ||
-        takeover->cause.code == HF_REASON_SITE_PROMOTED)
+    struct hf_promotion promotion;
+    if (hf_is_member(state, instance) &&
+        hf_promotion_before(state, instance, state->history_count, &promotion) &&
+        promotion.from != HF_NODE_NONE && promotion.former != instance)
+        (void)snprintf(text, room, "%s %s over %s -> %s", name,
+                       promotion.planned ? "switched" : "failed",
+                       hf_name_node(spec, promotion.from), to);
+    else if (hf_reason_is_promotion(takeover->cause.code) ||
+             takeover->cause.code == HF_REASON_SITE_PROMOTED)
         (void)snprintf(text, room, "%s was promoted on %s", name, to);
     else if (takeover->from == HF_NODE_NONE || hf_reason_was_down(takeover->cause.code))
         (void)snprintf(text, room, "%s started on %s", name, to);
@@ -75,10 +94,7 @@ json_t *hf_status_last_json(const struct hf_state *state)
     struct hf_outage outage = hf_takeover_outage(state, newest);
     if (outage.wanted_ms) /* it was not served for longer than its start took */
         outage.ms = 0;
-    struct hf_promotion promotion;
-    bool planned = hf_promotion_before(state, newest, state->history_count, &promotion)
-                       ? promotion.planned
-                       : !outage.failed && hf_takeover_planned(takeover);
+    bool planned = hf_outage_was_planned(state, newest);
     hf_takeover_text(state, newest, text, sizeof(text));
     return json_pack("{s:I, s:o, s:o, s:b, s:I, s:o}", "time_ms", (json_int_t)takeover->online_ms,
                      "instance", hf_json_instance(&state->spec, hf_group_of(state, newest)), "text",

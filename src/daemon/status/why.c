@@ -162,7 +162,7 @@ static void tell_cause(const struct hf_state *state, uint16_t i, json_t *list)
     hf_cause_text(&takeover->cause, &state->spec, text, sizeof(text));
     struct hf_outage outage = hf_takeover_outage(state, i);
     uint64_t wanted_ms = takeover->online_ms ? outage.wanted_ms : asked_online_ms(state, i);
-    bool undated = outage.undated || hf_reason_undated(takeover->cause.code);
+    bool undated = outage.undated || (!outage.ms && hf_reason_undated(takeover->cause.code));
     bool was_offline = wanted_ms > takeover->noticed_ms; /* that stop is no part of this start */
     if (takeover->noticed_ms && text[0])
         (void)entry(list, was_offline ? wanted_ms : takeover->noticed_ms, "noticed", "%s%s", text,
@@ -270,16 +270,40 @@ static void tell_failed_takeover(const struct hf_state *state, uint16_t i, json_
                 hf_name_node(&state->spec, first->node));
 }
 
+/* An administrator can promote a replica long after the primary was lost. */
+static void tell_beginning(const struct hf_state *state, uint16_t i, const struct hf_outage *outage,
+                           json_t *list)
+{
+    const struct hf_takeover *takeover = &state->instances[i].takeover;
+    struct hf_promotion promotion;
+    char text[HF_ERROR_TEXT_MAX];
+    if (outage->detect_ms)
+        (void)entry(list, takeover->online_ms + outage->blocked_ms - outage->ms, "silent",
+                    "last sign of life");
+    if (!hf_promotion_before(state, i, state->history_count, &promotion) || promotion.planned ||
+        promotion.lost_ms >= takeover->noticed_ms || promotion.cause.code == takeover->cause.code)
+        return;
+    hf_cause_text(&promotion.cause, &state->spec, text, sizeof(text));
+    (void)entry(list, promotion.lost_ms, "lost", "the primary stopped serving: %s", text);
+}
+
 static json_t *timeline_json(const struct hf_state *state, uint16_t i)
 {
     json_t *list = json_array();
     const struct hf_instance_state *now = &state->instances[i];
+    struct hf_outage outage = hf_takeover_outage(state, i);
+    if (now->takeover.to != HF_NODE_NONE)
+        tell_beginning(state, i, &outage, list);
     tell_failed_takeover(state, i, list);
     if (now->takeover.to == HF_NODE_NONE || now->takeover.decided_ms == 0)
         return list;
     tell_cause(state, i, list);
     tell_choice(state, i, list);
     tell_steps(state, i, list);
+    if (outage.blocked_ms)
+        took(entry(list, now->takeover.online_ms + outage.blocked_ms, "commits",
+                   "commits stopped waiting for a replica to catch up"),
+             outage.blocked_ms);
     return list;
 }
 
@@ -406,7 +430,6 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
     const struct hf_state *state = input->state;
     uint16_t instance = hf_group_server(state, named);
     const struct hf_instance_state *now = &state->instances[instance];
-    const struct hf_takeover *takeover = &now->takeover;
     bool current = hf_status_current(input);
     struct hf_outage outage = hf_takeover_outage(state, instance);
     json_t *size = hf_status_size_json(input, instance);
@@ -417,8 +440,8 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
         what_json(input, named), "because", because_json(state, instance), "owner",
         hf_json_node(&state->spec, now->owner), "generation", (json_int_t)now->generation,
         "since_ms", (json_int_t)now->since_ms, "timeline", timeline_json(state, instance),
-        "planned", !outage.failed && hf_takeover_planned(takeover), "outage_ms",
-        (json_int_t)outage.ms, "fenced", fenced_json(state, instance), "detail",
+        "planned", hf_outage_was_planned(state, instance), "outage_ms", (json_int_t)outage.ms,
+        "fenced", fenced_json(state, instance), "detail",
         hf_control_text(now->detail[0] ? now->detail : NULL), "nodes",
         current ? candidates_json(input, instance) : json_array(), "retry_ms",
         (json_int_t)now->retry_ms, "hint", hint_json(state, now->wanted ? instance : named));

@@ -239,7 +239,8 @@ static void add_outage(const struct hf_state *state, uint64_t n, uint64_t oldest
     struct hf_outage outage = hf_history_outage(state, n);
     bool planned = !outage.failed && was_planned(state, n, oldest);
     (void)json_object_set_new(json, "outage_ms", json_integer((json_int_t)outage.ms));
-    (void)json_object_set_new(json, "phases", hf_phases_json(record->timings, outage.ms));
+    (void)json_object_set_new(json, "phases", hf_phases_json(record->timings, &outage));
+    (void)json_object_set_new(json, "blocked_ms", json_integer((json_int_t)outage.blocked_ms));
     (void)json_object_set_new(json, "planned", json_boolean(planned));
 }
 

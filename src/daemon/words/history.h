@@ -25,18 +25,24 @@ json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_
 void hf_history_add_address(json_t *history, const json_t *kept, const char *instance,
                             uint32_t count);
 
-/* The steps of a takeover that ended, as a drill's report has them: [{"name","at_ms","took_ms"}],
- * at_ms counted from when its cause was noticed, outage_ms before it was online. */
-json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], uint64_t outage_ms);
-
-/* How long nobody was served until an instance came online, 0 = not known. failed: it took more
- * than the one takeover. */
+/* The time without service, from the last sign of life until commits were possible. */
 struct hf_outage {
-    uint64_t ms;
-    bool failed;
-    bool undated;       /* it began at a time that nobody has kept: ms is 0 */
-    uint64_t wanted_ms; /* wall clock: it was to be offline until then; 0 = it was not */
+    uint64_t ms;         /* 0 = unknown */
+    uint64_t detect_ms;  /* the part before the failure was detected */
+    uint64_t blocked_ms; /* the part after the instance came online, while commits waited for a
+                            replica */
+    bool blocked;        /* that wait has not ended, and ms does not include it */
+    bool failed;         /* it took more than one takeover */
+    bool undated;        /* it began at a time that nobody has kept: ms is 0 */
+    uint64_t wanted_ms;  /* wall clock: it was to be offline until then; 0 = it was not */
 };
+
+/* The steps of a completed takeover, as in a drill's report: [{"name","at_ms","took_ms"}]. at_ms
+ * counts from the beginning of the outage. */
+json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], const struct hf_outage *outage);
+
+/* How long a failure with this cause lasts before the cluster notices it. */
+uint64_t hf_detection_ms(const struct hf_state *state, const struct hf_reason *cause);
 
 /* The outage that ended with the n-th record of history, and the newest one of an instance. */
 struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n);

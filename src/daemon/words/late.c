@@ -4,7 +4,9 @@
  * A record has the time of its decision. Without quorum, and while all nodes are off, nothing is
  * decided: what stopped then is written down afterwards, and nobody has kept when it was.
  */
+#include "daemon/words/group.h"
 #include "daemon/words/history.h"
+#include "daemon/words/json.h"
 
 #define FEW_NODES 3u
 
@@ -58,6 +60,21 @@ static unsigned count_nodes(const struct hf_spec *spec)
     return count;
 }
 
+/* Whether the cluster has been unable to decide since the n-th record's instance came online. */
+static bool was_unwatched(const struct hf_state *state, uint64_t n)
+{
+    const struct hf_history_record *record;
+    for (uint64_t age = state->history_count - n; (record = hf_history_at(state, age)) != NULL;
+         age++) {
+        if (tells_of_standstill(record))
+            return true;
+        if (record->instance == record_at(state, n)->instance && record->type == HF_CHANGE_PHASE &&
+            record->phase == HF_ONLINE)
+            break;
+    }
+    return follows_standstill(state, n);
+}
+
 /* A takeover keeps when its owner was seen to go. Among few nodes the owner and who saw that had
  * quorum until then; among more, it may have stopped long before. */
 bool hf_history_undated(const struct hf_state *state, uint64_t n)
@@ -65,6 +82,9 @@ bool hf_history_undated(const struct hf_state *state, uint64_t n)
     const struct hf_history_record *record = record_at(state, n);
     if (record->type != HF_CHANGE_ASSIGN && record->type != HF_CHANGE_CLEARED)
         return false;
+    /* The replicas see how long their primary serves without its daemon. */
+    if (record->reason.code == HF_REASON_DAEMON_LOST && hf_is_member(state, record->instance))
+        return was_unwatched(state, n);
     if (hf_reason_undated(record->reason.code) || hf_history_late(state, n))
         return true;
     return record->reason.code == HF_REASON_NODE_LOST && count_nodes(&state->spec) > FEW_NODES &&

@@ -6,12 +6,15 @@
  * people want it to be offline nobody waits for it. Where its beginning is not known (late.c) none
  * is stated: it would be too short.
  */
+#include "daemon/words/group.h"
 #include "daemon/words/history.h"
+#include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
 
 struct past {
     uint64_t lost_ms, wanted_ms; /* wall clock; wanted_ms 0 = it was all the time */
     uint64_t undated_ms;         /* the newest decision on a stop whose time is not known */
+    struct hf_reason cause;      /* of the first interruption */
     bool undated;
     unsigned starts;
     bool offline;         /* people wanted that, until wanted_ms */
@@ -51,22 +54,103 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
     past->gave_up |=
         record->type == HF_CHANGE_CLEARED && record->reason.code == HF_REASON_NODE_LOST;
     if (phase || is_start(record) || record->type == HF_CHANGE_GOAL_STOP ||
-        record->type == HF_CHANGE_CLEARED)
+        record->type == HF_CHANGE_CLEARED) {
         past->lost_ms = record->wall_ms;
+        if (!hf_reason_was_down(record->reason.code))
+            past->cause = record->reason;
+    }
     return true;
+}
+
+/* Corosync reports a silent node after its token and consensus timeouts. */
+uint64_t hf_detection_ms(const struct hf_state *state, const struct hf_reason *cause)
+{
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    if (cause->code == HF_REASON_NODE_LOST)
+        return (uint64_t)cluster->token_ms +
+               (cluster->consensus_ms ? cluster->consensus_ms : cluster->token_ms * 6 / 5);
+    bool timed =
+        cause->code == HF_REASON_HEARTBEAT_STOPPED || cause->code == HF_REASON_ENGINE_SILENT;
+    return timed ? cause->number : 0;
+}
+
+/* In failsafe mode, a primary serves after the loss of its node until its replicas lose contact. */
+static bool outlived_node(const struct hf_state *state, const struct hf_promotion *promotion,
+                          uint64_t noticed_ms)
+{
+    const struct hf_history_record *record;
+    for (uint64_t age = state->history_count - promotion->record;
+         (record = hf_history_at(state, age)) != NULL; age++) {
+        if (record->node == promotion->from &&
+            (record->type == HF_CHANGE_NODE_LOST || record->type == HF_CHANGE_NODE_UP))
+            return hf_is_member(state, promotion->former) && record->type == HF_CHANGE_NODE_LOST &&
+                   record->wall_ms < noticed_ms;
+    }
+    return false;
+}
+
+/* How many required replicas a promotion left unsynchronized. History does not show when a
+ * never-promoted replica has caught up, so such a replica counts as ready. */
+static unsigned replicas_missing(const struct hf_state *state,
+                                 const struct hf_history_record *promoted)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned ready = (unsigned)__builtin_popcount((uint8_t)promoted->number), voters = 0;
+    if (!hf_is_member(state, promoted->instance))
+        return 0;
+    for (unsigned k = 1, count = hf_copy_members(state, promoted->instance, members); k < count;
+         k++) {
+        voters += members[k] != promoted->instance && hf_copy_may_vote(state, members[k]);
+        ready += hf_copy_may_be_awaited(state, members[k]) && !hf_copy_may_vote(state, members[k]);
+    }
+    unsigned required = state->spec.instances[members[0]].copies.required;
+    return required > ready && required - ready <= voters ? required - ready : 0;
+}
+
+/* A new primary commits once its required replicas have caught up, or one is taken offline. */
+static void add_commit_wait(const struct hf_state *state, uint64_t n,
+                            const struct hf_history_record *online, struct hf_outage *outage)
+{
+    unsigned missing = replicas_missing(state, &state->history[n % HF_HISTORY_MAX]);
+    while (missing && ++n < state->history_count) {
+        const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+        bool replication = record->type == HF_CHANGE_COPY;
+        if (record->type == HF_CHANGE_CONFIG)
+            return; /* copies.required may have been different */
+        if (hf_group_of(state, record->instance) != hf_group_of(state, online->instance))
+            continue;
+        if (replication && (record->phase == HF_COPY_VACATE || record->phase == HF_COPY_GIVE_WAY))
+            break;
+        missing -=
+            (replication && record->phase == HF_COPY_STAND && record->number == HF_STAND_SAFE) ||
+            (record->type == HF_CHANGE_WANTED &&
+             record->reason.code == HF_REASON_REQUESTED_OFFLINE);
+        if (!missing && outage->ms && record->wall_ms > online->wall_ms)
+            outage->blocked_ms = record->wall_ms - online->wall_ms;
+    }
+    outage->blocked = missing != 0;
+    outage->ms += outage->blocked_ms;
 }
 
 /* The record counts from the former primary's last takeover, which may be an earlier, completed one
  * or the last of several failed ones. */
-static struct hf_outage promotion_outage(const struct hf_history_record *online,
+static struct hf_outage promotion_outage(const struct hf_state *state, uint64_t n,
                                          const struct hf_promotion *promotion)
 {
-    uint64_t began_ms = online->wall_ms - online->number;
-    if (promotion->undated)
-        return (struct hf_outage){.undated = true};
-    if (began_ms <= promotion->served_ms || began_ms > promotion->lost_ms)
-        began_ms = promotion->lost_ms;
-    return (struct hf_outage){.ms = online->wall_ms > began_ms ? online->wall_ms - began_ms : 0};
+    const struct hf_history_record *online = &state->history[n % HF_HISTORY_MAX];
+    struct hf_outage outage = {.undated = promotion->undated};
+    uint64_t noticed_ms = online->wall_ms - online->number;
+    if (noticed_ms <= promotion->served_ms || noticed_ms > promotion->lost_ms)
+        noticed_ms = promotion->lost_ms;
+    if (!outage.undated && online->wall_ms > noticed_ms) {
+        outage.detect_ms = promotion->cause.code != HF_REASON_PRIMARY_STALLED &&
+                                   outlived_node(state, promotion, noticed_ms)
+                               ? HF_CONTACT_MS
+                               : hf_detection_ms(state, &promotion->cause);
+        outage.ms = outage.detect_ms + online->wall_ms - noticed_ms;
+    }
+    add_commit_wait(state, promotion->record, online, &outage);
+    return outage;
 }
 
 struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
@@ -78,7 +162,7 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
     bool more = online->number > 0;
     struct hf_promotion promotion;
     if (more && hf_promotion_before(state, online->instance, n, &promotion))
-        return promotion_outage(online, &promotion);
+        return promotion_outage(state, n, &promotion);
     while (more && n-- > oldest) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         if (record->instance != online->instance)
@@ -102,6 +186,15 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
     outage.undated = past.undated && past.undated_ms >= outage.wanted_ms;
     if (outage.undated)
         outage.ms = 0;
+    /* An early failover reports its cause after the assignment. */
+    const struct hf_takeover *takeover =
+        online->instance < HF_INSTANCES_MAX ? &state->instances[online->instance].takeover : NULL;
+    if (takeover && !outage.failed && takeover->cause.code == HF_REASON_HEARTBEAT_STOPPED &&
+        takeover->online_ms - takeover->noticed_ms == online->number)
+        past.cause = takeover->cause;
+    if (outage.ms && !outage.wanted_ms)
+        outage.detect_ms = hf_detection_ms(state, &past.cause);
+    outage.ms += outage.detect_ms;
     return outage;
 }
 

@@ -20,16 +20,17 @@ static uint64_t step(json_t *list, const char *name, uint64_t begin_ms, uint32_t
     return begin_ms + took_ms;
 }
 
-json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], uint64_t outage_ms)
+json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], const struct hf_outage *outage)
 {
+    uint64_t online_ms = outage->ms - outage->blocked_ms;
     json_t *list = json_array();
     uint64_t total_ms = timings[HF_TIMING_TOTAL];
-    if (total_ms == 0 || total_ms > outage_ms)
+    if (total_ms == 0 || total_ms > online_ms - outage->detect_ms)
         return list;
-    uint64_t decided_ms = outage_ms - total_ms;
+    uint64_t decided_ms = online_ms - total_ms;
     uint32_t stop_ms = timings[HF_TIMING_STOP];
-    moment(list, "noticed", 0);
-    if (stop_ms && stop_ms <= decided_ms)
+    moment(list, "noticed", outage->detect_ms);
+    if (stop_ms && stop_ms <= decided_ms - outage->detect_ms)
         (void)step(list, "stopped", decided_ms - stop_ms, stop_ms);
     moment(list, "decided", decided_ms);
     uint64_t fenced_ms = step(list, "reservation taken", decided_ms, timings[HF_TIMING_ACQUIRE]);
@@ -37,6 +38,6 @@ json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], uint64_t outage_ms)
     uint64_t address_ms = step(list, "address up", fenced_ms, timings[HF_TIMING_ADDRESS]);
     (void)step(list, "recovered", mounted_ms > address_ms ? mounted_ms : address_ms,
                timings[HF_TIMING_ENGINE]);
-    moment(list, "online", outage_ms);
+    moment(list, "online", online_ms);
     return list;
 }

@@ -112,7 +112,8 @@ bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promoti
     if (record->type != HF_CHANGE_COPY || record->phase != HF_COPY_PROMOTE ||
         !hf_reason_is_promotion(record->reason.code))
         return false;
-    *ret = (struct hf_promotion){.planned = record->choice.code == HF_REASON_FOLLOWS_NOW,
+    *ret = (struct hf_promotion){.record = n,
+                                 .planned = record->choice.code == HF_REASON_FOLLOWS_NOW,
                                  .former = record->reason.instance,
                                  .from = HF_NODE_NONE,
                                  .served_ms = record->wall_ms,
@@ -146,12 +147,17 @@ bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promoti
 bool hf_promotion_before(const struct hf_state *state, uint16_t instance, uint64_t n,
                          struct hf_promotion *ret)
 {
+    bool started = false;
     while (n-- > oldest_of(state)) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
-        if (record->instance == instance &&
-            (is_start(record) ||
-             (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE)))
+        if (record->instance != instance)
+            continue;
+        if (is_change(record, HF_COPY_PROMOTE))
             return hf_promotion_at(state, n, ret);
+        if (started && ((record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE) ||
+                        record->type == HF_CHANGE_WANTED || record->type == HF_CHANGE_COPY))
+            return false;
+        started |= is_start(record);
     }
     return false;
 }

@@ -8,6 +8,7 @@
 #include "core/state.h"
 
 struct hf_promotion {
+    uint64_t record; /* the number of its history record */
     bool planned;
     bool undated;           /* the outage began at an unknown time */
     uint16_t former;        /* the former primary */
@@ -20,7 +21,8 @@ struct hf_promotion {
 /* Returns false unless the n-th record promotes a replica in place of a primary of this cluster. */
 bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promotion *ret);
 
-/* Returns false unless the instance's last start before the n-th record was such a promotion. */
+/* Returns false unless the instance's last start before the n-th record was such a promotion, or
+ * followed one after which it had not come online. */
 bool hf_promotion_before(const struct hf_state *state, uint16_t instance, uint64_t n,
                          struct hf_promotion *ret);
 

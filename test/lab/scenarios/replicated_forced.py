@@ -45,6 +45,10 @@ def test_replicated_forced_quorum_on_a_replica(world):
            f"the preview promises no commit: {plan}")
     follow_advice(world, "db3", "no-primary")
     orders.sql("INSERT INTO t VALUES (3)")
+    world.lab["db3"].put(world.cluster.run("db3", "export"), "/tmp/exported.yaml")
+    for command in (["plan"], ["validate", "--only", "quorum"]):
+        done = world.cluster.attempt("db3", *command, "/tmp/exported.yaml", "--json")
+        expect(done.rc != 7 and json.loads(done.out), f"{command[0]} accepts the exported file: {done}")
 
     for node in lost:
         _add_again(world, "db3", node)

@@ -33,6 +33,7 @@ enum hf_sign_trait {
     HF_SIGN_PLANNED = 128,   /* somebody's work: told only when it lasts */
     HF_SIGN_APART = 256,     /* has nothing to do with what comes at the same time */
     HF_SIGN_WORSE = 512,     /* of the sign of the same stem: told within its trouble */
+    HF_SIGN_ALWAYS = 1024,   /* an event that no open incident covers */
 };
 
 /* A code is a stem, which letters show, and perhaps ":" and which one of its kind. */

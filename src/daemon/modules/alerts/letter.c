@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "daemon/modules/alerts/actions.h"
 #include "daemon/modules/alerts/voice.h"
 #include "daemon/status/verdict.h"
 #include "daemon/words/group.h"
@@ -40,7 +41,8 @@ __attribute__((format(printf, 1, 2))) static json_t *line(const char *format, ..
 /* Each once, and not more than most. Takes over one. */
 static void put(json_t *list, size_t most, json_t *one)
 {
-    bool wanted = json_string_length(one) > 0 && json_array_size(list) < most;
+    bool wanted =
+        (json_string_length(one) > 0 || json_is_object(one)) && json_array_size(list) < most;
     for (size_t at = 0; wanted && at < json_array_size(list); at++)
         wanted = !json_equal(json_array_get(list, at), one);
     if (wanted)
@@ -51,6 +53,13 @@ static void put(json_t *list, size_t most, json_t *one)
 static void put_text(json_t *body, const char *part, json_t *one)
 {
     put(json_object_get(body, part), strcmp(part, "what") == 0 ? LINES_MAX : LINES_MAX / 2, one);
+}
+
+static void put_done(json_t *body, json_t *lines)
+{
+    for (size_t at = 0; at < json_array_size(lines); at++)
+        put_text(body, "done", json_incref(json_array_get(lines, at)));
+    json_decref(lines);
 }
 
 /* ---- What is fresh ---- */
@@ -110,12 +119,15 @@ static json_t *headline_of(const struct hf_desk *desk, const struct hf_sign *sig
 static json_t *failed_over(const struct hf_desk *desk, const struct hf_sign *sign)
 {
     unsigned count = 0, one = 0;
-    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
-        if (hf_subjects_has(&sign->of, i) &&
-            desk->state->instances[hf_group_server(desk->state, (uint16_t)i)].phase == HF_ONLINE) {
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_state *now =
+            &desk->state->instances[hf_group_server(desk->state, i)];
+        bool moved = sign->traits & HF_SIGN_ALWAYS || now->takeover.from != now->takeover.to;
+        if (hf_subjects_has(&sign->of, i) && now->phase == HF_ONLINE && moved) {
             count++;
             one = i;
         }
+    }
     return count > 1 ? line("%u instances failed over", count)
            : count   ? line("%s failed over", desk->state->spec.instances[one].name)
                      : NULL;
@@ -155,7 +167,7 @@ static json_t *title_of(const struct hf_desk *desk, const struct hf_sign *const 
 {
     json_t *title = headline_of(desk, signs[0]);
     for (unsigned s = 1; s < count; s++)
-        if (strcmp(signs[s]->code, HF_SIGN_FAILOVER) == 0)
+        if (strcmp(signs[s]->code, HF_SIGN_FAILOVER) == 0 || signs[s]->traits & HF_SIGN_ALWAYS)
             title = both(title, failed_over(desk, signs[s]));
         else if (is_beside(signs[s], signs[0]) ||
                  json_object_get(first_item(desk, signs[s]), "headline"))
@@ -263,10 +275,10 @@ json_t *hf_letter_untold(const struct hf_desk *desk, const struct hf_watch *watc
 static json_t *body_json(const struct hf_desk *desk, const json_t *head, const char *kind,
                          const char *severity)
 {
-    json_t *body = json_pack("{s:o, s:s, s:s, s:o, s:I, s:[], s:[], s:[]}", "id",
+    json_t *body = json_pack("{s:o, s:s, s:s, s:o, s:I, s:[], s:[], s:[], s:[]}", "id",
                              line("%s-%s", hf_json_text(head, "trouble"), kind), "kind", kind,
                              "severity", severity, "node", hf_control_text(desk->node), "time_ms",
-                             (json_int_t)desk->wall_ms, "what", "done", "todo");
+                             (json_int_t)desk->wall_ms, "what", "done", "todo", "promotions");
     (void)json_object_update_missing(body, (json_t *)(uintptr_t)head);
     (void)json_object_del(body, PARTS);
     return body;
@@ -291,13 +303,16 @@ static void add_sign(const struct hf_desk *desk, const struct hf_sign *sign, jso
     size_t at = 0;
     for (const json_t *item; (item = item_of(desk, sign, &at)) != NULL;) {
         const char *detail = hf_json_text(item, "detail");
+        put(json_object_get(body, "promotions"), NAMES_MAX,
+            json_incref(json_object_get(item, "promotion")));
         if (hf_subjects_count(&told) == EACH_MAX)
-            break;
+            continue;
         if (!hf_subjects_count(&told)) {
             put_text(body, "todo", line("%s", hf_json_text(item, "hint")));
             put_text(body, "todo", log_of(desk, hf_json_count(item, "subject")));
         }
         put_text(body, "what", line("%s", hf_json_text(item, "headline")));
+        put_text(body, "what", line("%s", hf_json_text(item, "cause")));
         hf_subjects_add(&told, (unsigned)hf_json_count(item, "subject"));
         put_text(body, "what",
                  line("%s%s%s", hf_json_text(item, "text"), detail[0] ? ": " : "", detail));
@@ -317,6 +332,8 @@ static void add_fresh(const struct hf_desk *desk, const struct hf_watch *watch, 
     put_text(body, "what", cause_of(desk, signs, watch->fresh_count));
     for (unsigned s = 0; s < watch->fresh_count; s++)
         add_sign(desk, signs[s], body);
+    if (!json_array_size(json_object_get(body, "done")))
+        put_done(body, hf_actions_decisions(desk->state, body));
     if (!json_array_size(json_object_get(body, "done")))
         put_text(body, "done", line("Holdfast took no action."));
     put_text(body, "todo", line("For the current state, run: holdfast status"));
@@ -411,6 +428,7 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
         {"node-quarantined", "out of quarantine"},
         {HF_SIGN_NOT_SERVED, "available again"},
         {HF_SIGN_FAILOVER, "available again"},
+        {HF_SIGN_PROMOTED, "available again"},
         {"cold-start", "available again"},
         {HF_SIGN_RESTARTED, "running without further restarts"},
         {HF_SIGN_RESTARTED ":often", "running without further restarts"},
@@ -468,6 +486,7 @@ static void add_end(const struct hf_desk *desk, bool over, const struct hf_troub
         put_text(body, "what", line("The affected instances are available again."));
     retitle(body, title);
     add_places(desk, trouble->head, body);
+    put_done(body, hf_actions_failovers(desk->state, body));
     for (unsigned h = 0; h < book->hold_count; h++)
         if (book->holds[h].trouble == trouble->number)
             add_sign(desk, &book->holds[h].sign, body);
@@ -554,12 +573,13 @@ json_t *hf_letter_quorum_body(void *user, enum hf_letter_kind kind,
         put_text(body, "what", line("%s", hf_json_text(json_array_get(desk->items, at), "text")));
         put_text(body, "todo", line("%s", hf_json_text(json_array_get(desk->items, at), "hint")));
     }
-    put_text(
-        body, "what",
-        line("%s cannot tell whether the other nodes have quorum. If they do, they run the "
-             "instances and report this node as down. Otherwise all instances are unavailable.",
-             desk->node));
-    put_text(body, "done", line("Nodes without quorum stop their instances."));
+    put_text(body, "what",
+             line("%s cannot tell whether the other nodes have quorum. If they do, they run the "
+                  "instances and report this node as down. Otherwise only instances in failsafe "
+                  "mode are available.",
+                  desk->node));
+    put_text(body, "done",
+             line("Nodes without quorum stop their instances, except those in failsafe mode."));
     return body;
 }
 

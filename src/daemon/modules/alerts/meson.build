@@ -1,4 +1,5 @@
 module_sources += files(
+  'actions.c',
   'alerts.c',
   'book.c',
   'commands.c',

@@ -50,10 +50,10 @@ static void take_repeated(const struct hf_scene *scene, struct hf_sign *event)
 /* That what was not served is started somewhere is no news of its own. */
 static void take_held(const struct hf_book *book, struct hf_sign *sign)
 {
-    for (unsigned h = 0; h < book->hold_count; h++) {
+    for (unsigned h = 0; h < book->hold_count && !(sign->traits & HF_SIGN_ALWAYS); h++) {
         const struct hf_sign *held = &book->holds[h].sign;
-        if (strcmp(held->code, sign->code) == 0 ||
-            (sign->traits & HF_SIGN_EVENT && held->traits & HF_SIGN_GRAVE))
+        bool stopped = held->traits & HF_SIGN_GRAVE && held->traits & HF_SIGN_EXPLAINS;
+        if (strcmp(held->code, sign->code) == 0 || (sign->traits & HF_SIGN_EVENT && stopped))
             hf_subjects_take(&sign->of, &held->of);
     }
 }
@@ -154,7 +154,9 @@ static struct hf_subjects find_gone(const struct hf_fading *fading, unsigned tra
     struct hf_subjects gone = {{0}};
     if (now_ms < fading->since_ms + gone_after_ms(traits))
         return gone;
-    if (!mood.shaken || !(traits & HF_SIGN_SEEN) || HF_ALERT_PLANTED(FORGOTTEN_IS_OVER))
+    /* A new daemon sees at its first probes that clients are not served. */
+    if (!mood.shaken || !(traits & HF_SIGN_SEEN) || traits & HF_SIGN_GRAVE ||
+        HF_ALERT_PLANTED(FORGOTTEN_IS_OVER))
         return fading->of;
     for (uint64_t left = mood.steady; left; left &= left - 1)
         hf_subjects_add(&gone, HF_SUBJECT_NODE(__builtin_ctzll(left)));

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/json.h"
 #include "core/maintenance.h"
+#include "daemon/modules/alerts/actions.h"
 #include "daemon/modules/alerts/voice.h"
 #include "daemon/status/said.h"
 #include "daemon/status/verdict.h"
@@ -32,7 +33,7 @@ enum {
     OWN = 1 << 16,        /* only the reporting node knows it, although it names an instance */
     SHARED = 1 << 17,     /* every node knows it, although it names no node or instance */
     QUORUM = 1 << 18,     /* covered by the alert about quorum */
-    SWITCHOVER = 1 << 19, /* expected for a short time after a switchover */
+    SWITCHOVER = 1 << 19, /* expected for a short time after a switchover or `holdfast restart` */
     HEALTH = 1 << 20,     /* expected in maintenance mode */
 };
 
@@ -48,6 +49,7 @@ static const struct row {
     {RESTARTED, NULL, 0},
     {RESTARTED ":often", NULL, HF_SIGN_WORSE},
     {HF_SIGN_FAILOVER, NULL, HF_SIGN_EVENT},
+    {HF_SIGN_PROMOTED, NULL, HF_SIGN_EVENT | HF_SIGN_ALWAYS},
     {HF_SIGN_WANDERS, NULL, HF_SIGN_WORSE},
     {"cold-start", NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
 };
@@ -248,8 +250,16 @@ static bool follows_switchover(const struct hf_state *state, const char *code, u
                                uint64_t wall_ms)
 {
     struct hf_promotion promotion;
-    return row_of(code).traits & SWITCHOVER &&
-           hf_promotion_before(state, hf_copy_leader(state, i), state->history_count, &promotion) &&
+    uint16_t members[HF_MEMBERS_MAX];
+    if (!(row_of(code).traits & SWITCHOVER))
+        return false;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_takeover *start = &state->instances[members[k]].takeover;
+        if (start->cause.code == HF_REASON_REQUESTED_RESTART &&
+            wall_ms - start->decided_ms < SWITCHOVER_MS)
+            return true;
+    }
+    return hf_promotion_before(state, hf_copy_leader(state, i), state->history_count, &promotion) &&
            promotion.planned && wall_ms - promotion.lost_ms < SWITCHOVER_MS;
 }
 
@@ -327,31 +337,11 @@ static json_t *done_json(const struct hf_state *state, uint16_t i)
         (void)snprintf(text, sizeof(text), "%s and is not available yet: %s", what,
                        hf_phase_word(hf_phase_of(&state->instances[i])));
     else if (outage_ms)
-        (void)snprintf(text, sizeof(text),
-                       "%s and was available again after %.2f s (excluding detection time)", what,
+        (void)snprintf(text, sizeof(text), "%s and was available again after %.2f s", what,
                        (double)outage_ms / 1000);
     else
         (void)snprintf(text, sizeof(text), "%s and is available", what);
     return hf_control_text(text);
-}
-
-/* The cause of a promotion, and the log that explains it, are those of the former primary. */
-static void add_cause(const struct hf_state *state, uint16_t i, json_t *warning)
-{
-    struct hf_promotion promotion;
-    char why[HF_ERROR_TEXT_MAX] = "its disk failed or is unreachable";
-    if (!hf_promotion_before(state, i, state->history_count, &promotion) ||
-        promotion.from == HF_NODE_NONE)
-        return;
-    const char *former = hf_name_instance(&state->spec, promotion.former);
-    const char *node = hf_name_node(&state->spec, promotion.from);
-    if (promotion.cause.code != HF_REASON_GIVES_WAY)
-        (void)hf_reason_text(&promotion.cause, &state->spec, why, sizeof(why));
-    (void)json_object_update_new(
-        warning, json_pack("{s:o, s:i, s:{s:s, s:s, s:s}}", "cause",
-                           json_sprintf("primary %s on %s stopped: %s", former, node, why),
-                           "former", (int)promotion.former, "log", "of", former, "node", node,
-                           "path", "journalctl -u holdfastd"));
 }
 
 static void add_takeover(struct hf_sight *sight, const struct hf_state *state, uint16_t i,
@@ -373,13 +363,29 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     (void)json_object_update_new(warning,
                                  json_pack("{s:s, s:I, s:o*}", "instance", name, "since_ms",
                                            (json_int_t)since_ms, "done", done_json(state, i)));
-    if (promoted)
-        add_cause(state, i, warning);
     if (cause->code == HF_REASON_COLD_START && strcmp(code, RESTARTED) != 0)
         (void)json_object_set_new(warning, "headline",
                                   json_string("the whole cluster was down and has restarted"));
     add(sight, warning, subject);
     json_decref(list);
+}
+
+static bool is_starting(const struct hf_instance_state *now)
+{
+    return now->phase == HF_ACQUIRING || now->phase == HF_MOUNTING || now->phase == HF_RECOVERING;
+}
+
+static bool add_promotion(struct hf_sight *sight, const struct hf_state *state, uint64_t n,
+                          struct hf_subjects *added)
+{
+    uint16_t i = state->history[n % HF_HISTORY_MAX].instance;
+    json_auto_t *item = hf_actions_promotion(state, n);
+    if (!item)
+        return false;
+    hf_subjects_add(added, i);
+    add(sight, item, hf_group_of(state, i));
+    sight->scene.busy |= is_starting(&state->instances[hf_copy_leader(state, i)]);
+    return true;
 }
 
 static void add_event(struct hf_sight *sight, const struct hf_state *state, uint16_t i,
@@ -395,8 +401,7 @@ static void add_event(struct hf_sight *sight, const struct hf_state *state, uint
     hf_subjects_add(added, i);
     add_takeover(sight, state, i, is_after_stop(cause->code) ? "cold-start" : HF_SIGN_FAILOVER,
                  cause, noticed_ms && noticed_ms < decided_ms ? noticed_ms : decided_ms);
-    sight->scene.busy |=
-        now->phase == HF_ACQUIRING || now->phase == HF_MOUNTING || now->phase == HF_RECOVERING;
+    sight->scene.busy |= is_starting(now);
 }
 
 /* History has them in order; what it has no more, each instance has of its newest one. */
@@ -412,8 +417,16 @@ static void add_events(struct hf_sight *sight, const struct hf_state *state,
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool promotes = record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE &&
                         record->choice.code != HF_REASON_FOLLOWS_NOW; /* that is a planned swap */
+        struct hf_promotion again; /* the former primary has won the election */
+        if (add_promotion(sight, state, n, &added))
+            continue;
         if (promotes || (record->type == HF_CHANGE_ASSIGN && !hf_record_is_of_replica(state, n)))
-            add_event(sight, state, record->instance, &record->reason, record->wall_ms, &added);
+            add_event(sight, state, record->instance,
+                      hf_promotion_at(state, n, &again) &&
+                              record->reason.code == HF_REASON_PROMOTED && is_news(again.cause.code)
+                          ? &again.cause
+                          : &record->reason,
+                      record->wall_ms, &added);
     }
     for (uint16_t i = 0; !all && i < state->instance_end; i++) {
         const struct hf_takeover *takeover = &state->instances[i].takeover;
@@ -508,7 +521,9 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
             continue;
         bool wanted = hf_spec_is_group(&state->spec.instances[i]) ? hf_group_wanted(state, i)
                                                                   : state->instances[i].wanted;
-        if (wanted && state->instances[hf_group_server(state, i)].phase != HF_ONLINE)
+        const struct hf_instance_state *server = &state->instances[hf_group_server(state, i)];
+        bool observed = server->owner < HF_NODES_MAX && state->members >> server->owner & 1;
+        if (wanted && (server->phase != HF_ONLINE || !observed))
             hf_subjects_add(&scene->unsure, i);
         add_restart(sight, state, i);
     }

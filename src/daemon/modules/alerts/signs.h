@@ -7,6 +7,7 @@
 #include "daemon/modules/alerts/rule.h"
 
 #define HF_SIGN_FAILOVER "failover"
+#define HF_SIGN_PROMOTED HF_SIGN_FAILOVER ":promotion"
 #define HF_SIGN_NOT_SERVED "not-served"
 #define HF_SIGN_RESTARTED "restarted"
 #define HF_SIGN_WANDERS HF_SIGN_RESTARTED ":" HF_SIGN_FAILOVER /* it fails wherever it runs */

@@ -176,6 +176,8 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
     json_auto_t *record = read_record(&reload, pid);
     reconcile(&reload, json_object_get(record, "settings"), settings, reply);
     reconcile(&reload, json_object_get(record, "file"), file, reply);
+    if (json_object_get(managed, "log_bin") && !take_effect(&reload, "log_bin", "ON", false))
+        hf_server_add_pending("log_bin", reply);
     write_record(request, record);
     hf_mariadb_close(&reload.own);
 }

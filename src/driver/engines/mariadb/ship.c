@@ -130,7 +130,7 @@ static int find_log(struct hf_ship *ship)
     if (json_array_size(rows) < 2)
         return hf_ship_fail(
             ship, "the server was started without a binary log; make sure that my.cnf does not "
-                  "disable log_bin, then restart the primary, for example with holdfast move");
+                  "disable log_bin, then run `holdfast restart`");
     if (hf_ship_cell(rows, 0, 2)[0] == '1')
         return hf_ship_fail(ship,
                             "an encrypted binary log cannot be restored; turn off encrypt_binlog");

@@ -96,9 +96,8 @@ static int check(struct hf_ship *ship)
     if (r < 0)
         return r;
     if (strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(ship->order, "command")) != 0)
-        return hf_ship_fail(ship,
-                            "the server was started before the archiving settings changed; restart "
-                            "the primary with `holdfast move`, or take it offline and online");
+        return hf_ship_fail(ship, "the server was started before the archiving settings changed; "
+                                  "apply them with `holdfast restart`");
     if (hf_ship_cell(rows, 0, 2)[0])
         return hf_ship_fail(
             ship, "archive_library overrides Holdfast's archive_command; remove that setting");

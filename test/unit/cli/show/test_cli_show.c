@@ -72,7 +72,7 @@ static const char status_text[] =
     "\n"
     "last event: 59 s ago  msgbox failed over db1 -> db3 (db1 stopped answering on all networks), "
     "back "
-    "online after 0.81 s (excluding detection time)     holdfast why msgbox\n";
+    "online after 0.81 s     holdfast why msgbox\n";
 
 static const char status_narrow[] = "cluster bts-prod   quorate (3 nodes + witness, 3 of 4 votes)\n"
                                     "\n"
@@ -95,7 +95,7 @@ static const char status_narrow[] = "cluster bts-prod   quorate (3 nodes + witne
                                     "\n"
                                     "last event: 59 s ago  msgbox failed over db1 -> db3 (db1\n"
                                     "  stopped answering on all networks), back online after 0.81\n"
-                                    "  s (excluding detection time)     holdfast why msgbox\n";
+                                    "  s     holdfast why msgbox\n";
 
 static const char why_json[] =
     "{\"time_ms\":" NOW
@@ -124,7 +124,7 @@ static const char why_text[] =
     "              db2 not chosen: db2 has no room: it would be 118 % full\n"
     "22:12:20.010  reservation taken from db1 (generation 17 -> 18)      8 ms\n"
     "22:12:20.810  online: db3 serves clients                          1.81 s\n"
-    "              time from detection to online: 1.81 s     db1 fenced: yes, by reservation\n"
+    "              time without service: 1.81 s     db1 fenced: yes, by reservation\n"
     "\n"
     "degraded: yes, since 22:12:20.002, sharing node db3; at the next "
     "start: shared_buffers\n"
@@ -198,8 +198,7 @@ static const char failed_status[] = "\n"
 static const char history_text[] =
     "2023-11-14 22:12:20.000  -       db1 is lost: db1 stopped answering on all networks\n"
     "2023-11-14 22:12:20.002  msgbox  db3 takes over from db1 (generation 18)\n"
-    "2023-11-14 22:12:20.810  msgbox  online, back online after 0.81 s (excluding detection "
-    "time)\n";
+    "2023-11-14 22:12:20.810  msgbox  online, back online after 0.81 s\n";
 
 typedef void (*page)(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 

@@ -40,7 +40,7 @@ static void status_of_a_member(void **unused)
     assert_string_equal(str(json_object_get(data, "last"), "text"),
                         "msgbox failed over db1 -> db3");
     assert_int_equal(
-        json_integer_value(json_object_get(json_object_get(data, "last"), "outage_ms")), 810);
+        json_integer_value(json_object_get(json_object_get(data, "last"), "outage_ms")), 1910);
     json_decref(reply);
     free(state);
 }
@@ -410,6 +410,7 @@ static void why_tells_the_takeover(void **unused)
         const char *kind, *text;
         int at_ms, took_ms;
     } want[] = {
+        {"silent", "last sign of life", -1100, -1},
         {"noticed", "db1 stopped responding on all networks", 0, -1},
         {"decided", "db3 takes over as the next preferred owner", 2, -1},
         {"reservation", "reservation taken from db1 (generation 17 -> 18)", 10, 8},
@@ -422,8 +423,8 @@ static void why_tells_the_takeover(void **unused)
     struct hf_status_input input = world_input(state);
     json_t *why = hf_why_json(&input, MSGBOX);
     const json_t *timeline = json_object_get(why, "timeline");
-    assert_int_equal(json_array_size(timeline), 7);
-    for (size_t i = 0; i < 7; i++) {
+    assert_int_equal(json_array_size(timeline), 8);
+    for (size_t i = 0; i < 8; i++) {
         const json_t *entry = json_array_get(timeline, i);
         assert_string_equal(str(entry, "kind"), want[i].kind);
         assert_string_equal(str(entry, "text"), want[i].text);
@@ -433,10 +434,10 @@ static void why_tells_the_takeover(void **unused)
         assert_int_equal(took ? json_integer_value(took) : -1, want[i].took_ms);
     }
     const json_t *rejected =
-        json_array_get(json_object_get(json_array_get(timeline, 1), "rejected"), 0);
+        json_array_get(json_object_get(json_array_get(timeline, 2), "rejected"), 0);
     assert_string_equal(str(rejected, "node"), "db2");
     assert_string_equal(str(rejected, "code"), "no-capacity");
-    assert_string_equal(str(json_array_get(timeline, 2), "preempted_key"), "0x48460000dead0001");
+    assert_string_equal(str(json_array_get(timeline, 3), "preempted_key"), "0x48460000dead0001");
     assert_string_equal(str(json_object_get(why, "fenced"), "node"), "db1");
     assert_string_equal(str(why, "what"), "msgbox runs on db3");
     json_decref(why);

@@ -1,146 +1,5 @@
 /* How status, why, history and waiting commands present a replicated instance. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#include "base/json.h"
-#include "core/replication/history.h"
-#include "daemon/control/copy_verbs.h"
-#include "daemon/modules/alerts/signs.h"
-#include "daemon/words/apply_refusal.h"
-#include "daemon/words/history.h"
-#include "daemon/words/json.h"
-#include "test_control_world.h"
-#include "unit/config/test_replicated_file.h"
-
-enum { ORDERS };
-
-static struct hf_state *state;
-static struct hf_status_input input;
-static json_t *status;
-
-static uint16_t slot(uint8_t node)
-{
-    return hf_copy_member_on(state, ORDERS, node);
-}
-
-static void decide(uint8_t node, enum hf_copy_change what, enum hf_reason_code code,
-                   uint64_t number)
-{
-    struct hf_change change = {.type = HF_CHANGE_COPY,
-                               .instance = slot(node),
-                               .phase = what,
-                               .node = HF_NODE_NONE,
-                               .number = number,
-                               .reason = hf_reason_node(code, node)};
-    change.reason.instance = hf_copy_leader(state, ORDERS);
-    state->index++;
-    assert_true(hf_copy_apply(state, &change, input.wall_ms));
-}
-
-static void enter(uint8_t node, enum hf_phase phase)
-{
-    struct hf_instance_state *now = &state->instances[slot(node)];
-    now->phase = phase;
-    now->goal = HF_GOAL_RUN;
-    now->owner = phase == HF_STRANDED || phase == HF_OFFLINE ? HF_NODE_NONE : node;
-    now->since_ms = input.wall_ms;
-    now->copy.turn = HF_TURN_NONE;
-    now->copy.made |= phase == HF_ONLINE;
-    world_remember(state, &(struct hf_history_record){
-                              .type = HF_CHANGE_PHASE,
-                              .instance = slot(node),
-                              .node = node,
-                              .phase = phase,
-                              .number = phase == HF_ONLINE, /* ms of the start itself */
-
-                              .wall_ms = input.wall_ms});
-}
-
-static int begin(void **unused)
-{
-    (void)unused;
-    state = malloc(sizeof(*state));
-    assert_non_null(state);
-    hf_state_init(state);
-    replicated_parse(&state->spec);
-    state->format = HF_FORMAT_NEWEST;
-    state->node_end = 3;
-    state->members = 7;
-    state->coordinator = DB2;
-    for (uint16_t i = 0; i <= state->node_end; i++) {
-        hf_state_used(state, i);
-        state->instances[i].wanted = i != ORDERS;
-        state->nodes[i].up = i < state->node_end;
-    }
-    hf_replication_reconfigure(state, WORLD_NOW_MS);
-    input = world_input(state);
-    input.view.expected = input.view.votes;
-    return 0;
-}
-
-static int end(void **unused)
-{
-    (void)unused;
-    json_decref(status);
-    status = NULL;
-    free(state);
-    return 0;
-}
-
-static void become_healthy(void)
-{
-    decide(DB1, HF_COPY_ADOPT, HF_REASON_NONE, 0);
-    enter(DB1, HF_ONLINE);
-    for (uint8_t n = DB2; n <= (uint8_t)DB3; n++) {
-        enter(n, HF_ONLINE);
-        decide(n, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_NAMED);
-        decide(n, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_SAFE);
-    }
-    input.wall_ms += 600000;
-}
-
-static void lose(uint8_t node)
-{
-    state->nodes[node].up = false;
-    enter(node, HF_STRANDED);
-}
-
-static const json_t *orders(void)
-{
-    json_decref(status);
-    status = hf_status_json(&input);
-    assert_int_equal(json_array_size(json_object_get(status, "instances")), 1);
-    return by(json_object_get(status, "instances"), "name", "orders");
-}
-
-static const json_t *member(const char *node)
-{
-    return by(json_object_get(orders(), "members"), "node", node);
-}
-
-static bool warns(const char *code)
-{
-    json_auto_t *all = hf_status_warnings_json(&input);
-    for (size_t w = 0; w < json_array_size(all); w++)
-        if (hf_json_is(json_array_get(all, w), "code", code))
-            return true;
-    return false;
-}
-
-static bool why_says(const char *words)
-{
-    json_auto_t *why = hf_why_json(&input, ORDERS);
-    char *text = json_dumps(why, 0);
-    assert_non_null(text);
-    bool found = strstr(text, words) != NULL;
-    free(text);
-    return found;
-}
+#include "test_members_world.h"
 
 static void one_instance_has_the_state_of_its_primary(void **unused)
 {
@@ -188,7 +47,7 @@ static void the_outage_includes_the_election(void **unused)
     input.wall_ms += 700;
     enter(DB2, HF_ONLINE);
     assert_string_equal(str(orders(), "primary"), "orders@db2");
-    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, 5700);
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 5700);
 }
 
 static void offline_waits_for_every_member(void **unused)
@@ -236,33 +95,6 @@ static void an_unusable_directory_might_be_a_wrong_path(void **unused)
 }
 
 /* ---- Commands that restore service ---- */
-
-static struct hf_event_request event;
-
-static void use_quorum_commit(void)
-{
-    become_healthy();
-    state->instances[ORDERS].copy.slack = 1;
-}
-
-static const char *advice(const char *code, const char *key)
-{
-    (void)orders();
-    return hf_json_text(by(json_object_get(status, "warnings"), "code", code), key);
-}
-
-/* Returns the data or the error; NULL if the request goes to the core. */
-static const json_t *promote(uint16_t i, struct hf_control_request request)
-{
-    request.verb = HF_CONTROL_PROMOTE;
-    event = (struct hf_event_request){.verb = HF_VERB_PROMOTE, .instance = i};
-    json_decref(status);
-    status = hf_copy_verb_judge(&input, &request, &event);
-    return json_object_get(status, hf_json_bool(status, "ok") ? "data" : "error");
-}
-
-#define PROMOTE(i, ...) promote(i, (struct hf_control_request){__VA_ARGS__})
-#define UNKNOWN_LOSS "seconds and transactions not known"
 
 static void an_election_names_the_missing_votes(void **unused)
 {
@@ -377,7 +209,7 @@ static void an_unproved_promotion_raises_an_alert(void **unused)
     input.wall_ms += 10000;
     decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNPROVED, 0);
     enter(DB2, HF_ONLINE);
-    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, 10000);
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 10000);
     assert_false(why_says("every acknowledged commit"));
     hf_sight_begin(&sight, state, &book, input.wall_ms);
     assert_non_null(strstr(str(json_array_get(sight.items, 0), "text"), "too few members"));
@@ -432,15 +264,6 @@ static void a_rebuild_is_advised_only_for_replicas(void **unused)
     assert_non_null(strstr(advice("stranded", "hint"), "power and network of db1"));
     decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
     assert_null(strstr(advice("copy-down", "hint"), "recopy"));
-}
-
-static void report_figure(json_t *figures, uint8_t node, const char *key, json_int_t value)
-{
-    json_object_set_new(figures, state->spec.instances[slot(node)].name,
-                        json_pack("{s:i, s:I, s:I, s:I}", "role", HF_COPY_FOLLOWS, "edition",
-                                  (json_int_t)state->instances[slot(node)].copy.edition, "at_ms",
-                                  (json_int_t)input.wall_ms, key, value));
-    input.figures = figures;
 }
 
 static void the_most_complete_member_is_recommended(void **unused)
@@ -507,8 +330,6 @@ static void a_sole_member_cannot_meet_the_requirement(void **unused)
     state->spec.instances[ORDERS].copies.required = 0;
     assert_false(warns("copies-few"));
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 static void quorum_commit_needs_one_replica_and_a_failover_both(void **unused)
 {

@@ -48,6 +48,7 @@ static int begin(void **unused)
     hf_strbuf_init(&w.why_text);
     w.state = world_new();
     w.input = world_input(w.state);
+    w.input.view.expected = w.input.view.votes;
     w.input.notes = w.notes;
     w.input.past = &w.past;
     return 0;
@@ -234,13 +235,21 @@ static void hear(uint8_t owner, uint32_t generation, const char *text)
     json_decref(notes);
 }
 
+static void no_time_is_shown_if_quorum_would_be_lost(void **unused)
+{
+    (void)unused;
+    w.input.view.expected++;
+    look(0, "{'recovery':{'msgbox':700}}");
+    says(&w.status_text, "-     no failover (quorum)", true);
+}
+
 static void a_failover_beside_what_was_expected(void **unused)
 {
     struct hf_takeover *takeover = &w.state->instances[MSGBOX].takeover;
     (void)unused;
     look(0, "{}");
-    says(&w.why_text,
-         "took 0.8 s from the detection of the failure; the target was 3 s (the default).\n", true);
+    says(&w.why_text, "took 1.9 s from the last sign of life; the target was 3 s (the default).\n",
+         true);
     state_patience(8000);
     hear(DB1, 17, "{'recovery':{'msgbox':9000},'patience':{'of':{'msgbox':[8000,0,700]}}}");
     w.state->spec.cluster.patience_stated = false; /* somebody has mended it since */
@@ -310,6 +319,7 @@ int main(void)
         SEEN(a_patience_that_takes_the_time),
         SEEN(an_owner_that_is_waited_for),
         SEEN(a_failover_beside_what_was_expected),
+        SEEN(no_time_is_shown_if_quorum_would_be_lost),
         SEEN(failover_delay_and_longest_pause),
         SEEN(engine_conditions),
     };

@@ -195,9 +195,9 @@ static void no_outage_is_too_short(void **unused)
         expect_outage(served_again(none, none, undated[k]), 0);
         expect_outage(served_again(none, undated[k], HF_REASON_WAITS_FOR), 0);
     }
-    expect_outage(served_again(none, lost, HF_REASON_WAITS_FOR), 12000);
+    expect_outage(served_again(none, lost, HF_REASON_WAITS_FOR), 13100);
     expect_outage(served_again(HF_REASON_QUORUM_LOST, lost, HF_REASON_WAITS_FOR), 0);
-    expect_outage(served_again(HF_REASON_QUORUM_LOST, none, lost), 2000);
+    expect_outage(served_again(HF_REASON_QUORUM_LOST, none, lost), 3100);
     struct hf_state *four = served_again(HF_REASON_QUORUM_LOST, none, lost);
     strcpy(four->spec.nodes[3].name, "db4");
     expect_outage(four, 0);

@@ -396,7 +396,7 @@ static void a_promotion_leads_with_its_cause(void **unused)
     pass(8);
     assert_true(says(0, "title", "\"primary msgbox on db3 stopped: its disk failed"));
     assert_true(says(0, "todo", "log of msgbox on db3"));
-    assert_true(says(0, "done", "after 1.00 s (excluding detection time)"));
+    assert_true(says(0, "done", "after 1.00 s"));
 }
 
 static void a_switchover_alerts_only_if_the_replica_stays_away(void **unused)

@@ -1,0 +1,206 @@
+/* What status and alerts report when the primary of a replicated instance fails. */
+#include "daemon/modules/alerts/letter.h"
+#include "daemon/status/verdict.h"
+#include "daemon/status/warning.h"
+#include "test_members_world.h"
+
+static json_t *notes[HF_NODES_MAX];
+
+static void promote_member(uint8_t node, enum hf_reason_code code, uint64_t synchronized)
+{
+    decide(node, HF_COPY_PROMOTE, code, synchronized);
+    input.wall_ms += 300;
+    enter(node, HF_ONLINE);
+    state->instances[slot(node)].takeover.online_ms = input.wall_ms;
+}
+
+static void fail_over(uint8_t from, uint8_t to, enum hf_reason_code cause)
+{
+    decide(from, HF_COPY_VACATE, cause, 0);
+    promote_member(to, HF_REASON_PROMOTED, UINT8_MAX);
+}
+
+static const json_t *last(void)
+{
+    (void)orders();
+    return json_object_get(status, "last");
+}
+
+static void an_incomplete_member_is_not_promoted(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    enter(DB2, HF_RECOVERING);
+    decide(DB3, HF_COPY_KEEP, HF_REASON_COPY_FORKED, 0);
+    lose(DB1);
+    assert_non_null(strstr(advice("no-promotion", "command"), "orders@db2"));
+    json_auto_t *report = json_pack("{s:{s:s}}", "unpromotable", "orders@db2", "it is empty");
+    notes[DB2] = report;
+    input.notes = notes;
+    assert_non_null(strstr(advice("no-promotion", "command"), "orders@db3"));
+    assert_string_equal(str(PROMOTE(slot(DB2), .lose = UNKNOWN_LOSS), "code"), "copy-not-made");
+    notes[DB2] = NULL;
+}
+
+static void a_drain_avoids_paused_replay(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB2, "position", 1);
+    json_object_set_new(json_object_get(figures, "orders@db2"), "replay_paused", json_true());
+    assert_null(hf_status_refuse_drain(&input, DB1));
+    lose(DB3);
+    json_auto_t *refusal = hf_status_refuse_drain(&input, DB1);
+    assert_non_null(refusal);
+}
+
+static void no_recovery_time_is_shown_without_a_target(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    json_auto_t *report = json_pack("{s:{s:i}}", "recovery", "orders@db1", 1400);
+    notes[DB1] = report;
+    input.notes = notes;
+    assert_int_equal(hf_json_int(orders(), "recovery_ms"), 1400);
+    lose(DB3);
+    assert_true(json_is_null(json_object_get(orders(), "recovery_ms")));
+    notes[DB1] = NULL;
+}
+
+static void a_full_disk_recommends_a_failover(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_auto_t *report = json_pack("{s:{s:{s:{s:s, s:s}}}}", HF_HEALTH_NOTE, "disk", "orders@db1",
+                                    "code", "commits-blocked", "text", "a disk is full");
+    json_auto_t *warnings = json_array();
+    notes[DB1] = report;
+    input.notes = notes;
+    hf_warn_health(&input, warnings);
+    notes[DB1] = NULL;
+    assert_string_equal(str(json_array_get(warnings, 0), "command"),
+                        "holdfast promote orders --failover");
+}
+
+static void a_pending_restart_delays_backup_warnings(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_auto_t *report =
+        json_pack("{s:{s:{s:[s]}}}", "settings", "orders@db1", "pending", "archive_mode");
+    json_auto_t *jobs =
+        json_pack("{s:{s:s}, s:{s:s}}", "look orders", "fault", "x", "schedule ", "fault", "x");
+    state->spec.instances[ORDERS].ship = HF_SHIP_COMMANDS;
+    state->spec.cluster.shipping.mark_ms = 60000;
+    world_remember(state,
+                   &(struct hf_history_record){.type = HF_CHANGE_CONFIG, .wall_ms = input.wall_ms});
+    notes[DB1] = report;
+    input.notes = notes;
+    input.shipping = jobs;
+    assert_false(warns("shipping-fails") || warns("mark-failed"));
+    input.wall_ms += 1800000;
+    assert_true(warns("shipping-fails") && warns("mark-failed"));
+    notes[DB1] = NULL;
+}
+
+static void a_forced_promotion_is_a_failover(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    world_remember(state,
+                   &(struct hf_history_record){.type = HF_CHANGE_CLEARED,
+                                               .instance = slot(DB1),
+                                               .wall_ms = input.wall_ms,
+                                               .reason = hf_reason_node(HF_REASON_NODE_LOST, DB1)});
+    lose(DB1);
+    assert_string_equal(str(member("db2"), "state"), "waiting");
+    input.wall_ms += 18000;
+    decide(DB1, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, slot(DB2));
+    promote_member(DB2, HF_REASON_PROMOTED_UNSAFE, 0);
+    assert_string_equal(str(last(), "text"), "orders failed over db1 -> db2");
+    assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 18300);
+    assert_true(why_says("\"planned\": false") && why_says("the primary stopped serving: db1"));
+}
+
+static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    promote_member(DB2, HF_REASON_PROMOTED, 0);
+    input.wall_ms += 12000;
+    report_figure(figures, DB2, "said", HF_SAID_IN_FORCE | HF_SAID_LAGS(3));
+    json_object_set_new(json_object_get(figures, "orders@db2"), "role",
+                        json_integer(HF_COPY_PRIMARY));
+    assert_string_equal(str(member("db3"), "state"), "streaming");
+    assert_non_null(strstr(advice("commits-wait", "text"), "catching up"));
+    assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
+    decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
+    assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
+}
+
+static void watch_for(unsigned seconds, struct hf_book *book, const json_t *warnings)
+{
+    static struct hf_sight sight;
+    static struct hf_watch watch;
+    for (; seconds; seconds--) {
+        input.wall_ms += 1000;
+        hf_sight_begin(&sight, state, book, input.wall_ms);
+        hf_sight_add(&sight, state, warnings, HF_NODE_NONE);
+        struct hf_desk desk = {state, "demo", "db3", input.wall_ms, sight.items};
+        struct hf_pen pen = {DB3, 1, 0, hf_letter_head, hf_letter_body, &desk};
+        if (hf_rule_watch(&watch, book, &sight.scene, (struct hf_mood){.shaken = true},
+                          input.wall_ms))
+            assert_true(hf_rule_write(&watch, book, &sight.scene, &pen));
+        hf_sight_end(&sight);
+    }
+}
+
+static const json_t *newest(const struct hf_book *book, const char *key)
+{
+    return json_object_get(book->letters[book->letter_count - 1].body, key);
+}
+
+static void an_open_incident_hides_no_promotion(void **unused)
+{
+    json_auto_t *warnings = json_pack("[{s:s, s:s, s:s}]", "code", "commits-wait", "text",
+                                      "blocked", "instance", "orders");
+    struct hf_book *book = hf_book_new();
+    (void)unused;
+    become_healthy();
+    watch_for(8, book, warnings);
+    for (unsigned round = 0; round < 4; round++) {
+        fail_over(DB1, DB2, HF_REASON_PRIMARY_STALLED);
+        fail_over(DB2, DB1, HF_REASON_ENGINE_EXITED);
+        watch_for(8, book, warnings);
+        assert_int_equal(book->letter_count, 2 + round);
+        assert_int_equal(json_array_size(newest(book, "promotions")), 2);
+        assert_string_equal(str(json_array_get(newest(book, "promotions"), 0), "reason"),
+                            "primary-stalled");
+        assert_string_equal(str(json_array_get(newest(book, "promotions"), 1), "to"), "db1");
+    }
+    watch_for(12, book, NULL);
+    assert_string_equal(json_string_value(newest(book, "title")), "orders: commits complete again");
+    assert_true(
+        hf_json_contains(newest(book, "done"),
+                         "orders failed over db1 -> db2 and was available again after 0.30 s"));
+    hf_book_free(book);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_incomplete_member_is_not_promoted),
+        TEST(a_drain_avoids_paused_replay),
+        TEST(no_recovery_time_is_shown_without_a_target),
+        TEST(a_full_disk_recommends_a_failover),
+        TEST(a_pending_restart_delays_backup_warnings),
+        TEST(a_forced_promotion_is_a_failover),
+        TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
+        TEST(an_open_incident_hides_no_promotion),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
