@@ -44,6 +44,7 @@ struct sim_member {
 struct sim_server {
     uint8_t role, awaited, slack;
     bool unmanaged; /* started by hand, without the commit rule */
+    bool passive;   /* its stream only observes */
     uint32_t term;
     bool writes;              /* its address is the root's, too */
     uint32_t pending;         /* a commit waits, with so many rows; 0 = none */

@@ -84,6 +84,11 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
         return;
     }
     server->id = action->id;
+    server->passive = !action->interval_ms;
+    if (server->passive) {
+        server->said = UINT32_MAX;
+        return;
+    }
     server->told = sim_member_slots(hf_core_state(world->node[n].core), action->copy.awaited);
     server->told_slack = action->copy.slack;
     server->next_source = source_at(world, n, action->instance);
@@ -393,6 +398,22 @@ static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t stat
     sim_step(world, n, &event);
 }
 
+static void observe_passively(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_server *server = &world->family->server[n][i];
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
+    uint64_t said = 0;
+    if (server->role != HF_COPY_PRIMARY && server->source == source_at(world, n, i))
+        said = of_source(world, n, i);
+    for (unsigned k = 1; server->role == HF_COPY_PRIMARY && k < count; k++)
+        said |= server->connected >> members[k] & 1 ? HF_SAID_ATTACHED(k) : 0;
+    if (said == server->said)
+        return;
+    server->said = said;
+    answer(world, n, server->id, HF_STEP_OK, said, 0);
+}
+
 static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
 {
     struct sim_server *server = &world->family->server[n][i];
@@ -416,6 +437,10 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
             server->said = 0;
             answer(world, n, server->id, HF_STEP_OK, 0, 0);
         }
+        return;
+    }
+    if (server->passive) {
+        observe_passively(world, n, i);
         return;
     }
     server->source = server->next_source;

@@ -73,6 +73,20 @@ static void cluster_layer_fails(struct sim_world *world, unsigned variant)
     expect(world, starts(world) == before, "no server is restarted");
 }
 
+static void daemon_restarts_without_quorum(struct sim_world *world, unsigned variant)
+{
+    uint64_t before = starts(world);
+    sim_group_stop(world, 1);
+    sim_group_stop(world, 2);
+    expect_no_pause(world, 30000);
+    sim_daemon_kill(world, (uint8_t)(variant % 3));
+    sim_daemon_start(world, (uint8_t)(variant % 3));
+    expect_no_pause(world, 30000);
+    sim_replicated_heal(world);
+    expect_no_pause(world, 10000);
+    expect(world, starts(world) == before, "no server is restarted");
+}
+
 static void fails_in_failsafe_mode(struct sim_world *world, unsigned variant)
 {
     sim_group_stop(world, variant == 5);
@@ -143,6 +157,7 @@ const struct sim_story sim_partial_stories[] = {
     {"the cluster layer fails: two nodes",
      cluster_layer_fails,
      {DUO, .nodes = 2, .witness_host = true}},
+    {"a daemon restarts without quorum", daemon_restarts_without_quorum, {QUORUM}},
     {"a failure in failsafe mode", fails_in_failsafe_mode, {QUORUM}},
     {"a minority stops",
      minority_stops,

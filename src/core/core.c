@@ -414,7 +414,7 @@ static bool may_serve(const struct hf_core *core, uint16_t i)
     bool unknown = core->state.spec.instances[i].name[0] && !local->inspected;
     if ((unknown || local->unseen) && HF_PLANTED(UNSEEN_FEEDS_WATCHDOG))
         return false;
-    if (hf_failsafe_is_replica(core, i))
+    if (hf_failsafe_is_replica(core, i) || hf_failsafe_has_proof(core, i))
         return false;
     /* Removing the address has also sent the kill, and no other node uses a member's data. */
     if (!unknown && hf_spec_is_member(&core->state.spec.instances[i]))

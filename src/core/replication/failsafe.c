@@ -9,7 +9,9 @@
 #include "core/node_set.h"
 #include "core/replication/decide.h"
 
-#define GRACE_MS 2000U /* for a spared member to regain contact */
+#define GRACE_MS 2000U     /* for a spared member to regain contact */
+#define JOIN_MS 500U       /* a restarted daemon normally has quorum by then */
+#define PASSIVE UINT64_MAX /* the subject of a stream that only observes */
 
 /* Tracks when a condition last held: UINT64_MAX while it holds, and 0 if it never has. */
 static uint64_t held_until(const struct hf_core *core, uint64_t *until_ms, bool holds)
@@ -49,22 +51,47 @@ static bool excludes_other_primary(const struct hf_core *core, uint16_t i)
             HF_PLANTED(FAILSAFE_IN_MINORITY));
 }
 
-bool hf_failsafe_has_proof(const struct hf_core *core, uint16_t i)
+static bool runs_here(const struct hf_core *core, uint16_t i)
 {
     const struct hf_local *local = &core->local[i];
     const struct hf_instance_state *one = &core->state.instances[i];
-    if (!local->copy.id || local->phase != HF_ONLINE || core->shutting_down ||
-        !is_eligible(&core->state, i) || one->owner != core->config.node ||
-        local->generation != one->generation || local->copy.role != one->copy.role)
+    return local->phase == HF_ONLINE && !core->shutting_down && is_eligible(&core->state, i) &&
+           one->owner == core->config.node && local->generation == one->generation;
+}
+
+bool hf_failsafe_has_proof(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local_copy *copy = &core->local[i].copy;
+    uint8_t role = core->state.instances[i].copy.role;
+    bool passive = copy->subject == PASSIVE;
+    if (!copy->id || !runs_here(core, i) || (!passive && copy->role != role))
         return false;
-    if (local->copy.role != HF_COPY_PRIMARY)
-        return local->copy.said & HF_SAID_PRIMARY_ANSWERS &&
-               local->copy.subject == hf_copy_subject(&core->state, i);
+    if (role != HF_COPY_PRIMARY)
+        return copy->said & HF_SAID_PRIMARY_ANSWERS &&
+               (passive || copy->subject == hf_copy_subject(&core->state, i));
     return excludes_other_primary(core, i) || HF_PLANTED(FAILSAFE_UNPROVED);
+}
+
+/* Without quorum, the usual stream must not start, because it configures the server. A stream
+ * without a polling interval only observes, and is replaced when quorum returns. */
+static void observe_passively(struct hf_core *core, uint16_t i)
+{
+    struct hf_local_copy *copy = &core->local[i].copy;
+    uint64_t at_ms = core->quorum_lost_ms + JOIN_MS;
+    at_ms = copy->retry_ms > at_ms ? copy->retry_ms : at_ms;
+    if (copy->id || !runs_here(core, i))
+        return;
+    if (core->now_ms < at_ms) {
+        hf_wake_at(core, at_ms);
+        return;
+    }
+    copy->id = hf_emit_step(core, HF_STEP_COPIES, i, 0, 0);
+    copy->subject = PASSIVE;
 }
 
 uint64_t hf_failsafe_unproved_since(struct hf_core *core, uint16_t i)
 {
+    observe_passively(core, i);
     uint64_t until_ms =
         held_until(core, &core->local[i].copy.proof_ms, hf_failsafe_has_proof(core, i));
     return until_ms > core->quorum_lost_ms ? until_ms : core->quorum_lost_ms;

@@ -34,7 +34,7 @@ void hf_warn_failsafe(const struct hf_status_input *input, json_t *list, uint16_
         state->spec.instances[hf_copy_root(state, i)].name, hf_name_node(&state->spec, node),
         hf_is_replica_member(state, i) ? "replica" : "primary");
     hf_warning_hint(warning, "Start corosync and holdfastd where they are stopped, or repair the "
-                             "cluster network. Do not restart holdfastd on a node without quorum.");
+                             "cluster network.");
     (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, i));
     (void)json_object_set_new(warning, "node", hf_json_node(&state->spec, node));
 }

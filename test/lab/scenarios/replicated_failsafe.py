@@ -4,6 +4,8 @@ from support import faults, web
 from support.replicated import DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
+from .replicated_mariadb import _prepare, _sql
+
 CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
 STOP_S = 6      # longer than timings.quorum_loss_stop
@@ -27,6 +29,9 @@ def test_replicated_failsafe_without_corosync(world):
         with orders.rows():
             with faults.service_stopped(lab, "db2", "corosync"), faults.service_stopped(lab, "db3", "corosync"):
                 _outlasts_stop(world, orders, "db1")
+                for node in NODES:
+                    world.in_node(node, "systemctl restart holdfastd")
+                _outlasts_stop(world, orders, "db1")
                 checks = [web.fetch(lab, node, path).status for path in ("/primary", "/replica") for node in NODES]
                 expect(checks == [200, 503, 503, 503, 200, 200], f"load balancers still find the servers: {checks}")
             world.cluster.wait_members(3)
@@ -39,6 +44,19 @@ def test_replicated_failsafe_without_corosync(world):
             orders.wait_healthy()
     finally:
         web.stop_web(lab)
+
+
+def test_replicated_failsafe_mariadb(world):
+    orders, yaml = _prepare(world)
+    world.cluster.apply(yaml + "    copies: {required: 1}\n", "db1", "--yes", "--no-wait")
+    primary = orders.wait_healthy()
+    with faults.together(*(faults.service_stopped(world.lab, node, "corosync") for node in NODES)):
+        _sql(world, primary, f"DO SLEEP({STOP_S}); CREATE DATABASE a")
+        for node in NODES:
+            world.in_node(node, "systemctl restart holdfastd")
+        _sql(world, primary, f"DO SLEEP({STOP_S}); CREATE DATABASE b")
+    world.cluster.wait_members(3)
+    expect(orders.wait_healthy() == primary, "the primary keeps its role")
 
 
 def test_replicated_failsafe_without_daemons(world):

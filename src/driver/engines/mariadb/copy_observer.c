@@ -12,6 +12,7 @@
 #include <errmsg.h>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/pace.h"
@@ -19,6 +20,7 @@
 /* A commit copies the whole transaction to the binary log, and shows no progress meanwhile. That
  * may take this many times as long as the transaction has run. */
 #define COPY_FACTOR 3U
+#define ASK_MS 1000U
 
 enum step { SETUP, ANY_SLOW, DETAILS };
 enum { COMMITTING, LARGE_MS, COMMITS, REPLICA_WAITS, REDO_WRITTEN, REDO_FLUSHED, FACTS };
@@ -166,10 +168,46 @@ static void close_channel(struct hf_channel *channel)
     hf_mariadb_close(&((struct session *)channel->state)->connection);
 }
 
+/* Returns the port of the newest sender with the replication account, or 0. */
+static uint16_t find_sender(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP query;
+    struct hf_credentials login;
+    struct hf_error error;
+    uint64_t port = 0;
+    hf_strbuf_init(&query);
+    if (hf_mariadb_copy_login(request, &login, &error) < 0)
+        return 0;
+    hf_strbuf_add(&query,
+                  "SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESSLIST WHERE "
+                  "COMMAND = 'Binlog Dump' AND USER = ");
+    hf_mariadb_quote(login.login, &query);
+    hf_strbuf_add(&query, " ORDER BY ID DESC LIMIT 1");
+    explicit_bzero(&login, sizeof(login));
+    if (hf_strbuf_ok(&query) && hf_mariadb_do(own, request, query.data, hf_monotonic_ms() + ASK_MS))
+        (void)hf_pace_numbers(own->value, &port, 1);
+    return (uint16_t)port;
+}
+
+static uint16_t find_link(const struct hf_driver_request *request, unsigned k)
+{
+    struct hf_mariadb own;
+    struct hf_replica replica;
+    (void)k; /* there is only one replica */
+    hf_mariadb_init(&own);
+    uint16_t link = request->copy.role == HF_COPY_PRIMARY
+                        ? find_sender(&own, request)
+                        : hf_mariadb_replica_look(&own, request, &replica) && replica.receives &&
+                              strcmp(replica.source, request->copy.source) == 0;
+    hf_mariadb_close(&own);
+    return link;
+}
+
 const struct hf_observer_kind hf_mariadb_observer = {.state_size = sizeof(struct session),
                                                      .log_directory = ".",
                                                      .heartbeats = true,
                                                      .login = hf_mariadb_copy_login,
+                                                     .find_link = find_link,
                                                      .check_port = log_in,
                                                      .sample = sample,
                                                      .ping = ping,

@@ -10,12 +10,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
-#include "driver/engines/postgresql/connection.h"
+#include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/pace.h"
 
+#define ASK_MS 1000U
 #define FILE_WAITS 2U /* consecutive samples */
 
 enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, FACTS };
@@ -151,9 +153,30 @@ static void close_channel(struct hf_channel *channel)
     hf_connection_close(&session->connection);
 }
 
+static uint16_t find_link(const struct hf_driver_request *request, unsigned k)
+{
+    struct hf_connection own = {0};
+    uint64_t until_ms = hf_monotonic_ms() + ASK_MS, port = 0;
+    char query[256];
+    if (request->copy.role == HF_COPY_PRIMARY)
+        hf_cut(query, sizeof(query),
+               "SELECT client_port FROM pg_stat_replication WHERE application_name = '%s' AND "
+               "flush_lsn IS NOT NULL AND NOT pg_is_in_recovery()",
+               request->copy.members[k]);
+    else
+        hf_cut(query, sizeof(query), "SELECT 1 FROM pg_stat_wal_receiver WHERE sender_host = '%s'",
+               request->copy.source);
+    if (hf_postgresql_own_session(request, &own, until_ms) &&
+        hf_postgresql_own_ask(&own, query, until_ms))
+        (void)hf_pace_numbers(own.value, &port, 1);
+    hf_connection_close(&own);
+    return (uint16_t)port;
+}
+
 const struct hf_observer_kind hf_postgresql_observer = {.state_size = sizeof(struct session),
                                                         .log_directory = "pg_wal",
                                                         .login = hf_copy_login,
+                                                        .find_link = find_link,
                                                         .check_port = check_port,
                                                         .sample = sample,
                                                         .ping = ping,

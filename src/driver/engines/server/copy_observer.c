@@ -30,6 +30,7 @@
 #define TEST_VALID_MS 500U
 #define ANSWER_MS 100U
 #define LOGIN_MS 5000U
+#define PASSIVE_MS 500U
 #define FIRST_REPLY_MS 50U /* a primary's commit rule waits for that reply */
 #define SLOW_TEXT "commits are slow because the primary waits for its disk; check that disk's load"
 
@@ -348,6 +349,23 @@ static int relay(void *user, const struct hf_driver_reply *reply)
     return r;
 }
 
+/* For a daemon without quorum, whose state may be too old to configure the server with. */
+static void watch_passively(struct observer *o)
+{
+    const struct hf_driver_request *request = o->contacts.request;
+    struct hf_driver_reply reply = {.more = true};
+    for (;; hf_process_sleep(hf_monotonic_ms() + PASSIVE_MS)) {
+        for (unsigned k = 1; is_primary(o) && k < request->copy.count; k++) {
+            if (k != request->copy.self && hf_observer_needs_port(k))
+                hf_observer_note_port(k, o->contacts.kind->find_link(request, k));
+        }
+        reply.copies.streams = !is_primary(o) && o->contacts.kind->find_link(request, 0);
+        hf_observer_note_replica(reply.copies.streams, 0);
+        if (relay(o, &reply) < 0)
+            return;
+    }
+}
+
 static void finish(struct observer *o)
 {
     pthread_mutex_lock(&o->lock);
@@ -382,7 +400,10 @@ void hf_observer_run(const struct hf_driver_request *request, const struct hf_ob
                          .user = user,
                          .contacts = {.request = request, .kind = kind}};
     current = &o;
-    watch(request, relay, &o);
+    if (request->interval_ms)
+        watch(request, relay, &o);
+    else
+        watch_passively(&o);
     current = NULL;
     finish(&o);
 }

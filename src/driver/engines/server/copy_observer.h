@@ -30,13 +30,17 @@ struct hf_channel {
     struct pollfd wait; /* set by the engine; fd is -1 before each connection */
 };
 
-/* Except for `login`, these run in the observer's thread and must not block. */
+/* Except for `login` and `find_link`, these run in the observer's thread and must not block. */
 struct hf_observer_kind {
     size_t state_size;
     const char *log_directory; /* relative to the data directory */
     bool heartbeats;           /* idle replication has traffic within every HF_CONTACT_MS */
     int (*login)(const struct hf_driver_request *request, struct hf_credentials *ret,
                  struct hf_error *error);
+    /* Asks the local server and changes nothing. On a primary, returns the client port of member
+     * k's replication connection. On a replica, returns 1 if it receives from its source. 0 = no
+     * link. */
+    uint16_t (*find_link)(const struct hf_driver_request *request, unsigned k);
     /* The cheapest proof that the server handles new connections. */
     enum hf_contact (*check_port)(struct hf_channel *channel);
     /* Logs in if necessary, and reads the state of the log. */
@@ -46,7 +50,8 @@ struct hf_observer_kind {
     void (*close)(struct hf_channel *channel);
 };
 
-/* Runs `watch` in the calling thread. Both threads call `send`, but never at the same time. */
+/* Runs `watch` in the calling thread. Both threads call `send`, but never at the same time. A
+ * request without a polling interval only observes, and does not run `watch`. */
 void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
                      void (*watch)(const struct hf_driver_request *, hf_driver_reply_fn, void *),
                      hf_driver_reply_fn send, void *user);
