@@ -37,7 +37,6 @@ static _Thread_local bool lacks_tls;
     "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND TIME_MS > 200 AND ID <> CONNECTION_ID()"
 #define STATUS(name) "MAX(IF(VARIABLE_NAME = '" name "', VARIABLE_VALUE, NULL))"
 
-/* A COMMIT statement can remain in the state "starting". */
 /* clang-format off */
 static const char *const questions[] = {
     [SETUP] = "SET SESSION sql_mode = '', autocommit = 1, time_zone = 'SYSTEM', wait_timeout = 10, "
@@ -48,9 +47,8 @@ static const char *const questions[] = {
         "WHEN trx_id IS NULL THEN TIME_MS WHEN trx_rows_modified >= 20 THEN "
         "GREATEST(TIME_MS, 1000 * (TIMESTAMPDIFF(SECOND, trx_started, NOW()) - 1)) END)), 0)) "
         "FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON "
-        "trx_mysql_thread_id = ID WHERE " SLOW " AND (STATE IN ('Commit', 'Writing to binlog', "
-        "'Waiting for someone to free space') OR STATE = 'starting' AND trx_rows_modified AND "
-        "trx_state <> 'ROLLING BACK')), "
+        "trx_mysql_thread_id = ID WHERE " SLOW " AND STATE IN ('Commit', 'Writing to binlog', "
+        "'Waiting for someone to free space')), "
         STATUS("BINLOG_COMMITS") ", " STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS") ", "
         "IF(@@innodb_flush_log_at_timeout <= 1, " STATUS("INNODB_LSN_CURRENT") ", 0), "
         STATUS("INNODB_LSN_FLUSHED") ") FROM information_schema.GLOBAL_STATUS",
