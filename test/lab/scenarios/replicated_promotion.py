@@ -10,14 +10,18 @@ from .remedy_steps import follow_advice, port_blocked, power_off_together
 from .replicated_mariadb import _prepare, _sql
 
 CLUSTER = "replicated"
+MANUAL = "    health: {level: 1}\n"     # no automatic failover from a stalled primary
 
 
 def test_replicated_failover_by_command(world):
-    orders = Replicated(world).begin()
+    orders = Replicated(world, more=MANUAL).begin()
     with orders.rows() as client:
         with port_blocked(world, "db1", 5432):
             wait_until(lambda: all(orders.members("db3")[node]["state"] == "disconnected" for node in ("db2", "db3")),
                        DEADLINE_S, "both replicas are cut off")
+            wait_until(lambda: any(one["code"] == "commits-blocked" and "--failover" in one.get("command", "")
+                                   for one in world.cluster.status("db3")["warnings"]),
+                       DEADLINE_S, "status recommends a failover")
             target = max(node for node, member in orders.members("db3").items() if member["synchronized"])
             wait_until(lambda: world.cluster.attempt("db3", "promote", "orders", target, "--dry-run").rc == 1,
                        DEADLINE_S, "a switchover is refused")
@@ -33,7 +37,7 @@ def test_replicated_failover_by_command(world):
 
 def test_replicated_failover_by_command_mariadb(world):
     orders, yaml = _prepare(world)
-    world.cluster.apply(yaml + "    copies: {required: 1}\n", "db1", "--yes", "--no-wait")
+    world.cluster.apply(yaml + MANUAL + "    copies: {required: 1}\n", "db1", "--yes", "--no-wait")
     former = orders.wait_healthy()
     _sql(world, former, "CREATE DATABASE d; CREATE TABLE d.t (n INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
     with port_blocked(world, former, 3306):

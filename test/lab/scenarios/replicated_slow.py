@@ -32,7 +32,7 @@ def _sender_timeouts(world):
 
 def test_replicated_stall(world):
     """A replica keeps its connection while replay is blocked, and otherwise replaces it."""
-    orders, lab = _begin(world), world.lab
+    orders, lab = _begin(world, "    health: {level: 1}\n"), world.lab       # the stall must not cause a failover
     timeouts = _sender_timeouts(world)
     with Writers(lab) as writers:
         streaming = "SELECT client_port FROM pg_stat_replication WHERE application_name ~ 'db2$' AND state ~ 'stream'"
