@@ -133,9 +133,6 @@ static void advise_waits(const struct of *of, uint16_t replica, bool required,
 static void attach_command(const struct of *of, uint16_t replica, json_t *warning)
 {
     const char *offline = offline_replica(of);
-    if (hf_json_uint(hf_copies_now(of->input, replica), "said") & HF_SAID_PRIMARY_STALLED &&
-        hf_remedy_attach_failover(of->state, of->i, warning))
-        return;
     if (offline && hf_remedy_has_majority(of->state))
         hf_remedy_set(of->state, warning, "online %s", offline);
     else
@@ -173,6 +170,35 @@ static bool warn_waits(const struct of *of)
     return any;
 }
 
+/* If all synchronized replicas find the primary stalled, none of them is to blame. */
+static bool warn_stalled(const struct of *of)
+{
+    const char *cause = NULL;
+    for (unsigned k = 0; k < of->count; k++) {
+        uint16_t i = of->members[k];
+        const json_t *own = hf_copies_now(of->input, i);
+        if (i == of->i || !own || !hf_stand_votes(of->state->instances[i].copy.stand))
+            continue;
+        if (!(hf_json_uint(own, "said") & HF_SAID_PRIMARY_STALLED))
+            return false;
+        cause = hf_copies_amiss(of->input, i);
+    }
+    if (!cause)
+        return false;
+    json_t *warning = about(of,
+                            hf_warning(of->list, HF_WARNING_COMMITS_BLOCKED,
+                                       "the replicas of %s report a stall%s%s", of->name,
+                                       cause[0] ? ": " : "", cause),
+                            "Fix the cause on the primary's node. Keep the replicas online, "
+                            "because a failover needs them.");
+    if (hf_remedy_attach_failover(of->state, of->i, warning))
+        (void)json_object_set_new(
+            warning, "hint",
+            json_sprintf("If the instance does not fail over automatically, run: %s",
+                         hf_json_text(warning, "command")));
+    return true;
+}
+
 bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uint16_t primary)
 {
     const struct hf_state *state = input->state;
@@ -182,5 +208,5 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
                     .name = state->spec.instances[hf_group_served(state, primary)].name,
                     .list = list};
     of.count = hf_copy_members(state, primary, of.members);
-    return warn_waits(&of);
+    return warn_stalled(&of) || warn_waits(&of);
 }

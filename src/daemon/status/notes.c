@@ -117,7 +117,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
             continue;
         json_t *warning = warn_room(list, name, room, hf_json_text(room, "mount"));
         hf_warning_hint(warning,
-                        "A full disk causes an outage that a failover cannot fix. Drop or truncate "
+                        "A full disk causes an outage. Drop or truncate "
                         "unneeded data with SQL; never delete database files. Or enlarge the disk, "
                         "which needs no downtime (docs/how-to/grow-storage.md).");
         (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, i));

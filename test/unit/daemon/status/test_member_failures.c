@@ -83,6 +83,22 @@ static void a_full_disk_recommends_a_failover(void **unused)
                         "holdfast promote orders --failover");
 }
 
+static void a_stall_is_not_blamed_on_the_replicas(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    report_figure(figures, DB1, "said", HF_SAID_IN_FORCE | HF_SAID_SILENT(2) | HF_SAID_SILENT(3));
+    json_object_set_new(json_object_get(figures, "orders@db1"), "role",
+                        json_integer(HF_COPY_PRIMARY));
+    report_figure(figures, DB2, "said", HF_SAID_PRIMARY_STALLED);
+    report_figure(figures, DB3, "said", HF_SAID_PRIMARY_ANSWERS);
+    assert_true(warns("commits-wait") && !warns("commits-blocked"));
+    report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED);
+    assert_false(warns("commits-wait"));
+    assert_string_equal(advice("commits-blocked", "command"), "holdfast promote orders --failover");
+}
+
 static void a_pending_restart_delays_backup_warnings(void **unused)
 {
     (void)unused;
@@ -197,6 +213,7 @@ int main(void)
         TEST(a_drain_avoids_paused_replay),
         TEST(no_recovery_time_is_shown_without_a_target),
         TEST(a_full_disk_recommends_a_failover),
+        TEST(a_stall_is_not_blamed_on_the_replicas),
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
