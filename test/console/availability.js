@@ -47,6 +47,11 @@ export default {
         check([], { maintenance: true }, 0, []);
     },
 
+    availability_includes_detection_and_blocked_commits() {
+        check([event(3000, "stop", "node-lost"), online(3200, 1800, false, { blocked_ms: 500 })], {}, 6200,
+            ["1900 3700 node-lost"]);
+    },
+
     availability_follows_the_primary() {
         const b = { instance: "b" };
         check([event(2000, "restart", "engine-exited", b), online(2500, 500, false, b),

@@ -75,9 +75,10 @@ class Texts(unittest.TestCase):
         m = scrape("failover")
         self.assertEqual(m.value("instance_last_failover_timestamp_seconds", name="msgbox", reason="node-lost",
                                  to="db2", **{"from": "db3"}), 1700000000.02)
-        self.assertEqual(m.value("instance_last_outage_seconds", planned="false"), 0.82)
+        self.assertEqual(m.value("instance_last_outage_seconds", planned="false"), 1.92)
         self.assertEqual(m.by("instance_last_outage_phase_seconds", "phase"),
-                         {"decision": 0.02, "reservation": 0.008, "mount": 0.068, "address": 0.004, "recovery": 0.7})
+                         {"detection": 1.1, "decision": 0.02, "reservation": 0.008, "mount": 0.068, "address": 0.004,
+                          "recovery": 0.7})
 
     def test_an_outage_that_is_not_known_has_no_series(self):
         self.assertEqual([name for name, _, _ in scrape("failover quorum-back").samples if "last_outage" in name], [])

@@ -7,6 +7,8 @@ import subprocess
 import time
 import unittest
 import urllib.request
+from contextlib import closing
+from http.client import HTTPConnection
 
 from double import DEADLINE_S, Daemon, WebTest, wait_until
 
@@ -79,6 +81,19 @@ class PatroniChecks(WebTest):
             (self.at / "control.sock.serving").write_text(json.dumps(self.serve("primary", grace_ms=grace_ms)))
             self.start()
             self.assertEqual(self.health("/primary"), status)
+
+    def test_readiness_on_an_instance_port(self):
+        self.serve("sync")
+        self.start("instance_ports: {orders: 8008, shared: 8009}\n")
+
+        def readiness(port):
+            with closing(HTTPConnection("127.0.0.1", port, timeout=DEADLINE_S)) as connection:
+                connection.request("GET", "/readiness?lag=16MB&mode=apply")
+                return connection.getresponse().status
+        wait_until(lambda: readiness(8008) == 200, "the replica is ready")
+        self.serve("sync")["instances"]["orders"].update(member_runs=False, replicas=[])
+        wait_until(lambda: readiness(8008) == 503, "a stopped member is not ready")
+        self.assertEqual(readiness(5411), 200)
 
     def test_invalid_instance_ports(self):
         for value in ("8008", "{a: 0}", "{a: x}", "{a: [1]}", "{a: 5411}", "{a: 8008, b: 8008}"):

@@ -143,10 +143,10 @@ static struct hf_outage promotion_outage(const struct hf_state *state, uint64_t 
     if (noticed_ms <= promotion->served_ms || noticed_ms > promotion->lost_ms)
         noticed_ms = promotion->lost_ms;
     if (!outage.undated && online->wall_ms > noticed_ms) {
-        outage.detect_ms = promotion->cause.code != HF_REASON_PRIMARY_STALLED &&
-                                   outlived_node(state, promotion, noticed_ms)
-                               ? HF_CONTACT_MS
-                               : hf_detection_ms(state, &promotion->cause);
+        bool failsafe = promotion->cause.code != HF_REASON_PRIMARY_STALLED &&
+                        outlived_node(state, promotion, noticed_ms);
+        if (!promotion->planned)
+            outage.detect_ms = failsafe ? HF_CONTACT_MS : hf_detection_ms(state, &promotion->cause);
         outage.ms = outage.detect_ms + online->wall_ms - noticed_ms;
     }
     add_commit_wait(state, promotion->record, online, &outage);

@@ -128,6 +128,7 @@ static void achievable_time_is_rounded_up(void **unused)
 static void estimate_needs_quorum_after_the_failure(void **unused)
 {
     (void)unused;
+    w.input.view.expected++;
     look(0, "{'recovery':{'msgbox':2000}}");
     says(&w.why_text, "no failover is possible", true);
     w.input.view.votes++;

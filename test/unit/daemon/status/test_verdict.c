@@ -142,7 +142,7 @@ static void a_manual_promotion_counts_from_the_loss_of_the_primary(void **unused
     state->instances[MSGBOX].takeover.noticed_ms = WORLD_NOW_MS - 59000;
     (void)world_promote(state, WORLD_NOW_MS, HF_REASON_REQUESTED_PROMOTION, 79000);
     assert_int_equal(hf_last_outage(state, COPY).ms, 81100);
-    assert_int_equal(hf_takeover_outage(state, COPY).ms, 80000);
+    assert_int_equal(hf_takeover_outage(state, COPY).ms, 81100);
 }
 
 static void expect_reader(const char *name)
