@@ -128,6 +128,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_health': [driver],
   'driver/engines/postgresql/test_driver_postgresql_log': [driver],
   'driver/engines/postgresql/test_driver_postgresql_members': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_repair': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],
   'driver/engines/postgresql/test_driver_postgresql_recovery': [driver],
@@ -219,6 +220,7 @@ helpers = {
   'test_driver_postgresql_health': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_log': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_members': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_repair': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_promotion': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_recovery': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -248,6 +250,7 @@ slow = ['test_driver_mariadb_access', 'test_driver_mariadb_files', 'test_driver_
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']
 slow += 'test_driver_postgresql_promotion'
 slow += 'test_driver_postgresql_members'
+slow += 'test_driver_postgresql_repair'
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),

@@ -110,11 +110,11 @@ def new_tablespace(run):
 def local_commits_without_replica(run):
     pair = run.pair
     pair.sql("ALTER DATABASE postgres SET synchronous_commit = local")
-    pair.sql("ALTER ROLE copier NOLOGIN; SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication "
+    pair.sql("ALTER ROLE copier PASSWORD 'wrong'; SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication "
              "WHERE usename = 'copier'")
     run.workload.write()
     yield
-    pair.sql("ALTER ROLE copier LOGIN; ALTER DATABASE postgres RESET synchronous_commit")
+    pair.sql("ALTER ROLE copier PASSWORD 'secret'; ALTER DATABASE postgres RESET synchronous_commit")
     run.workload.write()        # This commit waits for the replica.
 
 

@@ -3,7 +3,7 @@
 from support.arrays import allow_rewind, was_rewound
 from support.world import expect, wait_until, wall_ms
 
-from .copies_family import LOGIN, NOT_CONFIRMED, REFUSED, SOON_S, Family
+from .copies_family import LOGIN, NOT_CONFIRMED, PASSWORD, REFUSED, SOON_S, Family
 
 CLUSTER = "native"
 ALONE = ("copy_whose_node_is_silent",)       # it has the default token
@@ -70,13 +70,14 @@ def test_switchover_is_verified(world):
     family.wait_leads("orders")
     expect("switchover-rolled-back" in happened(), f"the switchover was rolled back: {happened()}")
     family.sql("SELECT pg_wal_replay_resume()", "orders-copy")
-    family.sql("ALTER ROLE copier NOLOGIN")
+    family.sql("ALTER ROLE copier PASSWORD 'wrong'")
 
     def refused():
         family.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
         return family.refusal("promote", instance="orders-copy", dry_run=True) == "copy-cut-off"
     wait_until(refused, SOON_S, "a disconnected replica is refused")
-    family.sql("SET synchronous_commit = local; INSERT INTO t SELECT generate_series(1, 500); ALTER ROLE copier LOGIN")
+    family.sql("SET synchronous_commit = local; INSERT INTO t SELECT generate_series(1, 500); "
+               f"ALTER ROLE copier PASSWORD $${PASSWORD}$$")
     family.wait("orders-copy", "is connected", streams=True)
     done = family.attempt("promote", "orders-copy")
     expect(done.rc == 0 and "consumer" in done.err, f"the switchover names the slot that stays behind: {done}")

@@ -57,6 +57,8 @@ static void keep_error(struct hf_connection *connection)
 {
     const char *message = PQerrorMessage(connection->pg);
     find_sqlstate(message, connection->sqlstate);
+    connection->unauthenticated =
+        PQconnectionNeedsPassword(connection->pg) || strstr(message, ", auth.c:");
     (void)snprintf(connection->text, sizeof(connection->text), "%.*s", (int)strcspn(message, "\n"),
                    message);
 }
@@ -73,26 +75,34 @@ static enum hf_answer begin(struct hf_connection *connection, const char *direct
 {
     char number[8];
     (void)snprintf(number, sizeof(number), "%u", port);
-    const char *const names[] = {"host",    "port",       "user",     "dbname",
-                                 "sslmode", "gssencmode", "passfile", "application_name",
-                                 "options", NULL};
+    const char *const names[] = {"host",    "port",        "user",     "dbname",
+                                 "sslmode", "gssencmode",  "passfile", "application_name",
+                                 "options", "replication", NULL};
     const char *database = connection->database ? connection->database : "postgres";
-    const char *options = connection->read_only ? "-c default_transaction_read_only=on" : "";
+    const char *options = connection->read_only ? "-c default_transaction_read_only=on"
+                                                : HF_SESSION_OPTIONS
+                              " -cdefault_transaction_isolation=read\\ committed";
+    const char *sender = connection->as_sender ? "database" : NULL;
     const char *const values[] = {directory, number,           user,       database, "disable",
-                                  "disable", no_password_file, "holdfast", options,  NULL};
-    connection->pg = connection->conninfo ? PQconnectStart(connection->conninfo)
-                                          : PQconnectStartParams(names, values, 0);
+                                  "disable", no_password_file, "holdfast", options,  sender,
+                                  NULL};
+    connection->pg =
+        connection->conninfo
+            ? PQconnectStartParams((const char *const[]){"dbname", "replication", NULL},
+                                   (const char *const[]){connection->conninfo, sender, NULL}, 1)
+            : PQconnectStartParams(names, values, 0);
     if (!connection->pg || PQstatus(connection->pg) == CONNECTION_BAD)
         return fail(connection);
     (void)PQsetErrorVerbosity(connection->pg, PQERRORS_VERBOSE);
     (void)PQsetNoticeProcessor(connection->pg, pass_over, NULL);
+    connection->sqlstate[0] = '\0';
     connection->wants = PGRES_POLLING_WRITING;
     connection->state = HF_CONNECTION_OPENING;
     return HF_ANSWER_NOT_YET;
 }
 
-enum hf_answer hf_connection_open(struct hf_connection *connection, const char *directory,
-                                  uint16_t port, const char *user, uint64_t until_ms)
+static enum hf_answer open_once(struct hf_connection *connection, const char *directory,
+                                uint16_t port, const char *user, uint64_t until_ms)
 {
     HF_ASSERT(connection->state <= HF_CONNECTION_OPENING);
     if (connection->state == HF_CONNECTION_CLOSED &&
@@ -112,6 +122,18 @@ enum hf_answer hf_connection_open(struct hf_connection *connection, const char *
         return fail(connection);
     connection->state = HF_CONNECTION_IDLE;
     return HF_ANSWER_YES;
+}
+
+enum hf_answer hf_connection_open(struct hf_connection *connection, const char *directory,
+                                  uint16_t port, const char *user, uint64_t until_ms)
+{
+    connection->as_sender &= connection->state != HF_CONNECTION_CLOSED;
+    enum hf_answer answer = open_once(connection, directory, port, user, until_ms);
+    if (answer != HF_ANSWER_ERROR || !connection->reserved || connection->as_sender ||
+        strcmp(connection->sqlstate, HF_SERVER_FULL) != 0)
+        return answer;
+    connection->as_sender = true;
+    return open_once(connection, directory, port, user, until_ms);
 }
 
 static void keep_value(struct hf_connection *connection, const PGresult *result)

@@ -21,6 +21,11 @@
 #include "base/strbuf.h"
 #include "driver/engines/server/answer.h"
 
+/* Startup options take precedence over ALTER ROLE and ALTER DATABASE. */
+#define HF_SESSION_OPTIONS                                                                         \
+    "-crole=none -cstatement_timeout=0 -clock_timeout=0 -cidle_in_transaction_session_timeout=0"
+#define HF_SERVER_FULL "53300" /* SQLSTATE */
+
 enum hf_connection_state {
     HF_CONNECTION_CLOSED,
     HF_CONNECTION_OPENING,
@@ -32,9 +37,12 @@ struct hf_connection {
     PGconn *pg;
     enum hf_connection_state state;
     PostgresPollingStatusType wants;
-    const char *database;   /* NULL = "postgres"; of the caller */
-    const char *conninfo;   /* of another server, in place of all else; its values are whole rows */
-    bool read_only;         /* for questions of others: their statements change nothing */
+    const char *database; /* NULL = "postgres"; of the caller */
+    const char *conninfo; /* of another server, in place of all else; its values are whole rows */
+    bool read_only;       /* for questions of others: their statements change nothing */
+    bool reserved;        /* if max_connections is reached, use a WAL sender, which also runs SQL */
+    bool unauthenticated; /* the last error came from a rule in pg_hba.conf */
+    bool as_sender;
     char sqlstate[6];       /* of the last error, "" = it did not come from the server */
     char text[200];         /* of the last error, one line */
     char value[384];        /* first value of the last answer, "" = none */

@@ -45,7 +45,7 @@ int hf_postgresql_copies_write(const struct hf_driver_request *request, const ch
 int hf_postgresql_attach(const struct hf_driver_request *request, bool attach,
                          struct hf_error *error);
 bool hf_postgresql_is_attached(const struct hf_driver_request *request);
-/* A session of its own server, in which no commit waits. */
+/* access.c. A session of its own server, in which no commit waits. */
 bool hf_postgresql_own_session(const struct hf_driver_request *request,
                                struct hf_connection *connection, uint64_t until_ms);
 /* Runs a statement on an open or closed session; closes a session that does not answer in time. */
@@ -93,6 +93,10 @@ extern const char hf_postgresql_files_sql[]; /* returns the server's set */
 /* Installs the primary's files on a running replica. False, with an error, if any is left out. */
 bool hf_postgresql_config_install(const struct hf_driver_request *request,
                                   struct hf_connection *own, json_t *files, struct hf_error *error);
+/* Installs them on a stopped replica. Returns whether any has changed. Unless the caller then keeps
+ * them, the next start rolls them back. */
+bool hf_postgresql_config_fetch(const struct hf_driver_request *request);
+void hf_postgresql_config_keep(const struct hf_driver_request *request);
 /* Rolls back an installation that was interrupted. */
 void hf_postgresql_config_undo(const struct hf_driver_request *request);
 
@@ -114,7 +118,7 @@ bool hf_postgresql_is_slot_name(const char *name);
 #define HF_SYNC_APPLICATION "holdfast-sync"
 struct hf_sync {
     struct hf_connection primary;
-    char conninfo[HF_CONNINFO_MAX + 128];
+    char conninfo[HF_CONNINFO_MAX + 512];
     uint64_t next_ms, until_ms, next_full_ms;
     json_int_t files_sum; /* of the files received last */
     bool permitted;
@@ -221,8 +225,9 @@ bool hf_source_slot(struct hf_source *source, bool anew);
  */
 bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_strbuf *out);
 /* Forces a checkpoint, and sets the location of each tablespace by its OID. Closes the connection.
- * False: see source->text. */
-bool hf_source_tablespaces(struct hf_source *source, json_t *locations);
+ * sizes, unless NULL, gets their bytes, and the data directory's under "". False: see source->text.
+ */
+bool hf_source_tablespaces(struct hf_source *source, json_t *locations, json_t *sizes);
 /* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
  */
 uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);

@@ -1,9 +1,12 @@
 /*
- * copy_access.c - the replication login of a replicated instance, and its rules in pg_hba.conf.
+ * copy_access.c - the replication login, and a replicated instance's rules in pg_hba.conf.
  *
  * The primary compares both with what the members need and changes only what differs, so an idle
  * server writes no WAL. These commits do not wait for replicas, which cannot connect without them.
  * If a failover loses one, the next primary repeats it. The server never sees the password.
+ *
+ * On shared disks the administrator sets up the login, its grants and its rules. Only the role is
+ * repaired there, once a replica has a slot.
  */
 #include <errno.h>
 #include <signal.h>
@@ -12,10 +15,10 @@
 #include <gnutls/crypto.h>
 
 #include "base/clock.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
 
 #define ASK_MS 2000U
-#define RULE_SUFFIX " # managed by Holdfast\n"
 #define SALT "holdfast"
 #define DIGEST_BYTES 32U
 
@@ -26,16 +29,27 @@
     "THEN format('ALTER ROLE %%I PASSWORD %%L;', login, secret) END, "                             \
     "CASE WHEN (rolcanlogin AND rolreplication) IS NOT TRUE "                                      \
     "THEN format('ALTER ROLE %%I LOGIN REPLICATION;', login) END, "                                \
-    "CASE WHEN has_database_privilege(r.oid, 'postgres', 'CONNECT') IS NOT TRUE "                  \
+    "CASE WHEN rolvaliduntil < now() + '1 min' "                                                   \
+    "THEN format('ALTER ROLE %%I VALID UNTIL ''infinity'';', login) END, "                         \
+    "CASE WHEN rolconnlimit = 0 OR member AND rolconnlimit > 0 "                                   \
+    "THEN format('ALTER ROLE %%I CONNECTION LIMIT -1;', login) END, "                              \
+    "CASE WHEN member AND has_database_privilege(r.oid, 'postgres', 'CONNECT') IS NOT TRUE "       \
     "THEN format('GRANT CONNECT ON DATABASE postgres TO %%I;', login) END, "                       \
-    "CASE WHEN pg_has_role(r.oid, 'pg_read_all_stats', 'MEMBER') IS NOT TRUE "                     \
+    "CASE WHEN member AND pg_has_role(r.oid, 'pg_read_all_stats', 'MEMBER') IS NOT TRUE "          \
     "THEN format('GRANT pg_read_all_stats TO %%I;', login) END, "                                  \
     "(SELECT string_agg(format('GRANT EXECUTE ON FUNCTION %%s TO %%I;', p.oid::regprocedure, "     \
     "login), '') FROM pg_proc p WHERE pronamespace = 'pg_catalog'::regnamespace AND proname IN "   \
     "('pg_ls_dir', 'pg_stat_file', 'pg_read_binary_file') "                                        \
-    "AND has_function_privilege(r.oid, p.oid, 'EXECUTE') IS NOT TRUE)) "                           \
-    "FROM (VALUES (%s, %s, %s)) wanted(login, secret, derived) "                                   \
-    "LEFT JOIN pg_authid r ON rolname = login"
+    "AND member AND has_function_privilege(r.oid, p.oid, 'EXECUTE') IS NOT TRUE)) "                \
+    "FROM (VALUES (%s, %s, %s, %s)) wanted(login, secret, derived, member) "                       \
+    "LEFT JOIN pg_authid r ON rolname = login WHERE member OR EXISTS (SELECT FROM "                \
+    "pg_get_replication_slots() WHERE starts_with(slot_name, '" HF_COPY_PREFIX "'))"
+
+/* These changes would lock Holdfast out of every member as soon as its open sessions end. */
+static const char own_repair_sql[] =
+    "SELECT concat((SELECT format('ALTER ROLE %I LOGIN;', rolname) FROM pg_authid "
+    "WHERE rolname = session_user AND NOT rolcanlogin), (SELECT 'ALTER DATABASE postgres "
+    "ALLOW_CONNECTIONS true;' FROM pg_database WHERE datname = 'postgres' AND NOT datallowconn))";
 
 static void add_base64(struct hf_strbuf *sql, const void *bytes, size_t length)
 {
@@ -85,25 +99,33 @@ static bool add_verifier(struct hf_strbuf *sql, struct hf_connection *own, const
     return ok;
 }
 
-static bool repair_login(struct hf_connection *own, const struct hf_credentials *login,
-                         bool derived)
+/* Runs the statements that the query returns. */
+static bool repair(struct hf_connection *own, const char *query)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP verifier, HF_STRBUF_CLEANUP repairs;
-    hf_strbuf_init(&verifier);
+    struct hf_strbuf HF_STRBUF_CLEANUP repairs;
     hf_strbuf_init(&repairs);
+    hf_strbuf_add(&repairs, "SET TRANSACTION READ WRITE; SET LOCAL lock_timeout = 100; ");
+    own->rows = &repairs;
+    bool ok = hf_postgresql_own_ask(own, query, hf_monotonic_ms() + ASK_MS);
+    own->rows = NULL;
+    return ok &&
+           (!own->value[0] || hf_postgresql_own_ask(own, repairs.data, hf_monotonic_ms() + ASK_MS));
+}
+
+static bool repair_login(const struct hf_driver_copy *copy, struct hf_connection *own,
+                         const struct hf_credentials *login)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP verifier;
+    bool derived = !copy->credentials[0];
+    hf_strbuf_init(&verifier);
     char *name = PQescapeLiteral(own->pg, login->login, strlen(login->login));
     bool ok = name && (derived ? add_derived_verifier(&verifier, login->password)
                                : add_verifier(&verifier, own, name, login));
-    hf_strbuf_add(&repairs, "SET TRANSACTION READ WRITE; SET LOCAL lock_timeout = 100; ");
-    own->rows = &repairs;
-    ok = ok &&
-         hf_postgresql_own_ask(
-             own, hf_ship_path(REPAIR_SQL, name, verifier.data, derived ? "true" : "false").text,
-             hf_monotonic_ms() + ASK_MS);
-    own->rows = NULL;
+    ok = ok && repair(own, hf_ship_path(REPAIR_SQL, name, verifier.data, derived ? "true" : "false",
+                                        copy->replicated ? "true" : "false")
+                               .text);
     PQfreemem(name);
-    return ok &&
-           (!own->value[0] || hf_postgresql_own_ask(own, repairs.data, hf_monotonic_ms() + ASK_MS));
+    return ok;
 }
 
 /* The method md5 also accepts SCRAM; an existing login may have either kind of password. */
@@ -113,32 +135,10 @@ static void add_rules(const struct hf_driver_copy *copy, const char *login, stru
         hf_strbuf_add(out, "host replication,postgres \"");
         for (const char *c = login; *c; c++)
             hf_strbuf_addf(out, "%s%c", *c == '"' ? "\"" : "", *c);
-        hf_strbuf_addf(out, "\" %s/%d %s" RULE_SUFFIX, copy->nodes[k],
+        hf_strbuf_addf(out, "\" %s/%d %s" HF_MEMBER_RULE_MARK "\n", copy->nodes[k],
                        strchr(copy->nodes[k], ':') ? 128 : 32,
                        copy->credentials[0] ? "md5" : "scram-sha-256");
     }
-}
-
-/* Puts `rules` first, in place of the managed ones, and reloads if that changes the file. */
-static int install_rules(const struct hf_driver_request *request, const char *path,
-                         struct hf_strbuf *rules)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP old;
-    hf_strbuf_init(&old);
-    int r = hf_copy_data_read(request, path, &old);
-    for (const char *line = old.data; r == 0 && *line;) {
-        size_t length = strcspn(line, "\n");
-        length += line[length] == '\n';
-        if (!memmem(line, length, RULE_SUFFIX, strlen(RULE_SUFFIX) - 1))
-            hf_strbuf_add_bytes(rules, line, length);
-        line += length;
-    }
-    if (r < 0 || strcmp(old.data, rules->data) == 0)
-        return r;
-    r = hf_strbuf_ok(rules) ? hf_copy_file_write(request, path, rules->data) : -ENOMEM;
-    if (r == 0)
-        (void)hf_postgresql_signal(request, SIGHUP);
-    return r;
 }
 
 int hf_postgresql_maintain_access(const struct hf_driver_request *request,
@@ -147,34 +147,26 @@ int hf_postgresql_maintain_access(const struct hf_driver_request *request,
     struct hf_credentials login;
     struct hf_strbuf HF_STRBUF_CLEANUP rules;
     hf_strbuf_init(&rules);
+    (void)repair(own, own_repair_sql);
+    if (!request->copy.replicated && !request->copy.credentials[0])
+        return 0;
     int r = hf_copy_login(request, &login, error);
-    if (r < 0)
-        return r;
-    bool ok = repair_login(own, &login, !request->copy.credentials[0]);
+    if (r < 0) /* on shared disks, only the replicas' nodes need the file */
+        return request->copy.replicated ? r : 0;
+    bool ok = repair_login(&request->copy, own, &login);
     add_rules(&request->copy, login.login, &rules);
     explicit_bzero(&login, sizeof(login));
     if (!ok || !hf_postgresql_own_ask(own, "SHOW hba_file", hf_monotonic_ms() + ASK_MS)) {
         hf_error_set(error, "cannot set up the replication login: %s", own->text);
         return -EIO;
     }
-    r = install_rules(request, own->value, &rules);
+    if (request->copy.replicated)
+        r = hf_postgresql_install_rules(request, own->value, HF_MEMBER_RULE_MARK, rules.data);
+    if (r > 0)
+        (void)hf_postgresql_signal(request, SIGHUP);
     if (r < 0)
         hf_error_set(error, "cannot add the replication rules to %s: %s", own->value, strerror(-r));
-    return r;
-}
-
-/* An adopted server may ask local superusers for a password, which Holdfast does not have. */
-static void admit_self(const struct hf_driver_request *request, struct hf_connection *own)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP rule;
-    hf_strbuf_init(&rule);
-    hf_strbuf_addf(&rule, "local all \"%s\" peer # required by Holdfast\n", request->engine.user);
-    if (install_rules(request, hf_ship_path("%s/pg_hba.conf", request->engine.data).text, &rule) <
-        0)
-        return;
-    uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
-    while (!hf_postgresql_own_session(request, own, until_ms) && hf_monotonic_ms() < until_ms)
-        hf_process_sleep(hf_monotonic_ms() + 50);
+    return r < 0 ? r : 0;
 }
 
 void hf_postgresql_member_started(const struct hf_driver_request *request)
@@ -183,9 +175,7 @@ void hf_postgresql_member_started(const struct hf_driver_request *request)
     struct hf_error error;
     hf_connection_init(&own);
     hf_copy_remove_lost_found(request);
-    if (!hf_postgresql_own_session(request, &own, hf_monotonic_ms() + ASK_MS) &&
-        (strncmp(own.sqlstate, "28", 2) == 0 || strstr(own.text, "no password supplied")))
-        admit_self(request, &own);
+    (void)hf_postgresql_own_session(request, &own, hf_monotonic_ms() + ASK_MS);
     hf_postgresql_drop_patroni_slots(request, &own);
     if (own.pg && request->copy.role == HF_COPY_PRIMARY) {
         hf_postgresql_make_slots(&request->copy, &own, hf_monotonic_ms() + ASK_MS);

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
@@ -69,6 +70,9 @@ static bool measure_files(struct retarget *r)
     uint64_t unused = 0;
     if (hf_postgresql_is_rewinding(r->request))
         return report(r, HF_SAID_FORKED, "the primary changed before the rewind was complete");
+    const char *refusal = hf_postgresql_refusal(&r->own);
+    if (refusal)
+        return report(r, 0, hf_ship_path(HF_LOCKED_OUT_TEXT "%s", refusal).text);
     if (strcmp(r->own.sqlstate, "57P03") != 0 ||
         !hf_postgresql_has_file(&r->request->engine, HF_STANDBY_SIGNAL) ||
         !hf_postgresql_find_title(r->request->instance, ": startup ", title) ||
@@ -157,8 +161,10 @@ static bool can_follow(struct retarget *r)
     uint64_t fork = 0;
     if (!source->connection.pg)
         hf_source_init(source, r->request, r->request->copy.source);
-    if (hf_source_look(source, UINT64_MAX) != HF_ANSWER_YES)
+    if (hf_source_look(source, UINT64_MAX) != HF_ANSWER_YES) {
+        hf_source_request_sender(source);
         return report(r, 0, source->text);
+    }
     if (hf_postgresql_ask_control(&r->request->engine, &control) == 0 &&
         control.system != source->system)
         return report(r, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);

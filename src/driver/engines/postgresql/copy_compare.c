@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/theirs.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
@@ -36,8 +37,10 @@ static int find_last_record(const struct hf_driver_request *request, const struc
                       (off_t)(wal->last % wal->file_bytes));
     (void)close(fd);
     hf_source_init(&source, request, request->copy.source);
-    if (n <= 0 || hf_source_look(&source, UINT64_MAX) != HF_ANSWER_YES)
+    if (n <= 0 || hf_source_look(&source, UINT64_MAX) != HF_ANSWER_YES) {
+        hf_source_request_sender(&source);
         return -EAGAIN;
+    }
     return hf_source_has_wal(&source, wal->last, wal->timeline, sample, (size_t)n);
 }
 

@@ -1,9 +1,10 @@
 /*
- * copy_config.c - installs the primary's configuration files on a running replica.
+ * copy_config.c - installs the primary's configuration files on a replica.
  *
  * The old contents go to an undo file, the new ones are written and checked as for a start, and the
  * server reloads. If the check fails, or the worker is killed halfway, the old contents return.
  * Access rules are then tried alone, so that an unusable setting does not keep old rules in force.
+ * For a server that has failed to start, the next attempt is the check.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -11,7 +12,9 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -34,6 +37,13 @@ const char hf_postgresql_files_sql[] =
     "SELECT json_object_agg(name, encode(bytes, 'hex') ORDER BY name) FROM files "
     "WHERE position(decode('00', 'hex') IN bytes) = 0";
 /* clang-format on */
+
+static void encode(const struct hf_strbuf *text, struct hf_strbuf *out)
+{
+    hf_strbuf_clear(out);
+    for (size_t n = 0; n < text->length; n++)
+        hf_strbuf_addf(out, "%02x", (unsigned char)text->data[n]);
+}
 
 static void decode(const char *hex, struct hf_strbuf *out)
 {
@@ -93,13 +103,11 @@ static bool would_start(const struct hf_driver_request *request, struct hf_error
 }
 
 /* old: the present content of each file that changes. */
-static bool replace(const struct hf_driver_request *request, json_t *old, const json_t *files,
-                    struct hf_error *error)
+static int write_all(const struct hf_driver_request *request, json_t *old, const json_t *files,
+                     struct hf_error *error)
 {
     const char *name;
     json_t *content;
-    if (!json_object_size(old))
-        return true;
     char *undo = json_dumps(old, JSON_COMPACT);
     int r = undo ? hf_copy_data_write(request, UNDO_FILE, undo) : -ENOMEM;
     free(undo);
@@ -113,11 +121,24 @@ static bool replace(const struct hf_driver_request *request, json_t *old, const 
     }
     if (r < 0)
         hf_error_set(error, "cannot write to %s: %s", request->engine.data, strerror(-r));
-    if (r < 0 || !would_start(request, error)) {
+    return r;
+}
+
+void hf_postgresql_config_keep(const struct hf_driver_request *request)
+{
+    (void)hf_postgresql_remove_file(&request->engine, UNDO_FILE);
+}
+
+static bool replace(const struct hf_driver_request *request, json_t *old, const json_t *files,
+                    struct hf_error *error)
+{
+    if (!json_object_size(old))
+        return true;
+    if (write_all(request, old, files, error) < 0 || !would_start(request, error)) {
         hf_postgresql_config_undo(request);
         return false;
     }
-    (void)hf_postgresql_remove_file(&request->engine, UNDO_FILE);
+    hf_postgresql_config_keep(request);
     (void)hf_postgresql_signal(request, SIGHUP);
     return true;
 }
@@ -130,9 +151,7 @@ static bool disinherit(const struct hf_driver_copy *copy, json_t *content)
     decode(json_string_value(content), &text);
     hf_postgresql_disinherit_text(copy, text.data, &clean);
     bool ok = hf_strbuf_ok(&text) && hf_strbuf_ok(&clean);
-    hf_strbuf_clear(&text);
-    for (size_t n = 0; n < clean.length; n++)
-        hf_strbuf_addf(&text, "%02x", (unsigned char)clean.data[n]);
+    encode(&clean, &text);
     return !content || (ok && hf_strbuf_ok(&text) && json_string_set(content, text.data) == 0);
 }
 
@@ -176,4 +195,47 @@ bool hf_postgresql_config_install(const struct hf_driver_request *request,
     if (!json_equal(rules, old))
         (void)replace(request, rules, files, error);
     return false;
+}
+
+struct stopped {
+    const struct hf_driver_request *request;
+    json_t *files, *local;
+};
+
+/* A file that cannot be read could not be restored, so it is left alone. */
+static bool read_local(void *argument, const char *path, const char *name, mode_t mode)
+{
+    const struct stopped *replica = argument;
+    const char *suffix = strrchr(name, '.');
+    struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP hex;
+    hf_strbuf_init(&text);
+    hf_strbuf_init(&hex);
+    if (S_ISDIR(mode) || strstr(name, "/."))
+        return !strchr(name, '/') && name[0] != '.';
+    if (!json_object_get(replica->files, name) && (!suffix || strcmp(suffix, ".conf") != 0))
+        return false;
+    int r = hf_copy_data_read(replica->request, path, &text);
+    encode(&text, &hex);
+    if (r < 0 || !hf_strbuf_ok(&hex) ||
+        json_object_set_new(replica->local, name, json_string(hex.data)) < 0)
+        (void)json_object_del(replica->files, name);
+    return false;
+}
+
+bool hf_postgresql_config_fetch(const struct hf_driver_request *request)
+{
+    struct hf_connection primary = {.reserved = true};
+    struct hf_error error;
+    json_auto_t *files = NULL, *local = json_object();
+    if (request->copy.role != HF_COPY_FOLLOWS || request->copy.leads || request->copy.detach)
+        return false;
+    if (hf_postgresql_primary_session(request, "", &primary))
+        (void)hf_postgresql_ask_json(&primary, hf_postgresql_files_sql,
+                                     hf_monotonic_ms() + CHECK_MS, &files);
+    hf_connection_close(&primary);
+    if (!files || !disinherit(&request->copy, json_object_get(files, "postgresql.auto.conf")))
+        return false;
+    hf_postgresql_walk(&request->engine, read_local, &(struct stopped){request, files, local});
+    json_auto_t *old = outdated(local, files);
+    return json_object_size(old) && write_all(request, old, files, &error) == 0;
 }

@@ -117,6 +117,42 @@ static int claim_empty(const struct claims *claims, const char *path, struct hf_
     return -ENOTEMPTY;
 }
 
+/* Fails if the directory would not be empty after the claimed paths are removed. */
+static int check_claimable(const struct claims *claims, const char *path, struct hf_error *error)
+{
+    const struct hf_driver_engine *engine = &claims->request->engine;
+    char real[PATH_MAX];
+    if (!path[0] || hf_path_within(engine->data, path) ||
+        json_object_get(claims->paths, hf_ship_path("%s/.", path).text))
+        return 0;
+    int r = hf_postgresql_make_directory(claims->request, path, error);
+    json_auto_t *names = r == 0 && hf_theirs_realpath(engine->user, path, real)
+                             ? hf_ship_names(engine->user, path)
+                             : NULL;
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        struct hf_ship_path entry =
+            hf_ship_path("%s/%s", real, json_string_value(json_array_get(names, n)));
+        if (!json_object_get(claims->paths, entry.text)) {
+            hf_error_set(error, "cannot rebuild the replica: %s is in the way; move or delete it",
+                         entry.text);
+            return -ENOTEMPTY;
+        }
+    }
+    return r;
+}
+
+static int check_destinations(const struct claims *claims, json_t *tablespaces, const char *wal,
+                              struct hf_error *error)
+{
+    if (!hf_postgresql_data_version(claims->request))
+        return 0;
+    int r = check_claimable(claims, wal, error);
+    for (void *at = json_object_iter(tablespaces); at && r == 0;
+         at = json_object_iter_next(tablespaces, at))
+        r = check_claimable(claims, json_string_value(json_object_iter_value(at)), error);
+    return r;
+}
+
 int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *tablespaces,
                                const char *wal, struct hf_error *error)
 {
@@ -145,7 +181,8 @@ int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *
                                    claim_tablespace, &claims);
     if (own_wal.text[0] && !hf_path_within(engine->data, own_wal.text))
         (void)json_object_set_new(paths, hf_ship_path("%s/.", own_wal.text).text, json_true());
-    if (save(&claims, error) < 0 || hf_copy_data_begin(request, &user, error) < 0)
+    if (check_destinations(&claims, tablespaces, wal, error) < 0 || save(&claims, error) < 0 ||
+        hf_copy_data_begin(request, &user, error) < 0)
         return -EIO;
     (void)hf_theirs_do(engine->user, remove_claimed, paths);
     r = wal[0] ? claim_empty(&claims, wal, error) : 0;

@@ -16,8 +16,10 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/pace.h"
 
@@ -28,6 +30,7 @@
 #define SETTINGS_MS 10000u
 #define STUCK_MS 10000u
 #define STALLED_MS 30000u
+#define REFUSALS_MAX 8U /* one a second; the primary repairs a login sooner */
 
 enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
 
@@ -73,6 +76,9 @@ struct follow {
      * what it had got. */
     uint64_t receiver, began, got;
     uint64_t verdict;
+    uint64_t login_ms; /* next check that a new session is possible */
+    unsigned refusals; /* consecutive failures of that check */
+    char lock_out[HF_DRIVER_TEXT_MAX];
     char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
 };
 
@@ -245,6 +251,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         find_out(f);
     else if (answered && !f->verdict && !copies->streams)
         (void)hf_source_slot(&f->source, false);
+    else if (!copies->streams)
+        hf_source_request_sender(&f->source);
     bool locked_out = copies->streams && f->source.refuses;
     hf_cut(f->of_source, sizeof(f->of_source), "%s%s", locked_out ? HF_COPY_LOCKED_OUT : "",
            locked_out || !copies->streams ? f->source.text : "");
@@ -321,6 +329,51 @@ static void tend(struct follow *f)
             request, &f->main, request->copy.leads && !f->reply.copies.source_serves, 0, &f->reply);
 }
 
+/* An election and a promotion need new sessions, so the open one proves nothing. */
+static void check_login(struct follow *f, uint64_t now_ms)
+{
+    struct hf_connection fresh = {0};
+    char unreadable[HF_DRIVER_TEXT_MAX];
+    if (now_ms < f->login_ms)
+        return;
+    const char *refusal = hf_postgresql_own_session(f->request, &fresh, now_ms + ASK_MS)
+                              ? NULL
+                              : hf_postgresql_refusal(&fresh);
+    f->refusals = refusal ? f->refusals + 1 : 0;
+    f->login_ms = now_ms + (refusal ? TELL_MS : HF_COPY_LOGIN_MS);
+    f->lock_out[0] = '\0';
+    if (refusal && f->refusals >= REFUSALS_MAX)
+        hf_cut(f->lock_out, sizeof(f->lock_out), HF_LOCKED_OUT_TEXT "%s", refusal);
+    hf_connection_close(&fresh);
+    hf_postgresql_check_readable(f->request, unreadable); /* for a rejoin just after a promotion */
+}
+
+/* A server on a full disk may accept no session. */
+static void repair_full_disk(struct follow *f, uint64_t now_ms)
+{
+    hf_postgresql_free_wal(f->request);
+    f->moved_ms = f->moved_ms ? f->moved_ms : now_ms;
+    if (now_ms < f->moved_ms + STUCK_MS || f->reply.copies.replay_paused ||
+        f->reply.copies.readers_block || !hf_postgresql_is_full_of_wal(f->request))
+        return;
+    hf_cut(f->source.text, sizeof(f->source.text), HF_FULL_OF_WAL_TEXT);
+    uint64_t said = confirm_log_gone(f);
+    if (f->source.serves)
+        conclude(f, said, f->source.text);
+    hf_source_close(&f->source);
+}
+
+static void maintain(struct follow *f, uint64_t now_ms)
+{
+    if (f->main.pg)
+        tend(f);
+    check_login(f, now_ms);
+    if (f->lock_out[0])
+        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->lock_out);
+    if (!f->main.pg || !f->reply.copies.streams)
+        repair_full_disk(f, now_ms);
+}
+
 void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
                           void *user)
 {
@@ -329,6 +382,8 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
     hf_connection_init(&f.main);
+    f.login_ms = hf_monotonic_ms() + STILL_MS;
+    hf_postgresql_free_wal(request);
     if (request->copy.replicated) {
         if (!hf_postgresql_retarget(request, &f.reply, send, user))
             return;
@@ -356,9 +411,10 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             f.verdict != (f.reply.copies.said & ~HF_SAID_NO_REPLAY) ||
             rested_ms != f.reply.copies.rested_ms ||
             (switchover && applied != f.reply.copies.applied)) {
-            if (f.main.pg && !f.verdict && !switchover)
-                tend(&f);
-            f.reply.copies.said = f.verdict | (is_stalled(&f) ? HF_SAID_NO_REPLAY : 0);
+            if (!f.verdict && !switchover)
+                maintain(&f, now_ms);
+            f.reply.copies.said =
+                f.verdict | (is_stalled(&f) || f.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }

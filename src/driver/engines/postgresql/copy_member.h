@@ -118,7 +118,9 @@ void hf_postgresql_unmark_rewind(const struct hf_driver_request *request);
 /* Saves the WAL between fork and end, earlier WAL that is not archived, and the configuration. */
 void hf_postgresql_save_files(const struct hf_driver_request *request, uint64_t fork, uint64_t end,
                               uint64_t segment_bytes);
-/* Puts the last two back, after a rewind or a full copy. */
+/* Moves the server logs out of the data directory, and for a rewind what pg_rewind cannot write. */
+void hf_postgresql_set_aside(const struct hf_driver_request *request, bool for_rewind);
+/* Puts back everything but the discarded WAL, after a rewind or a full copy. */
 void hf_postgresql_restore_files(const struct hf_driver_request *request);
 
 /* ---- copy_directories.c ---- */

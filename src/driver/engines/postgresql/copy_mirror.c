@@ -20,7 +20,7 @@
 
 const char hf_postgresql_slots_sql[] =
     "SELECT coalesce(json_object_agg(slot_name, json_build_object('type', slot_type, 'lsn', "
-    "restart_lsn - '0/0')), '{}') "
+    "CASE WHEN wal_status <> 'lost' THEN restart_lsn - '0/0' END)), '{}') "
     "FROM pg_replication_slots s WHERE NOT temporary AND slot_name !~ '^" HF_COPY_PREFIX
     "' AND " HF_SLOT_CARRIES_SQL;
 
@@ -43,14 +43,17 @@ bool hf_postgresql_is_slot_name(const char *name)
     return !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")];
 }
 
-/* position: 0 if the slot reserves no WAL. */
+/* position: 0 if the slot reserves no WAL. Advancing to the same position keeps
+ * idle_replication_slot_timeout from invalidating the slot. */
 static bool mirror_physical(struct hf_connection *own, const char *name, uint64_t position)
 {
     struct hf_ship_path lsn = hf_ship_path("least('%X/%X', pg_last_wal_replay_lsn())",
                                            (unsigned)(position >> 32), (unsigned)position);
     const char *reserves = position ? "true" : "false";
-    (void)on_slot(own, name, "pg_drop_replication_slot(slot_name)",
-                  hf_ship_path("NOT active AND (restart_lsn IS NULL) = %s", reserves).text);
+    (void)on_slot(
+        own, name, "pg_drop_replication_slot(slot_name)",
+        hf_ship_path("NOT active AND (wal_status = 'lost' OR (restart_lsn IS NULL) = %s)", reserves)
+            .text);
     if (!on_slot(own, name, "1", "true"))
         (void)hf_postgresql_own_ask(
             own,
@@ -59,7 +62,7 @@ static bool mirror_physical(struct hf_connection *own, const char *name, uint64_
             hf_monotonic_ms() + ASK_MS);
     (void)on_slot(
         own, name, hf_ship_path("pg_replication_slot_advance(slot_name, %s)", lsn.text).text,
-        hf_ship_path("NOT active AND slot_type = 'physical' AND restart_lsn < %s", lsn.text).text);
+        hf_ship_path("NOT active AND slot_type = 'physical' AND restart_lsn <= %s", lsn.text).text);
     return on_slot(
         own, name, "1",
         hf_ship_path("slot_type = 'physical' AND coalesce(restart_lsn, '0/0') <= %s", lsn.text)
@@ -159,7 +162,8 @@ void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
     struct hf_ship_path statement = hf_ship_path(
         "SELECT CASE WHEN slot_name IS NULL THEN CASE WHEN lsn > '0/0' THEN "
         "pg_create_physical_replication_slot(name, true)::text END WHEN active THEN '' "
-        "WHEN lsn = '0/0' OR restart_lsn IS NULL OR coalesce(xmin, catalog_xmin) IS NOT NULL THEN "
+        "WHEN lsn = '0/0' OR restart_lsn IS NULL OR wal_status = 'lost' OR "
+        "coalesce(xmin, catalog_xmin) IS NOT NULL THEN "
         "pg_drop_replication_slot(name)::text "
         "WHEN restart_lsn < least(lsn, pg_last_wal_replay_lsn()) THEN "
         "pg_replication_slot_advance(name, lsn)::text END "

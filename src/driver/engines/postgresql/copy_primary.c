@@ -17,8 +17,10 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
@@ -64,7 +66,7 @@ struct lead {
     uint64_t reloaded_ms, site_ms, access_ms;
     bool was_in_force, superseded;
     bool changed; /* this stream has given the server another set to wait for */
-    char raised[HF_DRIVER_TEXT_MAX];
+    char raised[HF_DRIVER_TEXT_MAX], unreadable[HF_DRIVER_TEXT_MAX];
     struct proof proof;
 };
 
@@ -150,8 +152,13 @@ static bool connect_to(struct lead *lead)
     lead->changed = changed;
     /* Commits may be waiting for this, and have every connection: a session may be none. */
     bool reloads = !changed || hf_postgresql_signal(lead->request, SIGHUP);
-    if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
+    if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS)) {
+        const char *refusal = hf_postgresql_refusal(&lead->main);
+        if (refusal)
+            hf_cut(lead->reply.text, sizeof(lead->reply.text),
+                   "Holdfast cannot log in to the primary to manage its replicas: %s", refusal);
         return false;
+    }
     lead->reloaded_ms = 0;
     hf_postgresql_limits_tell(&lead->main, lead->raised, sizeof(lead->raised));
     return lead->main.pg && (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
@@ -447,11 +454,14 @@ static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
 static void maintain_access(struct lead *lead, uint64_t now_ms)
 {
     struct hf_error error;
-    bool all_stream = true;
-    for (unsigned k = 1; k < lead->request->copy.count; k++)
+    bool all_stream = !lead->request->copy.site[0] || lead->reply.copies.of[HF_SITE_INDEX].streams;
+    for (unsigned k = lead->request->copy.replicated; k < lead->request->copy.count; k++)
         all_stream &= k == lead->request->copy.self || lead->reply.copies.of[k].streams;
     if (all_stream && now_ms < lead->access_ms)
         return;
+    if (!all_stream)
+        hf_postgresql_grant_requests(&lead->main, lead->request->copy.awaited && !can_commit(lead));
+    hf_postgresql_check_readable(lead->request, lead->unreadable);
     if (hf_postgresql_maintain_access(lead->request, &lead->main, &error) == 0)
         lead->access_ms = now_ms + ACCESS_MS;
     else
@@ -479,14 +489,15 @@ static uint64_t one_round(struct lead *lead, bool all)
         said &= ~HF_SAID_NEAR(k);
     if (said & HF_SAID_IN_FORCE && !lead->proof.position && can_commit(lead))
         prove(lead, now_ms + 40);
-    if (all && lead->main.pg && copy->replicated)
+    if (all && lead->main.pg)
         maintain_access(lead, now_ms);
     if (all && lead->main.pg)
         hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0],
                                  find_spared(lead, now_ms), &lead->reply);
     hf_postgresql_audit(lead->request, &lead->main, &lead->audit, &lead->reply.copies);
     if (!lead->reply.text[0])
-        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->raised);
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s",
+               lead->unreadable[0] ? lead->unreadable : lead->raised);
     return said | ask_site(lead, now_ms);
 }
 

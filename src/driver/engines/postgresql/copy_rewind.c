@@ -10,9 +10,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "driver/disk/stamp.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/wal.h"
+
+#define AGAIN_MS 1000U
 
 struct rewind {
     const struct hf_driver_request *request;
@@ -79,7 +84,30 @@ static int finish_recovery(const struct rewind *r)
     if (!fits || !hf_server_add(&single, "--wal_keep_size=1TB") ||
         !hf_server_add(&single, "template1"))
         return refuse(r->error, "the server command line is too long");
-    return hf_copy_run_task(request, &single, &task, r->send, r->user, r->error);
+    int result = hf_copy_run_task(request, &single, &task, r->send, r->user, r->error);
+    if (result < 0 && hf_postgresql_config_fetch(request))
+        result = hf_copy_run_task(request, &single, &task, r->send, r->user, r->error);
+    return result;
+}
+
+/* pg_rewind changes nothing before it has connected. These are libpq's untranslated words. */
+static bool was_refused(const struct hf_error *error)
+{
+    return strstr(error->text, "connection to server at ") && !strstr(error->text, "pg_hba.conf");
+}
+
+static bool is_source_readable(const struct rewind *r, struct hf_source *source)
+{
+    struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
+    while (source->connection.pg) {
+        if (hf_source_is_readable(source))
+            return true;
+        hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "%s", source->text);
+        if (r->send(r->user, &reply) < 0)
+            break;
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return false;
 }
 
 static int run_pg_rewind(const struct rewind *r)
@@ -88,20 +116,25 @@ static int run_pg_rewind(const struct rewind *r)
         .doing = "rewinding", .verb = "rewind", .progress = hf_postgresql_progress};
     const struct hf_driver_request *request = r->request;
     struct hf_server_command command = {0};
-    char conninfo[HF_CONNINFO_MAX];
-    if (hf_postgresql_conninfo(request, request->copy.source, conninfo, r->error) < 0)
+    char conninfo[HF_SESSION_CONNINFO_MAX];
+    if (hf_postgresql_session_conninfo(request, conninfo, r->error) < 0)
         return -EINVAL;
     (void)hf_server_add(
         &command, "%s",
         hf_postgresql_program(&request->engine, hf_postgresql_data_version(request), "pg_rewind")
             .path);
-    (void)hf_server_add(&command, "--source-server=%s dbname=postgres " HF_TRANSFER_OPTIONS,
-                        conninfo);
+    (void)hf_server_add(&command, "--source-server=%s " HF_TRANSFER_OPTIONS, conninfo);
     (void)hf_server_add(&command, "--target-pgdata=%s", request->engine.data);
     (void)hf_server_add(&command, "--no-ensure-shutdown");
     (void)hf_server_add(&command, "--no-sync"); /* the server syncs before it recovers */
     (void)hf_server_add(&command, "--progress");
-    return hf_copy_run_task(request, &command, &task, r->send, r->user, r->error);
+    hf_postgresql_set_aside(request, true);
+    for (uint64_t until_ms = hf_monotonic_ms() + request->deadline_ms / 4;;) {
+        int result = hf_copy_run_task(request, &command, &task, r->send, r->user, r->error);
+        if (result != -EIO || !was_refused(r->error) || hf_monotonic_ms() >= until_ms)
+            return result;
+        hf_postgresql_request_session(request);
+    }
 }
 
 static bool list_segment(void *segments, const char *name)
@@ -165,8 +198,9 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
         return refuse(error, hf_ship_path("pg_rewind would delete %s", kept.text).text);
     if (!logs_hint_bits(engine))
         return refuse(error, "the server ran without data checksums and wal_log_hints");
-    if (hf_copy_tell(send, user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
-        !hf_source_tablespaces(source, tablespaces))
+    if (!is_source_readable(&r, source) ||
+        hf_copy_tell(send, user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
+        !hf_source_tablespaces(source, tablespaces, NULL))
         return -EAGAIN;
     if (prepare_tablespaces(&r, tablespaces) < 0 || hf_postgresql_mark_rewind(request, error) < 0 ||
         finish_recovery(&r) < 0 || run_pg_rewind(&r) < 0 ||

@@ -5,17 +5,22 @@
  *     DATA.rewind/discarded/   WAL that the last rewind undid, for pg_waldump
  *     DATA.rewind/unarchived/  WAL from before the fork that the archive still needs
  *     DATA.rewind/settings/    the member's own configuration files
+ *     DATA.rewind/aside/       server logs, links and read-only files; `\` stands for `/` in a name
+ *     DATA.rewind/log/         copies of the server logs, if the data directory is a mount point
  *
  * Only the marker is essential. A file that cannot be saved does not prevent the rewind.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define MARKER "incomplete"
@@ -140,6 +145,62 @@ static int save(void *argument)
     return 0;
 }
 
+static struct hf_ship_path translate(const char *name, char from, char to)
+{
+    struct hf_ship_path result = hf_ship_path("%s", name);
+    for (char *c = strchr(result.text, from); c; c = strchr(c, from))
+        *c = to;
+    return result;
+}
+
+struct aside {
+    const struct hf_driver_engine *engine;
+    struct hf_postgresql_collected log;
+    bool for_rewind;
+};
+
+static bool is_log(const struct aside *aside, const char *path, const char *name)
+{
+    return strcmp(name, "log") == 0 || strcmp(name, "pg_log") == 0 ||
+           (aside->log.path[0] && hf_path_within(path, aside->log.path));
+}
+
+/* What cannot be moved is made writable or deleted, because pg_rewind replaces it anyway. */
+static bool move_aside(void *argument, const char *path, const char *name, mode_t mode)
+{
+    const struct aside *aside = argument;
+    const struct hf_driver_engine *engine = aside->engine;
+    struct hf_ship_path directory = beside(engine, "aside");
+    bool log = is_log(aside, path, name);
+    if (strstr(name, "holdfast") || strcmp(name, "base") == 0 || strcmp(name, "global") == 0)
+        return false;
+    if (!log && (!aside->for_rewind || S_ISDIR(mode) ||
+                 (S_ISREG(mode) && hf_theirs_access(engine->user, path, W_OK) == 0)))
+        return true;
+    (void)mkdir(directory.text, 0700);
+    if (rename(path,
+               hf_ship_path("%s/\\%s", directory.text, translate(name, '/', '\\').text).text) == 0)
+        return false;
+    if (S_ISDIR(mode) && errno != ENOTEMPTY) {
+        (void)hf_ship_remove(beside(engine, "log").text);
+        (void)copy_all(engine->user, path, beside(engine, "log").text);
+    } else if (!S_ISREG(mode) || chmod(path, mode | S_IWUSR) < 0) {
+        (void)unlink(path);
+    }
+    return false;
+}
+
+static bool move_back(void *argument, const char *name)
+{
+    const struct hf_driver_engine *engine = &((const struct saving *)argument)->request->engine;
+    struct hf_ship_path path = hf_ship_path("%s%s", engine->data, translate(name, '\\', '/').text);
+    if (name[0] == '\\' && name[1]) {
+        (void)hf_ship_remove(path.text);
+        (void)rename(beside(engine, hf_ship_path("aside/%s", name).text).text, path.text);
+    }
+    return true;
+}
+
 static bool restore_setting(void *argument, const char *name)
 {
     const struct hf_driver_request *request = ((const struct saving *)argument)->request;
@@ -157,6 +218,7 @@ static int restore(void *argument)
     struct hf_ship_path settings = beside(engine, "settings"), wal = beside(engine, "unarchived");
     (void)hf_postgresql_each_entry(engine->user, settings.text, restore_setting, argument);
     (void)hf_ship_remove(settings.text);
+    (void)hf_postgresql_each_entry(engine->user, beside(engine, "aside").text, move_back, argument);
     if (copy_all(engine->user, wal.text,
                  hf_ship_path("%s/" HF_POSTGRESQL_SPOOL, engine->data).text))
         (void)hf_ship_remove(wal.text);
@@ -169,6 +231,16 @@ void hf_postgresql_save_files(const struct hf_driver_request *request, uint64_t 
     if (make_home(request))
         (void)hf_theirs_do(request->engine.user, save,
                            &(struct saving){request, fork, end, segment_bytes});
+}
+
+void hf_postgresql_set_aside(const struct hf_driver_request *request, bool for_rewind)
+{
+    struct aside aside = {.engine = &request->engine, .for_rewind = for_rewind};
+    hf_postgresql_find_collected(&request->engine, &aside.log);
+    /* After a failed rewind, the logs in the data directory are the primary's. */
+    bool original = for_rewind || !hf_postgresql_has_file(&request->engine, "backup_label");
+    if (original && hf_postgresql_data_version(request) && make_home(request))
+        hf_postgresql_walk(&request->engine, move_aside, &aside);
 }
 
 void hf_postgresql_restore_files(const struct hf_driver_request *request)

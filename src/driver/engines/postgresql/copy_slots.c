@@ -2,8 +2,8 @@
  * copy_slots.c - a slot keeps log for a copy, and must never fill the disk for one that is dead.
  *
  * On a primary, only Holdfast's own slots are touched. One that keeps too much is dropped; its copy
- * finds that the log is gone when it is back, and is made anew. Failure modes: no answer - the next
- * look.
+ * finds that the log is gone when it is back, and is made anew. An invalidated slot is dropped too,
+ * so that its replica can create it again. Failure modes: no answer - the next look.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +18,8 @@
 #define ASK_MS 200u
 
 static const char question[] =
-    "SELECT concat_ws(' ', slot_name, active::int, greatest(0, CASE WHEN pg_is_in_recovery() THEN "
+    "SELECT concat_ws(' ', slot_name, active::int, (wal_status = 'lost' IS TRUE)::int, "
+    "greatest(0, CASE WHEN pg_is_in_recovery() THEN "
     "pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - restart_lsn)) FROM "
     "pg_replication_slots WHERE (slot_type = 'physical' AND slot_name ~ '^" HF_COPY_PREFIX
     "(site$|[0-9]+_)') OR (pg_is_in_recovery() AND NOT active)";
@@ -74,15 +75,12 @@ void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_conne
 }
 
 /* pg_rewind reads back to the last checkpoint that the next primary also has. The primary's own
- * slot therefore moves to a checkpoint only when the synchronous replicas have received it. A slot
- * that max_slot_wal_keep_size has invalidated is dropped, so that its member can create it again.
- */
+ * slot therefore moves to a checkpoint only when the synchronous replicas have received it. */
 static void advance_own_slot(const struct hf_driver_copy *copy, struct hf_connection *own)
 {
     uint64_t until_ms = hf_monotonic_ms() + 10 * ASK_MS;
     struct hf_ship_path statement = hf_ship_path(
-        "SELECT CASE WHEN wal_status = 'lost' THEN pg_drop_replication_slot(slot_name)::text "
-        "WHEN slot_name = '%s' AND restart_lsn < redo_lsn AND (SELECT count(*) FROM "
+        "SELECT CASE WHEN slot_name = '%s' AND restart_lsn < redo_lsn AND (SELECT count(*) FROM "
         "pg_stat_get_wal_senders() WHERE sync_priority > 0 AND flush_lsn > checkpoint_lsn) >= %d "
         "THEN pg_replication_slot_advance(slot_name, redo_lsn)::text END "
         "FROM pg_get_replication_slots(), pg_control_checkpoint() "
@@ -106,12 +104,13 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
     connection->rows = NULL;
     for (char *rest = answer == HF_ANSWER_YES && rows.length ? rows.data : NULL; rest;) {
         uint64_t kept;
-        int active;
-        if (sscanf(strsep(&rest, "\n"), "%63[a-z0-9_] %d %" SCNu64, name, &active, &kept) != 3)
+        int active, lost;
+        if (sscanf(strsep(&rest, "\n"), "%63[a-z0-9_] %d %d %" SCNu64, name, &active, &lost,
+                   &kept) != 4)
             continue;
         unsigned k = whose(&request->copy, name, site_follows);
         /* A slot that a former primary had for an application holds WAL that nobody will fetch. */
-        bool wanted = k < HF_MEMBERS_MAX || !is_ours(name);
+        bool wanted = (k < HF_MEMBERS_MAX && !lost) || !is_ours(name);
         bool reserve = request->copy.replicated && is_ours(name) &&
                        (!request->copy.leads || k == request->copy.self);
         if (k < HF_MEMBERS_MAX && !reserve)

@@ -214,19 +214,29 @@ bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_st
 
 /* A replication login can list tablespaces only by starting a base backup: its second result has
  * them. The checkpoint is not wasted, because it shortens that of the real backup. */
-bool hf_source_tablespaces(struct hf_source *source, json_t *locations)
+bool hf_source_tablespaces(struct hf_source *source, json_t *locations, json_t *sizes)
 {
     PGconn *pg = source->connection.pg;
     uint64_t until_ms = hf_monotonic_ms() + UINT64_C(10) * source->request->deadline_ms;
-    bool ok = PQsendQuery(pg, PQserverVersion(pg) >= 150000 ? "BASE_BACKUP (CHECKPOINT 'fast')"
-                                                            : "BASE_BACKUP FAST");
+    char command[64];
+    if (PQserverVersion(pg) >= 150000)
+        hf_cut(command, sizeof(command), "BASE_BACKUP (CHECKPOINT 'fast', PROGRESS %d)",
+               sizes != NULL);
+    else
+        hf_cut(command, sizeof(command), "BASE_BACKUP FAST%s", sizes ? " PROGRESS" : "");
+    bool ok = PQsendQuery(pg, command);
     for (int n = 0; ok && n < 2; n++) {
         PGresult *result = next_result(pg, until_ms);
         ok = PQresultStatus(result) == PGRES_TUPLES_OK;
-        for (int row = 0; ok && n == 1 && row < PQntuples(result); row++)
+        for (int row = 0; ok && n == 1 && row < PQntuples(result); row++) {
+            if (sizes)
+                (void)json_object_set_new(
+                    sizes, PQgetvalue(result, row, 0),
+                    json_integer(1024 * strtoll(PQgetvalue(result, row, 2), NULL, 10)));
             if (PQgetvalue(result, row, 1)[0] == '/')
                 (void)json_object_set_new(locations, PQgetvalue(result, row, 0),
                                           json_string_nocheck(PQgetvalue(result, row, 1)));
+        }
         PQclear(result);
     }
     const char *why = PQerrorMessage(pg)[0] ? PQerrorMessage(pg) : "timed out";

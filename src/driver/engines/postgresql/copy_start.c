@@ -2,11 +2,11 @@
  * copy_start.c - what has to be before a member of a family is started.
  *
  * A copy: its data is there, or is taken for one, or is made by pg_basebackup behind a new slot.
- * Nothing is removed before the source has answered. A primary: it is whole; and after a cold start
- * the other site has said that it was not promoted, for however long that takes.
- * Failure modes: WAL that the primary lacks -> HF_SAID_FORKED or HF_SAID_UNMANAGED; data that is
- * nobody's to remove -> HF_SAID_FOREIGN; the other site serves -> HF_SAID_OTHER_SITE; a source that
- * does not answer, or refuses -> it waits, and says why.
+ * Nothing is removed before the source has answered, can read its files and would fit. A primary:
+ * it is whole; and after a cold start the other site has said that it was not promoted, for however
+ * long that takes. Failure modes: WAL that the primary lacks -> HF_SAID_FORKED or
+ * HF_SAID_UNMANAGED; data that is nobody's to remove -> HF_SAID_FOREIGN; the other site serves ->
+ * HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it waits, and says why.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -16,8 +16,11 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/disk/stamp.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/places.h"
@@ -50,12 +53,15 @@ static bool wait_for(struct start *start, const char *address, const char *what,
     while (start->send(start->user, &reply) >= 0) {
         hf_source_init(&start->source, start->request, address);
         if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
+            (slot != NEW_SLOT || hf_source_is_readable(&start->source)) &&
             (slot == NO_SLOT || hf_source_slot(&start->source, slot == NEW_SLOT)))
             return true;
         hf_source_close(&start->source);
         reply.finding = HF_FINDING_START_BLOCKED;
         hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for %s: %s", what, start->source.text);
-        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+        uint64_t again_ms = hf_monotonic_ms() + AGAIN_MS;
+        hf_source_request_sender(&start->source);
+        hf_process_sleep(again_ms);
     }
     return fail(start, 0, "the start was cancelled");
 }
@@ -84,7 +90,8 @@ static int back_up(struct start *start, int version, json_t *tablespaces, const 
     (void)hf_server_add(
         &command, "%s",
         hf_postgresql_program(&request->engine, (unsigned)version, "pg_basebackup").path);
-    (void)hf_server_add(&command, "--dbname=%s " HF_TRANSFER_OPTIONS, conninfo);
+    (void)hf_server_add(&command, "--dbname=%s application_name=holdfast " HF_TRANSFER_OPTIONS,
+                        conninfo);
     (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
     (void)hf_server_add(&command, "--wal-method=fetch");
     (void)hf_server_add(&command, "--checkpoint=fast");
@@ -151,6 +158,20 @@ static struct hf_ship_path wal_directory(struct start *start)
     return hf_ship_path("%s", primary->value);
 }
 
+static bool can_replace(struct start *start, int version, const json_t *tablespaces, json_t *sizes)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_program program =
+        hf_postgresql_program(&request->engine, (unsigned)version, "pg_basebackup");
+    if (hf_theirs_access(request->engine.user, program.path, X_OK) < 0) {
+        hf_error_set(&start->error, "cannot build the replica: %s is not installed", program.path);
+        return false;
+    }
+    return !hf_postgresql_data_version(request) ||
+           (hf_postgresql_can_erase(request, &start->error) &&
+            hf_postgresql_copy_fits(request, tablespaces, sizes, &start->error));
+}
+
 static bool make(struct start *start, enum hf_copy_found found)
 {
     const struct hf_driver_request *request = start->request;
@@ -160,14 +181,18 @@ static bool make(struct start *start, enum hf_copy_found found)
     if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
         return false;
     int version = PQserverVersion(start->source.connection.pg) / 10000;
-    json_auto_t *tablespaces = json_object();
+    json_auto_t *tablespaces = json_object(), *sizes = json_object();
     struct hf_ship_path wal = wal_directory(start);
-    if (!hf_source_tablespaces(&start->source, tablespaces))
+    if (!hf_source_tablespaces(&start->source, tablespaces, sizes))
         return fail(start, 0, start->source.text);
     if ((found == HF_FOUND_OTHER || hf_postgresql_is_rewinding(request)) &&
         request->copy.data != HF_DATA_DISCARD && is_other_database(start))
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory contains a replica of a different database");
+    if (!can_replace(start, version, tablespaces, sizes))
+        return fail(start, 0, start->error.text);
+    hf_postgresql_make_space_to_erase(&request->engine);
+    hf_postgresql_set_aside(request, false);
     int r = request->copy.replicated
                 ? hf_postgresql_clear_member(request, tablespaces, wal.text, &start->error)
                 : hf_postgresql_clear_data(request, &user, &start->error);
@@ -195,6 +220,7 @@ static bool rejoin(struct start *start)
     if (!is_on_its_disk(start))
         return false;
     while (connect_to_same_database(start)) {
+        hf_postgresql_free_wal(start->request);
         int r = hf_postgresql_rewind(&start->source, start->send, start->user, &start->error);
         hf_source_close(&start->source);
         if (r == 0 && hf_postgresql_is_rewinding(start->request))
@@ -259,6 +285,26 @@ static bool is_remnant(const struct hf_driver_engine *engine)
            hf_postgresql_has_file(engine, HF_RECEIVED_FILE);
 }
 
+/* Only a directory that is marked as a replica is rebuilt without an administrator. */
+static bool ensure_space(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    hf_postgresql_free_wal(request);
+    if (request->copy.detach || !hf_postgresql_has_no_space(&request->engine) ||
+        !hf_postgresql_is_full_of_wal(request))
+        return true;
+    if (!connect_to_same_database(start))
+        return false;
+    int r = hf_postgresql_compare(&start->source, &start->error);
+    if (r == -ERANGE)
+        return fail(start, hf_unmanaged_verdict(request, &start->error), start->error.text);
+    bool marked = hf_postgresql_has_file(&request->engine, HF_COPY_NOTE) &&
+                  hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL);
+    if (r == 0 && marked && start->source.serves)
+        return fail(start, HF_SAID_LOG_GONE, HF_FULL_OF_WAL_TEXT);
+    return fail(start, 0, HF_FULL_OF_WAL_TEXT "; free some space, or run `holdfast recopy`");
+}
+
 static bool prepare_copy(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
@@ -271,6 +317,8 @@ static bool prepare_copy(struct start *start)
     if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) &&
         !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
         found = HF_FOUND_OWN; /* it has taken writes since */
+    if ((found == HF_FOUND_COPY || request->copy.data == HF_DATA_ADOPT) && !ensure_space(start))
+        return false;
     if (found == HF_FOUND_COPY)
         return true;
     if (request->copy.data == HF_DATA_ADOPT && database &&

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/ship/ship.h"
 
@@ -44,18 +45,17 @@ static enum hf_answer connect_to(const struct hf_driver_request *request, struct
     if (sync->primary.state >= HF_CONNECTION_IDLE)
         return HF_ANSWER_YES;
     if (sync->primary.state == HF_CONNECTION_CLOSED) {
-        char conninfo[HF_CONNINFO_MAX];
+        char conninfo[HF_SESSION_CONNINFO_MAX];
         struct hf_error error;
         hf_connection_init(&sync->primary);
-        if (hf_postgresql_conninfo(request, request->copy.source, conninfo, &error) < 0) {
+        if (hf_postgresql_session_conninfo(request, conninfo, &error) < 0) {
             hf_cut(sync->primary.text, sizeof(sync->primary.text), "%s", error.text);
             return HF_ANSWER_ERROR;
         }
-        hf_cut(sync->conninfo, sizeof(sync->conninfo),
-               "%s dbname=postgres options='-csearch_path=pg_catalog -cjit=off' "
-               "application_name=" HF_SYNC_APPLICATION,
+        hf_cut(sync->conninfo, sizeof(sync->conninfo), "%s application_name=" HF_SYNC_APPLICATION,
                conninfo);
         sync->primary.conninfo = sync->conninfo;
+        sync->primary.reserved = true;
     }
     if (hf_process_find_user(request->engine.user, &user) < 0 || hf_process_borrow(&user) < 0)
         return HF_ANSWER_ERROR;

@@ -237,6 +237,7 @@ static int connect_as_user(const struct hf_driver_request *request, uint64_t unt
     if (hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
         hf_process_find_user(engine->user, &user) < 0 || hf_process_borrow(&user) < 0)
         return -EPERM;
+    connection->reserved = true;
     enum hf_answer answer =
         hf_connection_open(connection, directory, engine->port, engine->user, until_ms);
     hf_process_give_back();

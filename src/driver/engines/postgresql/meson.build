@@ -1,9 +1,11 @@
 pq = dependency('libpq')
 engine_dependencies += pq
 driver_sources += files(
+  'access.c',
   'connection.c',
   'control.c',
   'copy_access.c',
+  'copy_admission.c',
   'copy_adopt.c',
   'copy_attach.c',
   'copy_audit.c',
@@ -19,6 +21,7 @@ driver_sources += files(
   'copy_observer.c',
   'copy_primary.c',
   'copy_promote.c',
+  'copy_readable.c',
   'copy_received.c',
   'copy_replay.c',
   'copy_rewind.c',
@@ -27,6 +30,7 @@ driver_sources += files(
   'copy_settings.c',
   'copy_slots.c',
   'copy_source.c',
+  'copy_space.c',
   'copy_start.c',
   'copy_sync.c',
   'copy_tablespaces.c',

@@ -70,7 +70,7 @@ static const char facts_question[] =
     "coalesce(sourcefile LIKE '%/" HF_SETTINGS_FILE "', false))::int, "
     "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int, "
     "(SELECT count(*) FROM pg_stat_replication r WHERE state <> 'backup' AND "
-    "application_name NOT IN ('holdfast', 'pg_basebackup') AND NOT EXISTS "
+    "application_name NOT IN ('holdfast', 'holdfast-sync', 'pg_basebackup') AND NOT EXISTS "
     "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid)), "
     "(SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid) WHERE "
     "r.state = 'backup' AND a.query ~ '^$|[[:<:]]WAL[[:>:]]'), "
@@ -152,6 +152,7 @@ static bool connect_to(struct pace *pace)
                       strerror(-r));
         return false;
     }
+    pace->connection.reserved = true;
     enum hf_answer answer = hf_connection_open(&pace->connection, directory, engine->port,
                                                engine->user, pace->until_ms);
     hf_process_give_back();

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/probe.h"
@@ -84,6 +85,12 @@ static enum hf_answer open_one(void *of, const struct hf_driver_request *request
 {
     char directory[HF_DRIVER_PATH_MAX];
     (void)hf_server_directory(request->instance, directory, sizeof(directory));
+    struct hf_connection *connection = of;
+    enum hf_answer answer =
+        hf_connection_open(of, directory, request->engine.port, request->engine.user, until_ms);
+    if (answer != HF_ANSWER_ERROR || !connection->unauthenticated || connection->read_only ||
+        !hf_postgresql_admit_self(request))
+        return answer;
     return hf_connection_open(of, directory, request->engine.port, request->engine.user, until_ms);
 }
 
@@ -115,6 +122,8 @@ static void restrain(void *of, const char *database)
 static enum hf_driver_status judge(const void *of)
 {
     const char *sqlstate = ((const struct hf_connection *)of)->sqlstate;
+    if (((const struct hf_connection *)of)->unauthenticated)
+        return HF_DRV_OK; /* a request for a password has no SQLSTATE */
     if (!sqlstate[0] || strncmp(sqlstate, "57P", 3) == 0)
         return HF_DRV_NO_ANSWER;
     /* A new session reports a full disk with this untranslated internal error. */

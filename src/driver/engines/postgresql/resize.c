@@ -92,6 +92,7 @@ static bool connect_to(struct resize *resize)
     if (r < 0)
         return fail(resize, HF_DRV_FAILED, "cannot switch to user %s: %s", engine->user,
                     strerror(-r));
+    resize->connection.reserved = true;
     enum hf_answer answer = hf_connection_open(&resize->connection, directory, engine->port,
                                                engine->user, resize->until_ms);
     hf_process_give_back();

@@ -37,6 +37,7 @@ struct control {
     struct hf_postgresql_collected collected; /* as it was before */
     struct hf_postgresql_control before;
     bool known;
+    bool fetched;       /* it has the primary's configuration files, on trial */
     bool promote;       /* it begins as a copy */
     uint64_t signal_ms; /* when to promote by signal */
     struct hf_wal wal;  /* of a standby: what it has to replay */
@@ -286,10 +287,26 @@ static void note_replayed(struct hf_server_start *start)
                  hf_postgresql_ask_control(&start->request->engine, &now) == 0 &&
                  now.redo >= before->redo;
     hf_postgresql_relink_tablespaces(start->request);
+    if (control->fetched)
+        hf_postgresql_config_keep(start->request);
     start->reply.log_known = known;
     start->reply.log_bytes = known && before->crashed ? now.redo - before->redo : 0;
     if (start->request->copy.role == HF_COPY_PRIMARY)
         tell_copies(start, known && before->crashed && !control->promote ? now.redo : 0);
+}
+
+static bool try_primarys_files(struct hf_server_start *start)
+{
+    struct control *control = start->own;
+    if (control->fetched || !hf_postgresql_config_fetch(start->request)) {
+        hf_postgresql_config_undo(start->request);
+        start->reply.copies.said = HF_SAID_NO_REPLAY;
+        return false;
+    }
+    control->fetched = true;
+    (void)snprintf(start->note, sizeof(start->note),
+                   "fetched the primary's configuration files after a failed start");
+    return true;
 }
 
 static bool mend(struct hf_server_start *start)
@@ -304,10 +321,8 @@ static bool mend(struct hf_server_start *start)
         return true;
     if (start->request->copy.role != HF_COPY_FOLLOWS && !control->promote)
         return false;
-    if (!hf_postgresql_limits_raise(&start->request->engine, &start->command, &control->raised)) {
-        start->reply.copies.said = HF_SAID_NO_REPLAY;
-        return false;
-    }
+    if (!hf_postgresql_limits_raise(&start->request->engine, &start->command, &control->raised))
+        return try_primarys_files(start);
     (void)snprintf(start->note, sizeof(start->note), "settings raised to match the primary: %s",
                    control->raised.text);
     return true;

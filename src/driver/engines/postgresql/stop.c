@@ -38,6 +38,7 @@ static enum hf_answer ask_checkpoint(const struct hf_driver_engine *engine, cons
 {
     struct hf_connection connection;
     hf_connection_init(&connection);
+    connection.reserved = true;
     enum hf_answer answer =
         hf_connection_open(&connection, directory, engine->port, engine->user, until_ms);
     if (answer == HF_ANSWER_YES)

@@ -1,5 +1,6 @@
 #include "driver/engines/server/copy.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -356,6 +357,18 @@ static int begin(const struct hf_driver_request *request, const struct hf_server
     return hf_command_begin(&how, ret);
 }
 
+/* Once a transfer has reported an amount, a program that is idle for long has lost its source. */
+static bool is_starved(pid_t pid, const struct output *out, uint32_t limit_ms, uint64_t *busy_ms,
+                       uint64_t *ran_us)
+{
+    struct hf_process_work work = {0};
+    hf_server_process_look(pid, &work);
+    if (!isdigit((unsigned char)out->far[0]) || work.in_kernel || work.ran_us != *ran_us)
+        *busy_ms = hf_monotonic_ms();
+    *ran_us = work.ran_us;
+    return hf_monotonic_ms() > (*busy_ms > out->news_ms ? *busy_ms : out->news_ms) + limit_ms;
+}
+
 int hf_copy_run_task(const struct hf_driver_request *request,
                      const struct hf_server_command *command, const struct hf_copy_task *task,
                      hf_driver_reply_fn send, void *user, struct hf_error *error)
@@ -363,7 +376,7 @@ int hf_copy_run_task(const struct hf_driver_request *request,
     struct output out = {
         .progress = task->progress, .news_ms = hf_monotonic_ms(), .far = "starting"};
     struct hf_child child = {0};
-    uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
+    uint64_t told_ms = 0, busy_ms = 0, ran_us = 0, patience_ms = 10ull * request->deadline_ms;
     int ends[2] = {-1, -1};
     int r = pipe2(ends, O_CLOEXEC) < 0
                 ? -errno
@@ -371,7 +384,8 @@ int hf_copy_run_task(const struct hf_driver_request *request,
     (void)close(ends[1]);
     while (r == 0 && listen_to(ends[0], &out)) {
         uint64_t now_ms = hf_monotonic_ms();
-        if (now_ms > out.news_ms + patience_ms)
+        if (now_ms > out.news_ms + patience_ms ||
+            is_starved(child.pid, &out, request->deadline_ms, &busy_ms, &ran_us))
             r = -ETIMEDOUT;
         else if (now_ms >= told_ms + TELL_MS)
             r = hf_copy_tell(send, user, "%s: %s", task->doing, out.far), told_ms = now_ms;
@@ -382,7 +396,7 @@ int hf_copy_run_task(const struct hf_driver_request *request,
     (void)hf_child_stop(&child);
     if (r != 0)
         hf_error_set(error, "cannot %s: %s", task->verb,
-                     out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));
+                     out.said[0] && r != -ETIMEDOUT ? out.said : strerror(r < 0 ? -r : EIO));
     return r > 0 ? -EIO : r;
 }
 

@@ -97,7 +97,7 @@ static int cancel(void *unused, const struct hf_driver_reply *reply)
     return reply->more ? keep_last(unused, reply) - 1 : 0;
 }
 
-static uint64_t survey(unsigned m)
+static inline uint64_t survey(unsigned m)
 {
     members[m].copy.data = HF_DATA_SURVEY;
     hf_postgresql_start(&members[m], cancel, NULL);
@@ -166,7 +166,7 @@ static void expect_sum(unsigned m, uint64_t sum)
 }
 
 /* Starts a commit, and returns when it waits for a replica. */
-static PGconn *blocked_commit(unsigned m, const char *statement)
+static inline PGconn *blocked_commit(unsigned m, const char *statement)
 {
     PGconn *client = PQconnectdb(hf_ship_path("host=%s user=postgres", members[m].address).text);
     assert_true(PQsendQuery(client, statement));

@@ -41,17 +41,17 @@ static void configuration_carries_over(void **unused)
 
     run((const char *const[]){"install", "-d", "-o", SERVER_USER,
                               hf_ship_path("%s/conf.d", primary.engine.data).text, NULL});
-    server_write(&primary, "conf.d/more.conf", "# Latin-1: \xe4\nlock_timeout = 9s\n");
+    server_write(&primary, "conf.d/more.conf", "# Latin-1: \xe4\ndeadlock_timeout = 9s\n");
     server_write(&primary, "postgresql.conf",
                  "wal_level = logical\ninclude_dir 'conf.d'\nshared_buffers = 20MB\n");
     sql(&primary, "ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.9'");
     sql(&primary, "ALTER SYSTEM SET work_mem = '7MB'");
-    UNTIL(shows("work_mem", "7MB") && shows("lock_timeout", "9s"));
+    UNTIL(shows("work_mem", "7MB") && shows("deadlock_timeout", "9s"));
     assert_false(shows("primary_conninfo", "host=127.0.0.9"));
     assert_true(server_has(&replica, "postgresql.conf.before-sync"));
     UNTIL(strstr(next()->not_replicated, "shared_buffers"));
     server_remove(&primary, "conf.d/more.conf");
-    UNTIL(shows("lock_timeout", "0"));
+    UNTIL(shows("deadlock_timeout", "1s"));
 
     sql(&primary, "ALTER SYSTEM SET shared_preload_libraries = absent");
     UNTIL(strstr(next()->sync_error, "absent"));
