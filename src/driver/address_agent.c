@@ -2,7 +2,8 @@
  * address_agent.c - a virtual IP address that an OCF agent moves.
  *
  * Up calls `start`, then adds the address to this node unless the agent did. Keep calls `monitor`,
- * and `start` again if that fails. Down calls `stop` and removes the address.
+ * and `start` again if that fails or the other nodes cannot reach the address. Down calls `stop`
+ * and removes the address.
  *
  * The agent runs in a cgroup of its own, so a process that it leaves running survives restarts of
  * the engine and of the daemon. The cgroup also records that this node has called `start`.
@@ -62,7 +63,7 @@ static bool call(const struct run *run, const char *action, uint64_t until_ms,
                    run->spec->settings);
     if (hf_ocf_agent_init(&agent, &resource, &error) == 0) {
         struct hf_child child;
-        /* Agents skip checks in a monitor without an interval, which they take for a probe. */
+        /* A monitor without an interval is a probe, in which agents check other things. */
         uint32_t interval_ms = strcmp(action, "monitor") == 0 ? run->request->interval_ms : 0;
         int code = hf_ocf_begin(&agent, action, interval_ms, until_ms, &child);
         if (code >= 0)
@@ -135,7 +136,11 @@ static void keep(const struct run *run)
     struct hf_driver_reply monitored = {0};
     if (!if_allowed(run, make_cgroup))
         return;
-    bool lost = !call(run, "monitor", short_deadline(run), &monitored);
+    bool lost = strcmp(run->request->addresses.unreachable, run->spec->ip) == 0;
+    if (lost)
+        hf_reply_fail(&monitored, HF_DRV_FAILED, 0, "the other nodes could not reach it");
+    else
+        lost = !call(run, "monitor", short_deadline(run), &monitored);
     if (lost && !(if_allowed(run, make_cgroup) && call(run, "start", run->until_ms, run->reply)))
         return;
     if (if_allowed(run, restore_address) && lost) {

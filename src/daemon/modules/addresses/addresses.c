@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "daemon/module/system.h"
+#include "daemon/modules/addresses/reach.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/routes/routes.h"
@@ -25,7 +26,10 @@
 #include "driver/network/guard.h"
 #include "driver/network/news.h"
 
-#define MONITOR_S 10u /* for an address that an agent moves */
+#define MONITOR_S 10u     /* for an address that an agent moves */
+#define AGENT_PROBE_S 60u /* some agents check their route only in a probe */
+#define REROUTE_S 20u     /* for the other nodes to notice a repaired route */
+#define REROUTES_MAX 2u   /* successful starts; each can interrupt clients that still get through */
 #define RETRY_S 3u
 #define CHECKS_MAX 3u     /* concurrent checks; leaves spare workers for starts */
 #define REPEAT_S 32u      /* announcements repeat after 1, 2, 4 ... s, up to this */
@@ -52,6 +56,9 @@ struct address {
     unsigned restored_s, restores; /* last restore, and restores in a row */
     unsigned next_s;               /* earliest next check */
     unsigned probe_s;              /* next duplicate address detection */
+    unsigned agent_probe_s;        /* next probe by the agent */
+    bool probing, rerouting;       /* what the last check asked of the agent */
+    unsigned reroute_s, reroutes;  /* next start for an unreachable address, and starts so far */
     char ip[HF_ADDRESS_MAX];       /* the address that the last check reported on */
     char why[HF_DRIVER_TEXT_MAX];  /* why it might be unreachable, or "" */
 };
@@ -59,6 +66,7 @@ struct address {
 struct addresses {
     struct hf_host *host;
     struct hf_address_news *monitor;
+    struct hf_reach reach;
     unsigned seconds, checks, turn;
     uint16_t end; /* instance_end at the last core step */
     struct address of[HF_INSTANCES_MAX];
@@ -67,6 +75,24 @@ struct addresses {
 static const struct hf_state *state_of(const struct addresses *addresses)
 {
     return hf_core_state(addresses->host->core);
+}
+
+/* Replaces the agent's usual monitor with a probe or a start when one is due. */
+static void choose_agent_action(struct addresses *addresses, uint16_t i,
+                                struct hf_driver_request *request)
+{
+    struct address *address = &addresses->of[i];
+    const char *lost = hf_reach_lost(addresses->host, i);
+    address->probing = addresses->seconds >= address->agent_probe_s;
+    address->rerouting =
+        lost && address->reroutes < REROUTES_MAX && addresses->seconds >= address->reroute_s;
+    if (address->probing)
+        request->interval_ms = 0;
+    if (!lost)
+        address->reroutes = 0;
+    else if (address->rerouting)
+        (void)snprintf(request->addresses.unreachable, sizeof(request->addresses.unreachable), "%s",
+                       lost);
 }
 
 static void start_check(struct addresses *addresses, uint16_t i)
@@ -84,6 +110,8 @@ static void start_check(struct addresses *addresses, uint16_t i)
     hf_host_request(addresses->host, &action, &request);
     request.op = HF_OP_ADDRESS_KEEP;
     request.again = address->again;
+    if (request.addresses.agent_count)
+        choose_agent_action(addresses, i, &request);
     address->checking = true;
     address->due = address->again = false;
     addresses->checks++;
@@ -142,6 +170,7 @@ static void on_decided(struct hf_host *host)
                                     .reader = reader,
                                     .announced_s = reader || elected ? addresses->seconds : 0,
                                     .due = here,
+                                    .agent_probe_s = addresses->seconds + FIRST_PROBE_S,
                                     .checking = address->checking,
                                     .probe_s = addresses->seconds + FIRST_PROBE_S};
     }
@@ -179,6 +208,7 @@ static void on_tick(struct hf_host *host)
 {
     struct addresses *addresses = HF_STATE(host, addresses);
     bool retry = ++addresses->seconds % RETRY_S == 0;
+    hf_reach_tick(&addresses->reach, host);
     for (uint16_t i = 0; i < addresses->end; i++) {
         struct address *address = &addresses->of[i];
         unsigned since = addresses->seconds - address->announced_s;
@@ -215,8 +245,13 @@ static void record_success(struct addresses *addresses, uint16_t i,
     const struct hf_instance_spec *spec = &state_of(addresses)->spec.instances[i];
     struct address *address = &addresses->of[i];
     address->interface = reply->address_keep.interface;
-    if (reply->address_keep.put_back)
+    address->reroutes += address->rerouting;
+    if (address->probing)
+        address->agent_probe_s = addresses->seconds + AGENT_PROBE_S;
+    if (reply->address_keep.put_back) {
+        address->reroute_s = addresses->seconds + REROUTE_S;
         record_restore(addresses, i);
+    }
     if (!reply->text[0])
         return;
     address->announced_s = addresses->seconds;
@@ -245,6 +280,11 @@ static void update_problem(struct addresses *addresses, uint16_t i,
     address->removed = reply->status == HF_DRV_OK && address->restores > RESTORES_MAX &&
                        addresses->seconds - address->restored_s < CALM_S;
     const char *why = problem_of(address, reply);
+    const char *lost = hf_reach_lost(addresses->host, i);
+    if (!why[0] && lost && address->reroutes >= REROUTES_MAX) {
+        why = "the other nodes get no answer to ping from it, although its agent reports success";
+        (void)snprintf(address->ip, sizeof(address->ip), "%s", lost);
+    }
     if (strcmp(address->why, why) == 0)
         return;
     (void)snprintf(address->why, sizeof(address->why), "%s", why);
@@ -283,6 +323,7 @@ static void on_report(struct hf_host *host, json_t *report)
                                                 address->used, "removed", address->removed));
     }
     (void)json_object_set_new(report, "addresses", all);
+    hf_reach_report(&addresses->reach, report);
 }
 
 static int on_open(struct hf_host *host)
@@ -294,6 +335,7 @@ static int on_open(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct addresses *addresses = HF_STATE(host, addresses);
+    hf_reach_close(&addresses->reach);
     hf_address_news_free(addresses->monitor);
 }
 

@@ -1,1 +1,1 @@
-module_sources += files('addresses.c')
+module_sources += files('addresses.c', 'reach.c')
