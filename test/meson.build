@@ -113,6 +113,7 @@ unit_tests = {
   'driver/disk/test_driver_trial': [pr],
   'driver/disk/test_force_keys': [driver],
   'driver/disk/test_layers': [driver],
+  'driver/disk/test_lvm_layout': [driver],
   'driver/disk/test_one_disk': [control],
   'driver/disk/test_pr_nvme': [pr],
   'driver/engines/mariadb/test_driver_mariadb': [driver],

@@ -165,7 +165,7 @@ static uint64_t inspect_disk(const struct hf_driver_request *request, const char
 static void inspect_keys(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     struct hf_driver_found *found = &reply->inspect;
-    uint64_t first = 0;
+    uint64_t newest = 0;
     struct hf_members members;
     found->incomplete =
         !hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT, &members, NULL);
@@ -173,19 +173,21 @@ static void inspect_keys(const struct hf_driver_request *request, struct hf_driv
         (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members,
                                  NULL);
     found->key_on_all_disks = true;
+    uint64_t keys[HF_LUNS_MAX];
+    bool held[HF_LUNS_MAX];
     for (uint32_t i = 0; i < members.count; i++) {
-        bool held;
-        uint64_t key = inspect_disk(request, members.list[i].lun, &held, reply);
-        if (!key && members.list[i].pooled)
-            continue; /* added while no daemon ran; the key watch reserves it */
-        if (!first)
-            first = key;
-        if (!held || key != first)
-            found->key_on_all_disks = false;
-        if (hf_key_generation(key) > found->key_generation)
-            found->key_generation = hf_key_generation(key);
+        keys[i] = inspect_disk(request, members.list[i].lun, &held[i], reply);
+        if (!newest || hf_key_generation(keys[i]) > hf_key_generation(newest))
+            newest = keys[i];
     }
-    found->key_on_all_disks &= first != 0;
+    for (uint32_t i = 0; i < members.count; i++) {
+        /* The key watch reserves a LUN that was added, or that returned, while no daemon ran. */
+        bool joins =
+            keys[i] ? members.list[i].optional && keys[i] != newest : members.list[i].pooled;
+        found->key_on_all_disks &= joins || (held[i] && keys[i] == newest);
+    }
+    found->key_generation = hf_key_generation(newest);
+    found->key_on_all_disks &= newest != 0;
 }
 
 void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

@@ -419,7 +419,8 @@ const struct hf_check hf_checks_storage[] = {
      "Give the witness its own LUN, and upgrade all nodes.", .disk = disk_whole},
     {"storage.layers", "Every possible owner can activate the LVM, LUKS and NFS volumes",
      "An instance cannot start on a node that lacks a tool, a key or a part of the volume group.",
-     "Correct the problem on the listed node. See docs/how-to/storage-layouts.md.",
+     "Correct the problem on the listed node. For RAID volumes and other layouts, see "
+     "docs/how-to/storage-layouts.md.",
      .disk = hf_rule_layers},
     {"storage.shared",
      "Every disk has a hardware ID (WWID), and Holdfast activates every logical volume",

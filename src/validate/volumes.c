@@ -117,6 +117,7 @@ static void check_node(struct hf_run *run, const struct hf_instance_spec *instan
     const json_t *volume = hf_fact_volume(facts, disk->device);
     const json_t *problems = hf_fact(volume, "problems");
     const char *node = hf_node_name(run, n);
+    const char *warning = json_string_value(json_array_get(hf_fact(volume, "warnings"), 0));
     for (size_t k = 0; k < json_array_size(problems); k++) {
         const char *text = json_string_value(json_array_get(problems, k));
         hf_saw(run, HF_RESULT_FAIL, node, "%s of %s: %s", disk->device, instance->name,
@@ -129,6 +130,8 @@ static void check_node(struct hf_run *run, const struct hf_instance_spec *instan
     else if (!problems)
         hf_saw(run, HF_RESULT_NOT_RUN, node, "%s of %s was not checked on this node", disk->device,
                instance->name);
+    else if (warning)
+        hf_saw(run, HF_RESULT_WARNING, node, "%s of %s: %s", disk->device, instance->name, warning);
     else if (!json_array_size(problems))
         hf_saw(run, HF_RESULT_PASS, node, "%s of %s uses: %s", disk->device, instance->name,
                hf_fact_text(volume, "layers"));

@@ -138,14 +138,16 @@ static json_t *end_of_online(const struct hf_control_follow *follow, const struc
     return NULL;
 }
 
-static json_t *end_of_offline(const struct hf_control_follow *follow, const struct hf_state *state)
+static json_t *end_of_offline(const struct hf_control_follow *follow,
+                              const struct hf_status_input *input)
 {
+    const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[follow->instance];
     if (hf_phase_of(now) != HF_OFFLINE || now->wanted)
         return NULL;
     char text[HF_ERROR_TEXT_MAX];
     const char *name = state->spec.instances[follow->instance].name;
-    uint8_t reserved = hf_reserved_for(state, follow->instance);
+    uint8_t reserved = hf_reservation_node(input, follow->instance);
     if (reserved != HF_NODE_NONE)
         (void)snprintf(text, sizeof(text),
                        "%s is offline; its disk stays reserved for %s and can be mounted or "
@@ -273,7 +275,7 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
         return hf_stale_annotate(state, follow->instance, follow->generation,
                                  end_of_online(follow, state));
     if (follow->verb == HF_CONTROL_OFFLINE)
-        return end_of_offline(follow, state);
+        return end_of_offline(follow, input);
     if (follow->verb == HF_CONTROL_DRAIN)
         return end_of_drain(follow, input);
     if (follow->verb == HF_CONTROL_RESUME)

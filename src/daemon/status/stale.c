@@ -1,6 +1,12 @@
 /* stale.c - warnings and answers about older data, and about storage that can expose it. */
 #include "daemon/status/stale.h"
 
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/json.h"
+#include "base/volume.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -53,10 +59,66 @@ static void warn_volume(const struct hf_status_input *input, json_t *list, uint1
     }
 }
 
+static void add_degraded(const struct hf_state *state, json_t *list, uint16_t i, uint8_t node,
+                         const char *group, const char *word)
+{
+    const char *name = state->spec.instances[i].name;
+    const char *problem = "lacks a physical volume";
+    char hint[HF_ERROR_TEXT_MAX] = "Restore the LUN; Holdfast then reserves and resynchronizes it. "
+                                   "To replace it, see docs/how-to/storage-layouts.md.";
+    if (strcmp(word, "rebuilding") == 0) {
+        problem = "has a RAID leg or physical volume that is not synchronized";
+        (void)snprintf(hint, sizeof(hint),
+                       "Check the progress with `lvs -a %s` on the owner. Replace a removed leg "
+                       "with `lvconvert --repair`.",
+                       group);
+    } else if (strcmp(word, "unproven") == 0 && state->instances[i].owner == HF_NODE_NONE) {
+        problem = "lacks a RAID leg that might have newer data, so the instance cannot start there";
+        (void)snprintf(hint, sizeof(hint),
+                       "Restore the LUN. Or, to lose any commits that only it has, unmap it and "
+                       "run `holdfast offline %s`, then `vgreduce --removemissing --force %s` on "
+                       "the node that it names, then `holdfast online %s`.",
+                       name, group, name);
+    }
+    json_t *warning = hf_warning(list, HF_WARNING_VOLUME_DEGRADED, "%s: volume group %s on %s %s",
+                                 name, group, hf_name_node(&state->spec, node), problem);
+    hf_warning_hint(warning, hint);
+    (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, i));
+}
+
+/* One warning for the instance: what prevents a start, or else the owner's view if it has one. */
+static void warn_degraded(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_spec *instance = &state->spec.instances[i];
+    struct hf_volume_name name;
+    const char *chosen = NULL;
+    uint8_t node = HF_NODE_NONE;
+    for (uint8_t n = 0; n < state->node_end; n++) {
+        const json_t *all = json_object_get(hf_status_notes_of(input, n), "degraded_volumes");
+        if (!json_object_size(all) || !state->nodes[n].up ||
+            !(hf_spec_possible(&state->spec, instance) >> n & 1))
+            continue;
+        for (unsigned d = 0; d < instance->disk_count; d++) {
+            const char *word = hf_json_text(all, instance->disks[d].device);
+            uint8_t owner = state->instances[i].owner;
+            bool preferred = owner == HF_NODE_NONE ? strcmp(word, "unproven") == 0 : n == owner;
+            if (word[0] && (!chosen || preferred) &&
+                hf_volume_parse(instance->disks[d].device, &name)) {
+                chosen = word;
+                node = n;
+            }
+        }
+    }
+    if (chosen)
+        add_degraded(state, list, i, node, name.group, chosen);
+}
+
 void hf_warn_stale(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     warn_older(input, list, i);
     warn_volume(input, list, i);
+    warn_degraded(input, list, i);
 }
 
 json_t *hf_stale_annotate(const struct hf_state *state, uint16_t i, uint32_t before, json_t *answer)
@@ -73,4 +135,26 @@ json_t *hf_stale_annotate(const struct hf_state *state, uint16_t i, uint32_t bef
             json_sprintf("%s; warning: %s " STARTED_OLDER, text, state->spec.instances[i].name));
     }
     return answer;
+}
+
+/* The last owner is not the holder if its start failed before it had reserved the disks. */
+uint8_t hf_reservation_node(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[i];
+    uint8_t holder = hf_reserved_for(state, i);
+    if (holder == HF_NODE_NONE)
+        return HF_NODE_NONE;
+    for (uint8_t n = 0; n < state->node_end; n++) {
+        const json_t *seen =
+            json_object_get(json_object_get(hf_status_notes_of(input, n), "holders"),
+                            state->spec.instances[i].name);
+        if (!seen || !state->nodes[n].up || hf_json_int(seen, "generation") != now->generation)
+            continue;
+        json_int_t id = hf_json_int(seen, "id");
+        holder = id > 0 && id <= state->node_end ? (uint8_t)(id - 1) : HF_NODE_NONE;
+        if (hf_json_bool(seen, "read"))
+            break;
+    }
+    return holder;
 }

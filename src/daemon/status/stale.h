@@ -12,4 +12,7 @@ void hf_warn_stale(const struct hf_status_input *input, json_t *list, uint16_t i
 json_t *hf_stale_annotate(const struct hf_state *state, uint16_t i, uint32_t before,
                           json_t *answer);
 
+/* The node whose reservation is on the disks of an offline instance, or HF_NODE_NONE. */
+uint8_t hf_reservation_node(const struct hf_status_input *input, uint16_t i);
+
 #endif

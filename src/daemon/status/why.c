@@ -8,6 +8,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/said.h"
+#include "daemon/status/stale.h"
 #include "daemon/status/status.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
@@ -370,10 +371,11 @@ static json_t *because_json(const struct hf_state *state, uint16_t i)
 }
 
 /* Where a person can work on the disk of what is offline, and how it can be elsewhere. */
-static void add_reserved(const struct hf_state *state, uint16_t i, char *hint, size_t room)
+static void add_reserved(const struct hf_status_input *input, uint16_t i, char *hint, size_t room)
 {
+    const struct hf_state *state = input->state;
     const char *device = state->spec.instances[i].disks[0].device;
-    uint8_t node = hf_reserved_for(state, i);
+    uint8_t node = hf_reservation_node(input, i);
     size_t used = strlen(hint);
     if (node == HF_NODE_NONE)
         return;
@@ -393,8 +395,9 @@ static void add_reserved(const struct hf_state *state, uint16_t i, char *hint, s
             used ? ". " : "", name, device, device, device);
 }
 
-static json_t *hint_json(const struct hf_state *state, uint16_t i)
+static json_t *hint_json(const struct hf_status_input *input, uint16_t i)
 {
+    const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[hf_group_server(state, i)];
     char hint[HF_ERROR_TEXT_MAX] = "";
     if (now->phase == HF_ONLINE)
@@ -407,7 +410,7 @@ static json_t *hint_json(const struct hf_state *state, uint16_t i)
     }
     (void)hf_hint_text(&reason, &state->spec, i, hint, sizeof(hint));
     if (!now->wanted)
-        add_reserved(state, i, hint, sizeof(hint));
+        add_reserved(input, i, hint, sizeof(hint));
     return hint[0] ? hf_control_text(hint) : json_null();
 }
 
@@ -444,7 +447,7 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
         "fenced", fenced_json(state, instance), "detail",
         hf_control_text(now->detail[0] ? now->detail : NULL), "nodes",
         current ? candidates_json(input, instance) : json_array(), "retry_ms",
-        (json_int_t)now->retry_ms, "hint", hint_json(state, now->wanted ? instance : named));
+        (json_int_t)now->retry_ms, "hint", hint_json(input, now->wanted ? instance : named));
     if (json && size)
         (void)json_object_update(json, size);
     json_decref(size);

@@ -40,6 +40,10 @@ static bool read_all(const struct hf_driver_request *request, enum hf_lookup loo
         reply->status = HF_DRV_IO;
         return true;
     }
+    if (members.redundancy == HF_REDUNDANCY_UNPROVEN) {
+        hf_reply_fail(reply, HF_DRV_IO, ENOENT, "a RAID leg that might have newer data is missing");
+        return true;
+    }
     for (uint32_t m = 0; m < members.count; m++) {
         int error = read_first(members.list[m].lun);
         if (error && error != EBADE) { /* a reservation that refuses it is an answer */

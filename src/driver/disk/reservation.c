@@ -382,6 +382,41 @@ bool hf_reservation_add(const struct hf_driver_request *request, const struct hf
     return taken;
 }
 
+/* *ret is 0 without a reservation. Returns false if the LUN does not answer. */
+static bool read_holder(const struct hf_member *member, uint64_t *ret)
+{
+    struct hf_reservation_state state = {0};
+    int fd = -1;
+    bool done = hf_disk_open(member->lun, &fd) == 0 && hf_pr_read(fd, &state) == 0;
+    if (fd >= 0)
+        (void)close(fd);
+    *ret = state.type ? state.holder : 0;
+    return done;
+}
+
+bool hf_reservation_is_held(const struct hf_driver_request *request, const struct hf_member *member)
+{
+    uint64_t key = 0;
+    return read_holder(member, &key) && key == key_of(request);
+}
+
+bool hf_reservation_holder(const struct hf_driver_request *request, uint16_t *ret_node)
+{
+    struct hf_members members;
+    uint64_t newest = 0;
+    bool answered = false;
+    (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members, NULL);
+    for (uint32_t m = 0; m < members.count; m++) {
+        uint64_t key = 0;
+        answered |= hf_disk_is_seen(members.list[m].lun) && read_holder(&members.list[m], &key);
+        if (hf_key_cluster(key) == request->cluster_tag &&
+            hf_key_generation(key) > hf_key_generation(newest))
+            newest = key;
+    }
+    *ret_node = hf_key_node(newest);
+    return answered;
+}
+
 bool hf_reservation_extend(const struct hf_driver_request *request, const struct hf_members *held,
                            struct hf_driver_reply *reply)
 {

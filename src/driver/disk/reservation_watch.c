@@ -11,6 +11,7 @@
  * is read past the cache in place of the keys, unless a heartbeat has just arrived there. Of
  * several paths one is enough; those that come back are registered from here (paths_keep.h).
  * A LUN that joins a volume group is reserved from here, and one that leaves is released.
+ * An optional LUN, such as a leg of a mirror, may fail or hang while the volumes stay complete.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,7 +35,10 @@
 #define SIGN_OF_LIFE_MS 500u
 #define SELDOM_SIGN_MS 2000u
 #define INTERVAL_MS_DEFAULT 250u
-#define RECHECK_MS 200u /* to learn whether a failing LUN has left its volume group */
+#define RECHECK_MS 200u  /* to learn whether a failing LUN has left its volume group */
+#define OPTIONAL_MS 100u /* to wait for an optional LUN */
+
+struct watch;
 
 struct watched {
     struct hf_member member;
@@ -45,6 +49,13 @@ struct watched {
     struct hf_paths_keeper paths;
     bool written; /* a disk without keys: that stands for this look; else */
     struct hf_direct read;
+    bool listed;     /* in the last list of members */
+    bool failed;     /* since it last had our reservation */
+    bool unreserved; /* joining, and it answered the last check */
+    bool pending;    /* the thread is checking it, and owns fd, confirmed, changes and result */
+    pthread_t thread;
+    const struct watch *watch;
+    int result;
 };
 
 struct watch {
@@ -55,7 +66,9 @@ struct watch {
     struct watched *disks; /* HF_LUNS_MAX; an empty member.lun marks a free entry */
     const struct hf_driver_request *request;
     struct hf_follower *follower;
-    bool may_join; /* limits attempts to one for each list from the follower */
+    bool may_join;     /* limits attempts to one for each list from the follower */
+    bool newly_failed; /* a LUN began to fail in the last check */
+    bool undecided;    /* no LUN confirmed the key in the last check, but one still can */
     enum hf_driver_status sent;
     uint64_t sent_ms;
     bool ever_sent;
@@ -116,20 +129,69 @@ static void give_up(struct watched *disk)
     disk->confirmed = false;
 }
 
+static void *check_now(void *argument)
+{
+    struct watched *disk = argument;
+    const struct watch *watch = disk->watch;
+    disk->result = watch->reserve ? look(disk, watch->ours) : read_block(disk, watch->block);
+    return NULL;
+}
+
+/* Returns whether disk->result is ready. An optional LUN that hangs must not silence the watch. */
+static bool check(struct watched *disk)
+{
+    uint64_t until_ms = hf_monotonic_ms() + (disk->pending ? 0 : OPTIONAL_MS);
+    struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
+    if (disk->pending ||
+        (disk->member.optional && hf_turns_thread(check_now, disk, &disk->thread) == 0))
+        disk->pending = pthread_clockjoin_np(disk->thread, NULL, CLOCK_MONOTONIC,
+                                             disk->member.optional ? &until : NULL) != 0;
+    else
+        (void)check_now(disk);
+    return !disk->pending;
+}
+
+static void note_failure(const struct watch *watch, struct watched *disk,
+                         struct hf_driver_reply *reply)
+{
+    dev_t number;
+    hf_reply_fail(reply, HF_DRV_IO, disk->result, "%s: %s", disk->member.lun,
+                  hf_disk_error_text(disk->result));
+    give_up(disk);
+    if ((watch->errors_count || disk->member.optional) &&
+        hf_disk_number(disk->member.lun, &number) == 0)
+        hf_paths_give_up(number);
+    disk->failed |= disk->member.optional;
+    disk->joining |= disk->failed && watch->reserve; /* it can return without our key */
+}
+
+static bool is_complete(const struct hf_driver_request *request)
+{
+    struct hf_members members;
+    return hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members,
+                              NULL);
+}
+
 /* A lost key outweighs an error of another disk. */
 static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
 {
-    bool holds = false, waits = false;
+    struct hf_driver_reply optional = {.more = true};
+    bool holds = false, waits = false, pending = false;
     *reply = (struct hf_driver_reply){.more = true};
+    watch->newly_failed = watch->undecided = false;
     for (uint32_t i = 0; i < watch->count; i++) {
         struct watched *disk = &watch->disks[i];
-        if (!disk->member.lun[0])
+        disk->unreserved = false;
+        if (!disk->member.lun[0] || !check(disk)) {
+            pending |= disk->pending;
             continue;
-        int r = watch->reserve ? look(disk, watch->ours) : read_block(disk, watch->block);
+        }
+        int r = disk->result;
         holds |= r == 0;
         disk->joining &= r != 0;
+        disk->failed &= r != 0;
         if (disk->joining && (r == HF_PR_CONFLICT || hf_disk_status(r) == HF_DRV_UNSUPPORTED)) {
-            waits = true;
+            waits = disk->unreserved = true;
             continue;
         }
         if (r == HF_PR_CONFLICT) {
@@ -137,15 +199,17 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
                           disk->member.lun);
             return;
         }
-        if (r < 0) {
-            hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->member.lun, hf_disk_error_text(r));
-            give_up(disk);
-        }
-        dev_t number;
-        if (r < 0 && watch->errors_count && hf_disk_number(disk->member.lun, &number) == 0)
-            hf_paths_give_up(number);
+        watch->newly_failed |= r < 0 && !disk->failed;
+        if (r < 0)
+            note_failure(watch, disk, disk->member.optional ? &optional : reply);
     }
-    if (waits && !holds && reply->status == HF_DRV_OK)
+    if (reply->status != HF_DRV_OK)
+        return;
+    if (!holds && pending)
+        watch->undecided = true;
+    else if (optional.status != HF_DRV_OK && (!holds || !is_complete(watch->request)))
+        *reply = optional;
+    else if (waits && !holds)
         hf_reply_fail(reply, HF_DRV_KEY_LOST, 0, "%s: this node's reservation key was removed",
                       hf_storage_source(&watch->request->disks[0]));
 }
@@ -179,14 +243,18 @@ static void add_member(struct watch *watch, const struct hf_member *member)
 {
     uint32_t at = watch->count;
     for (uint32_t i = 0; i < watch->count; i++) {
-        if (strcmp(watch->disks[i].member.lun, member->lun) == 0)
+        if (strcmp(watch->disks[i].member.lun, member->lun) == 0) {
+            watch->disks[i].member.optional = member->optional;
             return;
+        }
         at = watch->disks[i].member.lun[0] ? at : i;
     }
     if (at == HF_LUNS_MAX)
         return;
     watch->count += at == watch->count;
     watch->disks[at] = (struct watched){.member = *member,
+                                        .watch = watch,
+                                        .listed = true,
                                         .joining = member->pooled && watch->reserve,
                                         .fd = -1,
                                         .paths = {.answered = path_answered, .user = watch}};
@@ -197,10 +265,15 @@ static void set_members(struct watch *watch, const struct hf_members *members)
     for (uint32_t i = 0; i < watch->count; i++) {
         struct watched *disk = &watch->disks[i];
         bool used = false;
-        if (!disk->member.pooled || hf_members_have_lun(members, disk->member.lun))
+        disk->listed = hf_members_have_lun(members, disk->member.lun);
+        if (!disk->member.pooled || disk->listed)
             continue;
-        /* Whatever the list says, a LUN stays reserved while a mapping uses it. */
-        if (!disk->joining && hf_disk_in_use(disk->member.device, &used) == 0 && used)
+        disk->member.optional = true;
+        /* Whatever the list says, a LUN stays reserved while a mapping uses it, or while it might
+         * only be unreachable. */
+        if (disk->pending || (!disk->joining && !disk->failed &&
+                              (members->redundancy >= HF_REDUNDANCY_MISSING ||
+                               (hf_disk_in_use(disk->member.device, &used) == 0 && used))))
             continue;
         if (watch->reserve && !disk->joining)
             hf_reservation_remove(watch->request, &disk->member);
@@ -229,9 +302,12 @@ static bool follow_members(struct watch *watch, uint32_t wait_ms)
 static void reserve_joining(struct watch *watch)
 {
     for (uint32_t i = 0; i < watch->count && watch->may_join; i++) {
-        struct hf_driver_reply ignored = {0};
-        if (watch->disks[i].joining)
-            (void)hf_reservation_add(watch->request, &watch->disks[i].member, &ignored);
+        struct watched *disk = &watch->disks[i];
+        struct hf_driver_reply result = {0};
+        if (disk->unreserved && disk->listed)
+            (void)hf_reservation_add(watch->request, &disk->member, &result);
+        if (disk->failed && result.status == HF_DRV_NEWER)
+            disk->joining = false; /* taken over meanwhile: the next check reports the lost key */
     }
     watch->may_join = false;
 }
@@ -242,6 +318,8 @@ static bool begin_reads(struct watch *watch)
     bool any = false;
     for (uint32_t i = 0; i < watch->count && !watch->reserve; i++) {
         struct watched *disk = &watch->disks[i];
+        if (disk->member.optional || disk->pending)
+            continue;
         uint64_t written_ms =
             disk->member.pooled ? 0 : hf_board_arrived_ms(watch->slot, disk->member.disk);
         disk->written = written_ms && watch->looked_ms <= written_ms + HF_BOARD_FRESH_MS;
@@ -265,7 +343,7 @@ static uint64_t end_look(struct watch *watch, const struct hf_driver_reply *repl
     if (told && tell(watch, reply) != 0)
         return HF_TURNS_OVER;
     for (uint32_t i = 0; i < watch->count && watch->reserve && reply->status == HF_DRV_OK; i++)
-        if (watch->disks[i].confirmed)
+        if (!watch->disks[i].pending && watch->disks[i].confirmed)
             hf_paths_keep(&watch->disks[i].paths, watch->disks[i].fd, watch->ours);
     if (reply->status == HF_DRV_OK)
         reserve_joining(watch);
@@ -289,8 +367,12 @@ static uint64_t turn(void *argument)
             return hf_turns_next(watch->looked_ms, READ_MS);
     }
     look_at_all(watch, &reply);
-    if (reply.status == HF_DRV_IO && follow_members(watch, RECHECK_MS))
+    if ((reply.status == HF_DRV_IO || watch->newly_failed) && follow_members(watch, RECHECK_MS))
         look_at_all(watch, &reply);
+    if (watch->undecided) {
+        watch->next = BEGINS;
+        return hf_turns_next(watch->looked_ms, watch->interval_ms);
+    }
     bool same = watch->ever_sent && watch->sent == reply.status;
     bool due = sign_is_due(watch);
     if (!same || !due || reply.status != HF_DRV_OK)
@@ -332,6 +414,9 @@ void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_rep
     watch.user = user;
     hf_turns_take(turn, &watch, 0);
     hf_follower_stop(watch.follower);
+    for (uint32_t i = 0; i < watch.count; i++)
+        if (watch.disks[i].pending)
+            (void)pthread_join(watch.disks[i].thread, NULL);
     for (uint32_t i = 0; i < watch.count; i++)
         give_up(&watch.disks[i]);
     for (uint32_t i = 0; i < watch.count; i++)

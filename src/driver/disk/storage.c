@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/volume.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/kin.h"
 #include "driver/disk/layers/layer.h"
@@ -77,16 +76,21 @@ void hf_layer_locate(const char *device, struct hf_member *ret)
             (*layer)->locate(ret);
 }
 
-bool hf_layer_add_member(struct hf_members *members, const char *device, bool pooled)
+bool hf_layer_add_member(struct hf_members *members, const struct hf_member *added)
 {
-    struct hf_member member;
-    hf_layer_locate(device, &member);
-    member.pooled = pooled;
+    struct hf_member member = *added;
+    bool listed = false;
     for (uint32_t m = 0; m < members->count; m++) {
-        if (strcmp(members->list[m].device, device) == 0)
-            return true;
-        member.repeated |= strcmp(members->list[m].lun, member.lun) == 0;
+        struct hf_member *other = &members->list[m];
+        listed |= strcmp(other->device, member.device) == 0;
+        if (strcmp(other->lun, member.lun) != 0)
+            continue;
+        member.repeated = true;
+        member.optional &= other->optional;
+        other->optional = member.optional;
     }
+    if (listed)
+        return true;
     if (members->count == HF_LUNS_MAX)
         return false;
     members->list[members->count++] = member;
@@ -97,13 +101,13 @@ static bool add_members(const struct hf_driver_disk *disks, uint32_t d, enum hf_
                         struct hf_members *ret, struct hf_driver_reply *reply)
 {
     const struct hf_layer *pool = pool_of(&disks[d]);
-    const char *source = hf_storage_source(&disks[d]);
-    if (!pool)
-        return hf_storage_is_remote(&disks[d]) || hf_layer_add_member(ret, source, false);
-    for (uint32_t k = 0; k < d; k++)
-        if (hf_volume_same_group(hf_storage_source(&disks[k]), source) && pool_of(&disks[k]))
-            return true;
-    return pool->members(&disks[d], lookup, ret, reply);
+    struct hf_member member;
+    if (pool)
+        return pool->members(&disks[d], lookup, ret, reply);
+    if (hf_storage_is_remote(&disks[d]))
+        return true;
+    hf_layer_locate(hf_storage_source(&disks[d]), &member);
+    return hf_layer_add_member(ret, &member);
 }
 
 bool hf_storage_members(const struct hf_driver_disk *disks, uint32_t count, enum hf_lookup lookup,
@@ -114,6 +118,7 @@ bool hf_storage_members(const struct hf_driver_disk *disks, uint32_t count, enum
     reply = reply ? reply : &unused;
     ret->count = 0;
     ret->uncertain = false;
+    ret->redundancy = HF_REDUNDANCY_INTACT;
     for (uint32_t d = 0; d < count && d < HF_DRIVER_DISKS_MAX; d++) {
         uint32_t first = ret->count;
         complete &= add_members(disks, d, lookup, ret, reply);
@@ -145,9 +150,13 @@ bool hf_storage_is_seen(const struct hf_driver_disk *disk)
 {
     struct hf_members members;
     bool seen = hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL);
-    for (uint32_t m = 0; seen && m < members.count; m++)
-        seen = hf_disk_is_seen(members.list[m].lun);
-    return seen;
+    bool any = members.count == 0;
+    for (uint32_t m = 0; seen && m < members.count; m++) {
+        bool visible = hf_disk_is_seen(members.list[m].lun);
+        seen = visible || members.list[m].optional;
+        any |= visible;
+    }
+    return seen && any;
 }
 
 bool hf_storage_is_unmanaged(const struct hf_driver_disk *disk)

@@ -21,11 +21,22 @@ struct hf_member {
     char lun[HF_DRIVER_PATH_MAX]; /* the device to reserve */
     uint64_t start_bytes;         /* of device on lun */
     uint32_t disk;                /* index of the first disk in the request that uses it */
+    uint32_t position;            /* in its pool, counting missing members too */
+    bool optional;                /* the volumes stay complete if only this LUN is lost */
     bool pooled;                  /* belongs to a set that can change while the instance runs */
     bool repeated;                /* an earlier member has the same LUN */
 };
 
+/* The condition of volumes that are complete, from best to worst. */
+enum hf_redundancy {
+    HF_REDUNDANCY_INTACT,
+    HF_REDUNDANCY_REBUILDING, /* all members are visible, but not all are in use and synchronized */
+    HF_REDUNDANCY_MISSING,    /* a member is missing, and is not listed */
+    HF_REDUNDANCY_UNPROVEN,   /* that member might have newer data, so a start is refused */
+};
+
 struct hf_members {
+    enum hf_redundancy redundancy;
     uint32_t count;
     bool uncertain; /* physical volumes were not found, but can be inside closed LUKS devices */
     struct hf_member list[HF_LUNS_MAX];
@@ -70,7 +81,7 @@ bool hf_storage_is_remote(const struct hf_driver_disk *disk);
 /* Changes when a command on this node may have changed pooled members. Only a hint. */
 uint64_t hf_storage_revision(void);
 
-/* hf_disk_is_seen for all members. */
+/* hf_disk_is_seen for at least one member, and for all that are not optional. */
 bool hf_storage_is_seen(const struct hf_driver_disk *disk);
 
 /* Whether the volume depends on an LVM or LUKS mapping that a failover would not recreate. */
@@ -91,6 +102,9 @@ int hf_storage_lock(const struct hf_driver_request *request, bool wait);
 /* Activates all layers from their current metadata. The caller has fenced the previous owner. */
 bool hf_storage_up(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 
+/* Puts members that have returned and are reserved back in use. Returns whether it tried. */
+bool hf_storage_repair(const struct hf_driver_request *request);
+
 /* Removes all mappings. release is called for one that is still in use, and can be NULL. */
 bool hf_storage_down(const struct hf_driver_request *request,
                      void (*release)(void *user, const char *device), void *user,
@@ -101,7 +115,7 @@ bool hf_storage_down(const struct hf_driver_request *request,
 bool hf_storage_drop_idle(const struct hf_driver_request *request);
 
 /* Periodic: updates the cached members, and drops idle mappings if another node is the owner.
- * Returns false if a member is missing. */
+ * Returns false if a missing member prevents a start. */
 bool hf_storage_refresh(const struct hf_driver_request *request);
 
 /* Appends a line for each obstacle to activation on this node. thorough adds slow tests. */
@@ -112,6 +126,13 @@ void hf_storage_examine(const struct hf_driver_disk *disk, bool thorough, struct
 bool hf_reservation_add(const struct hf_driver_request *request, const struct hf_member *member,
                         struct hf_driver_reply *reply);
 void hf_reservation_remove(const struct hf_driver_request *request, const struct hf_member *member);
+
+bool hf_reservation_is_held(const struct hf_driver_request *request,
+                            const struct hf_member *member);
+
+/* Reads the Corosync ID of the node with the newest reservation on the disks, or 0 if there is
+ * none. Returns false if no disk answers. */
+bool hf_reservation_holder(const struct hf_driver_request *request, uint16_t *ret_node);
 
 /* Rereads the members, and adds the pooled ones that are not in held, which can be NULL. */
 bool hf_reservation_extend(const struct hf_driver_request *request, const struct hf_members *held,

@@ -194,6 +194,21 @@ int hf_storage_lock(const struct hf_driver_request *request, bool wait)
     return -1;
 }
 
+bool hf_storage_repair(const struct hf_driver_request *request)
+{
+    bool tried = false;
+    int lock = hf_storage_lock(request, false);
+    if (lock < 0)
+        return false;
+    for (uint32_t d = 0; d < request->disk_count; d++) {
+        const struct hf_layer *layer = NULL;
+        for (unsigned next = 0; (layer = hf_layer_next(&request->disks[d], &next)) != NULL;)
+            tried |= layer->repair && layer->repair(request, &request->disks[d]);
+    }
+    (void)close(lock);
+    return tried;
+}
+
 static void drop_on_standby(const struct hf_driver_request *request)
 {
     bool mounts = false;
@@ -216,5 +231,6 @@ bool hf_storage_refresh(const struct hf_driver_request *request)
         return true;
     drop_on_standby(request);
     return hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT, &members,
-                              NULL);
+                              NULL) &&
+           members.redundancy != HF_REDUNDANCY_UNPROVEN;
 }

@@ -1,4 +1,4 @@
-/* storage_follow.c - the thread that rereads the members of a running instance. */
+/* storage_follow.c - the thread that rereads and repairs the members of a running instance. */
 #include "driver/disk/storage_follow.h"
 
 #include <stdlib.h>
@@ -8,6 +8,8 @@
 
 #define INTERVAL_MS 500U
 #define UNCHANGED_MS 10000U /* between lookups while the revision stays the same */
+#define DEGRADED_MS 5000U
+#define REPAIR_PAUSE_MAX_MS 600000U
 
 struct hf_follower {
     const struct hf_driver_request *request;
@@ -15,6 +17,7 @@ struct hf_follower {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool stopping, urgent, fresh;
+    uint64_t repaired_ms, pause_ms; /* only the thread uses these */
     struct hf_members members;
 };
 
@@ -24,6 +27,19 @@ static bool wait_until(struct hf_follower *follower, uint64_t until_ms)
     struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
     return pthread_cond_clockwait(&follower->changed, &follower->lock, CLOCK_MONOTONIC, &until) ==
            0;
+}
+
+/* Each failure of a leg pauses the database, so one that keeps failing is retried less often. */
+static void repair(struct hf_follower *follower)
+{
+    uint64_t since_ms = hf_monotonic_ms() - follower->repaired_ms;
+    if (since_ms < follower->pause_ms || !hf_storage_repair(follower->request))
+        return;
+    follower->repaired_ms = hf_monotonic_ms();
+    if (!follower->pause_ms || since_ms > follower->pause_ms + REPAIR_PAUSE_MAX_MS)
+        follower->pause_ms = DEGRADED_MS;
+    else if (follower->pause_ms < REPAIR_PAUSE_MAX_MS)
+        follower->pause_ms *= 2;
 }
 
 static void *follow(void *argument)
@@ -52,6 +68,12 @@ static void *follow(void *argument)
         follower->fresh = complete;
         due_ms = hf_monotonic_ms() + (complete ? UNCHANGED_MS : 2 * INTERVAL_MS);
         pthread_cond_broadcast(&follower->changed);
+        if (!complete || members.redundancy == HF_REDUNDANCY_INTACT || follower->stopping)
+            continue;
+        pthread_mutex_unlock(&follower->lock);
+        repair(follower);
+        due_ms = hf_monotonic_ms() + DEGRADED_MS;
+        pthread_mutex_lock(&follower->lock);
     }
     pthread_mutex_unlock(&follower->lock);
     return NULL;

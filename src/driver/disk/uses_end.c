@@ -223,6 +223,8 @@ void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_repl
 {
     reply->status = HF_DRV_OK;
     reply->uses.incomplete = !hf_storage_refresh(request);
+    reply->uses.keys_read = request->reserve && !request->here && !request->barred &&
+                            hf_reservation_holder(request, &reply->uses.holder);
     for (uint32_t i = 0; i < request->disk_count && i < HF_DRIVER_DISKS_MAX; i++) {
         struct hf_uses uses;
         const char *device =

@@ -24,11 +24,14 @@ bool hf_heartbeat_locate(const struct hf_driver_request *request, unsigned d, ui
     if (hf_disk_number(disk->device, &number) < 0)
         return false;
     while (hf_mapping_descend(&number, &sector)) {
-        for (uint32_t m = 0; m < members.count && m < HF_HEARTBEAT_MEMBERS; m++) {
+        for (uint32_t m = 0; m < members.count; m++) {
+            uint32_t position = members.list[m].position;
             dev_t member = 0;
-            if (hf_disk_number(members.list[m].device, &member) < 0 || member != number)
+            if (position >= HF_HEARTBEAT_MEMBERS ||
+                hf_disk_number(members.list[m].device, &member) < 0 || member != number)
                 continue;
-            *ret_place = hf_heartbeat_place(sector * HF_SECTOR, d + (m + 1) * HF_HEARTBEAT_DISKS);
+            *ret_place =
+                hf_heartbeat_place(sector * HF_SECTOR, d + (position + 1) * HF_HEARTBEAT_DISKS);
             return true;
         }
     }
@@ -40,9 +43,12 @@ bool hf_heartbeat_resolve(const struct hf_driver_disk *disk, uint64_t place, enu
 {
     struct hf_members members;
     unsigned position = hf_heartbeat_member(place);
-    unsigned m = position ? position - 1 : 0;
-    if (!hf_storage_members(disk, 1, lookup, &members, NULL) || m >= members.count ||
-        members.list[m].pooled != (position != 0))
+    unsigned m = 0;
+    if (!hf_storage_members(disk, 1, lookup, &members, NULL))
+        return false;
+    while (position && m < members.count && members.list[m].position != position - 1)
+        m++;
+    if (m >= members.count || members.list[m].pooled != (position != 0))
         return false;
     memcpy(ret_lun, members.list[m].lun, HF_DRIVER_PATH_MAX);
     *ret_offset = members.list[m].start_bytes + hf_heartbeat_offset(place);

@@ -6,6 +6,8 @@
  * them. A hung worker blocks further checks until its deadline.
  *
  * The node report gets "uses": {INSTANCE: {"here","text"}} and "versions": {INSTANCE: 15}.
+ * "holders": {INSTANCE: {"id","generation","read"}} lists reservations that are not the last
+ * owner's.
  */
 #include "daemon/modules/disk_use/disk_use.h"
 
@@ -20,6 +22,7 @@
 #define ROUND_S 18u
 #define RECHECK_S 3u
 #define DEADLINE_MS 10000u
+#define HOLDERS_MAX 64u
 
 struct entry {
     char name[HF_NAME_MAX]; /* detects reuse of the slot */
@@ -29,6 +32,10 @@ struct entry {
     char text[HF_DRIVER_TEXT_MAX];
     uint16_t version; /* data version from the node that mounts it; 0 = unknown */
     bool settled;     /* version was read here, and the server has been online since */
+    uint32_t checked; /* the generation that had no owner when the last check began, or 0 */
+    uint16_t holder;  /* Corosync ID of the node with the reservation, 0 = none */
+    bool holder_known, holder_read; /* the latter: from the disk, since the last owner left */
+    uint32_t reported;              /* the generation in "holders", or 0 */
 };
 
 struct disk_use {
@@ -67,6 +74,12 @@ static bool serves_here(const struct disk_use *use, uint16_t i)
     return here.phase == HF_ONLINE && here.engine_up;
 }
 
+static uint32_t unowned_generation(const struct disk_use *use, uint16_t i)
+{
+    const struct hf_instance_state *now = &hf_core_state(use->host->core)->instances[i];
+    return now->owner == HF_NODE_NONE ? now->generation : 0;
+}
+
 static void start_check(struct disk_use *use, uint16_t i)
 {
     struct hf_driver_request request;
@@ -77,8 +90,10 @@ static void start_check(struct disk_use *use, uint16_t i)
                                .deadline_ms = DEADLINE_MS};
     hf_host_request(use->host, &action, &request);
     request.op = HF_OP_USES;
+    request.reserve &= unowned_generation(use, i) != 0; /* otherwise the holder is known */
     request.here = use->of[i].here = is_here(use, i);
     request.glance = use->of[i].settled;
+    use->of[i].checked = unowned_generation(use, i);
     use->checking = true;
     hf_host_driver_start(use->host, &request);
 }
@@ -86,6 +101,7 @@ static void start_check(struct disk_use *use, uint16_t i)
 static bool is_urgent(const struct disk_use *use, uint16_t i)
 {
     return is_current(use, i) || use->of[i].incomplete ||
+           use->of[i].checked < unowned_generation(use, i) ||
            hf_core_state(use->host->core)->instances[i].retry_ms;
 }
 
@@ -153,10 +169,47 @@ static struct entry *entry_of(struct disk_use *use, uint16_t i)
     if (strcmp(entry->name, name) != 0) {
         entry->text[0] = '\0';
         entry->version = 0;
-        entry->settled = false;
+        entry->settled = entry->holder_known = false;
         (void)snprintf(entry->name, sizeof(entry->name), "%s", name);
     }
     return entry;
+}
+
+/* Until the disk is read, the holder is the last node that got as far as mounting. */
+static void follow_holders(struct hf_host *host)
+{
+    struct disk_use *use = HF_STATE(host, disk_use);
+    const struct hf_state *state = hf_core_state(host->core);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_state *now = &state->instances[i];
+        if (!state->spec.instances[i].disk_count)
+            continue;
+        struct entry *entry = entry_of(use, i);
+        entry->holder_read &= now->owner == HF_NODE_NONE;
+        if (now->owner != HF_NODE_NONE && now->phase >= HF_MOUNTING && now->phase <= HF_ONLINE) {
+            entry->holder = (uint16_t)(now->owner + 1);
+            entry->holder_known = true;
+        }
+        bool differs = entry->holder_known && entry->holder != now->last_owner + 1;
+        uint32_t generation = differs ? unowned_generation(use, i) : 0;
+        if (generation != entry->reported)
+            hf_report_changed(host);
+        entry->reported = generation;
+    }
+}
+
+static json_t *holders_json(const struct disk_use *use)
+{
+    json_t *all = json_object();
+    for (uint16_t i = 0; i < hf_core_state(use->host->core)->instance_end; i++) {
+        const struct entry *entry = &use->of[i];
+        if (entry->reported && json_object_size(all) < HOLDERS_MAX)
+            (void)json_object_set_new(all, entry->name,
+                                      json_pack("{s:i, s:I, s:b}", "id", (int)entry->holder,
+                                                "generation", (json_int_t)entry->reported, "read",
+                                                entry->holder_read));
+    }
+    return all;
 }
 
 static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
@@ -173,6 +226,12 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     entry->finding = reply->finding;
     entry->written = reply->uses.written;
     entry->incomplete = reply->uses.incomplete;
+    if (reply->uses.keys_read && entry->checked && entry->checked == unowned_generation(use, i)) {
+        changed |= entry->holder != reply->uses.holder;
+        entry->holder = reply->uses.holder;
+        entry->holder_known = entry->holder_read = true;
+        follow_holders(host);
+    }
     /* If the disk is not mounted, the directory can belong to another server. */
     changed |= view.mounted && set_version(entry, reply->uses.data_version);
     if (changed)
@@ -238,11 +297,13 @@ static void on_report(struct hf_host *host, json_t *report)
                                   "text", use->of[i].finding));
     (void)json_object_set_new(report, "uses", all);
     (void)json_object_set_new(report, "versions", versions_json(use));
+    (void)json_object_set_new(report, "holders", holders_json(use));
 }
 
 const struct hf_module hf_disk_use_module = {
     .size = sizeof(struct disk_use),
     .tick = on_tick,
+    .decided = follow_holders,
     .observe = on_observe,
     .reply = on_reply,
     .report = on_report,

@@ -57,7 +57,9 @@ static json_t *worst_json(struct hf_disk_paths *all, const char *of,
     (void)hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL);
     for (uint32_t m = 0; m < members.count; m++) {
         json_t *one = lacking_json(all, of, members.list[m].lun);
-        bool worse = one && (!worst || hf_json_int(one, "working") < hf_json_int(worst, "working"));
+        bool tolerated = members.list[m].optional && !hf_json_int(one, "working");
+        bool worse = one && !tolerated &&
+                     (!worst || hf_json_int(one, "working") < hf_json_int(worst, "working"));
         json_decref(worse ? worst : one);
         worst = worse ? one : worst;
     }
@@ -72,6 +74,23 @@ static bool check_volume(struct hf_disk_paths *all, const struct hf_driver_disk 
         return json_object_del(all->volumes, device) == 0;
     return !json_object_get(all->volumes, device) && json_object_size(all->volumes) < TOLD_MAX &&
            json_object_set_new(all->volumes, device, json_true()) == 0;
+}
+
+/* Returns whether the answer has changed. */
+static bool check_redundancy(struct hf_disk_paths *all, const struct hf_driver_disk *disk)
+{
+    static const char *const words[] = {[HF_REDUNDANCY_REBUILDING] = "rebuilding",
+                                        [HF_REDUNDANCY_MISSING] = "missing",
+                                        [HF_REDUNDANCY_UNPROVEN] = "unproven"};
+    const char *device = hf_storage_source(disk);
+    struct hf_members members;
+    if (!hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL) ||
+        !words[members.redundancy])
+        return json_object_del(all->degraded, device) == 0;
+    const char *word = words[members.redundancy];
+    return !hf_json_is(all->degraded, device, word) &&
+           (json_object_get(all->degraded, device) || json_object_size(all->degraded) < TOLD_MAX) &&
+           json_object_set_new(all->degraded, device, json_string(word)) == 0;
 }
 
 static bool look(struct hf_disk_paths *all, const char *of, const struct hf_driver_disk *disk)
@@ -90,6 +109,7 @@ static bool look(struct hf_disk_paths *all, const char *of, const struct hf_driv
         (void)json_object_del(all->lacking, device);
     }
     json_decref(now);
+    news |= check_redundancy(all, disk);
     return check_volume(all, disk) || news;
 }
 
@@ -125,6 +145,8 @@ bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spe
         paths->lacking = json_object();
     if (!paths->volumes)
         paths->volumes = json_object();
+    if (!paths->degraded)
+        paths->degraded = json_object();
     if (!paths->most)
         paths->most = json_object();
     bool news = forget_others(paths, spec);
@@ -172,5 +194,6 @@ void hf_disk_paths_end(struct hf_disk_paths *paths)
 {
     json_decref(paths->lacking);
     json_decref(paths->most);
+    json_decref(paths->degraded);
     json_decref(paths->volumes);
 }

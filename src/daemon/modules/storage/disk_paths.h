@@ -11,6 +11,7 @@
 struct hf_disk_paths {
     json_t
         *volumes; /* by device: true if it is on a logical volume that Holdfast cannot activate */
+    json_t *degraded; /* by device: "rebuilding", "missing" or "unproven" (enum hf_redundancy) */
     unsigned next;
     /* By device, of those that lack some, or have only one: {"of": instance, "" = the witness;
      * "count": paths that it has had; "working"; "down": "sdb, sdf"}. */

@@ -163,9 +163,10 @@ static void on_report(struct hf_host *host, json_t *report)
             (void)json_object_set(spaces, spec->name, list);
     }
     (void)json_object_update_new(
-        report, json_pack("{s:o, s:o, s:O*, s:O*, s:i}", "room", own_space_json(storage), "rooms",
-                          spaces, "paths", storage->paths.lacking, "volumes",
-                          storage->paths.volumes, "paths_most", (int)storage->paths.highest));
+        report, json_pack("{s:o, s:o, s:O*, s:O*, s:O*, s:i}", "room", own_space_json(storage),
+                          "rooms", spaces, "paths", storage->paths.lacking, "volumes",
+                          storage->paths.volumes, "degraded_volumes", storage->paths.degraded,
+                          "paths_most", (int)storage->paths.highest));
 }
 
 static void on_tick(struct hf_host *host)

@@ -29,6 +29,9 @@ struct hf_layer {
     bool (*up)(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
                struct hf_driver_reply *reply);
 
+    /* Puts returned members of an active layer back in use. Returns whether it ran a command. */
+    bool (*repair)(const struct hf_driver_request *request, const struct hf_driver_disk *disk);
+
     /* Attempts an orderly deactivation. The caller removes any mappings that remain. */
     void (*down)(const struct hf_driver_disk *disk, uint64_t until_ms);
 
@@ -63,7 +66,7 @@ bool hf_layer_owns(const struct hf_driver_disk *disk, const struct hf_mapping *m
 void hf_layer_locate(const char *device, struct hf_member *ret);
 
 /* Ignores a device that is already listed. Returns false if the list is full. */
-bool hf_layer_add_member(struct hf_members *members, const char *device, bool pooled);
+bool hf_layer_add_member(struct hf_members *members, const struct hf_member *added);
 
 /* ---- tool.c ---- */
 
@@ -71,6 +74,9 @@ bool hf_layer_add_member(struct hf_members *members, const char *device, bool po
  * printed, on one line. prepare can be NULL. */
 int hf_layer_run(const char *const *argv, const char *(*prepare)(void *user), uint64_t until_ms,
                  char output[HF_DRIVER_TEXT_MAX]);
+
+/* The same for a tool that must finish even if the worker is killed. */
+int hf_layer_run_to_end(const char *const *argv, char output[HF_DRIVER_TEXT_MAX]);
 
 /* Returns whether the program is installed, and appends a line if not. */
 bool hf_layer_require(const char *program, const char *package, struct hf_strbuf *out);

@@ -31,8 +31,8 @@ static void summarize(const struct hf_strbuf *printed, char ret[HF_DRIVER_TEXT_M
     ret[length] = '\0';
 }
 
-int hf_layer_run(const char *const *argv, const char *(*prepare)(void *user), uint64_t until_ms,
-                 char output[HF_DRIVER_TEXT_MAX])
+static int run(const char *const *argv, const char *(*prepare)(void *user), unsigned flags,
+               uint64_t until_ms, char output[HF_DRIVER_TEXT_MAX])
 {
     /* Without udev, libdevmapper has to create the device nodes itself. */
     const char *udev = access("/run/udev/control", F_OK) == 0 ? NULL : "DM_DISABLE_UDEV=1";
@@ -43,7 +43,7 @@ int hf_layer_run(const char *const *argv, const char *(*prepare)(void *user), ui
         .in = HF_CHILD_NULL,
         .out = HF_CHILD_MEMORY, /* lvm can leave a background process that finishes a pvmove */
         .err = HF_CHILD_MEMORY,
-        .flags = HF_CHILD_TIED};
+        .flags = flags};
     struct hf_strbuf HF_STRBUF_CLEANUP printed;
     hf_strbuf_init(&printed);
     int status = hf_child_run(&spec, until_ms, &printed);
@@ -51,6 +51,17 @@ int hf_layer_run(const char *const *argv, const char *(*prepare)(void *user), ui
         hf_strbuf_addf(&printed, "%s: %s", argv[0], strerror(-status));
     summarize(&printed, output);
     return status;
+}
+
+int hf_layer_run(const char *const *argv, const char *(*prepare)(void *user), uint64_t until_ms,
+                 char output[HF_DRIVER_TEXT_MAX])
+{
+    return run(argv, prepare, HF_CHILD_TIED, until_ms, output);
+}
+
+int hf_layer_run_to_end(const char *const *argv, char output[HF_DRIVER_TEXT_MAX])
+{
+    return run(argv, NULL, HF_CHILD_SESSION, HF_CHILD_FOREVER, output);
 }
 
 bool hf_layer_require(const char *program, const char *package, struct hf_strbuf *out)

@@ -187,6 +187,18 @@ static void commands_of_what_failed_end(void **unused)
                         "msgbox is offline; its disk stays reserved for db3 and can be mounted or "
                         "repaired only on that node");
     json_decref(end);
+    /* db3 failed before it had taken the reservation from db1. */
+    json_t *notes[HF_NODES_MAX] = {[DB3] =
+                                       json_pack("{s:{s:{s:i, s:i}}}", "holders", "msgbox", "id", 1,
+                                                 "generation", (int)msgbox->generation)};
+    state->nodes[DB3].up = true;
+    state->node_end = DB3 + 1;
+    input.notes = notes;
+    end = hf_control_follow_end(&follow, &input);
+    assert_non_null(strstr(json_string_value(json_object_get(json_object_get(end, "data"), "text")),
+                           "reserved for db1"));
+    json_decref(end);
+    json_decref(notes[DB3]);
     free(state);
 }
 

@@ -1,5 +1,6 @@
 driver_sources += files(
   'group.c',
+  'layout.c',
   'lvm.c',
   'metadata.c',
 )

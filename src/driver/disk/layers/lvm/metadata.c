@@ -141,7 +141,7 @@ static uint32_t checksum(const uint8_t *bytes, size_t length)
     return crc;
 }
 
-static bool read_at(int fd, uint64_t offset, size_t length, uint8_t *ret)
+bool hf_lvm_read_at(int fd, uint64_t offset, size_t length, uint8_t *ret)
 {
     size_t skipped = offset % BLOCK;
     size_t size = (skipped + length + BLOCK - 1) / BLOCK * BLOCK;
@@ -160,7 +160,7 @@ static bool read_area(const struct hf_lvm_source *source, uint64_t start,
     uint8_t header[SECTOR];
     int fd = source->fd;
     start += source->start_bytes;
-    if (!read_at(fd, start, SECTOR, header) ||
+    if (!hf_lvm_read_at(fd, start, SECTOR, header) ||
         hf_little_get(header, 4) != checksum(header + 4, SECTOR - 4))
         return false;
     uint64_t size = hf_little_get(header + 32, 8);
@@ -171,10 +171,11 @@ static bool read_area(const struct hf_lvm_source *source, uint64_t start,
         return false;
     size_t first = length < size - offset ? length : size - offset;
     uint8_t *text = calloc(1, length + 1);
-    bool valid = text && read_at(fd, start + offset, first, text) &&
-                 (first == length || read_at(fd, start + SECTOR, length - first, text + first)) &&
-                 checksum(text, length) == hf_little_get(header + 56, 4) &&
-                 parse((const char *)text, source, ret);
+    bool valid =
+        text && hf_lvm_read_at(fd, start + offset, first, text) &&
+        (first == length || hf_lvm_read_at(fd, start + SECTOR, length - first, text + first)) &&
+        checksum(text, length) == hf_little_get(header + 56, 4) &&
+        parse((const char *)text, source, ret);
     free(text);
     return valid;
 }
@@ -201,7 +202,7 @@ bool hf_lvm_read_from(const struct hf_lvm_source *source, char ret_id[HF_LVM_ID_
                       struct hf_lvm_metadata *ret)
 {
     uint8_t sectors[4 * SECTOR];
-    const uint8_t *label = read_at(source->fd, source->start_bytes, sizeof(sectors), sectors)
+    const uint8_t *label = hf_lvm_read_at(source->fd, source->start_bytes, sizeof(sectors), sectors)
                                ? find_label(sectors)
                                : NULL;
     memset(ret, 0, sizeof(*ret));

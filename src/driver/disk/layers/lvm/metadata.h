@@ -47,4 +47,7 @@ struct hf_lvm_source {
 bool hf_lvm_read_from(const struct hf_lvm_source *source, char ret_id[HF_LVM_ID_SIZE],
                       struct hf_lvm_metadata *ret);
 
+/* Reads bytes at any alignment from an fd that can use O_DIRECT. */
+bool hf_lvm_read_at(int fd, uint64_t offset, size_t length, uint8_t *ret);
+
 #endif
