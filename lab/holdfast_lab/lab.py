@@ -240,7 +240,10 @@ class Lab:
         """Another computer, with an empty disk, is switched on where one was that is off."""
         if self.state()["nodes"][node]["power"] != "off":
             raise LabError(f"{node} is on: `lab power off {node}` first")
-        disks.empty(places.disk_folder(self.name), node)
+        if self.config()["native"]:
+            shutil.rmtree(places.disk_folder(self.name) / node)
+        else:
+            disks.empty(places.disk_folder(self.name), node)
         self.power_on(node)
 
     def destroy_array(self, array: str) -> None:
