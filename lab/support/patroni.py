@@ -10,7 +10,7 @@ from holdfast_lab import Lab, wait_until
 
 CONFIG = "/etc/patroni/config.yml"
 PARAMETERS = dict(line.split(" = ") for line in database.SETTINGS.strip().splitlines())
-DYNAMIC = {
+DYNAMIC: dict[str, Any] = {
     "ttl": 20, "loop_wait": 1, "retry_timeout": 3,      # the documented minimum of each
     "synchronous_mode": True, "synchronous_mode_strict": True, "synchronous_node_count": 2,
     "postgresql": {"use_pg_rewind": True, "parameters": {**PARAMETERS, "unix_socket_directories": "/run/postgresql"},
@@ -31,17 +31,18 @@ def is_installed() -> bool:
 class Patroni:
     """With debian_layout, pg_createcluster creates the members, and their configuration is in /etc/postgresql."""
 
-    def __init__(self, lab: Lab, debian_layout: bool = False) -> None:
-        self.lab, self.debian_layout = lab, debian_layout
+    def __init__(self, lab: Lab, debian_layout: bool = False, dynamic: dict[str, Any] | None = None,
+                 dcs: str = "etcd3") -> None:
+        self.lab, self.debian_layout, self.dynamic, self.dcs = lab, debian_layout, dynamic or DYNAMIC, dcs
 
     def _config(self, name: str, address: str) -> dict[str, Any]:
         config: dict[str, Any] = {
             "scope": f"{database.VERSION}-orders", "name": name,
             # Each member uses only its local etcd, so it never waits for the one on a failed node.
-            "etcd3": {"hosts": [f"{address}:2379"], "use_proxies": True},
+            self.dcs: {"hosts": [f"{address}:2379"], "use_proxies": True},
             "restapi": {"listen": f"{address}:8008", "connect_address": f"{address}:8008"},
             "watchdog": {"mode": "off"},
-            "bootstrap": {"dcs": DYNAMIC, "initdb": ["no-sync"]},
+            "bootstrap": {"dcs": self.dynamic, "initdb": ["no-sync"]},
             "postgresql": {"listen": f"{address}:5432", "connect_address": f"{address}:5432", "data_dir": DATA,
                            "bin_dir": database.BIN, "basebackup": {"checkpoint": "fast"}, "use_unix_socket": True,
                            "authentication": {"superuser": {"username": "postgres"},
@@ -63,12 +64,13 @@ class Patroni:
         self.lab[node].run(["systemctl", "enable", "--now", service])
 
     def start(self) -> None:
-        """Creates a database with db1 as its leader."""
+        """Creates a database with the first node as its leader."""
         peers = ",".join(f"{node.name}=http://{node.address()}:2380" for node in self.lab.nodes)
         for node in self.lab.nodes:
             url = f"http://{node.address()}"
             self._start_service(node.name, "etcd", (
                 f"exec etcd --name {node.name} --data-dir /srv/etcd --initial-cluster {peers} "
+                f"{'--enable-v2 ' if self.dcs == 'etcd' else ''}"
                 f"--listen-peer-urls {url}:2380 --initial-advertise-peer-urls {url}:2380 "
                 f"--listen-client-urls {url}:2379 --advertise-client-urls {url}:2379"))
         for node in self.lab.nodes:
@@ -82,17 +84,18 @@ class Patroni:
         return str(self.lab[node].run(["curl", "-sf", "-m", "30", *options, url], check=False).out)
 
     def _roles(self) -> dict[str, str]:
-        members = json.loads(self._request("db1", "/cluster") or "{}").get("members", [])
+        members = json.loads(self._request(self.lab.nodes[0].name, "/cluster") or "{}").get("members", [])
         return {member["name"]: member["role"] for member in members
                 if member.get("state") in ("running", "streaming")}
 
-    def wait_healthy(self) -> str:
-        """Waits for a leader with two synchronous standbys, and returns its node."""
+    def wait_healthy(self, deadline_s: float = DEADLINE_S) -> str:
+        """Waits for a leader with all its synchronous standbys, and returns its node."""
         def healthy() -> str | None:
             roles = self._roles()
-            complete = list(roles.values()).count("sync_standby") == 2
+            complete = (len(roles) == len(self.lab.nodes)
+                        and list(roles.values()).count("sync_standby") == self.dynamic["synchronous_node_count"])
             return next((node for node, role in roles.items() if role == "leader" and complete), None)
-        return str(wait_until(healthy, DEADLINE_S, "a Patroni leader with two synchronous standbys"))
+        return str(wait_until(healthy, deadline_s, "a Patroni leader with its synchronous standbys"))
 
     def switch_over(self, old: str, new: str) -> None:
         self._request(old, "/switchover", "-d", json.dumps({"leader": old, "candidate": new}))

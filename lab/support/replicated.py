@@ -117,7 +117,7 @@ class Replicated:
         return {member["name"].partition("@")[2]: member for instance in status["instances"]
                 for member in instance.get("members") or [instance] if member["name"].startswith(f"{self.name}@")}
 
-    def wait_healthy(self, replicas: int | None = None, but: str | None = None) -> str:
+    def wait_healthy(self, replicas: int | None = None, but: str | None = None, deadline_s: float = DEADLINE_S) -> str:
         """Wait for a primary with so many synchronized replicas (default: all), none on `but`. Returns its node."""
         asked = next(node for node in self.cluster.members() if node != but) if but else None
 
@@ -129,7 +129,7 @@ class Replicated:
             enough = synchronized >= (len(members) - 1 if replicas is None else replicas)
             return next((node for node, copy in online.items() if copy["role"] == "primary" and enough), None)
         try:
-            return str(wait_until(healthy, DEADLINE_S, "a primary with synchronized replicas"))
+            return str(wait_until(healthy, deadline_s, "a primary with synchronized replicas"))
         except DeadlineMissed as missed:
             states = {node: (m["phase"], m["reason"]) for node, m in self.members(asked).items()}
             raise DeadlineMissed(f"{missed}: {states}") from None
