@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
+import fault_rows
+import fault_table
 import lost_time
 import quiet
 from comparison import show_rows
@@ -27,6 +29,7 @@ KINDS = {"throughput": "pgbench (transactions/s)", "move": "switchover (ms)", "p
          "power-busy": "power cut under pgbench (ms)"}
 GROUPS = {"primary": list(KINDS), "replicas": list(lost_time.FAULTS)}
 KINDS |= {kind: f"{fault.title} (ms lost)" for kind, fault in lost_time.FAULTS.items()}
+TABLE_KINDS = dict.fromkeys(("faults", *fault_rows.ROWS))
 SCALE = 4
 CLIENTS = 4
 QUIET_S = 60
@@ -130,6 +133,10 @@ def compare(args: argparse.Namespace, folder: str) -> int:
     names, failed = args.only or list(CONTENDERS), False
     if "patroni" in names and not patroni.is_installed():
         raise SystemExit("Patroni or etcd is not installed; run make bench-compare STORAGE=replicated")
+    if TABLE_KINDS.keys() & set(args.kind or ()):
+        if not args.busy:
+            quiet.wait(QUIET_S)
+        return fault_table.compare(args, folder)
     chosen = {kind for word in args.kind or ["primary"] for kind in GROUPS.get(word, [word])}
     results: Results = {kind: {} for kind in KINDS if kind in chosen}
     for number in range(args.runs):

@@ -3,12 +3,12 @@
 import itertools
 import statistics
 import time
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from typing import NamedTuple
 
 from contenders.replicated import Servers
-from support import replica_faults
+from support import faults, replica_faults
 from support.writers import Writers
 
 AFTER_S = 3
@@ -22,13 +22,6 @@ class Fault(NamedTuple):
     reports: bool = False
 
 
-@contextmanager
-def powered_off(servers: Servers, replicas: list[str]) -> Iterator[None]:
-    servers.lab.power_off(replicas[0])
-    yield
-    servers.power_on(replicas[0])
-
-
 FAULTS = {
     "no-fault": Fault("no fault", lambda *_: nullcontext()),
     "replica-slow": Fault("one replica slow", lambda s, nodes: replica_faults.slow(s.lab, nodes[0])),
@@ -36,15 +29,15 @@ FAULTS = {
     "replica-far": Fault("one replica 40 ms away", lambda s, nodes: replica_faults.distant(s.lab, nodes[0])),
     "stall": Fault("2 s stall, replay blocked", lambda s, nodes: replica_faults.stalled(s.lab, nodes), 2, True),
     "stall-long": Fault("10 s stall, replay blocked", lambda s, nodes: replica_faults.stalled(s.lab, nodes), 10, True),
-    "replica-off": Fault("one replica powered off", powered_off),
+    "replica-off": Fault("one replica powered off", lambda s, nodes: faults.powered_off(s.lab, nodes[0])),
 }
 
 
-def lost_ms(times: list[float], since: float) -> float:
+def lost_ms(times: list[float], since: float, jitter_s: float = JITTER_S) -> float:
     """Sums the excess of all unusually long gaps between commits. The gaps before `since` are the usual ones."""
     usual = statistics.median(end - start for start, end in itertools.pairwise(times) if end <= since)
     delays = (end - start - usual for start, end in itertools.pairwise(times) if end > since)
-    return 1000 * sum(delay for delay in delays if delay > JITTER_S)
+    return 1000 * sum(delay for delay in delays if delay > jitter_s)
 
 
 def measure(servers: Servers, fault: Fault) -> float:
