@@ -69,7 +69,7 @@ class Patroni:
         for node in self.lab.nodes:
             url = f"http://{node.address()}"
             self._start_service(node.name, "etcd", (
-                f"exec etcd --name {node.name} --data-dir /srv/etcd --initial-cluster {peers} "
+                f"exec etcd --name {node.name} --data-dir /srv/etcd --initial-cluster {peers} --pre-vote "
                 f"{'--enable-v2 ' if self.dcs == 'etcd' else ''}"
                 f"--listen-peer-urls {url}:2380 --initial-advertise-peer-urls {url}:2380 "
                 f"--listen-client-urls {url}:2379 --advertise-client-urls {url}:2379"))
