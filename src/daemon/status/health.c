@@ -20,12 +20,22 @@ static const struct problem {
     {HF_WARNING_COMMITS_BLOCKED, "cannot commit",
      "Fix what is blocking commits on the database server."},
     {HF_WARNING_HEALTH_UNCHECKED, "rejects the health check, so its health is unknown",
-     "Allow the database administrator account to log in through the Unix socket."},
+     "Allow the database administrator account to log in through the Unix socket. For MariaDB, a "
+     "restart of the server also restores Holdfast's account."},
 };
 
 static const json_t *note_of(const struct hf_status_input *input, uint8_t node, const char *key)
 {
     return json_object_get(json_object_get(hf_status_notes_of(input, node), HF_HEALTH_NOTE), key);
+}
+
+bool hf_health_is_locked_out(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    return now->phase == HF_ONLINE && now->copy.role == HF_COPY_FOLLOWS &&
+           hf_warning_is(json_object_get(note_of(input, now->owner, "probe"),
+                                         input->state->spec.instances[i].name),
+                         HF_WARNING_HEALTH_UNCHECKED);
 }
 
 static void warn_clients(const struct hf_status_input *input, json_t *warnings, uint16_t i)
@@ -39,6 +49,10 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
     const char *text = json_string_value(json_object_get(note, "text"));
     if (now->phase != HF_ONLINE || !text)
         return;
+    json_auto_t *more = hf_health_is_locked_out(input, i)
+                            ? json_sprintf("%s; a failover to this replica is impossible", text)
+                            : NULL;
+    text = more ? json_string_value(more) : text;
     if (hf_warning_is(note, HF_WARNING_COMMITS_BLOCKED) &&
         (now->copy.role == HF_COPY_FOLLOWS ||
          hf_warnings_have(warnings, HF_WARNING_COMMITS_WAIT, name)))

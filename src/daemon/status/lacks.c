@@ -7,6 +7,7 @@
 #include "core/owners.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -28,7 +29,8 @@ static unsigned readiness(const struct hf_status_input *input, uint16_t primary,
     uint64_t said = hf_json_uint(hf_copies_now(input, primary), "said");
     for (unsigned k = 1, count = hf_copy_members(input->state, primary, members); k < count; k++) {
         const struct hf_instance_state *one = &input->state->instances[members[k]];
-        if (one->owner != node || one->copy.stand != HF_STAND_SAFE || one->phase != HF_ONLINE)
+        if (one->owner != node || one->copy.stand != HF_STAND_SAFE || one->phase != HF_ONLINE ||
+            hf_health_is_locked_out(input, members[k]))
             continue;
         if (said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)))
             return 1;

@@ -24,6 +24,9 @@ bool hf_warnings_have(const json_t *warnings, enum hf_warning_code code, const c
 /* Appends the warnings that follow from the nodes' health notes. */
 void hf_warn_health(const struct hf_status_input *input, json_t *warnings);
 
+/* Whether a running replica rejects Holdfast's login, and so cannot be promoted. */
+bool hf_health_is_locked_out(const struct hf_status_input *input, uint16_t i);
+
 /* Adds "health" to a status and its instances, and "severity" to its warnings. Call it after the
  * last warning was added. */
 void hf_verdict_status(const struct hf_status_input *input, json_t *status);

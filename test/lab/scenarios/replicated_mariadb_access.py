@@ -50,3 +50,22 @@ def test_mariadb_connections_full(world):
     world.lab.power_on(replica)
     wait_until(lambda: _sql(world, replica, "SELECT COUNT(*) FROM d.t", check=False).out.strip() == str(WRITERS),
                DEADLINE_S, "every commit completes")
+
+
+def test_mariadb_locked_out(world):
+    """The replica loses every account and session that could repair Holdfast's login."""
+    orders, primary, replica = _begin(world)
+
+    def status():
+        found = world.cluster.ask(primary, "status")
+        texts = [one["text"] for one in found["warnings"] if one["code"] == "health-unchecked"]
+        return texts, next(one["recovery_ms"] for one in found["instances"] if one["name"] == "orders")
+
+    wait_until(lambda: status()[1] and not _sql(world, replica, "DO 1", check=False).rc, DEADLINE_S, "there is an estimate")
+    _sql(world, replica, "SET sql_log_bin = 0; DROP USER root@localhost, mysql@localhost, holdfast_local@localhost; "
+                         "KILL USER holdfast_local")
+    wait_until(lambda: status()[0], DEADLINE_S, "status warns")
+    texts, estimate = status()
+    expect("impossible" in texts[0] and estimate is None, f"status promises no failover: {texts}, {estimate}")
+    orders.run("restart", f"orders@{replica}")
+    wait_until(lambda: status()[1] and not status()[0], DEADLINE_S, "the restart restores the account")
