@@ -61,7 +61,8 @@ def test_mariadb_locked_out(world):
         texts = [one["text"] for one in found["warnings"] if one["code"] == "health-unchecked"]
         return texts, next(one["recovery_ms"] for one in found["instances"] if one["name"] == "orders")
 
-    wait_until(lambda: status()[1] and not _sql(world, replica, "DO 1", check=False).rc, DEADLINE_S, "there is an estimate")
+    wait_until(lambda: status()[1] and not _sql(world, replica, "DO 1", check=False).rc, DEADLINE_S,
+               "there is an estimate")
     _sql(world, replica, "SET sql_log_bin = 0; DROP USER root@localhost, mysql@localhost, holdfast_local@localhost; "
                          "KILL USER holdfast_local")
     wait_until(lambda: status()[0], DEADLINE_S, "status warns")

@@ -5,13 +5,12 @@
  * a second name first, and return to the index afterwards. The server reads the index again at the
  * next rotation. If a file operation fails, the result is that of a plain RESET MASTER.
  */
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/durable_file.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
@@ -67,7 +66,7 @@ static int put_back(void *argument)
     int r = ftruncate(fd, cut->length) < 0 ? -1 : fsync(fd);
     (void)close(fd);
     for (unsigned n = cut->first; r == 0 && n <= cut->last; n++)
-        r = rename(path_of(cut, n, KEPT).text, path_of(cut, n, "").text);
+        r = link(path_of(cut, n, KEPT).text, path_of(cut, n, "").text);
     return r;
 }
 
@@ -75,7 +74,8 @@ static int put_back(void *argument)
 static int extend_index(void *argument)
 {
     const struct cut *cut = argument;
-    struct hf_ship_path temporary = hf_ship_path("%s" KEPT, cut->index.text);
+    struct hf_strbuf HF_STRBUF_CLEANUP index;
+    hf_strbuf_init(&index);
     char line[PATH_MAX];
     if (hf_file_text(cut->index.text, line, sizeof(line)) < 0)
         return -1;
@@ -83,15 +83,11 @@ static int extend_index(void *argument)
     const char *name = strsep(&rest, "\n");
     if ((rest && rest[0]) || hf_mariadb_file_number(name) != cut->last + 1)
         return -1;
-    int fd = open(temporary.text, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0660);
-    if (fd < 0)
-        return -1;
-    bool written = true;
-    for (unsigned n = cut->first; written && n <= cut->last + 1; n++)
-        written = dprintf(fd, "%.*s.%06u\n", (int)(strrchr(name, '.') - name), name, n) > 0;
-    written = written && fsync(fd) == 0;
-    (void)close(fd);
-    return written ? rename(temporary.text, cut->index.text) : -1;
+    for (unsigned n = cut->first; n <= cut->last + 1; n++)
+        hf_strbuf_addf(&index, "%.*s.%06u\n", (int)(strrchr(name, '.') - name), name, n);
+    return hf_strbuf_ok(&index)
+               ? hf_durable_file_write(cut->index.text, index.data, index.length, 0660)
+               : -1;
 }
 
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request, const char *sql)

@@ -281,11 +281,10 @@ static void logs_stay_until_they_expire(void **state)
 
 static void expect_three_transactions_after(const char *gtid)
 {
-    run(HF_ARGV(
-        "sh", "-c",
+    const char *script =
         "test $(mariadb-binlog --no-defaults -R -h 127.0.0.3 -u app -pApp-pass1 --to-last-log "
-        "--start-position=$0 $1 | grep -c 'GTID 0-') = 3",
-        gtid, sql(&replica, "SHOW BINARY LOGS")));
+        "--start-position=$0 $1 | grep -c 'GTID 0-') = 3";
+    run(HF_ARGV("sh", "-c", script, gtid, sql(&replica, "SHOW BINARY LOGS")));
 }
 
 static void a_local_flush_keeps_the_history(void **state)
@@ -363,11 +362,10 @@ static void the_reserved_port_works_with_ipv6_and_tls(void **state)
     struct hf_mariadb sessions[12];
     (void)state;
     expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
-    run(HF_ARGV(
-        "sh", "-c",
+    const char *script =
         "cd $0 && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a "
-        "-keyout key.pem -out cert.pem 2>/dev/null && chmod 644 *.pem",
-        primary.engine.data));
+        "-keyout key.pem -out cert.pem 2>/dev/null && chmod 644 *.pem";
+    run(HF_ARGV("sh", "-c", script, primary.engine.data));
     mariadb_settings(&primary,
                      "innodb_log_file_size = 8M\nmax_connections = 10\nssl_key = key.pem\n"
                      "ssl_cert = cert.pem\nrequire_secure_transport = ON");
