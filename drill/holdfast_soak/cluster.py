@@ -59,6 +59,7 @@ class SoakCluster:
         self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if engine is MARIADB
                        else Layout(required=1, quorum_commit=True))
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
+        self.last_fault = dict.fromkeys(NODES, 0.0)
         self.remedies: list[judge.Remedy] = []
 
     @contextmanager

@@ -13,6 +13,7 @@ from .faults import FAULTS
 
 ROLES = ("primary", "replica", "third", "others", "all")
 AT_ONCE = "at-once"         # the second fault does not wait for the cluster's reaction to the first
+LONG = "long"               # the faults outlast the cluster's timeouts, even if no client notices them
 # Combinations that chance would rarely produce.
 INCIDENTS = (
     "hung-holdfastd/primary+kill-server/primary+at-once", "replication-blocked/others+power-cut/primary+required-0",
@@ -46,7 +47,7 @@ def _fits(word: str, setup: Set[str]) -> bool:
     if condition := (WORKLOADS | HISTORIES).get(word):
         return set(condition.needs.split()) <= setup
     if name not in FAULTS or role not in ROLES:
-        return word == AT_ONCE
+        return word in (AT_ONCE, LONG)
     needs_server = Harm.SERVER in FAULTS[name].harm and FAULTS[name].harm != Harm.ALL
     return set(FAULTS[name].needs.split()) <= setup and not (needs_server and "shared" in setup and role != "primary")
 
@@ -62,7 +63,7 @@ def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str
     for table in (WORKLOADS, HISTORIES):
         if dice.random() < 0.4:
             words.append(dice.choice([word for word in table if _fits(word, setup)]))
-    return Draw("+".join(words))
+    return Draw("+".join(words + [LONG] * (dice.random() < 0.2)))
 
 
 def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:

@@ -10,8 +10,8 @@ from . import judge
 from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, WORKLOADS
 from .expectation import NODES, Harm, harmed, must_keep_primary, must_serve
-from .faults import FAULTS, Kind
-from .plan import AT_ONCE, Draw
+from .faults import FAULTS, REACTION_S, Kind
+from .plan import AT_ONCE, LONG, Draw
 from .sessions import SqlError
 from holdfast_lab import NodeGone
 
@@ -24,6 +24,9 @@ class Round:
         self.cluster, self.clients, self.draw, self.deadline_s = cluster, cluster.clients, draw, deadline_s
         self.kinds = [FAULTS[name] for name, _ in draw.faults]
         self.primary = cluster.primary()
+        # The replicas take turns, because Holdfast keeps one that fails repeatedly out for longer and longer.
+        self.others = sorted((node for node in NODES if node != self.primary),
+                             key=lambda node: (node not in cluster.layout.members, cluster.last_fault[node]))
         self.possible_primaries = {self.primary}
         self.harms: dict[str, Harm] = {}
         self.lasting = False                    # some fault is still in effect
@@ -104,13 +107,14 @@ class Round:
     # -- The steps
 
     def _inject(self, stack: ExitStack, name: str, role: str) -> None:
-        kind, others = FAULTS[name], [node for node in NODES if node != self.primary]
+        kind, others = FAULTS[name], self.others
         if self.primary in self.harms:
             self.possible_primaries = set(self.cluster.layout.members)
         victims = {"primary": [self.primary], "replica": others[:1], "third": others[1:], "others": others,
                    "all": list(NODES)}[role]
         for node in victims:
             self._note(f"{name} on {node}")
+            self.cluster.last_fault[node] = time.time()
             try:
                 if fault := kind.inject(self.cluster, node):
                     stack.enter_context(fault)
@@ -127,7 +131,9 @@ class Round:
         return all(must_serve(self.cluster.layout, primary, self.harms) for primary in self.possible_primaries)
 
     def _judge_service(self, kind: Kind, server: int) -> None:
-        self._watch(lambda: self.clients.served[-1].timeline > server, kind.hold_s)
+        primary_is_lost = self.harms.get(self.cluster.primary()) == Harm.ALL
+        hold_s = REACTION_S if self.lasting and (primary_is_lost or LONG in self.draw.words) else kind.hold_s
+        self._watch(lambda: self.clients.served[-1].timeline > server, hold_s)
         if not self.lasting or self._must_serve():
             self._require_service("while the fault lasted" if self.lasting else "after the fault")
             return
