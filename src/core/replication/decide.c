@@ -175,10 +175,23 @@ static bool record_following(const struct hf_replication *g, unsigned k)
     return hf_replication_propose(g, &change, false);
 }
 
+/* A former primary's start can outlast the election, and then find that the winner lacks some of
+ * its log. That report names the old term, but a proved promotion justifies the rewind in any case.
+ */
+static uint64_t observed_data(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_copy_state *copy = &g->core->state.instances[i].copy;
+    const struct hf_report *report = hf_member_report(g->core, i);
+    bool superseded = g->replicated && copy->role == HF_COPY_FOLLOWS && copy->forked &&
+                      copy->data == HF_DATA_ADOPT && report && report->phase == HF_FAILED &&
+                      (report->copy_said & ~HF_SAID_VERIFIES) == HF_SAID_FORKED;
+    return superseded ? HF_SAID_FORKED : hf_replica_observed(g, i);
+}
+
 static bool decide_on_data(const struct hf_replication *g, unsigned k)
 {
     uint16_t i = g->members[k];
-    uint64_t said = hf_replica_observed(g, i);
+    uint64_t said = observed_data(g, i);
     /* Retaining it would release the commits that wait for it, which only an administrator may do.
      */
     if (said & HF_SAID_CRASH_UNSAFE && g->spec->required &&
