@@ -23,9 +23,10 @@ struct work {
     struct hf_progress progress;
     const char *doing;
     bool drains;
-    bool supposed;  /* as of struct hf_admit_plans */
-    bool bares;     /* likewise */
-    bool stands_in; /* likewise */
+    unsigned rejoins; /* the `group` of a member that is brought online; 0 = none */
+    bool supposed;    /* as of struct hf_admit_plans */
+    bool bares;       /* likewise */
+    bool stands_in;   /* likewise */
     struct hf_plan_input *now, *then;
     const char *in_force; /* the configuration's text, while it is gathered; NULL: there is none */
 };
@@ -88,6 +89,8 @@ static enum hf_admit_result act_wanted(struct work *work, const struct hf_admit_
     if (i < 0 || work->now->instances[i].wanted == wanted)
         return HF_ADMIT_NOTHING;
     hf_plan_act_wanted(work->then, (unsigned)i, wanted);
+    if (wanted && hf_plan_is_member(work->now, (unsigned)i))
+        work->rejoins = work->now->instances[i].group;
     return HF_ADMIT_PLANNED;
 }
 
@@ -245,6 +248,21 @@ static bool on_progress(void *user, unsigned done, unsigned total)
     return hf_monotonic_ms() < work->until_ms;
 }
 
+/* A returning member restores its instance's configured commit rule, under which a failure may
+ * block commits. That needs no confirmation, but an effect on another instance does. */
+static bool affects_others(const struct hf_admit_plans *plans, unsigned group)
+{
+    for (unsigned w = 0; w < plans->compared.n_worse; w++) {
+        const struct hf_plan_case *loss = &plans->after->cases[plans->compared.worse[w].number];
+        for (unsigned k = 0; k < loss->n_left_out; k++) {
+            unsigned i = loss->left_out[k].instance;
+            if (i + 1 != group && plans->then->instances[i].group != group)
+                return true;
+        }
+    }
+    return false;
+}
+
 static enum hf_admit_result make(struct work *work, struct hf_admit_plans *ret)
 {
     bool pairs = hf_plan_wants_pairs(work->now) || hf_plan_wants_pairs(work->then);
@@ -260,6 +278,10 @@ static enum hf_admit_result make(struct work *work, struct hf_admit_plans *ret)
     if (r < 0)
         return r == -ECANCELED ? HF_ADMIT_LATE : HF_ADMIT_FAILED;
     hf_plan_compare(ret->before, ret->after, &ret->compared);
+    if (work->rejoins && !affects_others(ret, work->rejoins)) {
+        ret->compared.n_worse = 0;
+        ret->compared.breaks_rule = false;
+    }
     ret->routine = work->drains;
     for (unsigned k = 0; k < ret->compared.n_worse; k++)
         ret->routine &= hf_plan_is_maintenance_risk(
