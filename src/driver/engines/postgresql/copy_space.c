@@ -6,7 +6,6 @@
  * first. Failure modes: there are none -> copy_follow.c asks for a rebuild; pg_rewind needed them
  * -> a full copy replaces the rewind.
  */
-#include <ftw.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,34 +15,9 @@
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/wal.h"
 
-#define OPEN_DIRECTORIES 16
 #define LOW_SEGMENTS 3U
 #define SMALL_FILES_BYTES (1U << 20)
 #define SEGMENT_MAX (UINT64_C(1) << 30)
-
-static int64_t counted;
-
-/* Lengths, unlike blocks, are comparable with the primary's on a compressing file system. */
-static int count_file(const char *path, const struct stat *file, int kind, struct FTW *where)
-{
-    (void)path;
-    (void)where;
-    counted += kind == FTW_F ? file->st_size : 0;
-    return 0;
-}
-
-static int count_files(void *path)
-{
-    return nftw(path, count_file, OPEN_DIRECTORIES, FTW_PHYS | FTW_MOUNT);
-}
-
-static int64_t bytes_in(const struct hf_driver_engine *engine, const char *name)
-{
-    struct hf_ship_path path = hf_ship_path("%s/%s/.", engine->data, name);
-    counted = 0;
-    (void)hf_theirs_do(engine->user, count_files, path.text);
-    return counted;
-}
 
 bool hf_postgresql_copy_fits(const struct hf_driver_request *request, const json_t *locations,
                              json_t *sizes, struct hf_error *error)
@@ -66,7 +40,7 @@ bool hf_postgresql_copy_fits(const struct hf_driver_request *request, const json
         json_int_t bytes =
             (before ? json_integer_value(before) : -(json_int_t)room.free) +
             json_integer_value(value) -
-            bytes_in(engine, hf_ship_path("%s%s", key[0] ? "pg_tblspc/" : "", key).text);
+            hf_copy_data_bytes(engine, hf_ship_path("%s%s", key[0] ? "pg_tblspc/" : "", key).text);
         (void)json_object_set_new(missing, device.text, json_pack("[I, s]", bytes, path));
     }
     json_object_foreach(missing, key, value)
@@ -156,7 +130,7 @@ bool hf_postgresql_is_full_of_wal(const struct hf_driver_request *request)
         request->engine.user, hf_ship_path("%s/" HF_POSTGRESQL_SPOOL, request->engine.data).text);
     return !request->copy.delay_ms && !json_array_size(unarchived) &&
            has_fewer_free(&request->engine, 1, &disk) &&
-           (uint64_t)bytes_in(&request->engine, "pg_wal") > disk.room.size / 4;
+           (uint64_t)hf_copy_data_bytes(&request->engine, "pg_wal") > disk.room.size / 4;
 }
 
 bool hf_postgresql_has_no_space(const struct hf_driver_engine *engine)

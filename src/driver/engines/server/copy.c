@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
@@ -167,6 +168,11 @@ int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *
     return as_user(request, put, HF_COPY_NOTE, text, error);
 }
 
+int hf_copy_data_invalidate(const struct hf_driver_request *request, struct hf_error *error)
+{
+    return as_user(request, put, HF_COPY_NOTE, MAKING, error);
+}
+
 int hf_copy_data_promoted(const struct hf_driver_request *request)
 {
     return hf_copy_data_remove(request, HF_COPY_NOTE);
@@ -283,6 +289,31 @@ static int sync_all(int folder, const struct work *work)
 int hf_copy_data_sync(const struct hf_driver_request *request, struct hf_error *error)
 {
     return as_user(request, sync_all, NULL, NULL, error);
+}
+
+static int64_t counted;
+
+/* Lengths, unlike blocks, are comparable with the primary's on a compressing file system. */
+static int count_file(const char *path, const struct stat *file, int kind, struct FTW *where)
+{
+    (void)path;
+    (void)where;
+    counted += kind == FTW_F ? file->st_size : 0;
+    return 0;
+}
+
+static int count_files(void *path)
+{
+    return nftw(path, count_file, DEPTH_MAX, FTW_PHYS | FTW_MOUNT);
+}
+
+int64_t hf_copy_data_bytes(const struct hf_driver_engine *engine, const char *name)
+{
+    char path[PATH_MAX];
+    hf_cut(path, sizeof(path), "%s/%s/.", engine->data, name);
+    counted = 0;
+    (void)hf_theirs_do(engine->user, count_files, path);
+    return counted;
 }
 
 /* ---- The program that copies ---- */

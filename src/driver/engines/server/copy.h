@@ -59,6 +59,12 @@ void hf_copy_remove_lost_found(const struct hf_driver_request *request);
 /* mkdir -p as that user. Sets errno if it fails. */
 bool hf_copy_make_directory(const char *user, const char *path);
 
+/* Marks the data as incomplete, until hf_copy_data_note. Removes nothing. */
+int hf_copy_data_invalidate(const struct hf_driver_request *request, struct hf_error *error);
+
+/* The total length of the files below a subdirectory of the data directory; "" = all of it. */
+int64_t hf_copy_data_bytes(const struct hf_driver_engine *engine, const char *name);
+
 /* Removes all that is there. */
 int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
                        struct hf_error *error);
