@@ -62,7 +62,7 @@ static json_t *refuse_blocked_rebuild(const struct hf_copy_ask *ask)
     return hf_control_errorf(
         hf_reason_word(HF_REASON_CONFIG_RUNNING), hint,
         "cannot rebuild %s while commits wait for it (copies.required): they would block a "
-        "physical backup of %s, and a dump cannot copy its FLOAT columns or non-InnoDB tables",
+        "physical backup of %s, and a dump cannot copy all of its tables",
         ask->name, ask->lead_name);
 }
 

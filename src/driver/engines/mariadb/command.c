@@ -159,6 +159,9 @@ static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_serv
         return true;
     if (!hf_server_add(command, "--binlog-format=ROW"))
         return false;
+    /* A replica syncs its relay log after every event. */
+    if (engine->copied && !hf_server_add(command, "--binlog-row-event-max-size=256K"))
+        return false;
     if (hf_mariadb_names_log(engine))
         return true;
     return hf_server_add(command, "--log-bin=" HF_MARIADB_BINLOG) &&

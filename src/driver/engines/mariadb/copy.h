@@ -30,12 +30,25 @@
 #define HF_MARIADB_OF_USERS                                                                        \
     "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 
+/* A logged statement that changes nothing. Unlike DDL, it blocks no backup while it waits. */
+#define HF_MARIADB_PROOF "FLUSH /* holdfast_proof */ QUERY CACHE"
+
+/* Makes a query of information_schema.tables skip a table whose DDL waits for the replica. */
+#define HF_MARIADB_SKIP_LOCKED "SET STATEMENT lock_wait_timeout = 1 FOR "
+
+/* Exists in a data directory that has replicated with a filter. A rebuild deletes it. */
+#define HF_MARIADB_FILTERED "holdfast.filtered"
+
 /* A dump is consistent only for InnoDB, and rounds FLOAT values to six digits. */
 /* clang-format off */
-#define HF_MARIADB_DUMP_OBSTACLES \
-    "SELECT CONCAT_WS('; ', " \
+#define HF_MARIADB_NON_INNODB \
     "(SELECT CONCAT('non-InnoDB tables ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
-    "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS "), " \
+    "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS ")"
+#define HF_MARIADB_MEMORY_TABLES \
+    "(SELECT CONCAT('convert MEMORY tables: ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
+    "FROM information_schema.tables WHERE engine = 'MEMORY' AND " HF_MARIADB_OF_USERS ")"
+#define HF_MARIADB_DUMP_OBSTACLES \
+    "SELECT CONCAT_WS('; ', " HF_MARIADB_NON_INNODB ", " \
     "(SELECT CONCAT('FLOAT columns ', GROUP_CONCAT(table_schema, '.', table_name, '.', column_name LIMIT 5)) " \
     "FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name) " \
     "WHERE data_type = 'float' AND numeric_scale IS NULL AND engine IS NOT NULL AND " HF_MARIADB_OF_USERS "))"
@@ -101,11 +114,12 @@ struct hf_mariadb_schema {
     struct hf_mariadb connection;
     uint64_t due_ms, began_ms, took_ms;
     char unprotected[HF_COPY_LIST_MAX], advice[HF_DRIVER_TEXT_MAX];
-    bool no_dump; /* HF_MARIADB_DUMP_OBSTACLES found something */
+    bool no_dump; /* some tables cannot be copied while commits wait */
 };
 
 /* Starts or continues the periodic check. Blocks for a few milliseconds at most. */
-void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instance);
+void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
+                            const struct hf_driver_request *request);
 bool hf_mariadb_is_crash_safe(const struct hf_driver_engine *engine);
 /* Before a replica starts: whether it crashed while it had a table that is not crash-safe. */
 bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error);
@@ -152,6 +166,8 @@ struct hf_replica {
     char receive_text[400], apply_text[200], source[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
     struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
+    char file[256]; /* the relay log has the primary's binary log up to this file and offset */
+    uint64_t offset;
 };
 
 bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -238,6 +254,7 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
 /* copy_transfer.c */
 #define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)
 #define HF_MARIADB_BACKUP_LOCK "'holdfast_backup'"
+#define HF_MARIADB_HELD_BACKUP_LOCK "'holdfast_held_backup'"
 
 enum hf_transfer_result {
     HF_TRANSFER_COMPLETE,
@@ -247,18 +264,20 @@ enum hf_transfer_result {
 };
 
 /* Starts a sender on the primary's node, unless one is running. */
-void hf_mariadb_backup_offer(const struct hf_driver_request *request);
+void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held);
 /* Starts a receiver, which exits with an hf_transfer_result. Returns a pipe with the backup, or a
  * negative errno. */
 int hf_mariadb_backup_receive(const struct hf_driver_request *request, struct hf_child *ret);
 
-/* copy_backup.c. The caller sets send, user and waiting, and zeroes the rest. */
+/* copy_backup.c. The caller sets send, user, waiting, held and state, and zeroes the rest. */
 struct hf_mariadb_backup {
     hf_driver_reply_fn send;
     void *user;
     struct hf_driver_reply waiting; /* sent every second until data arrives */
     struct hf_child receiver;
     int input;
+    bool held; /* commits wait for the replica, so the backup needs hf_mariadb_rewind_backup */
+    struct hf_strbuf state;      /* the GTID state before a held backup; the caller frees it */
     char position[HF_GTID_TEXT]; /* of the unpacked backup */
 };
 

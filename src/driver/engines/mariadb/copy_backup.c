@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy.h"
 
@@ -18,21 +19,20 @@
 #define EXIT_MS 5000u
 #define ASK_S 20u
 
-/* A commit that waits for the replica holds a lock that mariadb-backup needs. A replica does not
+/* A held backup is consistent only for InnoDB. A replica does not
  * inherit plugins from my.cnf, and a backup does not contain the rows of MEMORY tables. */
 /* clang-format off */
 #define OBSTACLES \
-    "SELECT CONCAT_WS('; ', " \
+    HF_MARIADB_SKIP_LOCKED "SELECT CONCAT_WS('; ', " \
     "IF(@@rpl_semi_sync_master_enabled, " \
-    "'commits are waiting for this replica (take it offline, then online)', NULL), " \
+    "IF(" HF_MARIADB_NON_INNODB " IS NULL, NULL, '" HF_MARIADB_RELEASE "'), NULL), " \
     "IF(SUBSTRING_INDEX(@@version, '.', 2) = SUBSTRING_INDEX('%.*s', '.', 2), NULL, " \
     "CONCAT('install mariadb-backup ', SUBSTRING_INDEX(@@version, '.', 2))), " \
     "IF(@@innodb_data_file_path LIKE '%%/%%', 'innodb_data_file_path contains a directory', NULL), " \
     "(SELECT CONCAT('load plugins in engine.settings: ', GROUP_CONCAT(plugin_name)) " \
     "FROM information_schema.plugins WHERE NOT %d AND " \
     "(plugin_type = 'ENCRYPTION' OR plugin_name LIKE 'provider%%')), " \
-    "(SELECT CONCAT('convert MEMORY tables: ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
-    "FROM information_schema.tables WHERE engine = 'MEMORY' AND " HF_MARIADB_OF_USERS "))"
+    HF_MARIADB_MEMORY_TABLES ")"
 /* clang-format on */
 
 /* The server can open the files only with the primary's values for these options. */
@@ -55,9 +55,24 @@ static bool is_possible(const struct hf_driver_request *request, MYSQL *source,
     const char *version = words + strcspn(words, "123456789"), *settings = request->engine.settings;
     bool plugins = hf_mariadb_find_setting(settings, "plugin_load", unused, sizeof(unused)) ||
                    hf_mariadb_find_setting(settings, "plugin_load_add", unused, sizeof(unused));
+    char query[sizeof(OBSTACLES) + sizeof(text)];
+    (void)snprintf(query, sizeof(query), OBSTACLES, (int)strspn(version, "0123456789."), version,
+                   plugins);
+    return hf_mariadb_source_check(source, query, error) &&
+           hf_mariadb_has_tools(&request->engine, HF_ARGV("mbstream"), error);
+}
+
+static bool request_backup(const struct hf_driver_request *request, MYSQL *source,
+                           struct hf_mariadb_backup *backup, struct hf_error *error)
+{
+    struct hf_gtids position = {0};
+    if (backup->held && !(hf_mariadb_fetch_state(request, &backup->state, error) &&
+                          hf_gtids_add(&position, backup->state.data)))
+        return false;
+    hf_gtids_text(&position, backup->position);
+    const char *lock = backup->held ? HF_MARIADB_HELD_BACKUP_LOCK : HF_MARIADB_BACKUP_LOCK;
     return hf_mariadb_source_check(
-        source, hf_ship_path(OBSTACLES, (int)strspn(version, "0123456789."), version, plugins).text,
-        error);
+        source, hf_ship_path("SELECT LEFT(GET_LOCK(%s, 0), 0)", lock).text, error);
 }
 
 void hf_mariadb_backup_close(struct hf_mariadb_backup *backup)
@@ -93,9 +108,7 @@ bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *sour
         hf_error_set(error, "%s", mysql_error(source));
         return false;
     }
-    if (!is_possible(request, source, error) ||
-        !hf_mariadb_source_check(source, "SELECT LEFT(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 0), 0)",
-                                 error))
+    if (!is_possible(request, source, error) || !request_backup(request, source, backup, error))
         return false;
     backup->input = hf_mariadb_backup_receive(request, &backup->receiver);
     if (backup->input < 0) {
@@ -110,6 +123,8 @@ bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *sour
         return true;
     hf_error_set(error, "the primary sent no backup data");
     (void)end_transfer(request, backup, error);
+    if (backup->held)
+        hf_error_set(error, "%s", hf_ship_path(HF_MARIADB_RELEASE "; %s", error->text).text);
     return false;
 }
 
@@ -153,9 +168,9 @@ bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
     (void)hf_server_add(&prepare, "--target-dir=%s", directory.text);
     (void)hf_theirs_mkdir(request->engine.user, directory.text, 0700);
     hf_error_set(error, "the backup transfer was interrupted");
-    int r = hf_copy_data_pipe(request, NULL, backup->input, &extract, backup->send, backup->user,
-                              error);
-    return end_transfer(request, backup, error) && r == 0 &&
-           find_position(request, directory.text, backup->position, error) &&
+    bool extracted = hf_mariadb_transfer(request, NULL, backup->input, &extract, backup->send,
+                                         backup->user, error);
+    return end_transfer(request, backup, error) && extracted &&
+           (backup->held || find_position(request, directory.text, backup->position, error)) &&
            hf_copy_data_pipe(request, NULL, 0, &prepare, backup->send, backup->user, error) == 0;
 }

@@ -13,6 +13,7 @@
 #include "base/copy_differences.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
@@ -42,7 +43,7 @@ struct follow {
     struct hf_gtids sample; /* the primary's position at sampled_ms */
     uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
     uint64_t next_sample_ms;
-    bool filtered;   /* it was seen to replicate with a filter */
+    struct hf_mariadb_receipt receipt;
     bool unlogged;   /* it may have changes that are in no binary log */
     char events[32]; /* checksum of the events and their status */
 };
@@ -97,13 +98,15 @@ static void check_source(struct follow *f, uint64_t now_ms)
         f->source = source;
     } else {
         mysql_close(source);
+        f->login_ms = said == HF_SOURCE_SILENT ? now_ms + AGAIN_MS : f->login_ms;
     }
     if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
-    else if (f->filtered)
+    else if (hf_mariadb_has_file(&f->request->engine, HF_MARIADB_FILTERED))
         (void)say(f, 0,
                   "a replication filter was removed from the replica; if it skipped any "
-                  "changes, rebuild the replica with holdfast recopy");
+                  "changes, rebuild the replica with holdfast recopy; otherwise "
+                  "delete " HF_MARIADB_FILTERED " from its data directory");
     else if (names.length)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
 }
@@ -205,7 +208,6 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
         !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
-    f->filtered |= replica.filtered && replica.applies;
     bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
@@ -231,6 +233,12 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
     measure_lag(f, &replica, now_ms);
+    if (runs && copies->streams && f->source &&
+        hf_mariadb_acknowledge(&f->receipt, &replica, f->source)) {
+        mysql_close(f->source);
+        f->source = NULL;
+        f->login_ms = now_ms;
+    }
     if (!runs && now_ms >= f->again_ms) {
         bool forked = false;
         if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
@@ -253,6 +261,9 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);
+    struct hf_child progress = {0};
+    if (!request->copy.detach)
+        hf_mariadb_report_progress(request, &progress);
     hf_mariadb_init(&f.own);
     /* The start that made it was cut short, and its server went on. */
     if (found == HF_FOUND_HALF)
@@ -274,6 +285,7 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
         }
         hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
     }
+    (void)hf_child_stop(&progress);
     mysql_close(f.source);
     hf_mariadb_close(&f.own);
 }

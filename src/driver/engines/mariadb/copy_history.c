@@ -16,6 +16,7 @@
 #include "base/mark.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 
@@ -27,7 +28,11 @@
 #define DISCARDED_MAX ((off_t)256 << 20)
 
 enum { MAGIC_BYTES = 4, HEADER_BYTES = 19, LIST_ENTRY_BYTES = 16, LIST_COUNT_MASK = 0x0fffffff };
-enum { GTID_EVENT = 162, GTID_LIST_EVENT = 163 };
+enum { QUERY_EVENT = 2, STOP_EVENT = 3, ROTATE_EVENT = 4, XID_EVENT = 16 };
+enum { CHECKPOINT_EVENT = 161, GTID_EVENT = 162, GTID_LIST_EVENT = 163 };
+enum { STANDALONE = 1, TRANSACTIONAL = 4, DDL = 32, XA = 64 | 128 }; /* flags of a GTID event */
+enum { CHECKSUM_BYTES = 4 };
+enum { WAITING_MAX = 100000 }; /* the upper limit of max_connections */
 
 struct scan {
     const char *state; /* the primary's gtid_binlog_state, after a comma */
@@ -36,7 +41,14 @@ struct scan {
     bool valid;
     bool forked_earlier; /* in a previous file */
     off_t format_end, end;
-    off_t fork; /* of the first transaction that the primary lacks; 0 = none */
+    off_t fork;           /* of the first transaction that the primary lacks; 0 = none */
+    struct hf_gtids kept; /* the position before the fork */
+    json_t *xids;         /* collects the transactions after the fork; may be NULL */
+    bool irreversible;    /* one of them is not an ordinary InnoDB transaction */
+    bool unfinished;      /* the last of them has no XID event */
+    bool statement;       /* and is not transactional */
+    uint64_t last_type;
+    char checkpoint[256];
 };
 
 /* A forced quorum changes the cluster's tag. With the mark, this gives the original tag. */
@@ -63,7 +75,9 @@ void hf_mariadb_record_owner(const struct hf_driver_request *request)
         (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request, request->mark).text);
 }
 
-json_t *hf_mariadb_list_logs(const struct hf_driver_request *request)
+/* Returns the name of the index file. */
+static struct hf_ship_path read_index(const struct hf_driver_request *request,
+                                      struct hf_strbuf *index)
 {
     const struct hf_driver_engine *engine = &request->engine;
     json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
@@ -71,15 +85,42 @@ json_t *hf_mariadb_list_logs(const struct hf_driver_request *request)
     const char *const names[] = {json_string_value(json_object_get(options, "log_bin_index")),
                                  json_string_value(json_object_get(options, "log_bin")),
                                  HF_MARIADB_BINLOG};
-    struct hf_strbuf HF_STRBUF_CLEANUP index;
-    hf_strbuf_init(&index);
-    for (size_t n = 0; !index.length && n < sizeof(names) / sizeof(names[0]); n++) {
+    struct hf_ship_path name = {""};
+    for (size_t n = 0; !index->length && n < sizeof(names) / sizeof(names[0]); n++) {
         if (!names[n])
             continue;
         const char *dot = strrchr(names[n], '.');
         int stem = dot && !strchr(dot, '/') ? (int)(dot - names[n]) : (int)strlen(names[n]);
-        (void)hf_copy_data_read(request, hf_ship_path("%.*s.index", stem, names[n]).text, &index);
+        name = hf_ship_path("%.*s.index", stem, names[n]);
+        (void)hf_copy_data_read(request, name.text, index);
     }
+    return name;
+}
+
+bool hf_mariadb_keep_logs(const struct hf_driver_request *request, size_t count)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP index;
+    hf_strbuf_init(&index);
+    struct hf_ship_path name = read_index(request, &index);
+    char *end = index.length ? index.data : NULL;
+    for (; end && count; count--)
+        end = strchr(end, '\n') ? strchr(end, '\n') + 1 : NULL;
+    if (!end || !end[0])
+        return end != NULL;
+    for (char *rest = end; rest && rest[0];) {
+        if (hf_copy_data_remove(request, strsep(&rest, "\n")) < 0)
+            return false;
+    }
+    end[0] = '\0';
+    return hf_copy_data_write(request, name.text, index.data) == 0;
+}
+
+json_t *hf_mariadb_list_logs(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    struct hf_strbuf HF_STRBUF_CLEANUP index;
+    hf_strbuf_init(&index);
+    (void)read_index(request, &index);
     json_t *logs = json_array();
     for (char *rest = index.length ? index.data : NULL; rest;) {
         const char *name = strsep(&rest, "\n");
@@ -133,6 +174,45 @@ static void read_list(struct scan *scan, FILE *file, off_t length)
     scan->forked_earlier = !primary_has_all(scan);
 }
 
+/* The statement follows the NUL after the database name, and precedes an optional checksum. */
+static bool is_proof(FILE *file, off_t length)
+{
+    static const char proof[] = "\0" HF_MARIADB_PROOF;
+    char body[256];
+    size_t size = (size_t)length - HEADER_BYTES, end = sizeof(proof) - 1 + CHECKSUM_BYTES;
+    return size >= end && size <= sizeof(body) && fread(body, size, 1, file) == 1 &&
+           memmem(body + size - end, end, proof, sizeof(proof) - 1);
+}
+
+/* Continues to read an event after the fork. A crash can leave the last transaction unfinished. */
+static void read_tail(struct scan *scan, FILE *file, uint64_t type, off_t length,
+                      struct hf_gtid gtid)
+{
+    if (type == GTID_EVENT) {
+        uint64_t kind = read_number(file, 1) & (STANDALONE | TRANSACTIONAL | DDL | XA);
+        scan->statement = kind != TRANSACTIONAL;
+        scan->irreversible |= scan->unfinished || primary_number(scan, gtid) >= gtid.number;
+        scan->unfinished = true;
+    } else if (scan->statement) {
+        scan->irreversible |= type != QUERY_EVENT || !is_proof(file, length);
+        scan->statement = scan->unfinished = false;
+    } else if (type == XID_EVENT) {
+        struct hf_ship_path xid = hf_ship_path("%" PRIu64, read_number(file, 8));
+        scan->irreversible |= json_object_size(scan->xids) >= WAITING_MAX ||
+                              json_object_set_new(scan->xids, xid.text, json_null()) < 0;
+        scan->unfinished = false;
+    } else if (type == ROTATE_EVENT || type == CHECKPOINT_EVENT) {
+        scan->irreversible |= scan->unfinished;
+    }
+}
+
+static void read_checkpoint(struct scan *scan, FILE *file)
+{
+    size_t length = read_number(file, 4);
+    if (length < sizeof(scan->checkpoint))
+        scan->checkpoint[fread(scan->checkpoint, 1, length, file)] = '\0';
+}
+
 /* Returns false at the end of the file, or at an event that a crash has torn. */
 static bool read_event(struct scan *scan, FILE *file, off_t size)
 {
@@ -146,17 +226,27 @@ static bool read_event(struct scan *scan, FILE *file, off_t size)
         return false;
     if (type == GTID_LIST_EVENT)
         read_list(scan, file, length);
+    if (type == CHECKPOINT_EVENT)
+        read_checkpoint(scan, file);
     if (type == GTID_EVENT) {
         gtid.number = read_number(file, 8);
         gtid.domain = (uint32_t)read_number(file, 4);
         add_gtid(scan, gtid);
     }
     if (primary_has_all(scan)) {
+        /* A rebuilt primary does not know earlier server ids, so a fork can be only apparent. */
+        if (scan->fork)
+            (void)json_object_clear(scan->xids);
+        scan->irreversible = scan->unfinished = scan->statement = false;
         scan->fork = 0;
+        scan->kept = scan->last;
         scan->forked_earlier = false;
     } else if (!scan->fork && type == GTID_EVENT) {
         scan->fork = scan->end;
     }
+    if (scan->fork && scan->xids)
+        read_tail(scan, file, type, length, gtid);
+    scan->last_type = type;
     scan->end += length;
     scan->format_end = scan->format_end ? scan->format_end : scan->end;
     return true;
@@ -168,9 +258,10 @@ static int open_log(const char *user, const json_t *logs, size_t n)
     return path ? hf_theirs_open(user, path, O_RDONLY, 0) : -1;
 }
 
-static struct scan scan_log(const char *user, const json_t *logs, size_t n, const char *state)
+static struct scan scan_log(const char *user, const json_t *logs, size_t n, const char *state,
+                            json_t *xids)
 {
-    struct scan scan = {.state = state, .end = MAGIC_BYTES};
+    struct scan scan = {.state = state, .end = MAGIC_BYTES, .xids = xids};
     struct stat status;
     int fd = open_log(user, logs, n);
     if (fd < 0)
@@ -185,6 +276,34 @@ static struct scan scan_log(const char *user, const json_t *logs, size_t n, cons
     scan.valid &= !ferror(file);
     (void)fclose(file);
     return scan;
+}
+
+/* A shutdown or a restart has committed everything before it. */
+bool hf_mariadb_find_tail(const char *user, const json_t *logs, const char *state,
+                          struct hf_mariadb_tail *tail)
+{
+    for (size_t count = json_array_size(logs), n = count; n--;) {
+        json_auto_t *xids = json_object();
+        struct scan scan = scan_log(user, logs, n, state, xids);
+        bool ended = scan.last_type == STOP_EVENT || scan.statement ||
+                     (scan.unfinished && scan.last_type == QUERY_EVENT);
+        if (!scan.valid || scan.irreversible || json_object_update(tail->xids, xids) < 0 ||
+            (ended && !primary_has_all(&scan)) || (n + 1 < count && scan.last_type != ROTATE_EVENT))
+            return false;
+        *tail = (struct hf_mariadb_tail){n, scan.fork, scan.kept, tail->xids};
+        if (!scan.forked_earlier)
+            return scan.fork || n + 1 == count;
+    }
+    return false;
+}
+
+size_t hf_mariadb_checkpoint_log(const char *user, const json_t *logs)
+{
+    size_t n = json_array_size(logs) ? json_array_size(logs) - 1 : 0;
+    struct scan scan = scan_log(user, logs, n, "", NULL);
+    while (n && strcmp(basename(json_string_value(json_array_get(logs, n))), scan.checkpoint) != 0)
+        n--;
+    return n;
 }
 
 static void append(int out, int in, off_t from, off_t to, off_t *budget)
@@ -202,14 +321,14 @@ void hf_mariadb_save_discarded(const struct hf_driver_request *request, const ch
     json_auto_t *logs = hf_mariadb_list_logs(request);
     off_t budget = DISCARDED_MAX;
     size_t n = json_array_size(logs) - 1;
-    while (n && scan_log(engine->user, logs, n, state).forked_earlier)
+    while (n && scan_log(engine->user, logs, n, state, NULL).forked_earlier)
         n--;
     int out = hf_theirs_open(engine->user, hf_ship_path("%s/" DISCARDED_FILE, engine->data).text,
                              O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (out < 0)
         return;
     for (; budget && n < json_array_size(logs); n++) {
-        struct scan scan = scan_log(engine->user, logs, n, state);
+        struct scan scan = scan_log(engine->user, logs, n, state, NULL);
         int in = scan.fork ? open_log(engine->user, logs, n) : -1;
         if (in < 0)
             continue;
@@ -276,7 +395,7 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
     const struct hf_gtids none = {0};
     struct hf_relay relay;
     json_auto_t *logs = hf_mariadb_list_logs(request);
-    struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state);
+    struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state, NULL);
     int owner = is_owner(request);
     /* Older releases record no owner. A comparison may also meet data that was never managed. */
     bool expected = request->copy.data != HF_DATA_COMPARE || replica_id(request);

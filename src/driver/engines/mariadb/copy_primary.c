@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
@@ -27,7 +28,8 @@
 #define PURGE_MS 10000u
 #define HEARTBEAT_BYTES 1024u /* the host of a frozen replica still accepts heartbeats */
 
-/* BACKUP: a replica requests one. LEVEL: the newest sender that has sent all; 0 = none. */
+/* BACKUP, HELD_BACKUP: a replica requests one. LEVEL: the newest sender that has sent all; 0 =
+ * none. REPEATS: the CLIENTS that only repeat an acknowledgement (copy_receipt.c). */
 enum {
     LOGS,
     ENCRYPTS,
@@ -40,7 +42,9 @@ enum {
     UNACKED,
     UP_S,
     BACKUP,
+    HELD_BACKUP,
     LEVEL,
+    REPEATS,
     FACTS
 };
 
@@ -55,8 +59,10 @@ static const char question[] =
     "SUM(VARIABLE_NAME = 'RPL_SEMI_SYNC_MASTER_STATUS' AND VARIABLE_VALUE = 'ON'), "
     SEMI("CLIENTS") SEMI("WAIT_SESSIONS") SEMI("YES_TX") SEMI("NO_TX") STATUS("UPTIME")
     "IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK ") IS NOT NULL, "
-    "(SELECT IFNULL(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND "
-    "STATE LIKE '%has sent all binlog%')) FROM information_schema.GLOBAL_STATUS "
+    "IS_USED_LOCK(" HF_MARIADB_HELD_BACKUP_LOCK ") IS NOT NULL, "
+    "(SELECT CONCAT_WS(' ', IFNULL(MAX(IF(STATE LIKE '%has sent all binlog%', ID, 0)), 0), "
+    "IFNULL(SUM(DB = '" HF_MARIADB_RECEIPT_DB "'), 0)) FROM information_schema.PROCESSLIST "
+    "WHERE COMMAND = 'Binlog Dump')) FROM information_schema.GLOBAL_STATUS "
     "WHERE VARIABLE_NAME LIKE 'RPL_SEMI_SYNC_MASTER%' OR VARIABLE_NAME = 'UPTIME'";
 /* clang-format on */
 
@@ -79,6 +85,7 @@ struct lead {
     uint64_t sender;               /* the last one that was level while commits came through */
     uint64_t moved_ms, level_ms, alone_ms, purge_ms;
     uint64_t delivered, delivered_ms; /* bytes sent to the replica, and when they last grew */
+    uint64_t report;                  /* the query id of the replica's latest progress report */
     struct hf_copy_slowness slowness;
     bool was_only; /* at the previous check, only our replica was acknowledging */
 };
@@ -123,7 +130,7 @@ static bool skipped_wait(struct lead *lead)
 static const char *defiance(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
-    if (facts[CLIENTS] <= lead->streams || !lead->alone_ms)
+    if (facts[CLIENTS] <= lead->streams + facts[REPEATS] || !lead->alone_ms)
         lead->alone_ms = now_ms;
     if (!facts[LOGS])
         return "the primary was started without a binary log; restart it, for example with "
@@ -149,7 +156,6 @@ static const char *defiance(struct lead *lead, uint64_t now_ms)
 /* A statement that is logged, and changes nothing. It counts at the look after its answer. */
 static void prove(struct lead *lead, uint64_t until_ms)
 {
-    static const char commit[] = "DROP VIEW IF EXISTS mysql.holdfast_proof";
     if (lead->answered) {
         lead->proved = lead->facts[UNACKED] == lead->unacked && lead->facts[ACKED];
         lead->answered = false;
@@ -160,7 +166,7 @@ static void prove(struct lead *lead, uint64_t until_ms)
         if (!hf_mariadb_do(&lead->probe, lead->request, "SET sql_log_bin = 1", until_ms + ASK_MS))
             return;
     }
-    enum hf_answer answer = hf_mariadb_ask(&lead->probe, commit, until_ms);
+    enum hf_answer answer = hf_mariadb_ask(&lead->probe, HF_MARIADB_PROOF, until_ms);
     lead->answered = answer == HF_ANSWER_YES;
     if (answer == HF_ANSWER_ERROR)
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->probe.text);
@@ -174,8 +180,8 @@ static void forget_proof(struct lead *lead)
     hf_mariadb_close(&lead->probe);
 }
 
-/* What a copy got just before it lost its connection is not sent, nor acknowledged, again: that
- * commit waits until a later one is. So one of ours follows it over the new connection. */
+/* A replica on a 0.2.0 node does not repeat a lost acknowledgement, so another commit follows each
+ * reconnection. */
 static bool needs_commit(const struct lead *lead, bool silent)
 {
     uint64_t level = lead->facts[LEVEL];
@@ -183,7 +189,23 @@ static bool needs_commit(const struct lead *lead, bool silent)
            (silent && level && level != lead->sender);
 }
 
-/* A replica acknowledges only whole transactions, so progress within one shows only in TCP. */
+/* A replica can need many seconds to sync what its host has already received. */
+static void read_report(struct lead *lead, const char *login, uint64_t now_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP query;
+    uint64_t report;
+    hf_strbuf_init(&query);
+    hf_strbuf_add(&query, "SELECT MAX(QUERY_ID) FROM information_schema.PROCESSLIST WHERE DB = "
+                          "'" HF_MARIADB_RECEIPT_DB "' AND USER = ");
+    hf_mariadb_quote(login, &query);
+    if (hf_strbuf_ok(&query) && ask(lead, query.data) &&
+        hf_pace_numbers(lead->main.value, &report, 1) && report > lead->report) {
+        lead->report = report;
+        lead->delivered_ms = now_ms;
+    }
+}
+
+/* A replica acknowledges only whole transactions. TCP shows progress even within one event. */
 static void measure_delivery(struct lead *lead, uint64_t now_ms)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP query;
@@ -197,7 +219,8 @@ static void measure_delivery(struct lead *lead, uint64_t now_ms)
         &query, "SELECT CONCAT_WS(' ', @@port, SUBSTRING_INDEX(HOST, ':', -1), @@extra_port) FROM "
                 "information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = ");
     hf_mariadb_quote(login.login, &query);
-    hf_strbuf_add(&query, " ORDER BY ID DESC LIMIT 1");
+    hf_strbuf_add(&query, " AND DB IS NULL ORDER BY ID DESC LIMIT 1");
+    read_report(lead, login.login, now_ms);
     explicit_bzero(&login, sizeof(login));
     if (!hf_strbuf_ok(&query) || !ask(lead, query.data) ||
         !hf_pace_numbers(lead->main.value, ports, 3))
@@ -273,7 +296,7 @@ static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
 static void check_schema(struct lead *lead)
 {
     struct hf_driver_reply *reply = &lead->reply;
-    hf_mariadb_schema_poll(&lead->schema, lead->request->instance);
+    hf_mariadb_schema_poll(&lead->schema, lead->request);
     memcpy(reply->copies.unprotected, lead->schema.unprotected, sizeof(reply->copies.unprotected));
     if (!reply->text[0])
         hf_cut(reply->text, sizeof(reply->text), "%s", lead->schema.advice);
@@ -289,8 +312,8 @@ static uint64_t one_round(struct lead *lead, bool all)
     uint64_t now_ms = hf_monotonic_ms();
     if (lead->other >= lead->request->copy.count)
         return HF_SAID_IN_FORCE;
-    if (lead->facts[BACKUP] && !lead->facts[ENABLED])
-        hf_mariadb_backup_offer(lead->request);
+    if (lead->facts[lead->facts[ENABLED] ? HELD_BACKUP : BACKUP])
+        hf_mariadb_backup_offer(lead->request, lead->facts[ENABLED]);
     if (!lead->looked && (!lead->facts[WAITING] || lead->streams))
         lead->looked = ask(lead, "SHOW MASTER STATUS");
     lead->reply.copies.of[lead->other].streams = lead->streams;

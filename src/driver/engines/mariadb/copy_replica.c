@@ -80,6 +80,10 @@ static void take_status(void *user, const char *column, const char *value)
         replica->port = (unsigned)strtoul(value, NULL, 10);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
         (void)hf_gtids_add(&replica->received, value);
+    } else if (!strcmp(column, "Master_Log_File")) {
+        hf_cut(replica->file, sizeof(replica->file), "%s", value);
+    } else if (!strcmp(column, "Read_Master_Log_Pos")) {
+        replica->offset = strtoull(value, NULL, 10);
     } else if (!strcmp(column, "Last_IO_Errno")) {
         replica->receive_error = (unsigned)strtoul(value, NULL, 10);
     } else if (!strcmp(column, "Last_IO_Error")) {
@@ -101,6 +105,8 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
     bool answered = ask(own, request, "SHOW SLAVE STATUS");
     own->each = NULL;
     own->user = NULL;
+    if (ret->filtered && ret->applies)
+        (void)hf_copy_data_touch(request, HF_MARIADB_FILTERED);
     for (unsigned p = 0; answered && p < 2; p++) {
         answered = ask(own, request, positions[p]);
         if (answered && (strlen(own->value) + 1 >= sizeof(own->value) ||

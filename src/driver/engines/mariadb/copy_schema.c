@@ -19,7 +19,7 @@ static const char query[] =
     "ORDER BY table_schema, table_name SEPARATOR ', ' LIMIT 10) FROM information_schema.tables "
     "WHERE "
     "engine IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " HF_MARIADB_OF_USERS
-    ") AS unprotected, (" HF_MARIADB_DUMP_OBSTACLES ") AS no_dump, "
+    ") AS unprotected, (" HF_MARIADB_NON_INNODB ") AS no_dump, "
     "CONCAT_WS('; ', "
     "(SELECT CONCAT('replication disabled these events (use ALTER EVENT to enable or disable "
     "them): ', "
@@ -39,7 +39,8 @@ static void take_cell(void *user, const char *column, const char *value)
         hf_cut(schema->advice, sizeof(schema->advice), "%s", value);
 }
 
-void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instance)
+void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
+                            const struct hf_driver_request *request)
 {
     struct hf_mariadb *own = &schema->connection;
     uint64_t now_ms = hf_monotonic_ms();
@@ -50,7 +51,7 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instan
     own->each = take_cell;
     own->user = schema;
     enum hf_answer answer = own->state < HF_MARIADB_IDLE
-                                ? hf_mariadb_open(own, instance, now_ms + WAIT_MS)
+                                ? hf_mariadb_open(own, request->instance, now_ms + WAIT_MS)
                                 : HF_ANSWER_YES;
     if (answer == HF_ANSWER_YES)
         answer = hf_mariadb_ask(own, query, now_ms + WAIT_MS);
@@ -60,6 +61,10 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instan
     }
     if (answer == HF_ANSWER_ERROR)
         hf_cut(schema->advice, sizeof(schema->advice), "cannot check the tables: %s", own->text);
+    if (!schema->advice[0] && hf_mariadb_has_file(&request->engine, HF_MARIADB_FILTERED))
+        hf_cut(schema->advice, sizeof(schema->advice),
+               "the primary had a replication filter while it was a replica, and may lack changes; "
+               "check its data, then delete " HF_MARIADB_FILTERED " from its data directory");
     hf_mariadb_close(own);
     uint64_t rest_ms = EVERY_MS + REST_FACTOR * schema->took_ms;
     schema->due_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);

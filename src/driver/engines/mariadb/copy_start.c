@@ -18,6 +18,8 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
@@ -52,6 +54,7 @@ struct start {
     struct hf_error backup_error;
     bool physical, backup_failed;
     enum hf_mariadb_history history;
+    struct hf_strbuf state; /* the primary's GTID state at that comparison */
     uint64_t said;
     bool loads, promotes; /* once its server answers */
     bool serves;
@@ -97,7 +100,7 @@ static bool choose_method(struct start *start, MYSQL *source)
         !start->backup_failed && hf_mariadb_backup_open(start->request, source, &start->backup,
                                                         start->config, &start->backup_error);
     start->backup_failed = false;
-    if (start->physical || hf_mariadb_source_check(source, HF_MARIADB_DUMP_OBSTACLES, &dump))
+    if (start->physical || hf_mariadb_can_dump(&start->request->engine, source, &dump))
         return true;
     hf_error_set(&start->error, "cannot use mariadb-backup: %s. Cannot use a dump: %s",
                  start->backup_error.text, dump.text);
@@ -115,7 +118,13 @@ static bool source_answers(struct start *start)
         hf_mariadb_source_check(source, obstacles, &start->error) && fetch_config(start, source) &&
         hf_mariadb_copy_login(request, &login, &start->error) >= 0 && write_login(start, &login);
     explicit_bzero(&login, sizeof(login));
-    in = in && choose_method(start, source);
+    start->backup.held =
+        in && !hf_mariadb_source_check(
+                  source, "SELECT IF(@@rpl_semi_sync_master_enabled, 'held', '')", &start->error);
+    in = in && hf_mariadb_copy_fits(request, source, &start->error) && choose_method(start, source);
+    /* A waiting account change blocks even the queries of these checks. */
+    if (!in && start->backup.held && mysql_ping(source) != 0)
+        hf_error_set(&start->error, "a query timed out; " HF_MARIADB_RELEASE);
     mysql_close(source);
     return in;
 }
@@ -187,7 +196,10 @@ static bool fill(struct start *start)
         (start->physical ? hf_mariadb_backup_unpack(request, &start->backup, &start->error)
                          : install(start));
     hf_mariadb_backup_close(&start->backup);
-    return filled;
+    return filled && hf_copy_data_end(request, &start->error) == 0 &&
+           hf_mariadb_config_write(request, start->config, &start->error) &&
+           (!start->physical || !start->backup.held ||
+            hf_mariadb_rewind_backup(request, &start->backup, &start->error));
 }
 
 static bool find_owner(struct start *start)
@@ -216,7 +228,6 @@ bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_
 
 static bool make(struct start *start)
 {
-    const struct hf_driver_request *request = start->request;
     start->loads = true;
     if (!find_owner(start) || !is_on_its_disk(start))
         return false;
@@ -226,20 +237,17 @@ static bool make(struct start *start)
         start->backup_error = start->error;
         filled = fill(start);
     }
-    return filled && hf_copy_data_end(request, &start->error) == 0 &&
-           hf_mariadb_config_write(request, start->config, &start->error);
+    return filled;
 }
 
 static bool compare_history(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    struct hf_strbuf HF_STRBUF_CLEANUP state;
-    hf_strbuf_init(&state);
-    if (!hf_mariadb_fetch_state(request, &state, &start->error))
+    if (!hf_mariadb_fetch_state(request, &start->state, &start->error))
         return false;
-    start->history = hf_mariadb_compare_history(request, state.data, &start->error);
+    start->history = hf_mariadb_compare_history(request, start->state.data, &start->error);
     if (start->history == HF_BINLOG_DIVERGED && request->copy.data == HF_DATA_REWIND)
-        hf_mariadb_save_discarded(request, state.data);
+        hf_mariadb_save_discarded(request, start->state.data);
     return true;
 }
 
@@ -282,7 +290,30 @@ static bool rebuild(struct start *start)
     return true;
 }
 
-/* MariaDB cannot undo committed transactions, so diverged data needs a full copy. */
+/* A restart empties MEMORY tables, and only a dump fills them again. */
+static bool has_memory_tables(struct start *start)
+{
+    MYSQL *source;
+    json_auto_t *answer = NULL;
+    if (hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source, &start->error) ==
+        HF_SOURCE_ADMITS)
+        answer = hf_mariadb_source_pairs(source, HF_MARIADB_SKIP_LOCKED
+                                         "SELECT 'tables', " HF_MARIADB_MEMORY_TABLES);
+    mysql_close(source);
+    return json_object_size(answer);
+}
+
+/* Only HF_DATA_REWIND proves that the primary has every acknowledged commit. */
+static bool rewind_data(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    return request->copy.data == HF_DATA_REWIND && hf_mariadb_is_crash_safe(&request->engine) &&
+           !has_memory_tables(start) &&
+           hf_mariadb_rewind(request, start->state.data, start->send, start->user, &start->error) &&
+           hf_mariadb_compare_history(request, start->state.data, &start->error) ==
+               HF_BINLOG_CONTAINED;
+}
+
 static bool rejoin(struct start *start)
 {
     if (!wait_for_source(start, compare_history))
@@ -291,8 +322,9 @@ static bool rejoin(struct start *start)
     if (start->said)
         return false;
     hf_unmanaged_clear(start->request);
-    return can_keep_data(start) ? hf_copy_data_note(start->request, &start->error) == 0
-                                : rebuild(start);
+    return can_keep_data(start) || rewind_data(start)
+               ? hf_copy_data_note(start->request, &start->error) == 0
+               : rebuild(start);
 }
 
 static const char *const everything[] = {"--all-databases",
@@ -335,8 +367,7 @@ static bool play_dump(struct start *start, const char *const *arguments)
     (void)hf_server_add(&play, "--user=%s", request->engine.user);
     (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
                                "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400");
-    return hf_copy_data_pipe(request, &dump, 0, &play, start->send, start->user, &start->error) ==
-           0;
+    return hf_mariadb_transfer(request, &dump, 0, &play, start->send, start->user, &start->error);
 }
 
 /* Restores the two settings that were overridden while the dump was loaded. */
@@ -448,6 +479,12 @@ static bool prepare(struct start *start)
     }
     if (found == HF_FOUND_COPY)
         return true;
+    /* A start would commit the waiting transactions, which rules out a rewind. */
+    if (member && request->copy.data == HF_DATA_ADOPT && found == HF_FOUND_OWN &&
+        hf_mariadb_is_superseded(request, &start->error)) {
+        start->said = HF_SAID_FORKED;
+        return false;
+    }
     if (request->copy.data == HF_DATA_ADOPT && has_data)
         return hf_copy_data_note(request, &start->error) == 0;
     if (member && has_data && request->copy.made)
@@ -494,6 +531,8 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
     struct start start = {
         .request = request, .send = send, .user = user, .backup = {.send = send, .user = user}};
     struct hf_driver_reply refused = {0};
+    hf_strbuf_init(&start.state);
+    hf_strbuf_init(&start.backup.state);
     if (request->copy.role == HF_COPY_NONE || prepare(&start)) {
         if (request->copy.role != HF_COPY_NONE)
             hf_mariadb_record_owner(request);
@@ -509,4 +548,6 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
         (void)send(user, &refused);
     }
     json_decref(start.config);
+    hf_strbuf_release(&start.state);
+    hf_strbuf_release(&start.backup.state);
 }

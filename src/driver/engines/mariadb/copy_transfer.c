@@ -6,9 +6,15 @@
  * The sender closes TLS cleanly only if mariadb-backup succeeded, so the receiver can detect an
  * incomplete backup. The sender outlives the stream, which restarts at every configuration change,
  * and exits when the server does.
+ *
+ * Commits that wait for the replica hold a lock that mariadb-backup needs. A *held* backup
+ * therefore blocks only DDL, and includes the newest binary logs. The replica then recovers it like
+ * the data of a crashed primary (copy_rewind.c).
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,8 +27,11 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_rewind.h"
+#include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/ship/ship.h"
 
@@ -33,6 +42,9 @@
 #define HANDSHAKE_S 5
 #define SEND_S 60     /* a stalled backup may hold locks on the primary */
 #define RECEIVE_S 600 /* mariadb-backup sends nothing while it waits for a lock */
+#define CHECK_MS 1000
+#define ASK_MS 20000u
+#define KEEPALIVE_S 2 /* the kernel gives up after nine probes */
 #define RECORD_BYTES 16384
 
 static unsigned char key[HF_COPY_KEY_BYTES];
@@ -51,7 +63,7 @@ static void set_timeout(int fd, int option, time_t seconds)
 
 static int open_socket(const char *host, bool listens)
 {
-    const int on = 1;
+    const int on = 1, keepalive_s = KEEPALIVE_S;
     struct sockaddr_storage storage;
     const struct sockaddr *address = (const struct sockaddr *)&storage;
     socklen_t length = hf_server_socket_address(host, HF_MARIADB_BACKUP_PORT, &storage);
@@ -59,6 +71,9 @@ static int open_socket(const char *host, bool listens)
     if (fd < 0)
         return -1;
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keepalive_s, sizeof(keepalive_s));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &keepalive_s, sizeof(keepalive_s));
     set_timeout(fd, SO_SNDTIMEO, HANDSHAKE_S);
     set_timeout(fd, SO_RCVTIMEO, HANDSHAKE_S);
     if (listens ? bind(fd, address, length) == 0 && listen(fd, SOMAXCONN) == 0
@@ -125,52 +140,161 @@ static gnutls_session_t accept_replica(int server)
     return NULL;
 }
 
-static bool send_output(gnutls_session_t session, int output, int server)
+struct sender {
+    const struct hf_driver_request *request;
+    bool held;
+    struct hf_mariadb own; /* holds the lock of a held backup */
+    gnutls_session_t session;
+    int server, log;
+};
+
+static bool cancel(const struct sender *sender, const char *reason)
+{
+    (void)dprintf(sender->log, "holdfast: backup cancelled: %s\n", reason);
+    return false;
+}
+
+/* Runs a statement that returns nothing, or the reason why the backup must end. */
+static bool check(struct sender *sender, const char *statement)
+{
+    struct hf_mariadb *own = &sender->own;
+    bool answered = hf_mariadb_do(own, sender->request, statement, hf_monotonic_ms() + ASK_MS);
+    return answered ? !own->value[0] || cancel(sender, own->value) : cancel(sender, own->text);
+}
+
+/* XA statements and account changes are not recovered from the binary log, and BLOCK_DDL does not
+ * exclude them. A reader uses a system table only briefly. */
+static bool only_innodb_waits(struct sender *sender)
+{
+    uint64_t until_ms = hf_monotonic_ms() + CHECK_MS;
+    do {
+        if (!hf_mariadb_do(&sender->own, sender->request,
+                           "SHOW OPEN TABLES FROM mysql WHERE In_use", until_ms + ASK_MS))
+            return false;
+        hf_process_sleep(hf_monotonic_ms() + RETRY_MS);
+    } while (sender->own.value[0] && hf_left_ms(until_ms));
+    if (sender->own.value[0])
+        return cancel(sender, "a change to a system table is waiting for the replica");
+    return check(sender, "SELECT 'an XA statement is waiting for the replica' FROM "
+                         "information_schema.PROCESSLIST WHERE INFO RLIKE "
+                         "'(^|[*]/)[[:space:]]*XA[[:space:]]+(PREPARE|COMMIT|ROLLBACK)'");
+}
+
+static bool may_continue(struct sender *sender, bool stalled)
+{
+    return (!sender->held ||
+            check(sender, "SELECT 'commits no longer wait for the replica' FROM DUAL "
+                          "WHERE NOT @@rpl_semi_sync_master_enabled")) &&
+           (!stalled ||
+            check(sender, "SELECT IF(COUNT(*), '', 'mariadb-backup is not responding') FROM "
+                          "information_schema.PROCESSLIST WHERE INFO LIKE 'BACKUP %'"));
+}
+
+static bool send_all(gnutls_session_t session, const char *bytes, ssize_t length)
+{
+    for (ssize_t at = 0, sent; at < length; at += sent) {
+        sent = gnutls_record_send(session, bytes + at, (size_t)(length - at));
+        if (sent <= 0)
+            return false;
+    }
+    return true;
+}
+
+/* mariadb-backup opens every table before its first output, so only a later silence is a stall. */
+static bool send_output(struct sender *sender, int output)
 {
     char bytes[RECORD_BYTES];
-    while (wait_readable(output, server, RECEIVE_S * 1000)) {
-        ssize_t length = read(output, bytes, sizeof(bytes));
-        if (length <= 0)
-            return length == 0;
-        for (ssize_t at = 0; at < length;) {
-            ssize_t sent = gnutls_record_send(session, bytes + at, (size_t)(length - at));
-            if (sent <= 0)
-                return false;
-            at += sent;
+    struct pollfd fds[] = {{.fd = output, .events = POLLIN},
+                           {.fd = sender->server, .events = POLLIN},
+                           {.fd = gnutls_transport_get_int(sender->session), .events = POLLRDHUP}};
+    uint64_t check_ms = 0, stall_ms = UINT64_MAX;
+    while (poll(fds, 3, CHECK_MS) >= 0 && !fds[1].revents && !fds[2].revents) {
+        if (fds[0].revents) {
+            ssize_t length = read(output, bytes, sizeof(bytes));
+            if (length <= 0 || !send_all(sender->session, bytes, length))
+                return length == 0;
+            stall_ms = hf_monotonic_ms() + SEND_S * 1000ull;
         }
+        uint64_t now_ms = hf_monotonic_ms();
+        if (now_ms < check_ms)
+            continue;
+        if (!may_continue(sender, now_ms >= stall_ms))
+            return false;
+        stall_ms = now_ms >= stall_ms ? now_ms + SEND_S * 1000ull : stall_ms;
+        check_ms = now_ms + CHECK_MS;
     }
     return false;
 }
 
-/* The process exits afterwards, which frees everything and kills mariadb-backup. */
-static void serve(const struct hf_driver_request *request)
+static bool send_program(struct sender *sender, const char *const *argv)
 {
+    struct hf_child child;
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return false;
+    int r = hf_command_begin(
+        &(struct hf_command){.argv = argv, .output = sender->log, .writes = ends[1]}, &child);
+    (void)close(ends[1]);
+    bool sent = r == 0 && send_output(sender, ends[0]) &&
+                hf_child_wait(&child, hf_monotonic_ms() + SEND_S * 1000ull) == 0;
+    (void)close(ends[0]);
+    return sent;
+}
+
+/* Sends the binary log `first` and all later ones. */
+static bool send_logs(struct sender *sender, const char *first)
+{
+    const struct hf_driver_engine *engine = &sender->request->engine;
+    struct hf_program program = hf_mariadb_tool(engine, "mbstream");
+    const char *dot = first ? strrchr(first, '.') : NULL;
+    bool sent = dot != NULL;
+    for (unsigned number = sent ? hf_mariadb_file_number(first) : 0; sent; number++) {
+        struct hf_ship_path path = hf_ship_path("%.*s.%06u", (int)(dot - first), first, number);
+        if (hf_theirs_access(engine->user, path.text, F_OK) < 0)
+            break;
+        char *slash = strrchr(path.text, '/');
+        *slash = '\0';
+        sent = send_program(
+            sender, HF_ARGV(program.path, "--create", "--directory", path.text, "--", slash + 1));
+    }
+    return sent;
+}
+
+/* The process exits afterwards, which frees everything and kills mariadb-backup. */
+static void serve(struct sender *sender)
+{
+    const struct hf_driver_request *request = sender->request;
     struct hf_ship ship = {.user = request->engine.user};
     struct hf_process_user user;
     char directory[HF_DRIVER_PATH_MAX], path[HF_DRIVER_PATH_MAX];
-    int ends[2];
-    if (hf_process_find_user(ship.user, &user) < 0 || pipe2(ends, O_CLOEXEC) < 0 ||
+    if (hf_process_find_user(ship.user, &user) < 0 ||
         hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
         hf_server_log(request->instance, "backup", path, sizeof(path)) < 0)
         return;
-    int log = hf_process_open_log(path, &user);
-    int server = hf_process_pidfd(hf_server_main_process(request->instance, 0));
-    if (log < 0 || server < 0 || hf_ship_become(&ship) < 0)
+    json_auto_t *logs = sender->held ? hf_mariadb_list_logs(request) : NULL;
+    sender->log = hf_process_open_log(path, &user);
+    sender->server = hf_process_pidfd(hf_server_main_process(request->instance, 0));
+    if (sender->log < 0 || sender->server < 0 ||
+        !check(sender, "SET wait_timeout = 31536000, lock_wait_timeout = 3") ||
+        hf_ship_become(&ship) < 0)
         return;
-    gnutls_session_t session = accept_replica(server);
-    if (!session || ftruncate(log, 0) < 0)
+    sender->session = accept_replica(sender->server);
+    if (!sender->session || ftruncate(sender->log, 0) < 0)
+        return;
+    const json_t *first = json_array_get(logs, hf_mariadb_checkpoint_log(ship.user, logs));
+    if (sender->held && !(check(sender, "BACKUP STAGE START") &&
+                          check(sender, "BACKUP STAGE BLOCK_DDL") && only_innodb_waits(sender)))
         return;
     struct hf_mariadb_argument options = hf_mariadb_client_options(ship.user, directory);
     struct hf_program program = hf_mariadb_tool(&request->engine, "mariadb-backup");
-    const char *const argv[] = {"/usr/bin/env", "--chdir",  directory,           program.path,
-                                options.text,   "--backup", "--stream=xbstream", NULL};
-    struct hf_child backup;
-    int r = hf_command_begin(&(struct hf_command){.argv = argv, .output = log, .writes = ends[1]},
-                             &backup);
-    (void)close(ends[1]);
-    if (r == 0 && send_output(session, ends[0], server) &&
-        hf_child_wait(&backup, hf_monotonic_ms() + SEND_S * 1000ull) == 0)
-        (void)gnutls_bye(session, GNUTLS_SHUT_WR);
+    const char *const argv[] = {
+        "/usr/bin/env",      "--chdir",  directory,           program.path,
+        options.text,        "--backup", "--stream=xbstream", sender->held ? "--no-lock" : NULL,
+        "--binlog-info=off", NULL};
+    if (send_program(sender, argv) &&
+        (!sender->held ||
+         (only_innodb_waits(sender) && send_logs(sender, json_string_value(first)))))
+        (void)gnutls_bye(sender->session, GNUTLS_SHUT_WR);
 }
 
 static const char *sender_address(const struct hf_driver_request *request)
@@ -180,19 +304,22 @@ static const char *sender_address(const struct hf_driver_request *request)
     return request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
 }
 
-static int run_sender(void *request, int fd)
+static int run_sender(void *user, int fd)
 {
+    struct sender *sender = user;
     (void)fd;
     hf_process_be_ordinary(0);
-    if (derive_key(sender_address(request)))
-        serve(request);
+    if (derive_key(sender_address(sender->request)))
+        serve(sender);
+    hf_mariadb_close(&sender->own);
     return 0;
 }
 
-void hf_mariadb_backup_offer(const struct hf_driver_request *request)
+void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
 {
+    struct sender sender = {.request = request, .held = held};
     const struct hf_child_spec spec = {.run = run_sender,
-                                       .user = (void *)request,
+                                       .user = &sender,
                                        .name = "hf:backup",
                                        .fd = open_socket(sender_address(request), true),
                                        .flags = HF_CHILD_DETACH};

@@ -237,8 +237,16 @@ static void filters_are_removed_and_reported(void **state)
     (void)state;
     change_replication("SET GLOBAL replicate_wild_ignore_table = 'd.%'");
     expect_part(stream_until(&replica, is_unrestricted).text, "replication filter");
+    expect_part(stream_until(&replica, streams).text, "replication filter"); /* in a new stream */
+    assert_int_equal(hf_copy_data_remove(&replica, HF_MARIADB_FILTERED), 0);
+    assert_null(strstr(stream_until(&replica, streams).text, "filter"));
     change_replication("CHANGE MASTER TO IGNORE_DOMAIN_IDS = (7), IGNORE_SERVER_IDS = (7)");
     expect_part(stream_until(&replica, is_unrestricted).text, "replication filter");
+}
+
+static bool has_text(const struct hf_driver_reply *reply)
+{
+    return reply->text[0];
 }
 
 static void a_manual_delay_holds_back_no_commit(void **state)
@@ -256,15 +264,12 @@ static void a_manual_delay_holds_back_no_commit(void **state)
     assert_string_equal(sql(&replica, "SELECT COUNT(*) FROM d.held"), "1");
     promote();
     assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.held"), "3");
+    expect_part(stream_until(&primary, has_text).text, "replication filter");
+    assert_int_equal(hf_copy_data_remove(&primary, HF_MARIADB_FILTERED), 0);
     synchronize();
     expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED)); /* later tests need the original roles */
     promote();
     synchronize();
-}
-
-static bool has_text(const struct hf_driver_reply *reply)
-{
-    return reply->text[0];
 }
 
 static bool knows_events(const struct hf_driver_reply *reply)
@@ -392,19 +397,6 @@ static void a_rewind_saves_options_and_discarded_transactions(void **state)
     assert_string_equal(stream_until(&replica, streams).text, "");
 }
 
-static bool rules_out_a_dump(const struct hf_driver_reply *reply)
-{
-    return reply->copies.said & HF_SAID_NO_DUMP;
-}
-
-static void a_float_column_rules_out_a_dump(void **state)
-{
-    (void)state;
-    sql(&primary, "SET STATEMENT sql_log_bin = 0 FOR CREATE TABLE d.parts (weight FLOAT)");
-    assert_false(stream_until(&primary, rules_out_a_dump).copies.said & HF_SAID_CRASH_UNSAFE);
-    sql(&primary, "SET STATEMENT sql_log_bin = 0 FOR DROP TABLE d.parts");
-}
-
 static bool is_unprotected(const struct hf_driver_reply *reply)
 {
     return reply->copies.unprotected[0];
@@ -419,6 +411,7 @@ static void a_crash_with_myisam_tables_stops_the_replica(void **state)
     struct hf_driver_reply reply = stream_until(&primary, is_unprotected);
     expect_part(reply.copies.unprotected, "d.words");
     assert_true(reply.copies.said & HF_SAID_CRASH_UNSAFE);
+    assert_true(reply.copies.said & HF_SAID_NO_DUMP);
     wait_for(&replica, "SHOW TABLES FROM d LIKE 'words'", "words");
     expect_ok(mariadb_stop(&replica, HF_STOP_PLANNED));
     synchronize();
@@ -487,7 +480,7 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     (void)unlink(login.text);
     mariadb_write(login.text, "[invalid\n"); /* owned by root, so the sender cannot rewrite it */
     (void)unlink(log.text);
-    hf_mariadb_backup_offer(&primary);
+    hf_mariadb_backup_offer(&primary, false);
     /* The sender opens its log after it has read the key. */
     for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS; access(log.text, F_OK) < 0;)
         assert_true(hf_monotonic_ms() < until_ms);
@@ -556,7 +549,6 @@ static int all(void)
         cmocka_unit_test(a_rewind_spares_other_databases),
         cmocka_unit_test(a_rewind_saves_options_and_discarded_transactions),
         cmocka_unit_test(a_comparison_includes_the_relay_log),
-        cmocka_unit_test(a_float_column_rules_out_a_dump),
         cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
         cmocka_unit_test(a_killed_wait_is_reported),
         cmocka_unit_test(obstacles_are_listed_together),

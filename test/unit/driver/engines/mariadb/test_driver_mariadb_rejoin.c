@@ -1,0 +1,384 @@
+/* A MariaDB replica returns while commits wait for it. Each test continues with the same pair. */
+#include <sys/mount.h>
+
+#include "driver/engines/mariadb/copy_rebuild.h"
+#include "test_driver_mariadb_pair.h"
+
+#define WRITERS 4U
+#define KEPT "not-copied" /* a full copy deletes this file */
+#define ROWS "SELECT CONCAT(COUNT(*), ' ', SUM(CRC32(CONCAT(n, f + 0e0)))) FROM d.t"
+#define WAITS "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE '%sync ACK%'"
+#define INSERTS "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT%'"
+
+static struct hf_mariadb writers[WRITERS];
+static unsigned next_row;
+
+static int ignore_reply(void *user, const struct hf_driver_reply *reply)
+{
+    (void)user;
+    (void)reply;
+    return 0;
+}
+
+static int run_stream(void *server, int fd)
+{
+    (void)fd;
+    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, ignore_reply, NULL);
+    return 0;
+}
+
+static struct hf_child begin_stream(struct hf_driver_request *server)
+{
+    const struct hf_child_spec spec = {.run = run_stream, .user = server, .flags = HF_CHILD_TIED};
+    struct hf_child child;
+    assert_int_equal(hf_child_spawn(&spec, &child), 0);
+    return child;
+}
+
+static void start_replica(enum hf_copy_data data)
+{
+    replica.copy.data = (uint8_t)data;
+    replica.copy.edition++;
+    struct hf_child lead = begin_stream(&primary);
+    struct hf_driver_reply reply = start(&replica);
+    (void)hf_child_stop(&lead);
+    expect_ok(reply);
+}
+
+static bool is_proved(const struct hf_driver_reply *reply)
+{
+    assert_false(reply->copies.said & (HF_SAID_DEFIED | HF_SAID_NO_DUMP));
+    return reply->copies.said & HF_SAID_PROVED(replica.copy.self);
+}
+
+static void synchronize(void)
+{
+    struct hf_child follow = begin_stream(&replica);
+    (void)stream_until(&primary, is_proved);
+    wait_for(&primary, INSERTS, "0");
+    wait_for(&replica, "SELECT @@gtid_binlog_pos",
+             hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
+    wait_for(&replica, ROWS, hf_ship_path("%s", sql(&primary, ROWS)).text);
+    (void)hf_child_stop(&follow);
+}
+
+static void begin_statement(struct hf_mariadb *session, const char *statement)
+{
+    hf_mariadb_close(session);
+    mariadb_query(&primary, "SELECT 1", NULL, 0, session);
+    assert_int_equal(hf_mariadb_ask(session, statement, 0), HF_ANSWER_NOT_YET);
+}
+
+/* The first two commits reach the binary log, and the others queue behind them. */
+static void begin_commits(unsigned rows)
+{
+    for (unsigned w = 0; w < WRITERS; w++, next_row += rows) {
+        struct hf_ship_path logged = hf_ship_path("SELECT @@gtid_binlog_pos <> '%s' OR %u > 1",
+                                                  sql(&primary, "SELECT @@gtid_binlog_pos"), w);
+        begin_statement(
+            &writers[w],
+            hf_ship_path("INSERT INTO d.t SELECT seq + %u, 1.2345678 FROM d.seq_1_to_%u", next_row,
+                         rows)
+                .text);
+        wait_for(&primary, logged.text, "1");
+    }
+}
+
+static void expect_commits(enum hf_answer answer)
+{
+    uint64_t until_ms = answer == HF_ANSWER_YES ? hf_monotonic_ms() + DEADLINE_MS : 0;
+    for (unsigned w = 0; w < WRITERS; w++)
+        assert_int_equal(hf_mariadb_ask(&writers[w], "", until_ms), answer);
+}
+
+static void fail_over(void)
+{
+    struct hf_driver_request former = primary;
+    struct hf_driver_reply reply;
+    expect_ok(mariadb_stop(&primary, HF_STOP_KILL));
+    primary = replica;
+    replica = former;
+    primary.copy.role = HF_COPY_PRIMARY;
+    primary.copy.awaited = 1U << replica.copy.self;
+    replica.copy.role = HF_COPY_FOLLOWS;
+    hf_mariadb_promote(&primary, &reply);
+    expect_ok(reply);
+    assert_int_equal(hf_copy_data_touch(&replica, KEPT), 0);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    /* The tests have their own mount namespace. */
+    assert_int_equal(mount("tmpfs", "/etc/corosync", "tmpfs", 0, "mode=700"), 0);
+    mariadb_write("/etc/corosync/authkey", "the key of this test");
+    primary = mariadb_request();
+    mariadb_settings(
+        &primary,
+        "innodb_log_file_size = 8M\nskip_name_resolve = ON\nsql_mode = STRICT_ALL_TABLES");
+    primary.engine.copied = true;
+    primary.interval_ms = 50;
+    primary.copy = (struct hf_driver_copy){
+        .role = HF_COPY_PRIMARY, .count = 2, .members = {"a", "b"}, .source = "127.0.0.3"};
+    replica = primary;
+    replica.copy.role = HF_COPY_FOLLOWS;
+    replica.copy.self = 1;
+    replica.instance[strlen(replica.instance) - 1] = 'b';
+    (void)snprintf(replica.address, sizeof(replica.address), "127.0.0.3");
+    (void)snprintf(replica.copy.source, sizeof(replica.copy.source), "127.0.0.2");
+    (void)snprintf(replica.engine.data, sizeof(replica.engine.data), "%s/b", servers_folder());
+    expect_ok(start(&primary));
+    sql(&primary, "GRANT " HF_MARIADB_PRIVILEGES " ON *.* TO " SERVER_USER);
+    sql(&primary, "GRANT ALL ON *.* TO " SERVER_USER "@localhost IDENTIFIED VIA unix_socket");
+    sql(&primary, "CREATE DATABASE d");
+    sql(&primary, "CREATE TABLE d.t (n INT PRIMARY KEY, f FLOAT) SELECT 0 AS n, 1.2345678 AS f");
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 1");
+    primary.copy.awaited = 1U << replica.copy.self;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    (void)mariadb_stop(&replica, HF_STOP_KILL);
+    (void)mariadb_stop(&primary, HF_STOP_KILL);
+    for (unsigned w = 0; w < WRITERS; w++)
+        hf_mariadb_close(&writers[w]);
+    return 0;
+}
+
+/* The copy contains two of the commits, so the replica never receives or acknowledges them. */
+static void a_full_copy_leaves_commits_waiting(void **state)
+{
+    (void)state;
+    sql(&primary, "SET GLOBAL max_binlog_size = 4096"); /* each commit rotates the log */
+    begin_commits(1000);
+    start_replica(HF_DATA_SPARE);
+    expect_commits(HF_ANSWER_NOT_YET);
+    assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.t"), "1");
+    synchronize();
+    expect_commits(HF_ANSWER_YES);
+}
+
+static void lost_acknowledgements_are_repeated(void **state)
+{
+    (void)state;
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, "SET GLOBAL rpl_semi_sync_slave_enabled = 0");
+    sql(&replica, "START SLAVE");
+    begin_commits(1);
+    wait_for(&replica, "SELECT @@gtid_slave_pos",
+             hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
+    sql(&replica, "STOP SLAVE");
+    expect_commits(HF_ANSWER_NOT_YET);
+    synchronize();
+    expect_commits(HF_ANSWER_YES);
+}
+
+static void rewind_former_primary(unsigned rows)
+{
+    sql(&primary, "UPDATE d.t SET f = f + 1 WHERE n = 0");
+    struct hf_ship_path acknowledged = hf_ship_path("%s", sql(&primary, ROWS));
+    sql(&replica, "STOP SLAVE");
+    begin_commits(rows);
+    fail_over();
+    begin_commits(1);
+    replica.copy.data = HF_DATA_COMPARE;
+    assert_int_equal(start(&replica).copies.said, HF_SAID_FORKED);
+    assert_int_equal(hf_copy_data_look(&replica), HF_FOUND_OWN);
+    start_replica(HF_DATA_REWIND);
+    assert_true(hf_mariadb_has_file(&replica.engine, KEPT));
+    assert_string_equal(sql(&replica, ROWS), acknowledged.text);
+    synchronize();
+    expect_commits(HF_ANSWER_YES);
+}
+
+static void a_rewind_removes_only_waiting_commits(void **state)
+{
+    (void)state;
+    rewind_former_primary(1000); /* across several logs */
+    rewind_former_primary(1);
+}
+
+static void begin_proof(void)
+{
+    begin_statement(&writers[0], HF_MARIADB_PROOF);
+    wait_for(&primary, WAITS, "1");
+}
+
+static void the_drivers_own_commit_is_no_obstacle(void **state)
+{
+    (void)state;
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    begin_proof();
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+    sql(&replica, "STOP SLAVE");
+    begin_proof();
+    fail_over();
+    start_replica(HF_DATA_REWIND);
+    assert_true(hf_mariadb_has_file(&replica.engine, KEPT));
+    synchronize();
+}
+
+static void a_committed_transaction_needs_a_full_copy(void **state)
+{
+    (void)state;
+    sql(&replica, "STOP SLAVE");
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&primary, "INSERT INTO d.t VALUES (-1, 0)");
+    sql(&primary, "FLUSH LOCAL ENGINE LOGS");
+    fail_over();
+    start_replica(HF_DATA_REWIND);
+    assert_false(hf_mariadb_has_file(&replica.engine, KEPT));
+    synchronize();
+}
+
+static bool advises_offline(const struct hf_driver_reply *reply)
+{
+    return strstr(reply->text, "take it offline");
+}
+
+static void a_waiting_schema_or_account_change_erases_nothing(void **state)
+{
+    static const char *const changes[] = {"CREATE TABLE d.u (n INT)", "CREATE USER u"};
+    (void)state;
+    for (unsigned c = 0; c < 2; c++) {
+        struct watch watch = {.done = advises_offline, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
+        struct hf_driver_request rebuilt = replica;
+        rebuilt.copy.data = HF_DATA_DISCARD;
+        rebuilt.copy.edition++;
+        sql(&replica, "STOP SLAVE");
+        begin_statement(&writers[0], changes[c]);
+        wait_for(&primary, WAITS, "1");
+        struct hf_child lead = begin_stream(&primary);
+        hf_mariadb_start_member(&rebuilt, take_reply, &watch);
+        (void)hf_child_stop(&lead);
+        assert_int_equal(hf_copy_data_look(&replica), HF_FOUND_COPY);
+        synchronize();
+    }
+}
+
+static bool keeps_lagging(const struct hf_driver_reply *reply)
+{
+    static uint64_t since_ms;
+    if (!(reply->copies.said & HF_SAID_LAGS(replica.copy.self)))
+        since_ms = 0;
+    else if (!since_ms)
+        since_ms = hf_monotonic_ms();
+    return since_ms && hf_monotonic_ms() > since_ms + 2000;
+}
+
+static bool is_silent(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said & HF_SAID_SILENT(replica.copy.self);
+}
+
+/* The transaction fits in the socket buffers, so TCP shows no progress. */
+static void a_slow_replica_is_silent_only_when_it_stops(void **state)
+{
+    (void)state;
+    struct hf_child follow = begin_stream(&replica);
+    pid_t server = hf_server_main_process(replica.instance, 0);
+    assert_true(server > 0);
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 1"); /* KB/s */
+    begin_statement(&writers[0], "BEGIN NOT ATOMIC START TRANSACTION; FOR i IN 1..600 DO "
+                                 "INSERT INTO d.t VALUES (-i, 0); END FOR; COMMIT; END");
+    (void)stream_until(&primary, keeps_lagging);
+    assert_int_equal(kill(server, SIGSTOP), 0);
+    (void)stream_until(&primary, is_silent);
+    assert_int_equal(kill(server, SIGCONT), 0);
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 0");
+    assert_int_equal(hf_mariadb_ask(&writers[0], "", hf_monotonic_ms() + DEADLINE_MS),
+                     HF_ANSWER_YES);
+    (void)hf_child_stop(&follow);
+}
+
+static bool needs_space(const struct hf_driver_reply *reply)
+{
+    return strstr(reply->text, "more free space");
+}
+
+static void a_copy_that_cannot_fit_erases_nothing(void **state)
+{
+    struct watch watch = {.done = needs_space, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
+    struct hf_driver_request small = replica;
+    (void)state;
+    small.copy.data = HF_DATA_DISCARD;
+    (void)snprintf(small.engine.data, sizeof(small.engine.data), "%s/small", servers_folder());
+    run(HF_ARGV("mkdir", small.engine.data));
+    assert_int_equal(mount("tmpfs", small.engine.data, "tmpfs", 0, "size=64k"), 0);
+    run(HF_ARGV("install", "-D", "/dev/null",
+                hf_ship_path("%s/" HF_MARIADB_SYSTEM_TABLE, small.engine.data).text));
+    run(HF_ARGV("chown", "-R", SERVER_USER, small.engine.data));
+    small.disk_count = 0;
+    hf_mariadb_start_member(&small, take_reply, &watch);
+    bool kept = hf_mariadb_has_file(&small.engine, HF_MARIADB_SYSTEM_TABLE);
+    assert_int_equal(umount(small.engine.data), 0);
+    assert_true(kept);
+    expect_part(watch.last.text, "cancelled");
+}
+
+static void a_dump_is_refused_if_it_would_skip_a_commit(void **state)
+{
+    struct hf_error error;
+    MYSQL *source;
+    (void)state;
+    sql(&primary, "ALTER TABLE d.t MODIFY f DOUBLE");
+    assert_int_equal(hf_mariadb_source_open(&replica, 20, 20, &source, &error), HF_SOURCE_ADMITS);
+    for (unsigned rotates = 0; rotates < 2; rotates++) {
+        sql(&replica, "STOP SLAVE");
+        if (rotates)
+            sql(&primary, "SET GLOBAL max_binlog_size = 4096");
+        begin_commits(1000);
+        assert_int_equal(hf_mariadb_can_dump(&replica.engine, source, &error), !rotates);
+        synchronize();
+    }
+    expect_part(error.text, "take it offline");
+    mysql_close(source);
+}
+
+static void a_transfer_ends_when_the_primary_hangs(void **state)
+{
+    struct watch watch = {.until_ms = hf_monotonic_ms() + DEADLINE_MS};
+    struct hf_server_command extract = {0};
+    struct hf_error error;
+    int ends[2];
+    pid_t server = hf_server_main_process(primary.instance, 0);
+    (void)state;
+    assert_true(server > 0);
+    assert_int_equal(pipe(ends), 0);
+    (void)hf_server_add(&extract, "%s", hf_mariadb_tool(&replica.engine, "mbstream").path);
+    (void)hf_server_add(&extract, "--extract");
+    (void)hf_server_add(&extract, "--directory=%s", replica.engine.data);
+    assert_int_equal(kill(server, SIGSTOP), 0);
+    assert_false(
+        hf_mariadb_transfer(&replica, NULL, ends[0], &extract, take_reply, &watch, &error));
+    expect_part(error.text, "stopped responding");
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+}
+
+static int all(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_full_copy_leaves_commits_waiting),
+        cmocka_unit_test(lost_acknowledgements_are_repeated),
+        cmocka_unit_test(a_rewind_removes_only_waiting_commits),
+        cmocka_unit_test(the_drivers_own_commit_is_no_obstacle),
+        cmocka_unit_test(a_committed_transaction_needs_a_full_copy),
+        cmocka_unit_test(a_waiting_schema_or_account_change_erases_nothing),
+        cmocka_unit_test(a_slow_replica_is_silent_only_when_it_stops),
+        cmocka_unit_test(a_copy_that_cannot_fit_erases_nothing),
+        cmocka_unit_test(a_dump_is_refused_if_it_would_skip_a_commit),
+        cmocka_unit_test(a_transfer_ends_when_the_primary_hangs),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
+
+int main(void)
+{
+    if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
+        return 77;
+    return servers_supervise(all);
+}
