@@ -63,11 +63,12 @@ def test_replicated_move_to_paused_replica(world):
     orders.sql("SELECT pg_wal_replay_pause()", "db2")
     wait_until(warned, DEADLINE_S, "status reports the pause")
     orders.sql("CREATE TABLE unapplied ()", "db1")
-    for words in (["move", "orders", "db2"], ["promote", "orders@db2"], ["drain", "db1", "--yes"]):
+    for words in (["move", "orders", "db2"], ["promote", "orders@db2"]):
         for more in (["--dry-run"], []):
             done = world.cluster.attempt("db1", *words, *more, "--json")
             expect(done.rc == 1 and "copy-apply-lag" in done.out, f"{words + more} is refused: {done}")
     world.cluster.run("db1", "move", "orders", "db2", "--dry-run", "--force")
+    world.cluster.run("db1", "drain", "db1", "--yes", "--dry-run")
     expect(orders.members()["db1"]["generation"] == generation, "the primary was not stopped")
     wait_until(lambda: warned("recovery-not-kept"), DEADLINE_S, "the apply lag exceeds the recovery time target")
     orders.sql("SELECT pg_wal_replay_resume()", "db2")

@@ -57,6 +57,7 @@ def test_replicated_advice_works(world):
     wait_until(lambda: orders.members("db1")["db2"]["lag"].get("apply_paused"), DEADLINE_S, "replay is paused")
     world.cluster.run("db1", "drain", "db1", "--yes")
     expect(orders.primary() == "db3", "the drain chooses the other replica")
+    orders.sql("CREATE TABLE confirmed_by_db2 ()")
     orders.run("resume", "db1")
     orders.wait_healthy()
 

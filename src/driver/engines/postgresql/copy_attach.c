@@ -180,6 +180,15 @@ static bool can_follow(struct retarget *r)
     return report(r, HF_SAID_FORKED, "the replica has WAL that the primary does not have");
 }
 
+/* A paused server would not connect to the new primary, whose commits may be waiting for it. */
+static bool attach(struct retarget *r)
+{
+    r->pause_check_ms = 0;
+    if (r->own.pg)
+        unblock_replay(r, HF_WAIT_OTHER, hf_monotonic_ms() + ASK_MS);
+    return write_settings(r, true);
+}
+
 /* Returns true when the member is attached, or cannot be. */
 static bool advance(struct retarget *r)
 {
@@ -192,7 +201,7 @@ static bool advance(struct retarget *r)
     if (final)
         r->reply->copies.position = r->most;
     if (!r->request->copy.detach)
-        return (final && can_follow(r) && write_settings(r, true)) || r->reply->copies.said;
+        return (final && can_follow(r) && attach(r)) || r->reply->copies.said;
     if (hf_postgresql_has_file(&r->request->engine, HF_WAL_DAMAGED_FILE))
         return report(r, HF_SAID_NO_REPLAY, HF_WAL_DAMAGED_TEXT);
     return final && report(r, HF_SAID_DETACHED, "");

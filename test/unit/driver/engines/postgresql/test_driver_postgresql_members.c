@@ -91,6 +91,20 @@ static void switchover_and_cold_start(void **unused)
     expect_sum(A, 7);
 }
 
+static void a_paused_replica_follows_the_new_primary(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    sql(C, "SELECT pg_wal_replay_pause()");
+    unwatch(C);
+    unwatch(A);
+    server_must_stop(&members[A]);
+    promote(B, C);
+    watch(C);
+    sql(B, LOCAL "INSERT INTO t VALUES (2)");
+    expect_sum(C, 3);
+}
+
 static void a_standby_without_sessions_can_be_elected(void **unused)
 {
     (void)unused;
@@ -524,6 +538,7 @@ static int tests(void)
         TEST(a_member_ignores_restore_command),
         TEST(switchover_and_cold_start),
         TEST(a_standby_without_sessions_can_be_elected),
+        TEST(a_paused_replica_follows_the_new_primary),
         TEST(a_reused_timeline_number_is_detected),
         TEST(an_interrupted_timeline_switch_loses_nothing),
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
