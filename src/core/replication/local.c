@@ -313,8 +313,12 @@ bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
 {
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
     bool overdue = core->local[i].duty && core->local[i].kill;
-    bool deposed =
-        hf_copy_is_replicated(&core->state, i) && (overdue || hf_local_copy_usurps(core, i));
+    /* An adopted primary counts as a replica until this step succeeds, which a hung one prevents.
+     */
+    bool unconfirmed = core->local[i].main.id && core->local[i].main.step == HF_STEP_PROMOTE &&
+                       copy->role != HF_COPY_PRIMARY;
+    bool deposed = hf_copy_is_replicated(&core->state, i) &&
+                   (overdue || unconfirmed || hf_local_copy_usurps(core, i));
     return deposed || (copy->turn == HF_TURN_GIVES_WAY && !copy->planned);
 }
 
