@@ -1,0 +1,142 @@
+"""A primary that runs but cannot serve commits is replaced. One that is merely held up is not.
+
+PostgreSQL has three members. MariaDB has two, and does not require its replica.
+"""
+
+import time
+
+from contextlib import contextmanager
+
+from scenarios import replicated_mariadb
+from support import faults
+from support.client import MariadbClient, RowClient, wall_ms
+from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
+from support.world import expect, wait_until
+
+CLUSTER = "replicated"
+UNLIMITED = "    failure: {failovers: unlimited, restarts: unlimited}\n"
+OUTLAST_S = 10      # longer than the detection of a stall
+RELEASE_S = 20      # shorter than an attempt to shut down a hung server
+
+
+def _stalls(orders, asked):
+    return orders.cluster.run(asked, "history", "--json").count('"primary-stalled"')
+
+
+def _fails_over(orders, fault, kind=RowClient):
+    primary = orders.wait_healthy()
+    before = _stalls(orders, "db3")
+    with orders.rows(kind) as client:
+        began_ms = wall_ms()
+        with fault(primary):
+            orders.wait_healthy(0, but=primary)
+            client.wait_rows(30, DEADLINE_S)
+            wait_until(lambda: ADDRESS not in orders.lab[primary].run("ip -br address").out, RELEASE_S,
+                       "the former primary gives up the virtual IP address")
+            print(f"    longest outage: {max((gap['ms'] for gap in client.outages(began_ms)), default=0)} ms")
+            expect(_stalls(orders, "db3") > before, "the reason is primary-stalled")
+    orders.wait_healthy()
+
+
+def _postgresql(world, fault, more=""):
+    _fails_over(Replicated(world, more=UNLIMITED + more).begin(), fault)
+
+
+def _mariadb(world, fault):
+    _fails_over(replicated_mariadb.begin(world), fault, MariadbClient)
+
+
+def _hung_with_daemon(world, program):
+    return lambda node: faults.together(*(faults.hung(world.lab, node, name) for name in ("holdfastd", program)))
+
+
+def test_replicated_stall_port(world):
+    _postgresql(world, lambda node: faults.port_blocked(world.lab, node, 5432))
+
+
+def test_replicated_stall_port_of_pair(world):
+    """The primary must not drop its only replica."""
+    _postgresql(world, lambda node: faults.port_blocked(world.lab, node, 5432), "    owners: {possible: [db1, db2]}\n")
+
+
+def test_replicated_stall_disk(world):
+    _postgresql(world, lambda node: faults.disk_hung(world.lab, node))
+
+
+def test_replicated_stall_stutter(world):
+    _postgresql(world, lambda node: faults.disk_stuttering(world.lab, node, 3))
+
+
+def test_replicated_stall_server(world):
+    _postgresql(world, _hung_with_daemon(world, "postgres"))
+
+
+def test_replicated_stall_postmaster(world):
+    """Existing sessions still answer, and nobody commits."""
+    orders = Replicated(world, more=UNLIMITED).begin()
+    before = _stalls(orders, "db3")
+    world.in_node("db1", f"kill -STOP $(head -1 {DATA}/postmaster.pid)")
+    orders.wait_healthy(1, but="db1")
+    expect(_stalls(orders, "db3") > before, "the reason is primary-stalled")
+
+
+def test_replicated_stall_mariadb_port(world):
+    _mariadb(world, lambda node: faults.port_blocked(world.lab, node, 3306))
+
+
+def test_replicated_stall_mariadb_disk(world):
+    _mariadb(world, lambda node: faults.disk_hung(world.lab, node))
+
+
+def test_replicated_stall_mariadb_server(world):
+    _mariadb(world, _hung_with_daemon(world, "mariadbd"))
+
+
+@contextmanager
+def _keeps_primary(orders, what):
+    before = orders.wait_healthy(), _stalls(orders, "db3")
+    yield
+    expect((orders.wait_healthy(), _stalls(orders, "db3")) == before, f"{what} causes no failover")
+
+
+def _outlast_shared_faults(orders, program):
+    lab, primary, members = orders.lab, orders.primary(), list(orders.members())
+    with _keeps_primary(orders, "a freeze of all disks"), faults.together(*(faults.disk_hung(lab, n) for n in members)):
+        time.sleep(OUTLAST_S)
+    with _keeps_primary(orders, "a wait for replicas"), \
+            faults.together(*(faults.hung(lab, n, program) for n in members if n != primary)):
+        time.sleep(OUTLAST_S)
+    with _keeps_primary(orders, "a short pause"), faults.hung(lab, primary, program):
+        time.sleep(2)
+
+
+def test_replicated_no_stall(world):
+    orders = Replicated(world, more=UNLIMITED).begin()
+    with _keeps_primary(orders, "an idle transaction with unflushed WAL"):
+        orders.sql(f"CREATE TABLE t (); SELECT pg_sleep({OUTLAST_S})")
+    with _keeps_primary(orders, "a lock that blocks logins"):
+        orders.sql(f"BEGIN; LOCK pg_db_role_setting; SELECT pg_sleep({OUTLAST_S}); COMMIT")
+    with _keeps_primary(orders, "a refused login"):
+        orders.sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
+        orders.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'holdfast_replication' "
+                   f"AND backend_type = 'client backend'; SELECT pg_sleep({OUTLAST_S})")
+        orders.sql("ALTER DATABASE postgres CONNECTION LIMIT -1")
+    with orders.rows():
+        _outlast_shared_faults(orders, "postgres")
+
+
+def test_replicated_no_stall_mariadb(world):
+    orders = replicated_mariadb.begin(world)
+    primary = orders.wait_healthy()
+
+    def sql(statement):
+        return world.in_node(primary, ["mariadb", "--no-defaults", "-N", "-e", statement,
+                                       f"--socket=/run/holdfast/orders@{primary}/mariadb.sock"], timeout=DEADLINE_S).out
+    aborted = "SHOW GLOBAL STATUS LIKE 'Aborted_connects'"
+    with _keeps_primary(orders, "an idle database"):
+        before, _, after = sql(f"{aborted}; SELECT SLEEP({OUTLAST_S}); {aborted}").splitlines()
+        expect(before == after, "the port checks do not count as connection errors")
+    with orders.rows(MariadbClient):
+        with _keeps_primary(orders, "a backup lock"):
+            sql(f"FLUSH TABLES WITH READ LOCK; DO SLEEP({OUTLAST_S})")
+        _outlast_shared_faults(orders, "mariadbd")
