@@ -158,8 +158,8 @@ class SoakCluster:
             if member["role"] != "primary" and not (member["phase"] == "online" and member["synchronized"]
                                                     and member["copy"]["streams"]):
                 return f"no-redundancy: {member['name']} is not synchronized ({member['state']})"
-        if not instance["next"]:
-            return "no-redundancy: there is no failover target"
+        if not instance["next"] or any(warning["code"] == "copies-few" for warning in status["warnings"]):
+            return "no-redundancy: there is no failover target, or too few replicas are synchronized"
         if instance["owner"] != self.primary() or not instance["health"]["available"]:
             return f"wrong-status: {self.primary()} commits, but {node} shows {instance['owner']}, {instance['health']}"
         return None

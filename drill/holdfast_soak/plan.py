@@ -14,13 +14,15 @@ from .faults import FAULTS
 ROLES = ("primary", "replica", "third", "others", "all")
 AT_ONCE = "at-once"         # the second fault does not wait for the cluster's reaction to the first
 LONG = "long"               # the faults outlast the cluster's timeouts, even if no client notices them
+UNATTENDED = "unattended"   # nobody follows the advice of status, so service must return when the faults end
+MODIFIERS = (AT_ONCE, LONG, UNATTENDED)
 # Combinations that chance would rarely produce.
 INCIDENTS = (
     "hung-holdfastd/primary+kill-server/primary+at-once", "replication-blocked/others+power-cut/primary+required-0",
-    "power-cut/primary+root-password", "power-cut/primary+bulk", "power-cut/replica+storm+required-1",
-    "cut-5s/replica+storm+required-1", "partition/primary+reset/primary+float+required-1",
+    "power-cut/primary+root-password", "power-cut/primary+bulk", "power-cut/replica+storm+required-1+unattended",
+    "cut-5s/replica+storm+required-1", "partition/primary+reset/primary+float+required-1+unattended",
     "partition/primary+stray-files", "end-senders/primary+expired-login", "kill-server/primary+role-settings",
-    "replication-blocked/others+report", "none/primary+lock+bulk",
+    "replication-blocked/others+report+unattended", "none/primary+lock+bulk",
 )
 
 
@@ -47,7 +49,7 @@ def _fits(word: str, setup: Set[str]) -> bool:
     if condition := (WORKLOADS | HISTORIES).get(word):
         return set(condition.needs.split()) <= setup
     if name not in FAULTS or role not in ROLES:
-        return word in (AT_ONCE, LONG)
+        return word in MODIFIERS
     needs_server = Harm.SERVER in FAULTS[name].harm and FAULTS[name].harm != Harm.ALL
     return set(FAULTS[name].needs.split()) <= setup and not (needs_server and "shared" in setup and role != "primary")
 
@@ -63,7 +65,7 @@ def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str
     for table in (WORKLOADS, HISTORIES):
         if dice.random() < 0.4:
             words.append(dice.choice([word for word in table if _fits(word, setup)]))
-    return Draw("+".join(words + [LONG] * (dice.random() < 0.2)))
+    return Draw("+".join(words + [word for word in (LONG, UNATTENDED) if dice.random() < 0.2]))
 
 
 def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:
@@ -71,6 +73,8 @@ def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:
     dice = random.Random(seed)
     singles = [f"{name}/{role}" for name, kind in FAULTS.items() for role in kind.roles.split()
                if _fits(f"{name}/{role}", setup)]
+    if "shared" in setup:       # Holdfast waits for a frozen file system as long as the shared disk itself responds.
+        singles.remove("hung-disk/primary")
     deck = singles + [incident for incident in INCIDENTS if Draw(incident).fits(setup)]
     while True:
         for first in dice.sample(deck, len(deck)):

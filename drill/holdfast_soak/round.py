@@ -11,7 +11,7 @@ from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, WORKLOADS
 from .expectation import NODES, Harm, harmed, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
-from .plan import AT_ONCE, LONG, Draw
+from .plan import AT_ONCE, LONG, UNATTENDED, Draw
 from .sessions import SqlError
 from holdfast_lab import NodeGone
 
@@ -90,19 +90,38 @@ class Round:
             raise Finding(f"bad-advice: `{command}` exits with {done.rc}: {(done.err or done.out).strip()}")
 
     def _advice(self) -> str | None:
-        """The recommended command, unless it promotes a server that the round is still breaking."""
+        """The recommended command, unless it needs a server that the round is still breaking."""
         commands = [warning["command"] for warning in (self.status or {}).get("warnings", ()) if "command" in warning]
-        return next((command for command in commands if command not in self.commands and not any(
-            f"promote orders@{node}" in command for node in harmed(self.harms, Harm.SERVER))), None)
+        futile = [[verb, name] for node in harmed(self.harms, Harm.SERVER) for verb, name in (
+            ("promote", f"orders@{node}"), ("online", f"orders@{node}"), ("online", "orders"))]
+        return next((command for command in commands
+                     if command not in self.commands and command.split()[1:3] not in futile), None)
+
+    def _follow_advice(self) -> None:
+        """While an intact member exists, each command must lead to service or to a further command."""
+        if not (command := self._advice()):
+            return
+        self._run(command)
+        since = time.time()
+        if set(self.cluster.layout.members) <= harmed(self.harms, Harm.SERVER | Harm.CLUSTER):
+            return
+        if not self._watch(lambda: self.clients.serving(since) or self._advice(), self.deadline_s):
+            raise Finding(f"bad-advice: no commits and no further advice for {self.deadline_s:.0f} s after `{command}`")
+        if not self._is_served(ADVICE_S):
+            self._follow_advice()
+
+    def _has_promoted(self) -> bool:
+        return any(command.startswith("holdfast promote") for command in self.commands)
 
     def _restore_members(self) -> None:
-        """The manual leaves a member to the administrator only after a command or the reboot of a majority."""
-        if self.status and (self.commands or len(self.rebooted) > 1):
-            for member in self.status["instances"][0].get("members") or ():
-                command = (f"holdfast recopy {member['name']} --yes --no-wait" if member["role"] == "kept"
-                           else None if member["wanted"] else f"holdfast online {member['name']} --no-wait")
-                if command and command not in self.commands:
-                    self._run(command)
+        """Undoes a recommended `offline`. Data may be retained only after `promote` or the reboot of a majority."""
+        for member in self.status["instances"][0].get("members") or () if self.status else ():
+            if member["role"] == "kept":
+                allowed, command = self._has_promoted() or len(self.rebooted) > 1, f"recopy {member['name']} --yes"
+            else:
+                allowed, command = bool(self.commands) and not member["wanted"], f"online {member['name']}"
+            if allowed and f"holdfast {command} --no-wait" not in self.commands:
+                self._run(f"holdfast {command} --no-wait")
 
     # -- The steps
 
@@ -130,7 +149,7 @@ class Round:
     def _must_serve(self) -> bool:
         return all(must_serve(self.cluster.layout, primary, self.harms) for primary in self.possible_primaries)
 
-    def _judge_service(self, kind: Kind, server: int) -> None:
+    def _judge_service(self, kind: Kind, server: int, attended: bool) -> None:
         primary_is_lost = self.harms.get(self.cluster.primary()) == Harm.ALL
         hold_s = REACTION_S if self.lasting and (primary_is_lost or LONG in self.draw.words) else kind.hold_s
         self._watch(lambda: self.clients.served[-1].timeline > server, hold_s)
@@ -140,18 +159,16 @@ class Round:
         since = time.time()
         self._watch(lambda: self.clients.serving(since) or not (self.status and self.samples[-1].available),
                     judge.NOTICE_S + 5)
-        while not self._is_served(ADVICE_S) and (command := self._advice()):
-            self._run(command)
-            if not self.cluster.layout.required and not self._watch(self._advice, ADVICE_S):
-                self._require_service(f"after `{command}`")
+        if not self._is_served(ADVICE_S) and attended:
+            self._follow_advice()
 
     def _break_and_repair(self) -> None:
         with ExitStack() as stack:
             for count, (name, role) in enumerate(self.draw.faults, 1):
                 server = self.clients.served[-1].timeline
                 self._inject(stack, name, role)
-                if count == len(self.kinds) or AT_ONCE not in self.draw.words:
-                    self._judge_service(FAULTS[name], server)
+                if (last := count == len(self.kinds)) or AT_ONCE not in self.draw.words:
+                    self._judge_service(FAULTS[name], server, last and UNATTENDED not in self.draw.words)
             self._note("ending the faults")
         self.lasting = False
         self._require_service("after all faults had ended")
@@ -173,7 +190,7 @@ class Round:
         own = [commit for commit in commits if commit.acknowledged >= start]
         if must_keep_primary(self.cluster.layout, self.primary, self.harms):
             yield from judge.undisturbed(own, start, end)
-        if not self.commands and not any(kind.planned for kind in self.kinds):
+        if not self._has_promoted() and not any(kind.planned for kind in self.kinds):
             self.unplanned = judge.failovers(own)
         if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and not self.kinds[0].gradual:
             yield from judge.outage(self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")["last"])

@@ -129,7 +129,7 @@ class Plan(unittest.TestCase):
 
     def test_a_run_draws_everything(self):
         words = {word.partition("/")[0] for draw in self.draws(1, "postgresql", "replicated") for word in draw.words}
-        self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, plan.AT_ONCE, plan.LONG})
+        self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
 
     def test_wrong_draws(self):
         for text in ("storm", "reset", "reset/db1", "reset/primary+strom", "reset/primary+role-settings"):
