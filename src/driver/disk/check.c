@@ -58,6 +58,7 @@ struct check {
     uint64_t done; /* requests of the disks that had come to their end at the last look */
     struct hf_driver_reply found; /* by the thread that writes, */
     pthread_t writer;
+    _Atomic pid_t writer_id;
     bool writes; /* while there is one */
     sem_t due, written;
 };
@@ -197,6 +198,7 @@ static void *write_again(void *argument)
 {
     struct check *check = argument;
     bool theirs = hf_process_thread_become(&check->user) == 0;
+    check->writer_id = gettid();
     for (;;) {
         if (sem_wait(&check->due) < 0)
             continue;
@@ -230,6 +232,14 @@ static bool ends_within(struct check *check, uint32_t ms)
     return sem_clockwait(&check->written, CLOCK_MONOTONIC, &until) == 0;
 }
 
+/* Below a frozen file system, the disk still completes reads and heartbeats. */
+static bool waits_for_thaw(const struct check *check)
+{
+    char path[64], function[64];
+    (void)snprintf(path, sizeof(path), "/proc/self/task/%d/wchan", (int)check->writer_id);
+    return hf_file_text(path, function, sizeof(function)) > 0 && strstr(function, "percpu_rwsem");
+}
+
 /* Waits until the writer has done; while the disk works, and only then, its time is prolonged. */
 static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn send, void *user)
 {
@@ -246,7 +256,7 @@ static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn se
     for (uint32_t ms = interval_ms - usual_ms; !ended && !ends_within(check, ms);
          ms = interval_ms) {
         uint64_t done = all_done(check);
-        if (done != check->done && r == 0)
+        if (done != check->done && r == 0 && !waits_for_thaw(check))
             r = send(user, &slow);
         check->done = done;
     }
