@@ -181,8 +181,8 @@ static enum want want_of(struct hf_core *core, uint16_t i)
         return WANT_RUN;
     /* Ours, but not to be begun or gone on with here: what is left of it is removed, then it starts
      * anew. */
-    bool left =
-        local->phase == HF_ACQUIRING || (local->phase == HF_OFFLINE && !idle) || local->inherited;
+    bool left = local->phase == HF_ACQUIRING || (local->phase == HF_OFFLINE && !idle) ||
+                local->inherited || (local->phase == HF_FAILED && local->attempt != state->attempt);
     return left ? WANT_CLEAR : WANT_HOLD;
 }
 
