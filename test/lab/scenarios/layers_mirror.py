@@ -43,9 +43,10 @@ def test_mirror_runs_and_fails_over_on_one_leg(world):
         world.shell(owner, "vgchange --addtag marks-the-luns-missing vg-lvm")
         world.lab.freeze(owner)
         world.wait_left(owner, "lvm")
+        successor = world.cluster.owner("lvm")
         world.lab.thaw(owner)
         world.lab.power_on("array2")
-        _wait_repaired(world, world.cluster.owner("lvm"))
+        _wait_repaired(world, successor)
 
 
 def test_mirror_never_starts_on_a_stale_leg(world):
@@ -62,9 +63,10 @@ def test_mirror_never_starts_on_a_stale_leg(world):
         for node in others:
             world.hide(node, "array2", False)
         world.wait_left(owner, "lvm")
+        successor = world.cluster.owner("lvm")
         world.lab.thaw(owner)
         world.hide(owner, "array", False)
-        _wait_repaired(world, world.cluster.owner("lvm"))
+        _wait_repaired(world, successor)
 
 
 def test_offline_names_the_node_with_the_reservation(world):
