@@ -78,6 +78,9 @@ enum hf_copy_data {
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
+/* The daemon adds this to the observations of a replica whose replay is paused. */
+#define HF_SAID_REPLAY_PAUSED (UINT64_C(1) << 62)
+
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */
 #define HF_POSITION_UNKNOWN UINT64_MAX
 

@@ -5,9 +5,6 @@
 #include "core/event.h"
 #include "core/message.h"
 
-/* The daemon adds this to a replica's observations (base/family.h). */
-#define HF_SAID_REPLAY_PAUSED (UINT64_C(1) << 62)
-
 struct hf_core;
 
 /* Returns the role and commit rule for a driver step, and remembers the role. */

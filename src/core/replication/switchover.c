@@ -6,7 +6,6 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/replication/decide.h"
-#include "core/replication/local.h"
 #include "core/tiebreak.h"
 
 #define AFTER_ROLLBACK_MS 30000U

@@ -1,8 +1,6 @@
 /* reply.c - converts a driver's reply to an event of the core. */
 #include "daemon/steps/reply.h"
 
-#include "core/replication/local.h"
-
 static enum hf_step_status status_of(enum hf_driver_status status)
 {
     switch (status) {

@@ -1,1 +1,4 @@
-module_sources += files('addresses.c', 'reach.c')
+module_sources += files(
+  'addresses.c',
+  'reach.c',
+)
