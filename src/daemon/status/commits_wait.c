@@ -9,6 +9,8 @@
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
+#define VERDICT_MS 15000U /* the replicas have reported a stalled primary by then */
+
 struct of {
     const struct hf_status_input *input;
     const struct hf_state *state;
@@ -25,13 +27,14 @@ static json_t *about(const struct of *of, json_t *warning, const char *hint)
     return warning;
 }
 
-/* An offline member that commits could wait for, or NULL. */
-static const char *offline_replica(const struct of *of)
+/* A member that commits could wait for, and that was taken offline before that time; or NULL. */
+static const char *offline_replica(const struct of *of, uint64_t before_ms)
 {
     for (unsigned k = 1; k < of->count; k++) {
         uint16_t i = of->members[k];
         const struct hf_instance_state *one = &of->state->instances[i];
         if (hf_is_member(of->state, i) && one->copy.role == HF_COPY_FOLLOWS && !one->wanted &&
+            one->owner == HF_NODE_NONE && one->since_ms < before_ms &&
             hf_copy_may_be_awaited(of->state, i) && !hf_member_is_excused(of->state, i))
             return of->state->spec.instances[i].name;
     }
@@ -51,7 +54,7 @@ static void warn_waits_for_retained(const struct of *of, const char *name)
                    "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
                    "needed, also run: holdfast recopy %s",
                    required, running, name);
-    const char *offline = offline_replica(of);
+    const char *offline = offline_replica(of, UINT64_MAX);
     if (offline)
         (void)snprintf(hint, sizeof(hint),
                        "To let another replica take its place, run: holdfast online %s", offline);
@@ -130,9 +133,23 @@ static void advise_waits(const struct of *of, uint16_t replica, bool required,
                    failover, name, hf_remedy_has_majority(of->state) ? "" : " --force");
 }
 
+/* Whether the replicas may be about to depose the primary. Taking one offline would prevent that.
+ */
+static bool may_fail_over(const struct of *of, uint64_t heard_ms)
+{
+    return hf_is_member(of->state, of->i) && is_cut_off_from_all(of) &&
+           hf_remedy_failover_target(of->state, of->members[0]) != HF_INSTANCE_NONE &&
+           of->input->wall_ms < heard_ms + VERDICT_MS;
+}
+
+/* A replica that was taken offline during this outage is no substitute. */
 static void attach_command(const struct of *of, uint16_t replica, json_t *warning)
 {
-    const char *offline = offline_replica(of);
+    uint64_t heard_ms = hf_json_uint(hf_copies_last(of->input, replica), "heard_ms");
+    const char *offline =
+        offline_replica(of, heard_ms ? heard_ms : of->state->instances[of->i].since_ms);
+    if (may_fail_over(of, heard_ms))
+        return;
     if (offline && hf_remedy_has_majority(of->state))
         hf_remedy_set(of->state, warning, "online %s", offline);
     else
@@ -170,7 +187,8 @@ static bool warn_waits(const struct of *of)
     return any;
 }
 
-/* If all synchronized replicas find the primary stalled, none of them is to blame. */
+/* If all synchronized replicas find the primary stalled, none of them is to blame. Returns true if
+ * a failover can end the stall. */
 static bool warn_stalled(const struct of *of)
 {
     const char *cause = NULL;
@@ -189,13 +207,14 @@ static bool warn_stalled(const struct of *of)
                             hf_warning(of->list, HF_WARNING_COMMITS_BLOCKED,
                                        "the replicas of %s report a stall%s%s", of->name,
                                        cause[0] ? ": " : "", cause),
-                            "Fix the cause on the primary's node. Keep the replicas online, "
-                            "because a failover needs them.");
-    if (hf_remedy_attach_failover(of->state, of->i, warning))
-        (void)json_object_set_new(
-            warning, "hint",
-            json_sprintf("If the instance does not fail over automatically, run: %s",
-                         hf_json_text(warning, "command")));
+                            "Fix the cause on the primary's node, or in the network.");
+    if (!hf_remedy_attach_failover(of->state, of->i, warning))
+        return false;
+
+    (void)json_object_set_new(
+        warning, "hint",
+        json_sprintf("If the instance does not fail over automatically, run: %s",
+                     hf_json_text(warning, "command")));
     return true;
 }
 

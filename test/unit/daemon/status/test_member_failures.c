@@ -97,6 +97,14 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED);
     assert_false(warns("commits-wait"));
     assert_string_equal(advice("commits-blocked", "command"), "holdfast promote orders --failover");
+    /* Without a second voter no failover is possible, and the advice must not undo itself. */
+    struct hf_instance_state *stopped = &state->instances[hf_copy_member_on(state, ORDERS, DB2)];
+    stopped->wanted = false;
+    stopped->owner = HF_NODE_NONE;
+    stopped->phase = HF_OFFLINE;
+    stopped->since_ms = input.wall_ms;
+    stopped->copy.stand = HF_STAND_RELEASED;
+    assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
 }
 
 static void a_pending_restart_delays_backup_warnings(void **unused)

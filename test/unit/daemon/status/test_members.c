@@ -229,6 +229,7 @@ static void blocked_commits_have_a_way_out(void **unused)
     state->instances[slot(DB2)].copy.role = HF_COPY_KEPT;
     assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required"));
     state->instances[slot(DB3)].wanted = false;
+    state->instances[slot(DB3)].owner = HF_NODE_NONE;
     assert_non_null(strstr(advice("commits-wait", "hint"), "holdfast online orders@db3"));
 }
 
