@@ -25,7 +25,7 @@ class Kind:
     roles: str = "primary replica"
     hold_s: float = 2           # at least so long, unless the primary changes
     needs: str = ""             # an engine, a kind of storage or both
-    gradual: bool = False       # some commits still succeed, so the outage has no clear start
+    untimed: bool = False       # some commits still succeed, or status calls the outage's length unknown
     planned: bool = False       # a change of primary needs no alert
     alone: bool = False         # never combined with anything
     power: bool = False         # the node reboots
@@ -64,7 +64,7 @@ ANY = "primary replica others"
 FAULTS = {
     "none": Kind(lambda c, n: None, Harm.NONE, "", 10),
     "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third", power=True),
-    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", power=True),
+    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", untimed=True, power=True),
     "freeze": Kind(lambda c, n: faults.node_frozen(c.lab, n), Harm.ALL),
 
     "unplug": Kind(lambda c, n: faults.unplugged(c.lab, n), Harm.ALL),
@@ -74,17 +74,17 @@ FAULTS = {
     "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, others(n), [n]), Harm.ALL),
     "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)), Harm.ALL),
     "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)[:1]), Harm.ALL, "primary", REACTION_S,
-                          gradual=True, alone=True),
-    "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, hold_s=REACTION_S, gradual=True),
+                          untimed=True, alone=True),
+    "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, hold_s=REACTION_S, untimed=True),
     "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, needs="replicated"),
     "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, "replica others", needs="replicated"),
     "end-senders": Kind(end_senders, Harm.REPLICATION, "primary", needs="replicated"),
 
     "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), Harm.SERVER | Harm.MANAGER),
     "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, hold_s=4,
-                            gradual=True),
-    "full-disk": Kind(full_disk, Harm.SERVER, hold_s=4, needs="replicated", gradual=True),
-    "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, "primary", 4, "replicated", gradual=True),
+                            untimed=True),
+    "full-disk": Kind(full_disk, Harm.SERVER, hold_s=4, needs="replicated", untimed=True),
+    "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, "primary", 4, "replicated", untimed=True),
 
     "kill-server": Kind(lambda c, n: faults.kill(c.lab, n, c.engine.program), Harm.SERVER),
     "hung-server": Kind(lambda c, n: faults.hung(c.lab, n, c.engine.program), Harm.SERVER),
@@ -97,8 +97,8 @@ FAULTS = {
     "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, ANY, REACTION_S),
 
     "switchover": Kind(sequences.switchover, Harm.SERVER, "primary", planned=True, alone=True),
-    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, gradual=True, alone=True, power=True),
-    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, needs="replicated", alone=True),
+    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, untimed=True, alone=True, power=True),
+    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, needs="replicated", untimed=True, alone=True),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, "primary",
                               needs="replicated", planned=True, alone=True),
     "rewind-loses-target": Kind(sequences.rewind_loses_target, Harm.ALL, "primary", needs="postgresql replicated",

@@ -192,7 +192,7 @@ class Round:
             yield from judge.undisturbed(own, start, end)
         if not self._has_promoted() and not any(kind.planned for kind in self.kinds):
             self.unplanned = judge.failovers(own)
-        if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and not self.kinds[0].gradual:
+        if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and not self.kinds[0].untimed:
             yield from judge.outage(self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")["last"])
 
     def play(self) -> Iterator[str]:
