@@ -16,6 +16,8 @@ from .cluster import SoakCluster
 from .sessions import POSTGRESQL, SqlError
 from support.replicated import ADDRESS
 
+STRAY = "settings.bak"
+
 
 class Condition(NamedTuple):
     begin: Callable[[SoakCluster], AbstractContextManager[None]]
@@ -97,12 +99,16 @@ def float_column(cluster: SoakCluster) -> Iterator[None]:
 @contextmanager
 def stray_files(cluster: SoakCluster) -> Iterator[None]:
     """Each data directory has a file that only root can read."""
-    path = f"{cluster.data}/settings.bak"
+    path = f"{cluster.data}/{STRAY}"
     for node in cluster.servers():
         cluster.lab[node].run(f"install -m 600 /etc/hosts {path} && sync {path} {cluster.data}")
     yield
+    remove_stray_files(cluster)
+
+
+def remove_stray_files(cluster: SoakCluster) -> None:
     for node in cluster.servers():
-        cluster.lab[node].run(f"rm -f {path} && sync {cluster.data}")
+        cluster.lab[node].run(f"rm -f {cluster.data}/{STRAY} && sync {cluster.data}")
 
 
 @contextmanager

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 
 from . import judge
 from .cluster import Finding, SoakCluster, Status
-from .conditions import HISTORIES, WORKLOADS
+from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
 from .expectation import NODES, Harm, harmed, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
 from .plan import AT_ONCE, LONG, UNATTENDED, Draw
@@ -63,6 +63,7 @@ class Round:
             if time.time() > self._asked + SAMPLE_S:
                 self._sample()
                 self._power_on_fenced()
+                self._remove_named_file()
         return True
 
     def _is_served(self, within_s: float) -> bool:
@@ -79,6 +80,13 @@ class Round:
         if self.cluster.layout.shared and not self.lasting:
             for node in set(NODES) - set(self.cluster.world.cluster.members()):
                 self.cluster.lab.power_on(node)
+
+    def _remove_named_file(self) -> None:
+        """A member may wait with its data intact while status names the file that prevents its repair."""
+        if not self.lasting and self.status and any(warning["code"] == "engine-starts" and STRAY in warning["text"]
+                                                    for warning in self.status["warnings"]):
+            self._note(f"removing {STRAY}")
+            remove_stray_files(self.cluster)
 
     def _run(self, command: str) -> None:
         self._note(command)
