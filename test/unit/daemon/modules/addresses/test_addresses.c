@@ -68,6 +68,13 @@ void hf_report_changed(struct hf_host *of)
     (void)of;
 }
 
+json_t *const *hf_report_all(struct hf_host *of)
+{
+    static json_t *const none[HF_NODES_MAX];
+    (void)of;
+    return none;
+}
+
 void hf_routes_refresh(struct hf_host *of)
 {
     (void)of;
