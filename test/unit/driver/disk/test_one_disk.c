@@ -156,6 +156,12 @@ int hf_disk_open(const char *device, int *ret_fd)
     return 0;
 }
 
+bool hf_disk_is_seen(const char *device)
+{
+    (void)device;
+    return true;
+}
+
 int hf_disk_number(const char *device, dev_t *ret)
 {
     (void)device;
