@@ -23,9 +23,10 @@ void hf_update_stand(const struct hf_group_update *g, struct hf_copy_state *copy
 void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state *instance,
                       enum hf_copy_data data);
 void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *instance);
-/* Only for a moment without a primary, when no commit can be acknowledged. */
+/* Records a failure. The delay starts at first_ms, and doubles if the failure recurs soon. */
 void hf_update_backoff(const struct hf_group_update *g, struct hf_backoff *backoff,
                        uint32_t first_ms);
+/* Only for a moment without a primary, when no commit can be acknowledged. */
 void hf_update_empty_set(const struct hf_group_update *g);
 
 /* apply_promotion.c. Those that return a value return false for an invalid change. */
