@@ -14,6 +14,7 @@ class Harm(enum.Flag):
     REPLICATION = enum.auto()
     VOTE = enum.auto()          # Corosync
     MANAGER = enum.auto()       # holdfastd
+    STANDBY = enum.auto()       # its server may stop too, but only while no commit needs it
     DATA = SERVER | REPLICATION
     CLUSTER = VOTE | MANAGER
     ALL = DATA | CLUSTER
@@ -33,7 +34,7 @@ def harmed(harms: Mapping[str, Harm], kind: Harm) -> set[str]:
 
 def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
     broken, absent = harmed(harms, Harm.DATA) & set(layout.members), harmed(harms, Harm.CLUSTER)
-    spare = set(layout.members) - broken - {primary}
+    spare = set(layout.members) - broken - harmed(harms, Harm.STANDBY) - {primary}
     majority = 2 * len(absent) < len(NODES)
     if layout.shared:
         return majority and bool(set(layout.members) - broken - absent)

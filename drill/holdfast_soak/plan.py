@@ -73,8 +73,6 @@ def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:
     dice = random.Random(seed)
     singles = [f"{name}/{role}" for name, kind in FAULTS.items() for role in kind.roles.split()
                if _fits(f"{name}/{role}", setup)]
-    if "shared" in setup:       # Holdfast waits for a frozen file system as long as the shared disk itself responds.
-        singles.remove("hung-disk/primary")
     deck = singles + [incident for incident in INCIDENTS if Draw(incident).fits(setup)]
     while True:
         for first in dice.sample(deck, len(deck)):

@@ -79,6 +79,8 @@ class Service(unittest.TestCase):
                 (three, {"db2": Harm.VOTE, "db3": Harm.VOTE}, True, True),
                 (three, {"db1": Harm.ALL, "db2": Harm.SERVER}, False, False),
                 (three, {"db2": Harm.REPLICATION, "db3": Harm.SERVER}, False, False),
+                (three, {"db2": Harm.STANDBY, "db3": Harm.STANDBY}, True, True),
+                (three, {"db2": Harm.STANDBY, "db3": Harm.SERVER}, False, False),
                 (pair, {"db2": Harm.ALL}, True, True), (pair, {"db2": Harm.ALL, "db3": Harm.VOTE}, False, False),
                 (strict, {"db1": Harm.ALL}, False, False), (strict, {"db2": Harm.ALL}, False, False),
                 (strict, {"db3": Harm.ALL}, True, True), (shared, {"db1": Harm.VOTE}, True, False),
