@@ -198,7 +198,9 @@ static void expect_because(const char *code, const char *text)
     json_t *why = hf_why_json(&input, MSGBOX);
     assert_string_equal(str(json_object_get(why, "because"), "code"), code);
     assert_string_equal(str(json_object_get(why, "because"), "text"), text);
-    const json_t *first = json_array_get(json_object_get(why, "timeline"), 0);
+    const json_t *timeline = json_object_get(why, "timeline"), *first = json_array_get(timeline, 0);
+    if (strcmp(str(first, "kind"), "silent") == 0)
+        first = json_array_get(timeline, 1);
     assert_int_equal(strcmp(str(first, "kind"), "tried") == 0, strchr(text, ';') != NULL);
     json_decref(why);
 }
