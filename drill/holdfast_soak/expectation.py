@@ -49,3 +49,8 @@ def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -
     """Whether the same server process must go on committing."""
     tolerated = Harm.NONE if layout.shared else Harm.VOTE
     return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)
+
+
+def may_lack_proof(harms: Mapping[str, Harm]) -> bool:
+    """Whether a replica can have restarted too, after a fault of its own or a loss of quorum."""
+    return bool(harmed(harms, Harm.SERVER)) and len(harmed(harms, Harm.SERVER | Harm.VOTE)) > 1

@@ -28,7 +28,6 @@ class Kind:
     untimed: bool = False       # some commits still succeed, or status calls the outage's length unknown
     planned: bool = False       # a change of primary needs no alert
     alone: bool = False         # never combined with anything
-    power: bool = False         # the node reboots
 
 
 def short_cut(seconds: float, cluster: SoakCluster, node: str) -> None:
@@ -63,8 +62,8 @@ def end_senders(cluster: SoakCluster, _: str) -> None:
 ANY = "primary replica others"
 FAULTS = {
     "none": Kind(lambda c, n: None, Harm.NONE, "", 10),
-    "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third", power=True),
-    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", untimed=True, power=True),
+    "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third"),
+    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", untimed=True),
     "freeze": Kind(lambda c, n: faults.node_frozen(c.lab, n), Harm.ALL),
 
     "unplug": Kind(lambda c, n: faults.unplugged(c.lab, n), Harm.ALL),
@@ -97,7 +96,7 @@ FAULTS = {
     "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, ANY, REACTION_S),
 
     "switchover": Kind(sequences.switchover, Harm.SERVER, "primary", planned=True, alone=True),
-    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, untimed=True, alone=True, power=True),
+    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, untimed=True, alone=True),
     "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, needs="replicated", untimed=True, alone=True),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, "primary",
                               needs="replicated", planned=True, alone=True),

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from . import judge
 from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
-from .expectation import NODES, Harm, harmed, must_keep_primary, must_serve
+from .expectation import NODES, Harm, harmed, may_lack_proof, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
 from .plan import AT_ONCE, LONG, UNATTENDED, Draw
 from .sessions import SqlError
@@ -30,7 +30,6 @@ class Round:
         self.possible_primaries = {self.primary}
         self.harms: dict[str, Harm] = {}
         self.lasting = False                    # some fault is still in effect
-        self.rebooted: set[str] = set()
         self.samples: list[judge.Sample] = []
         self.status: Status | None = None
         self.commands: list[str] = []
@@ -101,7 +100,8 @@ class Round:
         """The recommended command, unless it needs a server that the round is still breaking."""
         commands = [warning["command"] for warning in (self.status or {}).get("warnings", ()) if "command" in warning]
         futile = [[verb, name] for node in harmed(self.harms, Harm.SERVER) for verb, name in (
-            ("promote", f"orders@{node}"), ("online", f"orders@{node}"), ("online", "orders"))]
+            ("promote", f"orders@{node}"), ("online", f"orders@{node}"), ("recopy", f"orders@{node}"),
+            ("online", "orders"))]
         return next((command for command in commands
                      if command not in self.commands and command.split()[1:3] not in futile), None)
 
@@ -122,10 +122,10 @@ class Round:
         return any(command.startswith("holdfast promote") for command in self.commands)
 
     def _restore_members(self) -> None:
-        """Undoes a recommended `offline`. Data may be retained only after `promote` or the reboot of a majority."""
+        """Undoes a recommended `offline`. Data may be retained only if a promotion could lack proof."""
         for member in self.status["instances"][0].get("members") or () if self.status else ():
             if member["role"] == "kept":
-                allowed, command = self._has_promoted() or len(self.rebooted) > 1, f"recopy {member['name']} --yes"
+                allowed, command = self._has_promoted() or may_lack_proof(self.harms), f"recopy {member['name']} --yes"
             else:
                 allowed, command = bool(self.commands) and not member["wanted"], f"online {member['name']}"
             if allowed and f"holdfast {command} --no-wait" not in self.commands:
@@ -152,7 +152,6 @@ class Round:
                 self._note(f"an earlier fault has removed the target: {error}")
             for hit in NODES if name == "cold-start" else [node]:
                 self.harms[hit] = self.harms.get(hit, Harm.NONE) | kind.harm
-                self.rebooted |= {hit} if kind.power else set()
 
     def _must_serve(self) -> bool:
         return all(must_serve(self.cluster.layout, primary, self.harms) for primary in self.possible_primaries)
