@@ -218,6 +218,35 @@ static bool warn_stalled(const struct of *of)
     return true;
 }
 
+/* A primary in failsafe mode sends no reports and cannot change its commit rule, so only the
+ * replicas' reports count, and no command releases the commits. */
+static bool warn_failsafe_waits(const struct of *of, uint8_t node)
+{
+    struct hf_commit_rule rule = hf_rule_for_commits(of->state, of->i);
+    unsigned responding = 0;
+    for (unsigned k = 1; k < of->count; k++) {
+        uint8_t owner = of->state->instances[of->members[k]].owner;
+        if (owner != HF_NODE_NONE &&
+            (!of->state->nodes[owner].up || hf_copies_streaming(of->input, of->members[k])))
+            responding |= 1U << k;
+    }
+    if (hf_rule_is_met(rule, (uint8_t)responding))
+        return false;
+    const char *name = hf_name_node(&of->state->spec, node);
+    char hint[HF_ERROR_TEXT_MAX];
+    (void)snprintf(hint, sizeof(hint),
+                   "Repair the replica, or bring %s back by starting corosync and holdfastd there "
+                   "or by repairing the cluster network.",
+                   name);
+    (void)about(of,
+                hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
+                           "commits on %s are blocked waiting for a replica that is not "
+                           "responding, while %s is out of the cluster",
+                           of->name, name),
+                hint);
+    return true;
+}
+
 bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uint16_t primary)
 {
     const struct hf_state *state = input->state;
@@ -227,5 +256,8 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
                     .name = state->spec.instances[hf_group_served(state, primary)].name,
                     .list = list};
     of.count = hf_copy_members(state, primary, of.members);
+    uint8_t node = state->instances[primary].owner;
+    if (hf_is_member(state, primary) && node != HF_NODE_NONE && !state->nodes[node].up)
+        return warn_stalled(&of) || warn_failsafe_waits(&of, node);
     return warn_stalled(&of) || warn_waits(&of);
 }

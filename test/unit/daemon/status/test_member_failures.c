@@ -107,6 +107,19 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
 }
 
+static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    state->nodes[DB1].up = false;
+    report_figure(figures, DB2, "position", 1);
+    report_figure(figures, DB3, "position", 1);
+    assert_true(warns("failsafe") && warns("commits-wait"));
+    json_object_set_new(json_object_get(figures, "orders@db3"), "streams", json_true());
+    assert_false(warns("commits-wait"));
+}
+
 static void a_pending_restart_delays_backup_warnings(void **unused)
 {
     (void)unused;
@@ -222,6 +235,7 @@ int main(void)
         TEST(no_recovery_time_is_shown_without_a_target),
         TEST(a_full_disk_recommends_a_failover),
         TEST(a_stall_is_not_blamed_on_the_replicas),
+        TEST(a_failsafe_primary_waits_without_a_streaming_replica),
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
