@@ -80,6 +80,24 @@ def test_replicated_stall_postmaster(world):
     expect(_stalls(orders, "db3") > before, "the reason is primary-stalled")
 
 
+def test_replicated_stall_full_disk(world):
+    """The server has preallocated WAL, so it keeps running and rejects the writes that need a new page."""
+    _postgresql(world, lambda node: faults.disk_full(world.lab, node))
+
+
+def test_replicated_stall_crash_recovery(world):
+    """A server process crashes, and the recovery waits forever to open a named pipe."""
+    @contextmanager
+    def endless_recovery(node):
+        child = f"-P $(head -1 {DATA}/postmaster.pid) -f"
+        world.in_node(node, f"mkfifo -m 666 {DATA}/backup_label && pkill -KILL {child} '[w]alwriter'")
+        wait_until(lambda: "wait_for_partner" in world.in_node(node, f"cat /proc/$(pgrep {child} '[s]tartup')/wchan",
+                                                               check=False).out, DEADLINE_S, "recovery hangs")
+        world.in_node(node, f"rm {DATA}/backup_label")
+        yield
+    _postgresql(world, endless_recovery)
+
+
 def test_replicated_stall_mariadb_port(world):
     _mariadb(world, lambda node: faults.port_blocked(world.lab, node, 3306))
 
@@ -116,6 +134,10 @@ def test_replicated_no_stall(world):
         orders.sql(f"CREATE TABLE t (); SELECT pg_sleep({OUTLAST_S})")
     with _keeps_primary(orders, "a lock that blocks logins"):
         orders.sql(f"BEGIN; LOCK pg_db_role_setting; SELECT pg_sleep({OUTLAST_S}); COMMIT")
+    with _keeps_primary(orders, "a client that claims a full disk"):
+        orders.sql("CREATE USER claimant")
+        world.in_node("db1", ["psql", "-h", ADDRESS, "-U", "claimant", "-d", "postgres", "-c",
+                              f"SET application_name = 'holdfast-disk-full'; SELECT pg_sleep({OUTLAST_S})"])
     with _keeps_primary(orders, "a refused login"):
         orders.sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
         orders.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'holdfast_replication' "

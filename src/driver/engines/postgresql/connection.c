@@ -136,6 +136,13 @@ enum hf_answer hf_connection_open(struct hf_connection *connection, const char *
     return open_once(connection, directory, port, user, until_ms);
 }
 
+/* A new session reports a full disk with an untranslated internal error. */
+bool hf_connection_found_disk_full(const struct hf_connection *connection)
+{
+    return strcmp(connection->sqlstate, "53100") == 0 ||
+           strstr(connection->text, "could not write init file");
+}
+
 static void keep_value(struct hf_connection *connection, const PGresult *result)
 {
     if (PQntuples(result) > 0 && PQnfields(result) > 0)

@@ -64,4 +64,7 @@ enum hf_answer hf_connection_ask(struct hf_connection *connection, const char *s
  * that it ends it. */
 void hf_connection_rest(struct hf_connection *connection, uint64_t until_ms);
 
+/* Whether the last error means that the server's disk is full. */
+bool hf_connection_found_disk_full(const struct hf_connection *connection);
+
 #endif

@@ -13,14 +13,15 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 1000U
+#define DISK_FULL_NAME "holdfast-disk-full"
 #define FILE_WAITS 2U /* consecutive samples */
 
-enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, FACTS };
+enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, DISK_FULL, FACTS };
 
 struct session {
     struct hf_connection connection;
@@ -37,7 +38,9 @@ static const char first_sample[] =
     "pg_current_wal_flush_lsn() - '0/0', (pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn() "
     "AND bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync', "
     "'walinsert', 'walbufmapping')) IS TRUE)::int, "
-    "count(backend_xid) FILTER (WHERE wait_event IN ('DataFileExtend', 'DataFileWrite'))) END "
+    "count(backend_xid) FILTER (WHERE wait_event IN ('DataFileExtend', 'DataFileWrite')), "
+    "count(CASE WHEN application_name = '" DISK_FULL_NAME "' THEN "
+    "nullif(pg_has_role(usesysid, 'pg_write_server_files', 'USAGE'), false) END)) END "
     "FROM pg_stat_get_activity(NULL) WHERE backend_type IN ('client backend', "
     "'walwriter'); " SAMPLE;
 
@@ -112,6 +115,23 @@ static enum hf_contact result_of(struct hf_channel *channel, enum hf_answer answ
                : HF_CONTACT_FAILED;
 }
 
+void hf_postgresql_publish_space(const struct hf_driver_request *request, struct hf_connection *own)
+{
+    const char *name = PQparameterStatus(own->pg, "application_name");
+    bool full = hf_postgresql_has_no_space(&request->engine);
+    if (name && full != (strcmp(name, DISK_FULL_NAME) == 0))
+        (void)hf_postgresql_own_ask(
+            own, full ? "SET application_name = '" DISK_FULL_NAME "'" : "RESET application_name",
+            hf_monotonic_ms() + ASK_MS);
+}
+
+static enum hf_stall_cause cause_of_error(const struct hf_connection *connection)
+{
+    if (hf_connection_found_disk_full(connection))
+        return HF_STALL_FULL;
+    return strcmp(connection->sqlstate, "57P03") == 0 ? HF_STALL_REFUSES : HF_STALL_NONE;
+}
+
 static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *ret)
 {
     struct session *session = channel->state;
@@ -130,8 +150,12 @@ static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *
         bool stuck = facts[WAITS_FOR_FILE] && facts[FLUSHED] == session->flushed;
         session->file_waits = stuck ? session->file_waits + 1 : 0;
         session->flushed = facts[FLUSHED];
-        *ret = (struct hf_log_sample){.waits = facts[WAITS_FOR_WAL], .position = facts[FLUSHED]};
+        *ret = (struct hf_log_sample){.waits = facts[WAITS_FOR_WAL],
+                                      .position = facts[FLUSHED],
+                                      .reported = facts[DISK_FULL] ? HF_STALL_FULL : HF_STALL_NONE};
     }
+    if (answer == HF_ANSWER_ERROR)
+        ret->reported = cause_of_error(connection);
     return result_of(channel, answer);
 }
 

@@ -20,8 +20,8 @@
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/copy_repair.h"
-#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
@@ -489,6 +489,8 @@ static uint64_t one_round(struct lead *lead, bool all)
         said &= ~HF_SAID_NEAR(k);
     if (said & HF_SAID_IN_FORCE && !lead->proof.position && can_commit(lead))
         prove(lead, now_ms + 40);
+    if (all && lead->main.pg && copy->replicated)
+        hf_postgresql_publish_space(lead->request, &lead->main);
     if (all && lead->main.pg)
         maintain_access(lead, now_ms);
     if (all && lead->main.pg)

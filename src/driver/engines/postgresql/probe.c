@@ -126,11 +126,10 @@ static enum hf_driver_status judge(const void *of)
         return HF_DRV_OK; /* a request for a password has no SQLSTATE */
     if (!sqlstate[0] || strncmp(sqlstate, "57P", 3) == 0)
         return HF_DRV_NO_ANSWER;
-    /* A new session reports a full disk with this untranslated internal error. */
-    if (strstr(((const struct hf_connection *)of)->text, "could not write init file"))
+    if (hf_connection_found_disk_full(of))
         return HF_DRV_DISK_FULL;
     if (strncmp(sqlstate, "53", 2) == 0)
-        return strcmp(sqlstate, "53100") == 0 ? HF_DRV_DISK_FULL : HF_DRV_EXHAUSTED;
+        return HF_DRV_EXHAUSTED;
     return strncmp(sqlstate, "58", 2) == 0 || strncmp(sqlstate, "XX", 2) == 0 ? HF_DRV_UNWELL
                                                                               : HF_DRV_OK;
 }

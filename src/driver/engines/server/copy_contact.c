@@ -133,7 +133,7 @@ void hf_contact_query(struct hf_contacts *contacts, struct hf_contact_session *s
     if (session->samples || !session->established)
         hf_stall_note_log(stall, &sample, now_ms);
     if (result == HF_CONTACT_REJECTED)
-        session->due_ms = now_ms + REJECTED_MS;
+        session->due_ms = now_ms + (sample.reported ? SAMPLE_MS : REJECTED_MS);
     if (!session->established)
         hf_exchange_close(contacts, exchange);
 }

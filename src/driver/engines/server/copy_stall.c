@@ -42,6 +42,9 @@ void hf_stall_note_log(struct hf_stall *stall, const struct hf_log_sample *sampl
         stall->wait = *sample;
         stall->wait_ms = now_ms;
     }
+    if (!sample->reported || !stall->reported)
+        stall->reported_ms = now_ms;
+    stall->reported = sample->reported;
     stall->sampled_ms = now_ms;
 }
 
@@ -59,6 +62,12 @@ static bool lasted(uint64_t since_ms, uint64_t not_before_ms, uint64_t until_ms,
 static enum hf_stall_cause find_symptom(const struct hf_stall *stall, uint64_t not_before_ms,
                                         uint64_t least_ms, uint64_t now_ms)
 {
+    /* On a full disk, the transactions that fail look like commits to a replica. */
+    if (stall->reported &&
+        lasted(stall->reported_ms,
+               stall->reported == HF_STALL_FULL ? stall->excused_ms : not_before_ms, now_ms,
+               least_ms))
+        return stall->reported;
     if (lasted(stall->unreached_ms, not_before_ms, now_ms, least_ms))
         return HF_STALL_PORT;
     if (lasted(stall->unanswered_ms, not_before_ms, now_ms, least_ms))
@@ -107,6 +116,10 @@ const char *hf_stall_text(enum hf_stall_cause cause)
         return "the primary cannot write its transaction log; check its disk";
     case HF_STALL_REPEATED:
         return "writes to the primary's transaction log stall most of the time; check its disk";
+    case HF_STALL_REFUSES:
+        return "the primary rejects all connections because it is recovering or shutting down";
+    case HF_STALL_FULL:
+        return "the primary's disk is full";
     }
     return "";
 }

@@ -17,6 +17,8 @@ enum hf_stall_cause {
     HF_STALL_QUERIES,  /* the host receives a query, but the server does not answer it */
     HF_STALL_LOG,      /* sessions wait for the log, which does not advance */
     HF_STALL_REPEATED, /* the log advances only for moments between such waits */
+    HF_STALL_REFUSES,  /* the server admits nobody, because it is recovering or shutting down */
+    HF_STALL_FULL,     /* the server reports that its disk is full */
 };
 
 /* The state of the primary's transaction log. */
@@ -24,6 +26,7 @@ struct hf_log_sample {
     bool waits;         /* a session waits for a log write, rather than for a lock or a replica */
     uint64_t position;  /* changes when such a write completes; in bytes if possible */
     uint64_t needed_ms; /* how long a large transaction may legitimately take to be written */
+    enum hf_stall_cause reported; /* by the server itself */
 };
 
 /* Starts zeroed. */
@@ -37,6 +40,8 @@ struct hf_stall {
 
     uint64_t judged_ms;
     uint64_t excused_ms; /* until then, this node was paused or no better than the primary */
+    enum hf_stall_cause reported;
+    uint64_t reported_ms; /* the first of the consecutive samples with such a report */
     struct hf_log_sample wait;
     uint64_t wait_ms, sampled_ms;      /* the first and the latest sample of the current wait */
     uint64_t series_ms, series_end_ms; /* a series of long waits */

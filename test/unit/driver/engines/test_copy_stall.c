@@ -80,7 +80,20 @@ static void each_symptom_counts_until_it_ends(void **unused)
     w.log.waits = true;
     expect_after_stall_time(HF_STALL_LOG);
     w.log.waits = false;
+    w.log.reported = HF_STALL_REFUSES;
+    expect_after_stall_time(HF_STALL_REFUSES);
+    w.log.reported = HF_STALL_NONE;
     assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+}
+
+static void a_full_disk_counts_unless_the_replica_is_no_better(void **unused)
+{
+    (void)unused;
+    w.log.reported = HF_STALL_FULL;
+    w.commits = w.own_disk_hangs = true;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+    w.own_disk_hangs = false;
+    expect_after_stall_time(HF_STALL_FULL);
 }
 
 static void an_idle_or_busy_primary_causes_no_test_write(void **unused)
@@ -95,9 +108,11 @@ static void arriving_commits_outweigh_symptoms(void **unused)
     (void)unused;
     w.stall.unreached_ms = w.stall.unanswered_ms = w.now_ms;
     w.commits = w.log.waits = true;
+    w.log.reported = HF_STALL_REFUSES;
     assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
     assert_false(w.stall.slowness.slow);
     w.commits = false;
+    w.log.reported = HF_STALL_NONE;
     expect_after_stall_time(HF_STALL_PORT);
 }
 
@@ -143,6 +158,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_symptom_counts_until_it_ends, reset),
+        cmocka_unit_test_setup(a_full_disk_counts_unless_the_replica_is_no_better, reset),
         cmocka_unit_test_setup(an_idle_or_busy_primary_causes_no_test_write, reset),
         cmocka_unit_test_setup(arriving_commits_outweigh_symptoms, reset),
         cmocka_unit_test_setup(the_time_starts_again_after_a_shared_freeze, reset),
