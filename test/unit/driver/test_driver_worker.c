@@ -413,8 +413,8 @@ static void spare_ones_are_replaced(void **unused)
     (void)unused;
     struct seen *seen = start(2);
     assert_int_equal(count_children(), 2);
-    submit(seen, 1, DO_HANG, 5000);
-    submit(seen, 2, DO_HANG, 5000);
+    submit(seen, 1, DO_HANG, 600000);
+    submit(seen, 2, DO_HANG, 600000);
     submit(seen, 3, DO_STREAM, 0);
     assert_int_equal(count_children(), 3);
     while (count_children() < 5)
