@@ -41,6 +41,22 @@ static void recopy_meets_failure(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 5000) == 2, "the only replica keeps its data and takes over");
 }
 
+/* The primary is lost before the replica has erased anything. */
+static void failure_follows_recopy(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    (void)sim_ask(world, 0, HF_VERB_RECOPY, 2, HF_NODE_NONE, NULL);
+    while (member(world, 2)->copy.made)
+        sim_run(world, world->now + SIM_MS / 10);
+    sim_power_off(world, 0);
+    pass(world, 20000);
+    expect(world, !world->family->member[2].half && member(world, 2)->copy.role != HF_COPY_PRIMARY,
+           "the replica is intact, and is not promoted automatically");
+    world->family->member[2].accepted = true;
+    ask(world, HF_VERB_PROMOTE, 2, HF_NODE_NONE);
+    expect(world, serves_after(world, 5000) == 2, "the intact replica can be promoted");
+}
+
 static void furthest_wins(struct sim_world *world, unsigned variant)
 {
     uint16_t behind = variant % 2 ? 2 : 3;
@@ -202,6 +218,7 @@ static const struct sim_story stories[] = {
     {"the furthest replica wins", furthest_wins, {TRIO, .preferred = 2}},
     {"disks fill in turn", disks_fill_in_turn, {TRIO, .preferred = 2}},
     {"recopy meets a failure", recopy_meets_failure, {DUO, .nodes = 3}},
+    {"a failure follows recopy", failure_follows_recopy, {DUO, .nodes = 3}},
     {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
     {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
     {"a daemon returns", daemon_returns, {DUO, .nodes = 3}},

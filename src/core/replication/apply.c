@@ -43,11 +43,13 @@ void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state 
     copy->data = (uint8_t)data;
     copy->edition = g->wall_ms << 16 | (g->state->index & 0xffff);
     copy->since_ms = g->wall_ms;
-    copy->history.had_data |= copy->made;
+    bool had_data = copy->history.had_data || copy->made;
     copy->made = data == HF_DATA_ADOPT;
     copy->was_safe = false;
     if (g->state->format < HF_FORMAT_FOURTH || data == HF_DATA_DISCARD)
         hf_history_clear(copy);
+    /* The primary can fail before anything is erased, and this may then be the only copy. */
+    copy->history.had_data = had_data && g->state->format >= HF_FORMAT_FOURTH;
 }
 
 void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *instance)
