@@ -42,7 +42,7 @@ static const char *offline_replica(const struct of *of, uint64_t before_ms)
 }
 
 /* A retained member is already offline, so `holdfast offline` does not release the commits. */
-static void warn_waits_for_retained(const struct of *of, const char *name)
+static void advise_on_retained(const struct of *of, const char *name, json_t *warning)
 {
     unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
     char hint[HF_ERROR_TEXT_MAX];
@@ -58,13 +58,7 @@ static void warn_waits_for_retained(const struct of *of, const char *name)
     if (offline)
         (void)snprintf(hint, sizeof(hint),
                        "To let another replica take its place, run: holdfast online %s", offline);
-    json_t *warning =
-        about(of,
-              hf_warning(of->list, HF_WARNING_COMMITS_WAIT,
-                         "commits on %s are blocked waiting for %s, which is stopped with its "
-                         "data retained and is needed for copies.required",
-                         of->name, name),
-              hint);
+    (void)about(of, warning, hint);
     /* Without an accepted loss, the retained data may be the only copy of acknowledged commits. */
     const struct hf_history_record *promotion = hf_copies_newest(of->state, of->i, HF_COPY_PROMOTE);
     if (offline)
@@ -157,6 +151,17 @@ static void attach_command(const struct of *of, uint16_t replica, json_t *warnin
                       of->state->spec.instances[replica].name);
 }
 
+/* The retained member that commits wait for, or would wait for without this replica; or NULL. */
+static const char *retained_successor(const struct of *of, uint16_t replica)
+{
+    uint16_t i = replica;
+    if (of->state->instances[i].copy.role != HF_COPY_KEPT && hf_is_member(of->state, i))
+        i = hf_copy_substitute(of->state, of->i);
+    return i != HF_INSTANCE_NONE && of->state->instances[i].copy.role == HF_COPY_KEPT
+               ? of->state->spec.instances[i].name
+               : NULL;
+}
+
 static bool warn_waits(const struct of *of)
 {
     unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
@@ -169,19 +174,23 @@ static bool warn_waits(const struct of *of)
         if (!(required || held) || responds(of, k))
             continue;
         any = true;
-        if (required && of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT) {
-            warn_waits_for_retained(of, name);
-            continue;
-        }
-        advise_waits(of, of->members[k], required, hint);
-        const char *why = hf_copies_catching_up(of->input, of->members[k])
-                              ? "which is catching up and is needed for copies.required"
-                              : "which is not responding and is needed for copies.required";
+        const char *why =
+            of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT
+                ? "which is stopped with its data retained and is needed for copies.required"
+            : hf_copies_catching_up(of->input, of->members[k])
+                ? "which is catching up and is needed for copies.required"
+                : "which is not responding and is needed for copies.required";
         json_t *warning = hf_warning(
             of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
             of->name, name,
             required ? why
                      : "until a majority of nodes can record that the replica is not synchronized");
+        const char *retained = required ? retained_successor(of, of->members[k]) : NULL;
+        if (retained) {
+            advise_on_retained(of, retained, warning);
+            continue;
+        }
+        advise_waits(of, of->members[k], required, hint);
         attach_command(of, of->members[k], about(of, warning, hint));
     }
     return any;

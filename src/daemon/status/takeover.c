@@ -92,7 +92,7 @@ json_t *hf_status_last_json(const struct hf_state *state)
     const struct hf_takeover *takeover = &state->instances[newest].takeover;
     char text[HF_ERROR_TEXT_MAX];
     struct hf_outage outage = hf_takeover_outage(state, newest);
-    if (outage.wanted_ms) /* it was not served for longer than its start took */
+    if (outage.wanted_ms || outage.blocked) /* it was not served for longer than its start took */
         outage.ms = 0;
     bool planned = hf_outage_was_planned(state, newest);
     hf_takeover_text(state, newest, text, sizeof(text));

@@ -120,6 +120,18 @@ static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
     assert_false(warns("commits-wait"));
 }
 
+static void no_offline_is_advised_if_a_retained_member_would_be_awaited(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    decide(DB2, HF_COPY_KEEP, HF_REASON_COPY_FORKED, 0);
+    decide(DB2, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_OUT);
+    lose(DB3);
+    assert_non_null(strstr(advice("commits-wait", "text"), "orders@db3"));
+    assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required from 1 to 0"));
+    assert_string_equal(advice("commits-wait", "command"), "");
+}
+
 static void a_pending_restart_delays_backup_warnings(void **unused)
 {
     (void)unused;
@@ -155,6 +167,7 @@ static void a_forced_promotion_is_a_failover(void **unused)
     input.wall_ms += 18000;
     decide(DB1, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, slot(DB2));
     promote_member(DB2, HF_REASON_PROMOTED_UNSAFE, 0);
+    decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_string_equal(str(last(), "text"), "orders failed over db1 -> db2");
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 18300);
     assert_true(why_says("\"planned\": false") && why_says("the primary stopped serving: db1"));
@@ -175,6 +188,7 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_string_equal(str(member("db3"), "state"), "streaming");
     assert_non_null(strstr(advice("commits-wait", "text"), "catching up"));
     assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
+    assert_int_equal(hf_json_int(last(), "outage_ms"), 0);
     decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
 }
@@ -236,6 +250,7 @@ int main(void)
         TEST(a_full_disk_recommends_a_failover),
         TEST(a_stall_is_not_blamed_on_the_replicas),
         TEST(a_failsafe_primary_waits_without_a_streaming_replica),
+        TEST(no_offline_is_advised_if_a_retained_member_would_be_awaited),
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
