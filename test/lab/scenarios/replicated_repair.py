@@ -55,3 +55,19 @@ def test_lock_out_is_reported(world):
     _wait_reported(world, "failover is impossible")
     world.in_node(primary, f"{psql} 'CREATE DATABASE postgres'", timeout=DEADLINE_S)
     expect(orders.wait_healthy() == primary, "the primary keeps running")
+
+
+def test_overridden_commit_rule_is_reported(world):
+    """The required replica keeps leaving and joining the rule, which must not hide the cause."""
+    orders = Replicated(world).begin()
+    orders.sql("ALTER SYSTEM SET synchronous_standby_names = ''")
+    orders.sql("SELECT pg_reload_conf()")
+    wait_until(lambda: not any(one["synchronized"] for one in orders.members().values()), DEADLINE_S,
+               "no replica counts as synchronized")
+    for _ in range(2):
+        rule = world.cluster.status()["cluster"]["decisions"]
+        wait_until(lambda rule=rule: world.cluster.status()["cluster"]["decisions"] > rule, DEADLINE_S, "a decision")
+        _wait_reported(world, "synchronous_standby_names overrides")
+    orders.sql("ALTER SYSTEM RESET synchronous_standby_names")
+    orders.sql("SELECT pg_reload_conf()")
+    orders.wait_healthy()

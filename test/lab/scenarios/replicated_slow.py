@@ -126,3 +126,24 @@ def test_replicated_mariadb_slow_link(world):
         finally:
             world.in_node(primary, f"sysctl -q net.ipv4.tcp_wmem='{buffers}'")
     expect(acknowledged == ["1"], "the commit waited for the replica")
+
+
+def test_replicated_slow_refetch_is_progress(world):
+    """After a failover, a replica on a slow link first fetches again the part of the segment that it already has."""
+    orders, lab = _begin(world), world.lab
+    orders.sql("SELECT pg_switch_wal()")
+    orders.sql("SELECT pg_logical_emit_message(true, '', repeat('x', 12000000))")
+    wait_until(lambda: orders.sql("SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = "
+                                  "pg_current_wal_flush_lsn()") == "2", DEADLINE_S, "both replicas have it")
+
+    def reported(words):
+        return any(one["code"] == "commits-wait" and words in one["text"]
+                   for one in (world.cluster.status("db2") or {}).get("warnings", ()))
+    with faults.filtered(lab, "db3", "tcp sport 5432 limit rate over 600 kbytes/second drop"):
+        lab.power_off("db1")
+        expect(orders.wait_healthy(0, but="db1") == "db2", "db2 takes over")
+        wait_until(lambda: "orders_db3" in orders.sql("SELECT application_name FROM pg_stat_replication WHERE "
+                                                      "backend_start < now() - interval '5 s'", "db2"),
+                   DEADLINE_S, "db3 has been fetching for a while")
+        wait_until(lambda: reported("catching up"), 5, "status calls the replica slow, not unresponsive")
+    orders.wait_healthy(1, but="db1")

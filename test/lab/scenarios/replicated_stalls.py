@@ -20,7 +20,9 @@ RELEASE_S = 20      # shorter than an attempt to shut down a hung server
 
 
 def _stalls(orders, asked):
-    return orders.cluster.run(asked, "history", "--json").count('"primary-stalled"')
+    """The index of the latest decision with that reason, or 0."""
+    records = orders.cluster.ask(asked, "history", "-n", "200")["records"]
+    return max((one["index"] for one in records if "'primary-stalled'" in str(one)), default=0)
 
 
 def _fails_over(orders, fault, kind=RowClient):
@@ -50,6 +52,14 @@ def _hung_with_daemon(world, program):
     return lambda node: faults.together(*(faults.hung(world.lab, node, name) for name in ("holdfastd", program)))
 
 
+def _signalled(world, signal, pids):
+    @contextmanager
+    def fault(node):
+        world.in_node(node, f"kill -{signal} $({pids})")
+        yield
+    return fault
+
+
 def test_replicated_stall_port(world):
     _postgresql(world, lambda node: faults.port_blocked(world.lab, node, 5432))
 
@@ -72,12 +82,8 @@ def test_replicated_stall_server(world):
 
 
 def test_replicated_stall_postmaster(world):
-    """Existing sessions still answer, and nobody commits."""
-    orders = Replicated(world, more=UNLIMITED).begin()
-    before = _stalls(orders, "db3")
-    world.in_node("db1", f"kill -STOP $(head -1 {DATA}/postmaster.pid)")
-    orders.wait_healthy(1, but="db1")
-    expect(_stalls(orders, "db3") > before, "the reason is primary-stalled")
+    """Existing sessions still commit."""
+    _postgresql(world, _signalled(world, "STOP", f"head -1 {DATA}/postmaster.pid"))
 
 
 def test_replicated_stall_full_disk(world):
@@ -98,6 +104,15 @@ def test_replicated_stall_crash_recovery(world):
     _postgresql(world, endless_recovery)
 
 
+def test_replicated_stall_senders(world):
+    _postgresql(world, _signalled(world, "STOP", "pgrep -f '[w]alsender.*streaming'"))
+
+
+def test_replicated_stall_smart_shutdown(world):
+    """The connected client still commits, but the server admits no other."""
+    _postgresql(world, _signalled(world, "TERM", f"head -1 {DATA}/postmaster.pid"))
+
+
 def test_replicated_stall_mariadb_port(world):
     _mariadb(world, lambda node: faults.port_blocked(world.lab, node, 3306))
 
@@ -112,9 +127,9 @@ def test_replicated_stall_mariadb_server(world):
 
 @contextmanager
 def _keeps_primary(orders, what):
-    before = orders.wait_healthy(), _stalls(orders, "db3")
+    primary, before = orders.wait_healthy(), _stalls(orders, "db3")
     yield
-    expect((orders.wait_healthy(), _stalls(orders, "db3")) == before, f"{what} causes no failover")
+    expect(orders.wait_healthy() == primary and _stalls(orders, "db3") <= before, f"{what} causes no failover")
 
 
 def _outlast_shared_faults(orders, program):

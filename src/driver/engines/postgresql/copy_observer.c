@@ -18,10 +18,22 @@
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 1000U
-#define DISK_FULL_NAME "holdfast-disk-full"
 #define FILE_WAITS 2U /* consecutive samples */
 
-enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, DISK_FULL, FACTS };
+enum { FLUSHED, WAITS_FOR_WAL, WAITS_FOR_FILE, REPORT, FACTS };
+
+/* A primary's node reports a stall to the replicas as the application_name of its session. */
+#define FULL_NAME "holdfast-disk-full"
+#define CLOSED_NAME "holdfast-admits-nobody"
+#define SENDER_NAME "holdfast-sender-hangs"
+enum { REPORT_NONE, REPORT_FULL, REPORT_CLOSED, REPORT_SENDER, REPORTS };
+static const struct {
+    const char *name;
+    enum hf_stall_cause cause;
+} reports[REPORTS] = {{"holdfast", HF_STALL_NONE},
+                      {FULL_NAME, HF_STALL_FULL},
+                      {CLOSED_NAME, HF_STALL_REFUSES},
+                      {SENDER_NAME, HF_STALL_SENDER}};
 
 struct session {
     struct hf_connection connection;
@@ -39,8 +51,9 @@ static const char first_sample[] =
     "AND bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync', "
     "'walinsert', 'walbufmapping')) IS TRUE)::int, "
     "count(backend_xid) FILTER (WHERE wait_event IN ('DataFileExtend', 'DataFileWrite')), "
-    "count(CASE WHEN application_name = '" DISK_FULL_NAME "' THEN "
-    "nullif(pg_has_role(usesysid, 'pg_write_server_files', 'USAGE'), false) END)) END "
+    "coalesce(max(CASE WHEN application_name NOT LIKE 'holdfast-%' THEN 0 "
+    "WHEN pg_has_role(usesysid, 'pg_write_server_files', 'USAGE') THEN array_position("
+    "'{" FULL_NAME "," CLOSED_NAME "," SENDER_NAME "}'::text[], application_name) END), 0)) END "
     "FROM pg_stat_get_activity(NULL) WHERE backend_type IN ('client backend', "
     "'walwriter'); " SAMPLE;
 
@@ -115,14 +128,26 @@ static enum hf_contact result_of(struct hf_channel *channel, enum hf_answer answ
                : HF_CONTACT_FAILED;
 }
 
-void hf_postgresql_publish_space(const struct hf_driver_request *request, struct hf_connection *own)
+static unsigned find_report(const struct hf_driver_engine *engine, bool sender_hangs)
+{
+    struct hf_postgresql_pidfile postmaster;
+    if (hf_postgresql_has_no_space(engine))
+        return REPORT_FULL;
+    if (hf_postgresql_read_pidfile(engine, &postmaster) == 0 && postmaster.pid > 0 &&
+        (!postmaster.serving || hf_server_is_stopped(postmaster.pid)))
+        return REPORT_CLOSED;
+    return sender_hangs ? REPORT_SENDER : REPORT_NONE;
+}
+
+void hf_postgresql_report_stall(const struct hf_driver_request *request, struct hf_connection *own,
+                                bool sender_hangs)
 {
     const char *name = PQparameterStatus(own->pg, "application_name");
-    bool full = hf_postgresql_has_no_space(&request->engine);
-    if (name && full != (strcmp(name, DISK_FULL_NAME) == 0))
-        (void)hf_postgresql_own_ask(
-            own, full ? "SET application_name = '" DISK_FULL_NAME "'" : "RESET application_name",
-            hf_monotonic_ms() + ASK_MS);
+    const char *wanted = reports[find_report(&request->engine, sender_hangs)].name;
+    char statement[64];
+    hf_cut(statement, sizeof(statement), "SET application_name = '%s'", wanted);
+    if (name && strcmp(name, wanted) != 0)
+        (void)hf_postgresql_own_ask(own, statement, hf_monotonic_ms() + ASK_MS);
 }
 
 static enum hf_stall_cause cause_of_error(const struct hf_connection *connection)
@@ -152,7 +177,7 @@ static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *
         session->flushed = facts[FLUSHED];
         *ret = (struct hf_log_sample){.waits = facts[WAITS_FOR_WAL],
                                       .position = facts[FLUSHED],
-                                      .reported = facts[DISK_FULL] ? HF_STALL_FULL : HF_STALL_NONE};
+                                      .reported = reports[facts[REPORT] % REPORTS].cause};
     }
     if (answer == HF_ANSWER_ERROR)
         ret->reported = cause_of_error(connection);

@@ -7,9 +7,9 @@
 
 extern const struct hf_observer_kind hf_postgresql_observer;
 
-/* On a primary: shows the replicas whether its disk is full. Nothing can be written then, so the
- * sign is the application_name of `own`, which must be a superuser's session. */
-void hf_postgresql_publish_space(const struct hf_driver_request *request,
-                                 struct hf_connection *own);
+/* On a primary: shows the replicas a stall that only this node can see, such as a full disk. `own`
+ * must be a superuser's session. sender_hangs: commits wait because a WAL sender hangs. */
+void hf_postgresql_report_stall(const struct hf_driver_request *request, struct hf_connection *own,
+                                bool sender_hangs);
 
 #endif

@@ -33,7 +33,8 @@
 #define SITE_MS 2000u
 #define PROMOTED_MS 3000u /* for replicas to attach to a new primary */
 #define ACCESS_MS 5000u
-#define STALL_MS 30000u /* a connected replica keeps its slot through a stall of this length */
+#define CLAIMED_MS 2500u /* longer than the pause between two claims of a slot */
+#define STALL_MS 30000u  /* a connected replica keeps its slot through a stall of this length */
 
 enum { POSITION, TRANSACTIONS, SYSTEM, INCLUDED, IN_FORCE, WAITS, RUNS_MS, FIRST_OTHER };
 enum { SENDER, STREAMS, SENT, WRITTEN, FLUSHED, REPLAYED, SLOT, PRIORITY, EACH };
@@ -43,7 +44,8 @@ struct other {
     struct hf_copy_progress received;
     struct hf_copy_progress confirmed; /* the position that commits wait for */
     struct hf_copy_slowness slowness;
-    uint64_t steady_ms; /* it keeps up since; 0 = it does not */
+    uint64_t sender, sender_ms; /* its WAL sender, and when that was first seen */
+    uint64_t steady_ms;         /* it keeps up since; 0 = it does not */
 };
 
 struct proof {
@@ -63,7 +65,7 @@ struct lead {
     struct hf_strbuf question;
     uint64_t facts[FIRST_OTHER + EACH * HF_MEMBERS_MAX];
     struct other other[HF_MEMBERS_MAX];
-    uint64_t reloaded_ms, site_ms, access_ms;
+    uint64_t reloaded_ms, site_ms, access_ms, claimed_ms;
     bool was_in_force, superseded;
     bool changed; /* this stream has given the server another set to wait for */
     char raised[HF_DRIVER_TEXT_MAX], unreadable[HF_DRIVER_TEXT_MAX];
@@ -194,14 +196,25 @@ static const char *defiance(const struct lead *lead)
         return "the server was started before replicas were configured; restart it with `holdfast "
                "move`";
     if (!lead->facts[IN_FORCE])
-        return "synchronous_standby_names overrides the value that Holdfast sets; remove it with "
-               "ALTER SYSTEM RESET";
+        return "commits might not wait for replicas, because synchronous_standby_names overrides "
+               "the "
+               "value that Holdfast sets; remove it with ALTER SYSTEM RESET";
     return lead->facts[WAITS]
                ? NULL
                : "commits do not wait for replicas; set synchronous_commit to on or remote_apply";
 }
 
-static uint64_t judge_setting(struct lead *lead, uint64_t now_ms)
+/* No reload ends these. Each HF_SAID_DEFIED starts a new stream, so the message cannot wait for it.
+ */
+static bool stays_defied(struct lead *lead)
+{
+    return !lead->facts[WAITS] ||
+           (ask(lead, "SELECT 1 FROM pg_settings WHERE name = 'synchronous_standby_names' AND "
+                      "sourcefile LIKE '%/postgresql.auto.conf'") &&
+            lead->main.value[0]);
+}
+
+static uint64_t judge_setting(struct lead *lead, uint64_t now_ms, bool all)
 {
     const char *why = defiance(lead);
     bool alone = lead->request->copy.count == 1;
@@ -213,11 +226,10 @@ static uint64_t judge_setting(struct lead *lead, uint64_t now_ms)
     hf_connection_close(&lead->probe);
     if (!lead->reloaded_ms && !lead->was_in_force && ask(lead, "SELECT pg_reload_conf()"))
         lead->reloaded_ms = now_ms;
-    if (!lead->was_in_force && now_ms < lead->reloaded_ms + TAKES_MS)
-        return 0;
-    if (!alone)
+    bool certain = lead->was_in_force || now_ms >= lead->reloaded_ms + TAKES_MS;
+    if (!alone && (certain || (all && lead->request->copy.awaited && stays_defied(lead))))
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", why);
-    return HF_SAID_DEFIED;
+    return certain ? HF_SAID_DEFIED : 0;
 }
 
 static bool commit_waits(struct lead *lead)
@@ -238,18 +250,30 @@ static uint64_t replayable(struct lead *lead)
     return furthest && furthest < position && !commit_waits(lead) ? furthest : position;
 }
 
+/* A new WAL receiver begins at the start of a segment, so it can advance below the flushed
+ * position. That is progress unless the receiver keeps failing and beginning again. */
+static uint64_t written_by(struct other *other, const uint64_t *facts, uint64_t flushed,
+                           uint64_t now_ms)
+{
+    if (other->sender != facts[SENDER])
+        other->sender_ms = now_ms;
+    other->sender = facts[SENDER];
+    bool lasts = other->sender && now_ms >= other->sender_ms + STEADY_MS;
+    return facts[WRITTEN] > flushed || (lasts && facts[WRITTEN]) ? facts[WRITTEN] : flushed;
+}
+
 static void track(struct lead *lead, unsigned k, uint64_t now_ms)
 {
     const uint64_t *facts = facts_of(lead, k);
     struct other *other = &lead->other[k];
     uint64_t position = lead->facts[POSITION];
     uint64_t flushed = facts[FLUSHED] ? facts[FLUSHED] : facts[SLOT];
-    uint64_t written = facts[WRITTEN] > flushed ? facts[WRITTEN] : flushed;
     /* Each new rule begins another stream. A replica that is gone has had its time in the last. */
     bool gone = lead->changed && !other->received.polled_ms && !facts[SENDER] && flushed < position;
     lead->reply.copies.of[k].streams = facts[STREAMS];
     lead->reply.copies.of[k].behind = flushed && flushed < position ? position - flushed : 0;
-    hf_copy_progress_note(&other->received, position, flushed, written + flushed,
+    hf_copy_progress_note(&other->received, position, flushed,
+                          written_by(other, facts, flushed, now_ms) + flushed,
                           gone ? now_ms - SILENT_MS : now_ms);
     if (lead->facts[WAITS] == FOR_REPLAY && facts[SENDER])
         hf_copy_progress_note(&other->confirmed,
@@ -355,8 +379,23 @@ static void grant_claims(struct lead *lead, uint64_t said, bool all)
     bool due = false;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         due |= facts_of(lead, k)[SENDER] && (all || said & HF_SAID_SILENT(k));
-    if (due)
-        (void)ask(lead, "EXECUTE grant_claims");
+    if (due && ask(lead, "EXECUTE grant_claims") && lead->main.value[0] != '0')
+        lead->claimed_ms = hf_monotonic_ms();
+}
+
+/* Whether too few replicas respond, and a WAL sender is to blame: it is stopped, or it still runs
+ * after its replica has claimed the slot. */
+static bool sender_hangs(const struct lead *lead, uint64_t said, uint64_t now_ms)
+{
+    unsigned silent = 0, hung = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        pid_t sender = (pid_t)facts_of(lead, k)[SENDER];
+        if (!(said & HF_SAID_SILENT(k)))
+            continue;
+        silent++;
+        hung += sender && (now_ms < lead->claimed_ms + CLAIMED_MS || hf_server_is_stopped(sender));
+    }
+    return hung && silent > lead->request->copy.slack;
 }
 
 static bool can_commit(const struct lead *lead)
@@ -476,7 +515,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
         return 0;
     uint64_t now_ms = hf_monotonic_ms();
-    uint64_t said = judge_setting(lead, now_ms);
+    uint64_t said = judge_setting(lead, now_ms, all);
     lead->reply.copies.position = lead->facts[POSITION];
     lead->reply.copies.transactions = lead->facts[TRANSACTIONS];
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
@@ -490,7 +529,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     if (said & HF_SAID_IN_FORCE && !lead->proof.position && can_commit(lead))
         prove(lead, now_ms + 40);
     if (all && lead->main.pg && copy->replicated)
-        hf_postgresql_publish_space(lead->request, &lead->main);
+        hf_postgresql_report_stall(lead->request, &lead->main, sender_hangs(lead, said, now_ms));
     if (all && lead->main.pg)
         maintain_access(lead, now_ms);
     if (all && lead->main.pg)

@@ -62,11 +62,8 @@ static bool lasted(uint64_t since_ms, uint64_t not_before_ms, uint64_t until_ms,
 static enum hf_stall_cause find_symptom(const struct hf_stall *stall, uint64_t not_before_ms,
                                         uint64_t least_ms, uint64_t now_ms)
 {
-    /* On a full disk, the transactions that fail look like commits to a replica. */
-    if (stall->reported &&
-        lasted(stall->reported_ms,
-               stall->reported == HF_STALL_FULL ? stall->excused_ms : not_before_ms, now_ms,
-               least_ms))
+    /* A report is no sign of load, so it counts even while some sessions commit. */
+    if (stall->reported && lasted(stall->reported_ms, stall->excused_ms, now_ms, least_ms))
         return stall->reported;
     if (lasted(stall->unreached_ms, not_before_ms, now_ms, least_ms))
         return HF_STALL_PORT;
@@ -117,7 +114,9 @@ const char *hf_stall_text(enum hf_stall_cause cause)
     case HF_STALL_REPEATED:
         return "writes to the primary's transaction log stall most of the time; check its disk";
     case HF_STALL_REFUSES:
-        return "the primary rejects all connections because it is recovering or shutting down";
+        return "the primary accepts no connections; it is recovering, shutting down or suspended";
+    case HF_STALL_SENDER:
+        return "a WAL sender on the primary hangs";
     case HF_STALL_FULL:
         return "the primary's disk is full";
     }

@@ -17,7 +17,8 @@ enum hf_stall_cause {
     HF_STALL_QUERIES,  /* the host receives a query, but the server does not answer it */
     HF_STALL_LOG,      /* sessions wait for the log, which does not advance */
     HF_STALL_REPEATED, /* the log advances only for moments between such waits */
-    HF_STALL_REFUSES,  /* the server admits nobody, because it is recovering or shutting down */
+    HF_STALL_REFUSES,  /* the server reports that it admits nobody */
+    HF_STALL_SENDER,   /* the server reports that it cannot send its log to the replicas */
     HF_STALL_FULL,     /* the server reports that its disk is full */
 };
 

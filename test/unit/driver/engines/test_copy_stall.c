@@ -108,11 +108,9 @@ static void arriving_commits_outweigh_symptoms(void **unused)
     (void)unused;
     w.stall.unreached_ms = w.stall.unanswered_ms = w.now_ms;
     w.commits = w.log.waits = true;
-    w.log.reported = HF_STALL_REFUSES;
     assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
     assert_false(w.stall.slowness.slow);
     w.commits = false;
-    w.log.reported = HF_STALL_NONE;
     expect_after_stall_time(HF_STALL_PORT);
 }
 
