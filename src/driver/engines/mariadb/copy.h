@@ -151,12 +151,17 @@ struct hf_relay {
     struct hf_gtids pending; /* the last transactions that are not applied */
     bool conflict; /* a local transaction took the sequence number of one that is not applied */
     bool open;     /* the log does not end with a shutdown */
+    bool gap;      /* transactions are missing after a deleted or truncated file */
 };
 
 /* applied and logged are those of struct hf_replica. */
 int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf_gtids *applied,
                           const struct hf_gtids *logged, struct hf_relay *ret,
                           struct hf_error *error);
+
+/* The last whole transactions in one file. False: the file does not show where the log ends. */
+bool hf_mariadb_relay_end(const struct hf_driver_engine *engine, const char *name,
+                          struct hf_gtids *ret);
 
 /* copy_replica.c. False: the text of own says why. */
 struct hf_replica {
@@ -217,6 +222,11 @@ enum hf_mariadb_history {
 void hf_mariadb_record_owner(const struct hf_driver_request *request);
 /* Returns the paths of the binary logs, oldest first. */
 json_t *hf_mariadb_list_logs(const struct hf_driver_request *request);
+/* Stops watching for resets (copy_lineage.h), because the driver resets a replica's log itself. */
+void hf_mariadb_unpin_log(const struct hf_driver_request *request);
+/* Whether the log was reset on a primary that has not recorded the reset. Sets the error if so. */
+bool hf_mariadb_has_unrecorded_reset(const struct hf_driver_request *request,
+                                     struct hf_error *error);
 /* Replaces `out` with a comma and the primary's gtid_binlog_state. */
 bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_strbuf *out,
                             struct hf_error *error);

@@ -13,6 +13,8 @@
 #include "base/copy_differences.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_lineage.h"
+#include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -36,7 +38,9 @@ struct follow {
     struct hf_mariadb own;
     struct hf_driver_reply reply;
     uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
-    uint64_t failed_ms; /* since then an error has kept it from applying anything; 0 = none */
+    uint64_t failed_ms;  /* since then an error has kept it from applying anything; 0 = none */
+    uint64_t lost_ms;    /* since then it is known to have lost relay log; 0 = it has not */
+    uint64_t lineage_ms; /* of the next comparison while it streams */
     struct hf_mariadb_upkeep account;
     struct hf_apply_timer timer;
     MYSQL *source;          /* NULL = not connected */
@@ -63,6 +67,15 @@ static uint64_t say(struct follow *f, uint64_t verdict, const char *text)
     return verdict;
 }
 
+/* source may be NULL. */
+static bool is_reset(struct follow *f, MYSQL *source)
+{
+    struct hf_error error;
+    f->lineage_ms = hf_monotonic_ms() + TELL_MS;
+    return hf_mariadb_compare_lineage(f->request, source, &error) == HF_LINEAGE_RESET &&
+           say(f, HF_SAID_FOREIGN, error.text);
+}
+
 /* The core may erase the replica after a verdict, so the logs are compared first. */
 static uint64_t confirm(struct follow *f, const char *text)
 {
@@ -71,12 +84,16 @@ static uint64_t confirm(struct follow *f, const char *text)
     hf_strbuf_init(&state);
     if (!hf_mariadb_fetch_state(f->request, &state, &error))
         return say(f, 0, error.text);
+    enum hf_lineage lineage = hf_mariadb_compare_lineage(f->request, NULL, &error);
+    if (lineage == HF_LINEAGE_UNKNOWN || lineage == HF_LINEAGE_RESET)
+        return say(f, lineage == HF_LINEAGE_RESET ? HF_SAID_FOREIGN : 0, error.text);
     enum hf_mariadb_history history = hf_mariadb_compare_history(f->request, state.data, &error);
     /* A primary that has lost transactions may have reused their GTIDs since it refused. */
     if (history == HF_BINLOG_CONTAINED)
         return say(f, strstr(text, TOO_OLD) ? HF_SAID_LOG_GONE : HF_SAID_FORKED | HF_SAID_FOREIGN,
                    text);
-    return say(f, history == HF_BINLOG_UNMANAGED ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
+    bool retains = history == HF_BINLOG_UNMANAGED || lineage == HF_LINEAGE_INCOMPLETE;
+    return say(f, retains ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
 }
 
 static void check_source(struct follow *f, uint64_t now_ms)
@@ -138,7 +155,18 @@ static void measure_lag(struct follow *f, const struct hf_replica *replica, uint
     if (f->sampled_ms && hf_gtids_cover(&replica->received, &f->sample)) {
         f->reply.copies.heard_ms = f->sampled_ms;
         f->sampled_ms = 0;
+        if (f->lost_ms && hf_copy_data_remove(f->request, HF_MARIADB_LOST) == 0)
+            f->lost_ms = f->login_ms = 0; /* the next check of the primary renews the text */
     }
+}
+
+/* A loss ends when the replica has received a position that was sampled after it. */
+static void note_loss(struct follow *f, bool again, uint64_t now_ms)
+{
+    if (!again && (f->lost_ms || !hf_mariadb_has_file(&f->request->engine, HF_MARIADB_LOST)))
+        return;
+    f->lost_ms = now_ms;
+    f->sampled_ms = f->next_sample_ms = 0;
 }
 
 static bool events_changed(struct follow *f, uint64_t now_ms)
@@ -189,24 +217,61 @@ static void hurry(struct follow *f, uint64_t now_ms)
     f->readers_ms = now_ms + READERS_MS;
 }
 
-static uint64_t detach(struct follow *f, const struct hf_replica *replica)
+static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
-    bool detached = copies->said & HF_SAID_DETACHED && !replica->receives && !replica->connects;
+    bool detached = copies->said && !replica->receives && !replica->connects;
     copies->streams = copies->source_serves = false;
-    if (detached || hf_mariadb_replica_detach(&f->own, f->request, &copies->position))
-        return say(f, HF_SAID_DETACHED, "");
-    return say(f, 0, f->own.text);
+    if (!detached && !hf_mariadb_replica_detach(&f->own, f->request, &copies->position))
+        return say(f, 0, f->own.text);
+    note_loss(f, false, now_ms);
+    return f->lost_ms ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
+                      : say(f, HF_SAID_DETACHED, "");
+}
+
+static uint64_t restart(struct follow *f)
+{
+    struct hf_error error;
+    bool forked = false;
+    if (hf_mariadb_has_unrecorded_reset(f->request, &error))
+        return say(f, HF_SAID_FOREIGN, error.text);
+    if (is_reset(f, NULL))
+        return HF_SAID_FOREIGN;
+    if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
+        (void)say(f, 0, f->own.text);
+    f->again_ms = hf_monotonic_ms() + AGAIN_MS;
+    f->sampled_ms = 0;
+    return forked ? HF_SAID_UNMANAGED : 0;
+}
+
+/* The primary needs a moment to record a reset, which would explain its refusal. */
+static uint64_t judge_refusal(struct follow *f, const char *text)
+{
+    if (!f->unlogged)
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    return confirm(f, text);
+}
+
+static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
+{
+    if (f->failed_ms && now_ms >= f->failed_ms + REPAIR_MS)
+        return HF_SAID_NO_REPLAY;
+    return f->lost_ms && now_ms >= f->lost_ms + REPAIR_MS
+               ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
+               : 0;
 }
 
 static uint64_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
     struct hf_replica replica;
-    bool streamed = copies->streams;
+    bool streamed = copies->streams, lost = false;
     copies->streams = copies->source_serves = false;
     if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
-        !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
+        !hf_mariadb_watch_relay(&f->own, f->request, &replica, &lost))
+        return say(f, 0, f->own.text);
+    note_loss(f, lost, now_ms);
+    if (!hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
     bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
@@ -218,13 +283,13 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
                              hf_gtids_position(&replica.received));
     note_progress(f, &replica, now_ms);
     if (f->request->copy.detach)
-        return detach(f, &replica);
+        return detach(f, &replica, now_ms);
     if (f->request->copy.switchover) {
         hurry(f, now_ms);
         return say(f, 0, replica.apply_text);
     }
     if (is_refused(&replica) || f->unlogged)
-        return confirm(f, replica.receive_text);
+        return judge_refusal(f, replica.receive_text);
     if (copies->streams && streamed)
         hf_unmanaged_clear(f->request);
     if (copies->streams &&
@@ -232,6 +297,9 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
+    if (copies->streams && f->source && (!streamed || now_ms >= f->lineage_ms) &&
+        is_reset(f, f->source))
+        return HF_SAID_FOREIGN;
     measure_lag(f, &replica, now_ms);
     if (runs && copies->streams && f->source &&
         hf_mariadb_acknowledge(&f->receipt, &replica, f->source)) {
@@ -239,19 +307,14 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         f->source = NULL;
         f->login_ms = now_ms;
     }
-    if (!runs && now_ms >= f->again_ms) {
-        bool forked = false;
-        if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
-            (void)say(f, 0, f->own.text);
-        if (forked)
-            return HF_SAID_UNMANAGED;
-        f->again_ms = hf_monotonic_ms() + AGAIN_MS;
-    }
+    uint64_t verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
+    if (verdict)
+        return verdict;
     if (copies->streams && now_ms >= f->purge_ms) {
         (void)hf_mariadb_purge(f->request, false);
         f->purge_ms = now_ms + PURGE_MS;
     }
-    return f->failed_ms && now_ms >= f->failed_ms + REPAIR_MS ? HF_SAID_NO_REPLAY : 0;
+    return judge_replay(f, now_ms);
 }
 
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

@@ -16,6 +16,7 @@
 #include "base/mark.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_pin.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
@@ -97,6 +98,29 @@ static struct hf_ship_path read_index(const struct hf_driver_request *request,
     return name;
 }
 
+static struct hf_ship_path index_path(const struct hf_driver_request *request)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP index;
+    hf_strbuf_init(&index);
+    struct hf_ship_path name = read_index(request, &index);
+    return name.text[0] == '/' ? name : hf_ship_path("%s/%s", request->engine.data, name.text);
+}
+
+void hf_mariadb_unpin_log(const struct hf_driver_request *request)
+{
+    hf_pin_remove(request->engine.user, index_path(request).text);
+}
+
+bool hf_mariadb_has_unrecorded_reset(const struct hf_driver_request *request,
+                                     struct hf_error *error)
+{
+    if (hf_pin_check(request->engine.user, index_path(request).text) != HF_PIN_REPLACED)
+        return false;
+    hf_error_set(error, "this server's binary log was reset, for example by RESET MASTER, so its "
+                        "GTIDs cannot be compared with the primary's");
+    return true;
+}
+
 bool hf_mariadb_keep_logs(const struct hf_driver_request *request, size_t count)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP index;
@@ -112,6 +136,7 @@ bool hf_mariadb_keep_logs(const struct hf_driver_request *request, size_t count)
             return false;
     }
     end[0] = '\0';
+    hf_mariadb_unpin_log(request);
     return hf_copy_data_write(request, name.text, index.data) == 0;
 }
 
@@ -406,6 +431,8 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
         error, "the data directory contains a different database, or its binary log is unreadable");
     if (!scan.valid || !related)
         return owner == 1 ? HF_BINLOG_UNKNOWN : HF_BINLOG_UNRELATED;
+    if (hf_mariadb_has_unrecorded_reset(request, error))
+        return HF_BINLOG_UNKNOWN;
     if (hf_mariadb_ran_unlogged(request)) {
         hf_error_set(error, "its changes cannot be compared with the primary");
         (void)hf_unmanaged_verdict(request, error);

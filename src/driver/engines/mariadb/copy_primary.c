@@ -14,10 +14,12 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
+#include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
 #define SILENT_MS 500u
@@ -26,6 +28,7 @@
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define TELL_MS 1000u
 #define PURGE_MS 10000u
+#define RESET_MS 3000u /* a connected replica notices a reset of the binary log in that time */
 #define HEARTBEAT_BYTES 1024u /* the host of a frozen replica still accepts heartbeats */
 
 /* BACKUP, HELD_BACKUP: a replica requests one. LEVEL: the newest sender that has sent all; 0 =
@@ -87,7 +90,9 @@ struct lead {
     uint64_t delivered, delivered_ms; /* bytes sent to the replica, and when they last grew */
     uint64_t report;                  /* the query id of the replica's latest progress report */
     struct hf_copy_slowness slowness;
-    bool was_only; /* at the previous check, only our replica was acknowledging */
+    struct hf_ship_path index; /* of the binary log */
+    uint64_t distrust_ms;      /* until then, the replica may be from before a reset */
+    bool was_only;             /* at the previous check, only our replica was acknowledging */
 };
 
 static bool ask(struct lead *lead, const char *statement)
@@ -102,6 +107,21 @@ static void take_cell(void *user, const char *column, const char *value)
         lead->streams |= !strcmp(value, lead->request->copy.members[lead->other]);
     else if (!strcmp(column, "Binlog_Do_DB") || !strcmp(column, "Binlog_Ignore_DB"))
         lead->filters |= value[0] != '\0';
+    else if (!strcmp(column, "log_index"))
+        lead->index = hf_ship_path("%s", value);
+}
+
+static bool watch_resets(struct lead *lead)
+{
+    bool reset = false;
+    if (!lead->facts[LOGS] || lead->request->copy.role != HF_COPY_PRIMARY)
+        return true;
+    if ((!lead->index.text[0] && !ask(lead, "SELECT @@log_bin_index AS log_index")) ||
+        !hf_mariadb_watch_resets(&lead->main, lead->request, lead->index.text, &reset))
+        return false;
+    if (reset)
+        lead->distrust_ms = hf_monotonic_ms() + RESET_MS;
+    return true;
 }
 
 static bool look(struct lead *lead)
@@ -111,7 +131,7 @@ static bool look(struct lead *lead)
     lead->told = true;
     lead->streams = false;
     return ask(lead, "SHOW SLAVE HOSTS") && ask(lead, question) &&
-           hf_pace_numbers(lead->main.value, lead->facts, FACTS);
+           hf_pace_numbers(lead->main.value, lead->facts, FACTS) && watch_resets(lead);
 }
 
 /* KILL QUERY ends the wait of a whole commit group, and the server reports success to its clients.
@@ -325,6 +345,8 @@ static uint64_t one_round(struct lead *lead, bool all)
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", why);
     }
     uint64_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_copy(lead, now_ms);
+    if (now_ms < lead->distrust_ms)
+        said &= ~(HF_SAID_NEAR(lead->other) | HF_SAID_PROVED(lead->other));
     if (why == skipped_text)
         said |= HF_SAID_IN_FORCE;
     if (all)

@@ -26,6 +26,7 @@
 enum {
     QUERY = 2,
     STOP = 3,
+    ROTATE = 4,
     XID = 16,
     XA_PREPARE = 38,
     GTID = 162,
@@ -122,6 +123,9 @@ struct reader {
     const struct hf_gtids *logged;
     const char *name;
     bool within, standalone; /* a transaction, which began there */
+    bool rotated;            /* the last event names another file */
+    bool interrupted;        /* a file since the last whole transaction is missing or incomplete */
+    bool headless;           /* the last transaction began before the first file that was read */
     struct hf_gtid gtid;
     char file[64];
     uint64_t offset;
@@ -148,6 +152,9 @@ static bool says(const uint8_t *event, size_t length, const char *word)
 static int end_transaction(struct reader *r)
 {
     struct hf_relay *found = r->found;
+    found->gap |= r->interrupted && number_in(&found->last, r->gtid.domain) + 1 < r->gtid.number &&
+                  number_in(r->logged, r->gtid.domain) + 1 < r->gtid.number;
+    r->interrupted = r->headless = false;
     if (contains(r->logged, r->gtid)) {
         found->file[0] = '\0';
         found->pending.count = 0;
@@ -168,6 +175,7 @@ static int take(struct reader *r, const uint8_t *event, size_t length, bool whol
 {
     uint8_t kind = event[4];
     r->found->open = kind != STOP;
+    r->rotated = kind == ROTATE;
     if (kind == ENCRYPTION)
         return -ENOKEY;
     if (kind == GTID && length >= HEAD + 13) {
@@ -182,6 +190,7 @@ static int take(struct reader *r, const uint8_t *event, size_t length, bool whol
                 (r->standalone && (kind == QUERY || kind == PACKED_QUERY)) ||
                 (kind == QUERY && whole && length > HEAD + QUERY_HEAD &&
                  (says(event, length, "COMMIT") || says(event, length, "ROLLBACK")));
+    r->headless |= !r->within && (ends || kind == QUERY || kind == PACKED_QUERY);
     if (!r->within || !ends)
         return 0;
     r->within = false;
@@ -205,6 +214,7 @@ static int read_file(const struct hf_driver_engine *engine, struct reader *reade
     uint8_t event[1024];
     struct stat found;
     reader->found->open = true;
+    reader->rotated = false;
     FILE *file = open_file(engine, reader->name);
     if (!file)
         return errno == ENOENT && !reader->found->file[0] ? 0 : -errno;
@@ -226,6 +236,17 @@ static int read_file(const struct hf_driver_engine *engine, struct reader *reade
     return r;
 }
 
+bool hf_mariadb_relay_end(const struct hf_driver_engine *engine, const char *name,
+                          struct hf_gtids *ret)
+{
+    const struct hf_gtids none = {0};
+    struct hf_relay relay = {0};
+    struct reader reader = {.found = &relay, .logged = &none, .name = name};
+    bool read = hf_mariadb_has_file(engine, name) && read_file(engine, &reader) == 0;
+    *ret = relay.last;
+    return read && !reader.rotated && !reader.headless;
+}
+
 int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf_gtids *applied,
                           const struct hf_gtids *logged, struct hf_relay *ret,
                           struct hf_error *error)
@@ -240,6 +261,8 @@ int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf
         const char *slash = strrchr(line, '/');
         reader.name = slash ? slash + 1 : line;
         r = reader.name[0] ? read_file(engine, &reader) : 0;
+        reader.interrupted |= !reader.rotated;
+        reader.within &= reader.rotated;
     }
     if (r == 0 && index && ferror(index))
         r = -EIO;

@@ -14,6 +14,8 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_lineage.h"
+#include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/server/copy.h"
 
 #define ASK_MS 5000u
@@ -151,13 +153,9 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
                          struct hf_relay *ret)
 {
     struct hf_replica now;
-    struct hf_error error;
-    if (!hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
-        !ask(own, request, faithful) || !hf_mariadb_replica_look(own, request, &now))
-        return false;
-    if (hf_mariadb_relay_read(&request->engine, &now.applied, &now.logged, ret, &error) < 0)
-        return fail(own, error.text);
-    return true;
+    return hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) &&
+           ask(own, request, faithful) && hf_mariadb_replica_look(own, request, &now) &&
+           hf_mariadb_audit_relay(own, request, &now, ret);
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -216,8 +214,13 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
     hf_mariadb_source_end_senders(request);
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
-    return ask(own, request, statement) && name_source(own, request) &&
-           ask(own, request, streaming) && ask(own, request, "START SLAVE");
+    hf_mariadb_unpin_relay(request);
+    /* The first thread that starts replaces the relay log once more. */
+    if (!ask(own, request, statement) || !name_source(own, request) ||
+        !ask(own, request, streaming) || !ask(own, request, "START SLAVE SQL_THREAD"))
+        return false;
+    hf_mariadb_pin_relay(own, request);
+    return ask(own, request, "START SLAVE IO_THREAD");
 }
 
 /* The relay log may be the only record of acknowledged commits, so a promotion applies it even if a
@@ -238,14 +241,23 @@ static bool promote(struct hf_mariadb *own, const struct hf_driver_request *requ
     if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
         return ask(own, request, "SELECT 1");
     hf_mariadb_end_readers(own, request);
-    bool writable = drain(own, request) && ask(own, request, "RESET SLAVE ALL") &&
+    if (!drain(own, request) ||
+        !hf_mariadb_record_promotion(own, request,
+                                     hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST)))
+        return false;
+    hf_mariadb_unpin_relay(request);
+    bool writable = ask(own, request, "RESET SLAVE ALL") &&
                     ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
                     hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&
                     ask(own, request, "SET GLOBAL read_only = 0");
-    if (writable)
-        hf_mariadb_events_start(own, request);
-    return writable &&
-           (hf_copy_data_promoted(request) == 0 || fail(own, "the data directory is not writable"));
+    if (!writable)
+        return false;
+    hf_mariadb_events_start(own, request);
+    if (hf_copy_data_promoted(request) != 0)
+        return fail(own, "the data directory is not writable");
+    if (hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST))
+        (void)hf_copy_data_remove(request, HF_MARIADB_LOST);
+    return true;
 }
 
 void hf_mariadb_promote(const struct hf_driver_request *request, struct hf_driver_reply *reply)

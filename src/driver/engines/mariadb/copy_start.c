@@ -18,6 +18,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/server/copy_member.h"
@@ -245,7 +246,17 @@ static bool compare_history(struct start *start)
     const struct hf_driver_request *request = start->request;
     if (!hf_mariadb_fetch_state(request, &start->state, &start->error))
         return false;
+    enum hf_lineage lineage = hf_mariadb_compare_lineage(request, NULL, &start->error);
+    if (lineage == HF_LINEAGE_UNKNOWN || lineage == HF_LINEAGE_RESET) {
+        start->history = HF_BINLOG_UNRELATED;
+        return lineage == HF_LINEAGE_RESET;
+    }
+    struct hf_error incomplete = start->error;
     start->history = hf_mariadb_compare_history(request, start->state.data, &start->error);
+    if (start->history == HF_BINLOG_DIVERGED && lineage == HF_LINEAGE_INCOMPLETE) {
+        start->history = HF_BINLOG_UNMANAGED;
+        start->error = incomplete;
+    }
     if (start->history == HF_BINLOG_DIVERGED && request->copy.data == HF_DATA_REWIND)
         hf_mariadb_save_discarded(request, start->state.data);
     return true;
@@ -538,6 +549,9 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
             hf_mariadb_record_owner(request);
         if (request->copy.role == HF_COPY_FOLLOWS || start.promotes)
             forget_positions(&request->engine);
+        if (request->copy.role == HF_COPY_FOLLOWS &&
+            (start.loads || !hf_mariadb_has_unrecorded_reset(request, &start.error)))
+            hf_mariadb_unpin_log(request);
         hf_mariadb_unwatch_starts(request);
         hf_mariadb_start(request, pass_on, &start);
         if (start.serves)

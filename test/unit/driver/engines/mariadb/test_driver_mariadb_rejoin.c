@@ -1,6 +1,7 @@
 /* A MariaDB replica returns while commits wait for it. Each test continues with the same pair. */
 #include <sys/mount.h>
 
+#include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "test_driver_mariadb_pair.h"
 
@@ -234,6 +235,142 @@ static void a_committed_transaction_needs_a_full_copy(void **state)
     synchronize();
 }
 
+static bool has_verdict(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said;
+}
+
+static bool is_complete(const struct hf_driver_reply *reply)
+{
+    return reply->copies.heard_ms && !hf_mariadb_has_file(&replica.engine, HF_MARIADB_LOST);
+}
+
+/* What the replica reports in an election. */
+static uint64_t vote(void)
+{
+    struct hf_driver_request voter = replica;
+    voter.copy.detach = true;
+    return stream_until(&voter, has_verdict).copies.said;
+}
+
+/* No stream runs meanwhile, as if the daemon were restarting. */
+static void acknowledge_without_applying(void)
+{
+    (void)stream_until(&replica, is_complete);
+    sql(&replica, "STOP SLAVE SQL_THREAD");
+    sql(&primary, "UPDATE d.t SET f = f + 1 WHERE n = 0");
+}
+
+static void a_replica_that_lost_relay_log_does_not_vote(void **state)
+{
+    static const char *const discards[] = {"RESET SLAVE ALL", "START SLAVE SQL_THREAD",
+                                           "CHANGE MASTER TO MASTER_CONNECT_RETRY = 2"};
+    (void)state;
+    for (unsigned d = 0; d < 3; d++) {
+        acknowledge_without_applying();
+        sql(&replica, "STOP SLAVE");
+        sql(&replica, discards[d]);
+        assert_int_equal(vote(), HF_SAID_NO_REPLAY);
+        assert_int_equal(vote(), HF_SAID_NO_REPLAY); /* in a new stream */
+    }
+    acknowledge_without_applying();
+    run(HF_ARGV("sh", "-c", "truncate -s 4 $0/holdfast-relay.0*", replica.engine.data));
+    assert_int_equal(vote(), HF_SAID_NO_REPLAY);
+    acknowledge_without_applying();
+    assert_int_equal(vote(), HF_SAID_DETACHED);
+    synchronize();
+}
+
+static void a_relay_log_with_a_gap_is_fetched_again(void **state)
+{
+    (void)state;
+    acknowledge_without_applying();
+    sql(&replica, "FLUSH LOCAL RELAY LOGS");
+    sql(&primary, "INSERT INTO d.t VALUES (-1000, 0)");
+    run(HF_ARGV("sh", "-c", "cd $0 && rm $(head -n -1 holdfast-relay.index)", replica.engine.data));
+    assert_int_equal(vote(), HF_SAID_NO_REPLAY);
+    synchronize();
+}
+
+static void discarding_an_applied_relay_log_is_harmless(void **state)
+{
+    (void)state;
+    (void)stream_until(&replica, is_complete);
+    sql(&primary, "UPDATE d.t SET f = f + 1 WHERE n = 0");
+    synchronize();
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, "RESET SLAVE ALL");
+    assert_int_equal(vote(), HF_SAID_DETACHED);
+    synchronize();
+}
+
+static void a_promotion_after_a_loss_retains_the_former_primary(void **state)
+{
+    (void)state;
+    acknowledge_without_applying();
+    sql(&replica, "FLUSH LOCAL RELAY LOGS"); /* the newest file then has no transaction */
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, "RESET SLAVE ALL");
+    fail_over();
+    replica.copy.data = HF_DATA_REWIND;
+    struct hf_driver_reply reply = start(&replica);
+    assert_int_equal(reply.copies.said, HF_SAID_UNMANAGED);
+    expect_part(reply.text, "lost relay log");
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+    rewind_former_primary(1); /* the next promotion is complete */
+}
+
+static bool answers(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said & HF_SAID_IN_FORCE;
+}
+
+static void a_replica_from_before_a_reset_is_retained(void **state)
+{
+    (void)state;
+    struct hf_ship_path rows = hf_ship_path("%s", sql(&replica, ROWS));
+    struct hf_ship_path number =
+        hf_ship_path("%s", sql(&primary, "SELECT SUBSTRING_INDEX(@@gtid_binlog_pos, '-', -1)"));
+    sql(&replica, "STOP SLAVE");
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&primary, "RESET MASTER");
+    sql(&primary, hf_ship_path("BEGIN NOT ATOMIC FOR i IN 0..%s DO UPDATE d.t SET f = f + 1 WHERE "
+                               "n = 0; END FOR; END",
+                               number.text)
+                      .text);
+    (void)stream_until(&primary, answers);
+    struct hf_driver_reply reply = stream_until(&replica, has_verdict);
+    assert_int_equal(reply.copies.said, HF_SAID_FOREIGN);
+    expect_part(reply.text, "the primary's binary log was reset");
+    assert_string_equal(sql(&replica, ROWS), rows.text);
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    replica.copy.data = HF_DATA_COMPARE;
+    replica.copy.edition++;
+    assert_int_equal(start(&replica).copies.said, HF_SAID_FOREIGN);
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+    rewind_former_primary(1); /* both members have the new history */
+}
+
+static void a_former_primary_with_an_unseen_reset_is_retained(void **state)
+{
+    (void)state;
+    sql(&primary, "RESET MASTER");
+    fail_over();
+    replica.copy.data = HF_DATA_REWIND;
+    assert_int_equal(start(&replica).copies.said, HF_SAID_FOREIGN);
+    replica.copy.data = HF_DATA_ADOPT;
+    replica.copy.edition++;
+    expect_ok(start(&replica));
+    struct hf_driver_reply reply = stream_until(&replica, has_verdict);
+    assert_int_equal(reply.copies.said, HF_SAID_FOREIGN);
+    expect_part(reply.text, "this server's binary log was reset");
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+}
+
 static bool advises_offline(const struct hf_driver_reply *reply)
 {
     return strstr(reply->text, "take it offline");
@@ -338,6 +475,24 @@ static void a_dump_is_refused_if_it_would_skip_a_commit(void **state)
     mysql_close(source);
 }
 
+/* Without the primary's stream, no physical backup is offered. */
+static void a_dump_carries_the_record_of_a_reset(void **state)
+{
+    (void)state;
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&primary, "RESET MASTER");
+    sql(&primary, "UPDATE d.t SET f = f + 1 WHERE n = 0");
+    primary.copy.awaited = 0;
+    (void)stream_until(&primary, answers);
+    replica.copy.data = HF_DATA_DISCARD;
+    replica.copy.edition++;
+    expect_ok(start(&replica));
+    expect_part(sql(&replica, "SHOW TABLES FROM mysql LIKE 'holdfast_log_reset%'"), "reset");
+    primary.copy.awaited = 1U << replica.copy.self;
+    synchronize();
+}
+
 static void a_transfer_ends_when_the_primary_hangs(void **state)
 {
     struct watch watch = {.until_ms = hf_monotonic_ms() + DEADLINE_MS};
@@ -367,10 +522,17 @@ static int all(void)
         cmocka_unit_test(a_rewind_removes_only_waiting_commits),
         cmocka_unit_test(the_drivers_own_commit_is_no_obstacle),
         cmocka_unit_test(a_committed_transaction_needs_a_full_copy),
+        cmocka_unit_test(a_replica_that_lost_relay_log_does_not_vote),
+        cmocka_unit_test(a_relay_log_with_a_gap_is_fetched_again),
+        cmocka_unit_test(discarding_an_applied_relay_log_is_harmless),
+        cmocka_unit_test(a_promotion_after_a_loss_retains_the_former_primary),
+        cmocka_unit_test(a_replica_from_before_a_reset_is_retained),
+        cmocka_unit_test(a_former_primary_with_an_unseen_reset_is_retained),
         cmocka_unit_test(a_waiting_schema_or_account_change_erases_nothing),
         cmocka_unit_test(a_slow_replica_is_silent_only_when_it_stops),
         cmocka_unit_test(a_copy_that_cannot_fit_erases_nothing),
         cmocka_unit_test(a_dump_is_refused_if_it_would_skip_a_commit),
+        cmocka_unit_test(a_dump_carries_the_record_of_a_reset),
         cmocka_unit_test(a_transfer_ends_when_the_primary_hangs),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
