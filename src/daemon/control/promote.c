@@ -93,6 +93,8 @@ static void say_condition(struct hf_copy_ask *ask)
     else if (!copy->made)
         hf_strbuf_add(&ask->text, " Its pending rewind or rebuild is cancelled. If its data "
                                   "directory is incomplete, the server will not start.");
+    else if (hf_json_uint(hf_copies_now(ask->input, ask->i), "said") & HF_SAID_NO_REPLAY)
+        hf_strbuf_add(&ask->text, " It cannot apply all the log that it has confirmed.");
     else if (copy->stand == HF_STAND_SAFE)
         hf_strbuf_add(&ask->text, " It is synchronized, but with quorum commit the latest commits "
                                   "might have reached only another replica.");
@@ -395,11 +397,13 @@ static json_t *promote(struct hf_copy_ask *ask)
     if (!hf_remedy_is_lossless(ask->state, ask->i))
         return serves ? hf_ask_refuse(ask, HF_REASON_SOURCE_SERVES, ask->leader)
                       : promote_unsafe(ask);
+    hf_copies_loss(ask->input, ask->i, &ask->loss);
+    if (ask->loss.typed[0] && ask->one->phase == HF_ONLINE)
+        return promote_unsafe(ask);
     if (hf_copy_is_vacant(ask->state, ask->i))
         return promote_vacant(ask);
     if (serves && ask->one->phase != HF_ONLINE)
         return hf_ask_refuse(ask, HF_REASON_IN_TRANSITION, ask->i);
-    hf_copies_loss(ask->input, ask->i, &ask->loss);
     if (ask->loss.typed[0])
         return promote_crashed(ask);
     refusal = serves ? check_switchover(ask) : NULL;

@@ -155,6 +155,10 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
             hf_copies_last(input, leader))
             (void)snprintf(ret->typed, sizeof(ret->typed), "rows of %s",
                            hf_copies_tables_at_risk(input, i));
+        /* It has lost or damaged log that it had confirmed. */
+        if (state->instances[leader].phase != HF_ONLINE &&
+            hf_json_uint(hf_copies_now(input, i), "said") & HF_SAID_NO_REPLAY)
+            put_in_words(ret);
         return;
     }
     if (i == leader && lead->role == HF_COPY_FOLLOWS) /* nobody here knows when that site ended */

@@ -132,6 +132,20 @@ static void no_offline_is_advised_if_a_retained_member_would_be_awaited(void **u
     assert_string_equal(advice("commits-wait", "command"), "");
 }
 
+static void a_replica_that_lost_confirmed_log_needs_an_accepted_loss(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    assert_null(PROMOTE(slot(DB2), .dry_run = false));
+    report_figure(figures, DB2, "said", HF_SAID_NO_REPLAY);
+    assert_non_null(PROMOTE(slot(DB2), .dry_run = false));
+    assert_non_null(strstr(str(PROMOTE(slot(DB2), .dry_run = true), "text"), "cannot apply"));
+    assert_null(PROMOTE(slot(DB2), .lose = UNKNOWN_LOSS));
+}
+
 static void a_pending_restart_delays_backup_warnings(void **unused)
 {
     (void)unused;
@@ -251,6 +265,7 @@ int main(void)
         TEST(a_stall_is_not_blamed_on_the_replicas),
         TEST(a_failsafe_primary_waits_without_a_streaming_replica),
         TEST(no_offline_is_advised_if_a_retained_member_would_be_awaited),
+        TEST(a_replica_that_lost_confirmed_log_needs_an_accepted_loss),
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
