@@ -391,6 +391,9 @@ test('guard', python, args: [files('guard/test_guard.py'), holdfast_guard.full_p
 test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], depends: holdfast_web,
   timeout: 600, priority: 5)
 
+test('postgresql_module', python, args: [files('postgresql/test_module.py'), '/usr/lib/postgresql/15/bin'],
+  timeout: 600)
+
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 60)
 

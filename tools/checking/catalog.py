@@ -131,6 +131,10 @@ def engine_versions() -> Iterator[Job]:
             server = f"{engine}-{'.'.join(version)}"
             job = in_lab(f"engine-versions/{server}", "native", "test/lab/run", "--tolerant", scenario["name"])
             yield replace(job, tests=[scenario["name"]], prepare=("tools/install-engine", server))
+            if engine == "postgresql":
+                yield Job(f"engine-versions/{server}/module",
+                          ["test/postgresql/test_module.py", f"/var/cache/holdfast-engines/{server}/bin"],
+                          prepare=("tools/install-engine", server))
 
 
 def end_to_end(full: bool) -> Iterator[Job]:
