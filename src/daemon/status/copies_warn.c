@@ -295,8 +295,9 @@ static void warn_unprotected(const struct of *of)
         (void)about(of,
                     hf_warning(of->list, HF_WARNING_COPY_UNPROTECTED,
                                "replicas of %s do not protect: %s", of->name, list),
-                    "A promotion can lose commits that use the listed settings or tables. Reset "
-                    "the settings, or convert the MariaDB tables to InnoDB.");
+                    "A promotion can lose the listed commits. Reset the settings, or convert the "
+                    "MariaDB tables to InnoDB. For cancelled commits and subscriptions, install "
+                    "holdfast-postgresql-VERSION on all nodes and restart the instance.");
 }
 
 static void warn_primary(const struct of *of)

@@ -2,10 +2,10 @@
  * copy_audit.c - finds what a promotion would lose or change.
  *
  * Every member reports checksums of its access rules and settings. A primary also lists
- * asynchronous databases and roles, replication slots and unlogged tables. A replica lists missing
- * libraries and settings that need a restart. Tables and libraries need a connection to each
- * database; that scan advances a little at each poll, so that it does not delay the detection of a
- * failed replica. A failed query keeps the previous result.
+ * unprotected commits, replication slots and unlogged tables. A replica lists missing libraries and
+ * settings that need a restart. Tables and libraries need a connection to each database; that scan
+ * advances a little at each poll, so that it does not delay the detection of a failed replica.
+ * A failed query keeps the previous result.
  */
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -39,8 +40,11 @@ static const char unprotected[] =
     "FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase "
     "LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) line "
     "WHERE line ~* '^synchronous_commit=(off|local|remote_write|false|no|0)$' "
-    "AND current_setting('synchronous_standby_names') <> '' "
-    ") list(what)";
+    "UNION ALL SELECT 'cancelled commits (" HF_MODULE " is not loaded)' "
+    "WHERE NOT " HF_MODULE_LOADED_SQL " "
+    "UNION ALL SELECT 'subscription ' || subname FROM pg_subscription "
+    "WHERE subenabled AND NOT " HF_MODULE_LOADED_SQL
+    ") list(what) WHERE current_setting('synchronous_standby_names') <> ''";
 
 static const char slots[] =
     "SELECT string_agg('replication slot ' || slot_name, ', ' ORDER BY slot_name) "
@@ -49,8 +53,10 @@ static const char slots[] =
     "WHERE application_name = '" HF_SYNC_APPLICATION "'))";
 
 static const char pending[] =
-    "SELECT string_agg(name, ', ' ORDER BY name) || ' (restart the replica)' FROM pg_settings "
-    "WHERE pending_restart AND source NOT IN ('command line', 'override')";
+    "SELECT concat_ws(', ', string_agg(name, ', ' ORDER BY name) || ' (restart the replica)', "
+    "CASE WHEN NOT " HF_MODULE_LOADED_SQL " THEN 'module " HF_MODULE "' END) FROM pg_settings s "
+    "WHERE pending_restart AND source NOT IN ('command line', 'override') OR "
+    HF_PRELOAD_PENDING_SQL;
 
 static const char libraries[] =
     "SET search_path = pg_catalog; SET statement_timeout = '10s'; "

@@ -17,6 +17,7 @@
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/server/needs.h"
 #include "driver/engines/server/slips.h"
 
@@ -205,7 +206,8 @@ static const char read_libraries[] =
     "pg_catalog.regexp_replace(one, '^\\$libdir/|\\.so$', '', 'g'), '.so') AS path FROM "
     "pg_catalog.pg_config() c, pg_catalog.pg_settings s, "
     "pg_catalog.regexp_split_to_table(s.setting, '[ \",]+') one WHERE c.name = 'PKGLIBDIR' AND "
-    "s.name IN ('shared_preload_libraries', 'session_preload_libraries') AND one <> '') libraries "
+    "s.name IN ('shared_preload_libraries', 'session_preload_libraries') AND one <> '' AND "
+    "one NOT LIKE '/%/" HF_MODULE ".so') libraries "
     "WHERE (pg_catalog.pg_stat_file(path, true)).size IS NOT NULL ORDER BY 1";
 
 static const char read_buffers[] =
@@ -372,6 +374,28 @@ static int serves(const struct hf_driver_request *request, uint64_t until_ms, st
     return writes ? 0 : ask_server(request, only_reads, until_ms, out);
 }
 
+static const char lacks_module[] =
+    "SELECT 1 WHERE NOT " HF_MODULE_LOADED_SQL " AND EXISTS (SELECT FROM pg_catalog.pg_settings "
+    "WHERE name IN ('synchronous_standby_names', 'primary_slot_name') AND setting ~ "
+    "'" HF_COPY_PREFIX "[0-9n]')";
+
+/* The daemon learns about the module from copy_audit.c. */
+static int durable(const struct hf_driver_request *request, uint64_t until_ms,
+                   struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lacking;
+    hf_strbuf_init(&lacking);
+    const struct question questions[] = {{losing, out}, {lacks_module, &lacking}};
+    int r = ask_all(request, questions, hf_examined_for_people(request) ? 2 : 1, until_ms);
+    if (lacking.length)
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_MINOR),
+                       "a promotion can lose cancelled commits and the rows of subscriptions, "
+                       "because the module " HF_MODULE " is not loaded; install the package "
+                       "holdfast-postgresql-%u and restart the instance\n",
+                       hf_postgresql_data_version(request));
+    return r;
+}
+
 int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_examination what,
                           uint64_t until_ms, struct hf_strbuf *out)
 {
@@ -381,7 +405,7 @@ int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_exami
     case HF_EXAMINE_PLACES:
         return places(request, out);
     case HF_EXAMINE_DURABLE:
-        return ask_server(request, losing, until_ms, out);
+        return durable(request, until_ms, out);
     case HF_EXAMINE_FILES:
         return hf_server_files(request, ask_server, read_files, until_ms, out);
     case HF_EXAMINE_NEEDS:

@@ -44,6 +44,7 @@ driver_sources += files(
   'pace.c',
   'places.c',
   'postgresql.c',
+  'preload.c',
   'probe.c',
   'profile.c',
   'program.c',

@@ -135,8 +135,8 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
     if (r == 0 && (engine->paced || engine->copied))
         hf_strbuf_add(out, "include_if_exists '" HF_COPIES_FILE "'\n");
     if (r == 0 && engine->reloads)
-        hf_strbuf_add(out, "include_if_exists '" HF_OPTIONS_FILE "'\n"
-                           "include_if_exists '" HF_SETTINGS_FILE "'\n");
+        hf_strbuf_add(out, "include_if_exists '" HF_SETTINGS_FILE "'\n"
+                           "include_if_exists '" HF_OPTIONS_FILE "'\n");
     if (r == 0 && !hf_strbuf_ok(out)) {
         hf_error_set(error, "out of memory");
         r = -ENOMEM;

@@ -3,7 +3,7 @@
  * need a restart.
  *
  * A reload cannot change command line options, so most settings are in a file that the profile
- * includes last. A setting that ALTER SYSTEM has also set goes on the command line, because
+ * includes. A setting that ALTER SYSTEM has also set goes on the command line, because
  * engine.settings takes precedence. A later ALTER SYSTEM overrides the file. It is reported and not
  * reset, because that would delete the administrator's value.
  *
@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/reload.h"
 #include "driver/engines/server/manual.h"
 
@@ -50,7 +51,7 @@ static const char *const files[] = {"include",  "include_dir", "include_if_exist
 static const char pending_in_files[] =
     "SELECT s.name" WITH_FILES "context = 'postmaster' AND source NOT IN ('command line', "
     "'override') AND (error IS NOT NULL OR (f.name IS NULL AND source = 'configuration file' AND "
-    "s.setting <> boot_val)) UNION ALL "
+    "s.setting <> boot_val)) OR " HF_PRELOAD_PENDING_SQL " UNION ALL "
     "SELECT '" HF_RELOAD_OVERRIDDEN "' || f.name FROM pg_settings s JOIN pg_file_settings f ON "
     "lower(f.name) = lower(s.name) WHERE s.source = 'configuration file' AND s.sourcefile LIKE "
     "'%/postgresql.auto.conf' AND f.sourcefile LIKE '%/" HF_SETTINGS_FILE "' UNION ALL "

@@ -18,6 +18,7 @@
 #include <libpq-fe.h>
 
 #include "base/theirs.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/server.h"
@@ -280,11 +281,12 @@ static int note_settings(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
     json_t *settings = json_object();
-    int r = hf_postgresql_ship_ask(
-        ship,
-        "SELECT name, setting FROM pg_settings WHERE name IN ('max_prepared_transactions', "
-        "'max_locks_per_transaction', 'max_connections', 'shared_preload_libraries')",
-        rows);
+    int r = hf_postgresql_ship_ask(ship,
+                                   "SELECT name, " HF_WITHOUT_MODULE_SQL
+                                   " FROM pg_settings WHERE name IN ("
+                                   "'max_prepared_transactions', 'max_locks_per_transaction', "
+                                   "'max_connections', 'shared_preload_libraries')",
+                                   rows);
     for (size_t row = 0; row < json_array_size(rows); row++)
         hf_ship_set_text(settings, hf_ship_cell(rows, row, 0), hf_ship_cell(rows, row, 1));
     (void)json_object_set_new(ret, "settings", settings);

@@ -23,6 +23,7 @@
 #include "base/theirs.h"
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
@@ -39,6 +40,7 @@ struct control {
     bool known;
     bool fetched;       /* it has the primary's configuration files, on trial */
     bool promote;       /* it begins as a copy */
+    bool bad_module;    /* the server could not load holdfast_commit */
     uint64_t signal_ms; /* when to promote by signal */
     struct hf_wal wal;  /* of a standby: what it has to replay */
     struct hf_copy_raised raised;
@@ -181,6 +183,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         return hf_server_fail(start, r);
     if (start->request->engine.paced) /* without it the log is limited by commands */
         (void)hf_pace_write(start->request, "");
+    if (!control->bad_module)
+        hf_postgresql_preload(start->request, &start->user, &start->command);
     const struct hf_driver_engine *engine = &start->request->engine;
     if (engine->ship[0] && !hf_postgresql_has_file(engine, "standby.signal"))
         hf_postgresql_queue_history(engine->user, engine->data);
@@ -309,11 +313,24 @@ static bool try_primarys_files(struct hf_server_start *start)
     return true;
 }
 
+/* Libraries are loaded before the server opens a log of its own. */
+static bool drop_bad_module(struct hf_server_start *start)
+{
+    struct control *control = start->own;
+    char why[HF_DRIVER_TEXT_MAX];
+    hf_postgresql_log_reason(start->log, start->log_offset, why, sizeof(why));
+    if (!strstr(why, HF_MODULE ".so") || !hf_postgresql_unload(&start->command))
+        return false;
+    control->bad_module = true;
+    (void)snprintf(start->note, sizeof(start->note), "started without " HF_MODULE ": %.180s", why);
+    return true;
+}
+
 static bool mend(struct hf_server_start *start)
 {
     struct control *control = start->own;
     /* With pg_ctl restart, another server can take the port or the data directory first. */
-    if (hf_manual_capture(start->request, hf_postgresql_driver.programs))
+    if (hf_manual_capture(start->request, hf_postgresql_driver.programs) || drop_bad_module(start))
         return true;
     /* Until its first checkpoint, a promoted replica can replay CREATE TABLESPACE again. */
     if (start->request->copy.role != HF_COPY_NONE &&

@@ -96,7 +96,7 @@ static void logical_slots_carry_over_or_are_listed(void **unused)
         return;
     }
     UNTIL(number(&replica, "count(*) FROM pg_replication_slots WHERE synced AND NOT temporary"));
-    UNTIL(next()->streams && !last.copies.not_replicated[0]);
+    UNTIL(next()->streams && !strstr(last.copies.not_replicated, "cdc"));
     insert_rows();
     assert_int_equal(fail_over(), HF_DRV_OK);
     assert_int_equal(
