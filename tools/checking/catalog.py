@@ -124,6 +124,15 @@ def scenarios(full: bool) -> Iterator[Job]:
         yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else engine)
 
 
+def without_cluster(server: str) -> Iterator[Job]:
+    """The tests of the module and of logical replication, with another PostgreSQL version."""
+    bindir, prepare = f"/var/cache/holdfast-engines/{server}/bin", ("tools/install-engine", server)
+    yield Job(f"engine-versions/{server}/module", ["test/postgresql/test_module.py", bindir], prepare=prepare)
+    for program in ("test/test_driver_postgresql_module", "test/test_driver_postgresql_logical"):
+        yield Job(f"engine-versions/{server}/{Path(program).name}", [str(BUILD / program)],
+                  {"HF_POSTGRESQL_BINDIR": bindir}, needs="host", targets={BUILD: [program]}, prepare=prepare)
+
+
 def engine_versions() -> Iterator[Job]:
     for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
         if scenario["file"] == "engine_versions":
@@ -132,9 +141,7 @@ def engine_versions() -> Iterator[Job]:
             job = in_lab(f"engine-versions/{server}", "native", "test/lab/run", "--tolerant", scenario["name"])
             yield replace(job, tests=[scenario["name"]], prepare=("tools/install-engine", server))
             if engine == "postgresql":
-                yield Job(f"engine-versions/{server}/module",
-                          ["test/postgresql/test_module.py", f"/var/cache/holdfast-engines/{server}/bin"],
-                          prepare=("tools/install-engine", server))
+                yield from without_cluster(server)
 
 
 def end_to_end(full: bool) -> Iterator[Job]:

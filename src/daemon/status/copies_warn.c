@@ -297,7 +297,9 @@ static void warn_unprotected(const struct of *of)
                                "replicas of %s do not protect: %s", of->name, list),
                     "A promotion can lose the listed commits. Reset the settings, or convert the "
                     "MariaDB tables to InnoDB. For cancelled commits and subscriptions, install "
-                    "holdfast-postgresql-VERSION on all nodes and restart the instance.");
+                    "holdfast-postgresql-VERSION on all nodes and restart the instance. A "
+                    "consumer needs PostgreSQL 17, a slot with `failover`, and no "
+                    "synchronized_standby_slots of your own.");
 }
 
 static void warn_primary(const struct of *of)

@@ -188,6 +188,7 @@ struct hf_audit {
     struct hf_connection scan;
     char database[64]; /* being scanned; "" = none */
     char found[HF_COPY_LIST_MAX], slots[HF_COPY_LIST_MAX], pending[HF_COPY_LIST_MAX];
+    char stale[HF_DRIVER_TEXT_MAX]; /* a message about synchronized_standby_slots; "" = none */
     char scanned[HF_COPY_LIST_MAX]; /* unlogged tables of a primary, missing libraries of a replica
                                      */
 };

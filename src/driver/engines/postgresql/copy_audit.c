@@ -20,6 +20,9 @@
 #define AUDIT_MS 5000u
 #define SCAN_MS 60000u
 #define SCAN_STEP_MS 5u
+#define STALE_TEXT                                                                                 \
+    "logical failover slots deliver nothing, because synchronized_standby_slots lists the "        \
+    "inactive or missing slot %.80s; remove that setting"
 
 /* clang-format off */
 #define CHECKSUM(text) "1 + hashtext(coalesce(" text ", ''))::bigint + 2147483648"
@@ -34,6 +37,10 @@ static const char sums[] =
     "'^(recovery_|primary_|restore_|archive_cleanup|promote_|hot_standby|max_standby_|"
     "wal_receiver_|wal_retrieve_|synchronous_standby)'))";
 
+/* The setting exists from version 17 on. */
+#define STANDBY_SLOTS "FROM pg_settings WHERE name = 'synchronized_standby_slots'"
+#define IS_MANAGED "(sourcefile LIKE '" HF_SERVER_RUN "/%/" HF_COPIES_FILE "' IS TRUE)"
+
 static const char unprotected[] =
     "SELECT string_agg(what, ', ' ORDER BY what) FROM ("
     "SELECT concat_ws(' ', 'database ' || datname, 'role ' || rolname, '(' || line || ')') "
@@ -43,8 +50,17 @@ static const char unprotected[] =
     "UNION ALL SELECT 'cancelled commits (" HF_MODULE " is not loaded)' "
     "WHERE NOT " HF_MODULE_LOADED_SQL " "
     "UNION ALL SELECT 'subscription ' || subname FROM pg_subscription "
-    "WHERE subenabled AND NOT " HF_MODULE_LOADED_SQL
+    "WHERE subenabled AND NOT " HF_MODULE_LOADED_SQL " "
+    "UNION ALL SELECT 'consumer of slot ' || slot_name FROM pg_replication_slots s "
+    "WHERE slot_type = 'logical' AND NOT temporary AND slot_name !~ '^pg_[0-9]+_sync_' "
+    "AND NOT (" HF_SLOT_CARRIES_SQL " AND EXISTS (SELECT " STANDBY_SLOTS " AND " IS_MANAGED "))"
     ") list(what) WHERE current_setting('synchronous_standby_names') <> ''";
+
+static const char stale_slots[] =
+    "SELECT string_agg(slot, ', ') FROM regexp_split_to_table((SELECT lower(setting) "
+    STANDBY_SLOTS " AND NOT " IS_MANAGED "), '[ \",]+') slot WHERE slot <> '' AND NOT EXISTS ("
+    "SELECT FROM pg_replication_slots WHERE slot_name = slot AND active) AND EXISTS ("
+    "SELECT FROM pg_replication_slots s WHERE slot_type = 'logical' AND " HF_SLOT_CARRIES_SQL ")";
 
 static const char slots[] =
     "SELECT string_agg('replication slot ' || slot_name, ', ' ORDER BY slot_name) "
@@ -176,6 +192,9 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
             join(audit->pending, own->value, "");
         if (primary && ask(own, slots))
             join(audit->slots, own->value, "");
+        if (primary && ask(own, stale_slots))
+            hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s",
+                   own->value);
     }
     join(copies->not_replicated, audit->slots, audit->scanned);
     join(copies->not_replicated, copies->not_replicated, audit->pending);

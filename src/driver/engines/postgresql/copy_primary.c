@@ -538,7 +538,9 @@ static uint64_t one_round(struct lead *lead, bool all)
     hf_postgresql_audit(lead->request, &lead->main, &lead->audit, &lead->reply.copies);
     if (!lead->reply.text[0])
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s",
-               lead->unreadable[0] ? lead->unreadable : lead->raised);
+               lead->unreadable[0] ? lead->unreadable
+               : lead->raised[0]   ? lead->raised
+                                   : lead->audit.stale);
     return said | ask_site(lead, now_ms);
 }
 

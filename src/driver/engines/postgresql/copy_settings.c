@@ -135,13 +135,31 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
     return r;
 }
 
+/* Logical consumers with a failover slot get a change only when every awaited replica has it.
+ * PostgreSQL has no quorum for this, but the core stops awaiting a dead replica within seconds. */
+static void add_standby_slots(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    if (hf_postgresql_data_version(request) < 17)
+        return;
+    hf_strbuf_add(out, "synchronized_standby_slots = '");
+    for (unsigned k = 0; k < copy->count; k++) {
+        if (copy->awaited >> k & 1)
+            hf_strbuf_addf(out, "%s%s", copy->awaited & ((1u << k) - 1) ? ", " : "",
+                           copy->members[k]);
+    }
+    hf_strbuf_add(out, "'\n");
+}
+
 static void add_leading(const struct hf_driver_request *request, const char *began,
                         struct hf_strbuf *out)
 {
     char awaited[HF_AWAITED_MAX];
     hf_postgresql_awaited(&request->copy, awaited);
-    if (awaited[0] || request->copy.replicated)
+    if (awaited[0] || request->copy.replicated) {
         hf_strbuf_addf(out, "synchronous_standby_names = '%s'\n", awaited);
+        add_standby_slots(request, out);
+    }
     /* No reader puts off its promotion. */
     hf_strbuf_addf(out,
                    "max_standby_streaming_delay = 0\nmax_standby_archive_delay = 0\n"

@@ -13,7 +13,7 @@ static int build_module(void **unused)
 {
     (void)unused;
     installed = hf_ship_path("%s/lib/holdfast", servers_folder());
-    run((const char *const[]){"tools/build-module", servers_folder(), NULL});
+    run((const char *const[]){"tools/build-module", servers_folder(), servers_bindir(), NULL});
     return 0;
 }
 

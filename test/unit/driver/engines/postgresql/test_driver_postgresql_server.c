@@ -37,6 +37,11 @@ const char *servers_folder(void)
     return folder;
 }
 
+const char *servers_bindir(void)
+{
+    return getenv("HF_POSTGRESQL_BINDIR");
+}
+
 static int run_quietly(const char *const argv[])
 {
     pid_t pid;
@@ -132,9 +137,11 @@ static void make_data(const char *data)
     (void)snprintf(pristine, sizeof(pristine), "%s/pristine", folder);
     if (access(pristine, F_OK) < 0) {
         const char *version = getenv("HF_POSTGRESQL_VERSION");
-        char program[64];
+        char program[256];
         (void)snprintf(program, sizeof(program), "/usr/lib/postgresql/%s/bin/initdb",
                        version ? version : VERSION);
+        if (servers_bindir())
+            (void)snprintf(program, sizeof(program), "%s/initdb", servers_bindir());
         const char *const make[] = {"install", "-d", "-o", SERVER_USER, pristine, NULL};
         const char *const initdb[] = {"setpriv",
                                       "--reuid=" SERVER_USER,
@@ -167,6 +174,8 @@ struct hf_driver_request server_request(char name)
     (void)snprintf(engine->data, sizeof(engine->data), "%s/%c", folder, name);
     (void)snprintf(engine->user, sizeof(engine->user), "%s", SERVER_USER);
     (void)snprintf(engine->type, sizeof(engine->type), "postgresql");
+    (void)snprintf(engine->bindir, sizeof(engine->bindir), "%s",
+                   servers_bindir() ? servers_bindir() : "");
     engine->port = 5432;
     if (access(engine->data, F_OK) < 0)
         make_data(engine->data);

@@ -51,6 +51,9 @@ void server_remove(const struct hf_driver_request *request, const char *name);
 /* Folder of the run: owned by root, everybody may enter. */
 const char *servers_folder(void);
 
+/* HF_POSTGRESQL_BINDIR, or NULL for Debian's server. */
+const char *servers_bindir(void);
+
 /* A probe in a process of its own; its replies come out of the pipe fd. */
 struct server_probe {
     pid_t pid;
