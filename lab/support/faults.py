@@ -151,6 +151,13 @@ def service_stopped(lab: Lab, node: str, service: str) -> Fault:
     return _between(lab, node, ["systemctl", "stop", service], ["systemctl", "start", service])
 
 
+def module_missing(lab: Lab) -> Fault:
+    """PostgreSQL servers that start meanwhile run without the module holdfast_commit."""
+    directory = "/usr/local/lib/holdfast"
+    return together(*(_between(lab, node.name, f"mount -t tmpfs none {directory}", f"umount {directory}")
+                      for node in lab.nodes))
+
+
 # -- Disks
 
 @contextmanager

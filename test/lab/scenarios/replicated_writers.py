@@ -2,6 +2,7 @@
 
 from unittest import TestCase
 
+from support.faults import module_missing
 from support.replica_faults import stalled
 from support.replicated import DEADLINE_S, Replicated
 from support.world import Expectation, expect, wait_until
@@ -17,7 +18,8 @@ def test_replicated_writers_detect_violations(world):
     expect(not find_second_writer([old, new, Commit(3, "db1", 1, 2, 9)]), "a delayed acknowledgement is allowed")
     expect(find_second_writer([old, new, Commit(3, "db1", 1, 6, 7)]), "a new commit on the old primary is reported")
     expect(find_second_writer([old, new._replace(timeline=1)]), "two primaries on one timeline are reported")
-    orders = Replicated(world).begin()
+    with module_missing(world.lab):
+        orders = Replicated(world).begin()
     orders.sql(TABLE)
     with Writers(world.lab) as writers:
         writers.wait_commits(10)
