@@ -2,6 +2,9 @@
 
 import os
 import threading
+from contextlib import suppress
+
+import psycopg2
 
 from support import database
 from support.answers import wait_warning
@@ -23,7 +26,8 @@ class CancellingWriters(Writers):
     def _insert(self, node, connection):
         def cancel():
             self.cancelled += 1
-            connection.cancel()
+            with suppress(psycopg2.Error):      # The server may have stopped.
+                connection.cancel()
         timer = threading.Timer(QUERY_TIMEOUT_S, cancel)
         timer.start()
         try:
