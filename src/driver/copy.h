@@ -106,6 +106,7 @@ struct hf_driver_copies {
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
     bool replay_paused;    /* replica: an administrator has paused replay */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
+    uint64_t prepared_ms; /* primary: age of the oldest prepared transaction; 0 = none is known */
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */
     char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */
     char not_replicated[HF_COPY_LIST_MAX]; /* never reach a replica, by design: a note */

@@ -64,6 +64,8 @@ static const struct field of_primary[] = {
     {"copies_wanted", "wanted", 1,
      "Configured number of synchronized replicas (the larger of copies.required and "
      "copies.preferred, limited by the members' roles)."},
+    {"prepared_oldest_seconds", "prepared_ms", 1000,
+     "Age of the oldest prepared transaction on a PostgreSQL primary with replicas."},
 };
 
 static const char *const phases[] = {"offline", "acquiring", "mounting", "recovering",

@@ -134,6 +134,8 @@ class Texts(unittest.TestCase):
         self.assertEqual(m.by("instance_role", "role"), {"primary": 1, "copy": 1})
         self.assertEqual(m.by("copy_safe", "name"), {"standby": 1})
         self.assertEqual(m.by("copies_safe", "name"), {"msgbox": 1})
+        self.assertEqual(m.by("prepared_oldest_seconds", "name"), {})
+        self.assertEqual(scrape("copies lag").by("prepared_oldest_seconds", "name"), {"msgbox": 4})
         self.assertFalse([name for name in scrape("").names if "cop" in name])
 
     def test_largest(self):

@@ -166,6 +166,12 @@ static void lag(void)
                   HF_COPY_FOLLOWS, "edition", (json_int_t)replica->copy.edition, "generation",
                   (int)replica->generation, "at_ms", (json_int_t)now_ms, "streams", true,
                   "position", 100, "source_position", 300, "unapplied", 50, "apply_lag_ms", 2000);
+    const struct hf_instance_state *primary = &state->instances[MSGBOX];
+    (void)json_object_set_new((json_t *)input.figures, "msgbox",
+                              json_pack("{s:i, s:I, s:i, s:I, s:i, s:i}", "role", HF_COPY_PRIMARY,
+                                        "edition", (json_int_t)primary->copy.edition, "generation",
+                                        (int)primary->generation, "at_ms", (json_int_t)now_ms,
+                                        "position", 300, "prepared_ms", 4000));
 }
 
 static void backups(void)

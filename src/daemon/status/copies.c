@@ -363,6 +363,8 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
     (void)json_object_update_new(json, hf_member_role_json(state, i));
     (void)json_object_set_new(
         json, "rule", copy->role == HF_COPY_PRIMARY ? hf_commit_rule_json(state, i) : json_null());
+    json_t *prepared = json_object_get(hf_copies_now(input, i), "prepared_ms");
+    (void)json_object_set(json, "prepared_ms", prepared ? prepared : json_null());
     (void)json_object_set_new(json, "own_settings", hf_own_settings_json(state, i));
     (void)json_object_set_new(json, "history", history_json(&copy->history));
     (void)json_object_set_new(json, "start", start_json(input, i));

@@ -15,6 +15,7 @@
 #define APPLY_LAG_MS 30000u
 #define MIB (UINT64_C(1) << 20)
 #define SLOT_MUCH (1024 * MIB)
+#define PREPARED_OLD_MS 300000u
 #define SLOT_LITTLE (64 * MIB)
 #define FULL (32 * MIB) /* two files of log */
 
@@ -302,6 +303,19 @@ static void warn_unprotected(const struct of *of)
                     "synchronized_standby_slots of your own.");
 }
 
+static void warn_prepared(const struct of *of)
+{
+    uint64_t age_ms = hf_json_uint(hf_copies_now(of->input, of->i), "prepared_ms");
+    if (age_ms >= PREPARED_OLD_MS)
+        (void)about(
+            of,
+            hf_warning(of->list, HF_WARNING_PREPARED_OLD,
+                       "a transaction in %s has been prepared for %u minutes", of->name,
+                       (unsigned)(age_ms / 60000)),
+            "The transaction holds its locks and keeps VACUUM from removing rows. Find it "
+            "in pg_prepared_xacts, and let its transaction manager commit or roll it back.");
+}
+
 static void warn_primary(const struct of *of)
 {
     const char *amiss = hf_copies_amiss(of->input, of->i);
@@ -318,6 +332,7 @@ static void warn_primary(const struct of *of)
     if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of))
         warn_few(of);
     warn_unprotected(of);
+    warn_prepared(of);
     if (amiss[0])
         (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
                     NULL);

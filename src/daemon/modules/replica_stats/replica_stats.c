@@ -82,6 +82,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         put(json, "apply_lag_ms", sample->apply_lag_ms);
         (void)json_object_set_new(json, "readers_block", json_boolean(sample->readers_block));
     }
+    if (sample->prepared_ms)
+        put(json, "prepared_ms", sample->prepared_ms);
     if (sample->replay_paused)
         (void)json_object_set_new(json, "replay_paused", json_true());
     if (sample->unprotected[0])

@@ -62,6 +62,10 @@ static const char stale_slots[] =
     "SELECT FROM pg_replication_slots WHERE slot_name = slot AND active) AND EXISTS ("
     "SELECT FROM pg_replication_slots s WHERE slot_type = 'logical' AND " HF_SLOT_CARRIES_SQL ")";
 
+static const char prepared[] =
+    "SELECT coalesce(max(greatest(1, extract(epoch FROM now() - prepared) * 1000))::bigint, 0) "
+    "FROM pg_prepared_xacts";
+
 static const char slots[] =
     "SELECT string_agg('replication slot ' || slot_name, ', ' ORDER BY slot_name) "
     "FROM pg_replication_slots s WHERE NOT temporary AND slot_name !~ '^" HF_COPY_PREFIX "' "
@@ -192,6 +196,8 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
             join(audit->pending, own->value, "");
         if (primary && ask(own, slots))
             join(audit->slots, own->value, "");
+        if (primary && ask(own, prepared) && hf_pace_numbers(own->value, numbers, 1))
+            copies->prepared_ms = numbers[0];
         if (primary && ask(own, stale_slots))
             hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s",
                    own->value);

@@ -396,6 +396,17 @@ static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");
 }
 
+static void an_old_prepared_transaction_is_reported(void **unused)
+{
+    (void)unused;
+    tell(MSGBOX, (struct hf_driver_copies){.prepared_ms = 299000}, "");
+    assert_null(warning("prepared-old"));
+    tell(MSGBOX, (struct hf_driver_copies){.prepared_ms = 420000}, "");
+    HAS(warning("prepared-old"), "text", "7 minutes");
+    tell(MSGBOX, (struct hf_driver_copies){0}, "");
+    assert_null(warning("prepared-old"));
+}
+
 static void what_a_promotion_loses_is_reported(void **unused)
 {
     (void)unused;
@@ -426,6 +437,7 @@ int main(void)
         TEST(a_family_at_rest),
         TEST(a_switchover_needs_a_replica_that_keeps_up),
         TEST(what_a_promotion_loses_is_reported),
+        TEST(an_old_prepared_transaction_is_reported),
         TEST(figures_are_told_when_they_change_or_age),
         TEST(a_copy_that_is_down_is_no_outage),
         TEST(commits_wait_for_a_required_copy),

@@ -184,6 +184,19 @@ static void what_a_promotion_loses_is_listed(void **unused)
                 last.copies.settings_sum != same.settings_sum);
 }
 
+static void the_age_of_a_prepared_transaction_is_reported(void **unused)
+{
+    (void)unused;
+    sql(&primary, "ALTER SYSTEM SET max_prepared_transactions = 1");
+    (void)server_stop(&primary, HF_STOP_KILL);
+    start(&primary);
+    sql(&primary, "BEGIN; PREPARE TRANSACTION 'forgotten'");
+    watch(&primary);
+    UNTIL(next()->prepared_ms);
+    sql(&primary, "COMMIT PREPARED 'forgotten'");
+    UNTIL(!next()->prepared_ms);
+}
+
 static void expect_clean_stop_naming(const char *culprit)
 {
     struct hf_postgresql_control control;
@@ -272,6 +285,7 @@ static int tests(void)
         TEST(a_standby_that_accepts_no_session_is_promoted),
         TEST(a_bad_login_keeps_the_working_connection),
         TEST(what_a_promotion_loses_is_listed),
+        TEST(the_age_of_a_prepared_transaction_is_reported),
         TEST(a_stuck_consumer_does_not_block_a_stop),
         TEST(a_stuck_archiver_does_not_block_a_stop),
         TEST(an_unknown_control_file_does_not_skip_the_site_check),
