@@ -1,6 +1,8 @@
 /* How the driver loads the module holdfast_commit, and what it reports without it. */
 #pragma GCC diagnostic ignored "-Wunused-function"
 
+#include <sys/stat.h>
+
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "test_driver_postgresql_pair.h"
@@ -8,14 +10,6 @@
 #define LIBRARIES "shared_preload_libraries"
 
 static struct hf_ship_path installed;
-
-static int build_module(void **unused)
-{
-    (void)unused;
-    installed = hf_ship_path("%s/lib/holdfast", servers_folder());
-    run((const char *const[]){"tools/build-module", servers_folder(), servers_bindir(), NULL});
-    return 0;
-}
 
 /* The primary runs without the module, and gets it at its next start. */
 static int begin_without(void **unused)
@@ -163,10 +157,20 @@ static int tests(void)
                                         end),
         cmocka_unit_test_setup_teardown(a_missing_module_is_reported, begin_without, end),
     };
-    return cmocka_run_group_tests(all, build_module, NULL);
+    return cmocka_run_group_tests(all, NULL, NULL);
 }
 
+/* The build may download headers, so it runs before the tests leave the host's network. */
 int main(void)
 {
-    return geteuid() == 0 ? servers_supervise(tests) : 77;
+    char prefix[] = "/var/tmp/hf-module-XXXXXX";
+    if (geteuid() != 0)
+        return 77;
+    if (!mkdtemp(prefix) || chmod(prefix, 0755) < 0)
+        return 1;
+    installed = hf_ship_path("%s/lib/holdfast", prefix);
+    run((const char *const[]){"tools/build-module", prefix, servers_bindir(), NULL});
+    int failed = servers_supervise(tests);
+    run((const char *const[]){"rm", "-rf", prefix, NULL});
+    return failed;
 }
