@@ -448,6 +448,9 @@ test('disks', python, args: [files('validate/test_disks.py'), holdfast.full_path
 test('databases', python, args: [files('databases/test_databases.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300, suite: 'full')
 
+test('haproxy', python, args: [files('databases/test_haproxy.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
+
 test('config', python, args: [files('config/test_config.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 

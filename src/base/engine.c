@@ -6,6 +6,10 @@
  * KEEPALIVE_IDLE_S + KEEPALIVE_COUNT * KEEPALIVE_INTERVAL_S; and a server that cannot be written
  * does not count as connected.
  *
+ * With a list of hosts, no node resets the connections to a dead server, and every new connection
+ * may try that server first. The timeouts then decide the outage, so they are shorter. JDBC cannot
+ * limit unacknowledged data, and needs a limit on every read instead.
+ *
  * libpq: https://www.postgresql.org/docs/15/libpq-connect.html
  * pgJDBC: https://jdbc.postgresql.org/documentation/use/
  * psqlODBC: https://odbc.postgresql.org/docs/config.html
@@ -27,11 +31,17 @@
 #define KEEPALIVE_INTERVAL_S "2"
 #define KEEPALIVE_COUNT "3"
 #define UNACKNOWLEDGED_MS "10000" /* data that was sent into nothing */
+#define LIST_CONNECT_S "2"        /* the least that libpq accepts */
+#define LIST_READ_S "30"
+#define ONE_OR_LIST(one, list) "%{" one "|" list "}"
+#define EACH_HOST_S ONE_OR_LIST(CONNECT_S, LIST_CONNECT_S)
 
 #define LIBPQ_LASTING(and)                                                                         \
-    "connect_timeout=" CONNECT_S and "keepalives=1" and "keepalives_idle=" KEEPALIVE_IDLE_S and    \
-        "keepalives_interval=" KEEPALIVE_INTERVAL_S and "keepalives_count=" KEEPALIVE_COUNT and    \
-        "tcp_user_timeout=" UNACKNOWLEDGED_MS
+    "connect_timeout=" EACH_HOST_S and "keepalives=1" and                                          \
+        "keepalives_idle=" ONE_OR_LIST(KEEPALIVE_IDLE_S, "1") and                                  \
+        "keepalives_interval=" ONE_OR_LIST(KEEPALIVE_INTERVAL_S, "1") and                          \
+        "keepalives_count=" KEEPALIVE_COUNT and                                                    \
+        "tcp_user_timeout=" ONE_OR_LIST(UNACKNOWLEDGED_MS, "4000")
 
 /* The name stands as it is: psqlODBC takes the braces of ODBC's own quoting as a part of it. */
 #define ODBC(driver, more)                                                                         \

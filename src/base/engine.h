@@ -43,7 +43,7 @@ enum hf_engine_trait {
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
  * is left out where no database is listed, what is in <> for a copy, which takes no writes.
  * With several hosts, %a and %h are lists, and text in () is included. %l is %h for one host and %a
- * for several.
+ * for several. %{A|B} is A for one host and B for several.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */

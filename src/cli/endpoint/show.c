@@ -8,6 +8,10 @@
 #include "base/json.h"
 #include "cli/output/table.h"
 
+#define LIST_ADVICE                                                                                \
+    "A list of hosts recovers slowly from a failover, and its timeouts can end long queries.\n"    \
+    "MariaDB drivers can also connect to a replica. Prefer a route: man holdfast-guard\n"
+
 static const char *writer(const struct hf_endpoint *e)
 {
     if (!e->database)
@@ -99,7 +103,8 @@ void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
         on_nodes |= list[i].nodes != 0;
     }
     if (on_nodes)
-        hf_strbuf_add(out, "\nFor an HAProxy configuration, run: holdfast databases --haproxy\n");
+        hf_strbuf_add(out, "\n" LIST_ADVICE
+                           "For an HAProxy configuration, run: holdfast databases --haproxy\n");
 }
 
 void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
@@ -217,9 +222,11 @@ void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_st
 void hf_endpoint_lines(const struct hf_endpoint *list, size_t count, enum hf_driver driver,
                        struct hf_strbuf *out, struct hf_strbuf *notes)
 {
+    bool listed = false;
     for (size_t i = 0; i < count; i++) {
         const struct hf_endpoint *e = &list[i];
         const char *why = hf_endpoint_string(e, driver, out);
+        listed |= !why && e->nodes & (e->nodes - 1);
         if (!why)
             hf_strbuf_add(out, "\n");
         else
@@ -227,4 +234,5 @@ void hf_endpoint_lines(const struct hf_endpoint *list, size_t count, enum hf_dri
                            hf_driver_word(driver), e->database ? e->database->name : "the server",
                            e->instance->name, why);
     }
+    hf_strbuf_add(notes, listed ? LIST_ADVICE : "");
 }

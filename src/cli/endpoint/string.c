@@ -95,6 +95,14 @@ static void add_value(const struct hf_endpoint *e, char letter, struct hf_strbuf
         add_quoted(out, database(e), "\"\"");
 }
 
+/* Appends A or B of "{A|B}". Returns the position of the closing brace. */
+static const char *add_choice(const struct hf_endpoint *e, const char *at, struct hf_strbuf *out)
+{
+    const char *chosen = (has_several(e) ? strchr(at, '|') : at) + 1;
+    hf_strbuf_add_bytes(out, chosen, strcspn(chosen, "|}"));
+    return strchr(at, '}');
+}
+
 static void fill_in(const struct hf_endpoint *e, const char *text, struct hf_strbuf *out)
 {
     for (const char *at = text; *at; at++) {
@@ -104,6 +112,8 @@ static void fill_in(const struct hf_endpoint *e, const char *text, struct hf_str
             at += strcspn(at, ">");
         else if (*at == '(' && !has_several(e))
             at += strcspn(at, ")");
+        else if (*at == '%' && at[1] == '{')
+            at = add_choice(e, at + 1, out);
         else if (*at == '%' && at[1])
             add_value(e, *++at, out);
         else if (!strchr("[]<>()", *at))

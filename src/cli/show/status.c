@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/engine.h"
 #include "base/json.h"
 #include "base/warning_code.h"
 #include "cli/output/table.h"
@@ -167,18 +168,29 @@ static void priority_text(const json_t *instance, char *text, size_t room)
         (void)snprintf(text, room, "-");
 }
 
+/* The estimate ends when the server is ready. Without a virtual IP address, clients then still have
+ * to find it. */
+static bool needs_routing(const json_t *instance)
+{
+    const json_t *copy = json_object_get(instance, "copy");
+    return hf_engine(hf_engine_find(hf_json_text(instance, "engine")))->is & HF_IS_DATABASE &&
+           !hf_json_text(instance, "address")[0] &&
+           (!copy || json_is_null(copy) || hf_json_is(copy, "role", "primary"));
+}
+
 /* "about 0.9 s", "about 45 s", "about 3 min 12 s". */
 static void recovery_text(const json_t *instance, char *text, size_t room)
 {
     const json_t *recovery = json_object_get(instance, "recovery_ms");
     int64_t ms = json_integer_value(recovery);
     const char *assumed = hf_json_bool(instance, "recovery_assumed") ? " (assumed)" : "";
+    const char *routing = needs_routing(instance) ? " + client rerouting" : "";
     if (!json_is_integer(recovery))
         (void)snprintf(text, room, "-");
     else if (ms < 10000)
-        (void)snprintf(text, room, "about %.1f s%s", (double)ms / 1000, assumed);
+        (void)snprintf(text, room, "about %.1f s%s%s", (double)ms / 1000, assumed, routing);
     else
-        (void)snprintf(text, room, "about %s%s", hf_time_period(ms).text, assumed);
+        (void)snprintf(text, room, "about %s%s%s", hf_time_period(ms).text, assumed, routing);
 }
 
 /* Why the loss of the owner would not lead to a failover, or NULL. */

@@ -139,6 +139,11 @@ static void strings_list_all_owners(void **unused)
         const char *part; /* NULL = no string */
     } rows[] = {
         {"postgresql", HF_DRIVER_LIBPQ, "//10.0.1.1:5432,10.0.2.1:5432/?target_session_attrs="},
+        {"postgresql", HF_DRIVER_LIBPQ, "&connect_timeout=2&"},
+        {"postgresql", HF_DRIVER_LIBPQ, "&tcp_user_timeout=4000"},
+        {"postgresql", HF_DRIVER_ODBC, " tcp_user_timeout=4000}"},
+        {"postgresql", HF_DRIVER_JDBC, "&connectTimeout=1&loginTimeout=10&socketTimeout=30&"},
+        {"mariadb", HF_DRIVER_JDBC, "?connectTimeout=2000&socketTimeout=30000&"},
         {"postgresql", HF_DRIVER_ODBC, "Server=10.0.1.1,10.0.2.1;Port=5432;"},
         {"postgresql", HF_DRIVER_DOTNET, ";Target Session Attributes=primary;"},
         {"postgresql", HF_DRIVER_JAVASCRIPT, NULL},
@@ -170,9 +175,10 @@ static void proxies_get_separate_ports(void **unused)
     struct hf_endpoint *list = hf_endpoints(&spec, NULL, &count);
     hf_endpoint_haproxy(list, count, &text, &text);
     free(list);
-    assert_non_null(strstr(text.data, "server n2 10.0.2.1:5432 check port 5411\n"));
+    assert_non_null(strstr(text.data, "server n2 10.0.2.1:5432 tcp-ut 10s check port 5411\n"));
     assert_non_null(strstr(text.data, "listen b\n    bind *:5433\n"));
-    assert_non_null(strstr(text.data, "server n2 [fd00::9]:5432 check addr 10.0.2.1 port 5411\n"));
+    assert_non_null(
+        strstr(text.data, "server n2 [fd00::9]:5432 tcp-ut 10s check addr 10.0.2.1 port 5411\n"));
 }
 
 int main(void)

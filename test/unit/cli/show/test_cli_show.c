@@ -295,6 +295,23 @@ static void failures_are_shown_with_their_logs(void **unused)
     expect(hf_show_why, failed_json, 0, failed_why);
 }
 
+static void the_estimate_excludes_routing_without_an_address(void **unused)
+{
+    (void)unused;
+    json_t *data = json_loads(status_json, 0, NULL);
+    json_t *msgbox = json_array_get(json_object_get(data, "instances"), 0);
+    json_object_set_new(msgbox, "engine", json_string("postgresql"));
+    for (int has_address = 1; has_address >= 0; has_address--) {
+        struct hf_strbuf HF_STRBUF_CLEANUP out;
+        hf_strbuf_init(&out);
+        hf_show_status(data, &(struct hf_terminal){0}, &out);
+        assert_non_null(
+            strstr(out.data, has_address ? "about 0.9 s\n" : "about 0.9 s + client rerouting\n"));
+        json_object_set_new(msgbox, "address", json_null());
+    }
+    json_decref(data);
+}
+
 static void a_recovery_time_is_shown_where_it_counts(void **unused)
 {
     static const struct {
@@ -426,6 +443,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failures_are_shown_with_their_logs),
         cmocka_unit_test(a_recovery_time_is_shown_where_it_counts),
+        cmocka_unit_test(the_estimate_excludes_routing_without_an_address),
         cmocka_unit_test(pages_are_golden),
         cmocka_unit_test(nothing_wraps_at_80),
         cmocka_unit_test(survives_strange_replies),
