@@ -186,9 +186,9 @@ def page_of_web(tables: dict[str, Any], prose: str) -> Page:
 
 
 def page_of_guard(tables: dict[str, Any], prose: str) -> Page:
-    page = Page(GUARD, 8, "pauses and restarts services while their clustered database moves", tables)
+    page = Page(GUARD, 8, "routes connections and guards services while their database moves", tables)
     page.head("SYNOPSIS")
-    page.lines.append(f"{bold(GUARD)} {synopsis('status | check | run | release [OPTIONS]')}")
+    page.lines.append(f"{bold(GUARD)} {synopsis('setup | status | check | run | release [OPTIONS]')}")
     page.head("DESCRIPTION")
     page.prose(prose)
     page.see([(WEB, 8), (WEB, 1), ("systemctl", 1)])

@@ -392,6 +392,9 @@ test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path
 test('guard', python, args: [files('guard/test_guard.py'), holdfast_guard.full_path()], depends: holdfast_guard,
   timeout: 900, priority: 5)
 
+test('guard_routes', python, args: [files('guard/test_routes.py'), holdfast_guard.full_path()],
+  depends: holdfast_guard, timeout: 900, priority: 5)
+
 test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], depends: holdfast_web,
   timeout: 600, priority: 5)
 

@@ -33,7 +33,7 @@ mount -t cgroup2 cgroup /sys/fs/cgroup
 mkdir -p /run/systemd/system /run/dbus
 ln -s /run/bus /run/dbus/system_bus_socket
 exec env -i XDG_RUNTIME_DIR=/run XDG_CONFIG_HOME=/var/lib XDG_STATE_HOME=/var/lib \\
-    SYSTEMD_UNIT_PATH=/run/systemd/transient:/mnt/units /lib/systemd/systemd --user
+    SYSTEMD_UNIT_PATH=/run/systemd/transient:/mnt/units:/var/lib/systemd/user /lib/systemd/systemd --user
 """
 
 
@@ -92,9 +92,9 @@ class GuardHost:
         path = self.files / name
         return path.read_text(encoding="utf-8") if path.exists() else ""
 
-    def run(self, *argv: str) -> "subprocess.CompletedProcess[str]":
+    def run(self, *argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
         return subprocess.run(["nsenter", "--target", self.first, "--mount", "--pid", "--net", "--", *argv],
-                              capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+                              input=stdin, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
 
     def systemctl(self, *argv: str) -> str:
         done = self.run("systemctl", *argv)
@@ -115,8 +115,8 @@ class GuardHost:
         """As the kernel has it."""
         return any("frozen 1" in (group / "cgroup.events").read_text() for group in self.group.rglob(f"{unit}.service"))
 
-    def guard(self, *argv: str) -> "subprocess.CompletedProcess[str]":
-        return self.run(*GUARD, *argv)
+    def guard(self, *argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
+        return self.run(*GUARD, *argv, stdin=stdin)
 
     def status(self) -> Any:
         return json.loads(self.guard("status", "--json").stdout)

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "cli/exits.h"
 #include "guard/guard.h"
+#include "guard/proxies.h"
 
 struct check {
     struct hf_guard *guard;
@@ -128,6 +129,10 @@ static void check_status(struct check *c, const json_t *status)
             if (hf_guard_serves(status, s->rules[u].needs[n], &instance) == HF_GUARD_UNKNOWN)
                 find(c, true, s->rules[u].line, "%s: the cluster has no instance %s",
                      s->rules[u].unit, s->rules[u].needs[n]);
+    struct hf_error fault;
+    for (unsigned r = 0; r < s->route_count; r++)
+        if (!hf_guard_route_check(&s->routes[r], c->guard->follow.routes, &fault))
+            find(c, true, s->routes[r].line, "%s", fault.text);
 }
 
 static void check_cluster(struct check *c)
@@ -162,7 +167,8 @@ static void check_world(struct check *c)
         find(c, true, s->token_line, "%s", fault.text);
     if (may_ask && has_token)
         check_cluster(c);
-    check_units(c);
+    if (s->count)
+        check_units(c);
 }
 
 static void show(const struct check *c)

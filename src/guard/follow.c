@@ -6,7 +6,8 @@
  * Failure modes: a node that does not answer, or not in time, is not the stated one, refuses the
  * token, or is not believed (trust.c): it does not count, and is asked again. Without a stream it
  * is asked more often. The token goes to no server before its certificate is verified, through no
- * proxy, and after no redirection.
+ * proxy, and after no redirection. A node that rejects the token is polled for /routes, which needs
+ * none, so that routing outlasts a renewal of the cluster key.
  */
 #include "guard/follow.h"
 
@@ -21,8 +22,9 @@
 #include "base/json.h"
 
 #define ASK_EVERY_MS 5000
-#define ASK_SOON_MS 1000 /* without a stream */
-#define ASK_REST_MS 50   /* between two, however many events come */
+#define ASK_SOON_MS 1000  /* without a stream */
+#define ASK_REST_MS 50    /* between two, however many events come */
+#define ASK_ROUTES_MS 200 /* holdfast-web caches the answer for so long */
 #define ANSWER_MS 5000L
 #define SILENT_S 6L /* a stream has a comment every two seconds */
 #define ANSWER_BYTES_MAX (32u << 20)
@@ -88,7 +90,7 @@ static bool secure(CURL *curl, const char *certificates, const char *token)
 }
 
 /* The token is read each time: a new one needs no restart. */
-static CURL *request(struct hf_guard_follow *f, unsigned n, const char *verb,
+static CURL *request(struct hf_guard_follow *f, unsigned n, const char *path,
                      struct hf_error *error)
 {
     char token[HF_GUARD_TOKEN_MAX], url[HF_GUARD_TEXT_MAX + 64];
@@ -97,7 +99,7 @@ static CURL *request(struct hf_guard_follow *f, unsigned n, const char *verb,
     if (hf_guard_stamp(0, token) != f->token_stamp)
         f->decisions = 0;
     f->token_stamp = hf_guard_stamp(0, token);
-    (void)snprintf(url, sizeof(url), "https://%.255s/api/v1/%.16s", f->settings->nodes[n], verb);
+    (void)snprintf(url, sizeof(url), "https://%.255s%.32s", f->settings->nodes[n], path);
     CURL *curl = curl_easy_init();
     if (!curl || !secure(curl, f->settings->certificates, token) ||
         curl_easy_setopt(curl, CURLOPT_URL, url) != CURLE_OK ||
@@ -138,7 +140,8 @@ static bool ask(struct hf_guard_follow *f, unsigned n)
     struct hf_guard_node *node = &f->nodes[n];
     node->stirred = false;
     node->fault[0] = '\0';
-    node->ask = request(f, n, "status", &node->why_not);
+    node->asks_routes = now_ms() < node->rejected_until_ms;
+    node->ask = request(f, n, node->asks_routes ? "/routes" : "/api/v1/status", &node->why_not);
     if (!node->ask) {
         set_answered(node, false);
         return false;
@@ -154,7 +157,7 @@ static void listen_to(struct hf_guard_follow *f, unsigned n)
     struct hf_guard_node *node = &f->nodes[n];
     node->amid_line = false;
     node->stream_ms = now_ms() + ASK_EVERY_MS;
-    node->stream = request(f, n, "events", NULL);
+    node->stream = request(f, n, "/api/v1/events", NULL);
     if (!node->stream)
         return;
     (void)curl_easy_setopt(node->stream, CURLOPT_WRITEFUNCTION, on_events);
@@ -193,12 +196,28 @@ static void explain(const struct hf_guard_follow *f, struct hf_guard_node *node,
                                "host and port in 'nodes'");
 }
 
-static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, CURLcode code)
+static void keep_routes(struct hf_guard_follow *f, json_t *routes)
+{
+    if (!json_is_object(routes))
+        return;
+    json_decref(f->routes);
+    f->routes = json_incref(routes);
+}
+
+static void take_routes(struct hf_guard_follow *f, struct hf_guard_node *node, const json_t *answer)
+{
+    json_t *routes = json_object_get(answer, "routes");
+    if (hf_guard_trust_routes(routes, f->settings->cluster, &f->decisions))
+        keep_routes(f, routes);
+    node->ask_ms = now_ms() + ASK_ROUTES_MS;
+}
+
+static void take_status(struct hf_guard_follow *f, struct hf_guard_node *node, CURLcode code,
+                        const json_t *answer)
 {
     enum hf_guard_trust trust = HF_TRUST_NO;
-    hf_encoding_clean_json(node->answer.data, node->answer.length);
-    json_t *answer = json_loadb(node->answer.data, node->answer.length, 0, NULL);
     json_t *status = json_object_get(answer, "data");
+    long http = 0;
     if (code == CURLE_OK && hf_json_bool(answer, "ok"))
         trust = hf_guard_trust(status, f->settings->cluster, &f->decisions, &node->why_not);
     else
@@ -207,6 +226,7 @@ static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, C
         json_decref(f->status);
         f->status = json_incref(status);
         f->heard_ms = now_ms();
+        keep_routes(f, json_object_get(status, "routes"));
     }
     /* Once, another node's answer may merely have overtaken this one. */
     bool overtaken = trust == HF_TRUST_BEHIND && !node->behind;
@@ -215,6 +235,21 @@ static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, C
         set_answered(node, trust == HF_TRUST_YES);
     if (overtaken || node->stirred)
         node->ask_ms = now_ms() + ASK_REST_MS;
+    (void)curl_easy_getinfo(node->ask, CURLINFO_RESPONSE_CODE, &http);
+    if ((http == 401 || http == 403 || http == 429) && f->listens && f->settings->route_count) {
+        node->rejected_until_ms = now_ms() + ASK_EVERY_MS;
+        node->ask_ms = now_ms();
+    }
+}
+
+static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, CURLcode code)
+{
+    hf_encoding_clean_json(node->answer.data, node->answer.length);
+    json_t *answer = json_loadb(node->answer.data, node->answer.length, 0, NULL);
+    if (node->asks_routes)
+        take_routes(f, node, answer);
+    else
+        take_status(f, node, code, answer);
     node->stirred = false;
     json_decref(answer);
     hf_strbuf_release(&node->answer);
@@ -305,5 +340,6 @@ void hf_guard_follow_end(struct hf_guard_follow *f)
     }
     (void)curl_multi_cleanup(f->all);
     json_decref(f->status);
-    f->status = NULL;
+    json_decref(f->routes);
+    f->status = f->routes = NULL;
 }

@@ -18,7 +18,9 @@ struct hf_guard_node {
     int64_t ask_ms, stream_ms; /* when next */
     bool stirred;              /* an event has come since it was asked */
     bool amid_line, behind;
-    bool answered, trusted; /* of the last time */
+    bool answered, trusted;    /* of the last time */
+    bool asks_routes;          /* the request under way is for /routes */
+    int64_t rejected_until_ms; /* it rejected the token, and is asked only for /routes until then */
     struct hf_error why_not;
 };
 
@@ -30,6 +32,7 @@ struct hf_guard_follow {
     uint64_t token_stamp; /* decisions counts for this token */
     int64_t decisions;
     json_t *status; /* the newest that was believed */
+    json_t *routes; /* likewise, from status or /routes */
     int64_t heard_ms;
 };
 

@@ -10,6 +10,8 @@
 struct hf_guard_options {
     const char *file, *state, *run; /* a file, two folders */
     bool json, file_only;
+    const char *instance, *nodes, *port, *certificates; /* of setup; NULL = not given */
+    bool trust_nodes;
 };
 
 /* Of a unit, beside its rule and what decide.c has. */
@@ -22,12 +24,20 @@ struct hf_guard_work {
     int64_t last_ms;              /* wall clock */
 };
 
+struct hf_guard_routing {
+    json_t *proxies;   /* the latest (proxies.h); NULL until the cluster has answered */
+    int64_t due_ms;    /* when to compare HAProxy with them again */
+    uint64_t reloaded; /* the stamp for which HAProxy was last reloaded */
+    struct hf_error problem;
+};
+
 struct hf_guard {
     const struct hf_guard_options *options;
     struct hf_guard_settings settings; /* with a rule that needs nothing for each unit that is held,
                                           and no longer in the file */
     struct hf_guard_follow follow;
     struct hf_guard_world world;
+    struct hf_guard_routing routing;
     struct hf_guard_shown shown[HF_GUARD_UNITS_MAX];
     struct hf_guard_work work[HF_GUARD_UNITS_MAX];
     json_t *remembered, *published; /* what the two files hold */
@@ -38,6 +48,10 @@ struct hf_guard {
 int hf_guard_run(struct hf_guard *guard, bool follows);
 int hf_guard_status(struct hf_guard *guard);
 int hf_guard_check(struct hf_guard *guard);
+int hf_guard_setup(struct hf_guard *guard);
+
+/* route.c. Steers HAProxy if anything is due, and returns when to call it again. */
+int64_t hf_guard_route(struct hf_guard *guard);
 
 /* memory.c. Recall: 0; -EBADMSG when it is damaged, -E2BIG when not all that is held has room
  * beside the rules, or why it cannot be read. Remember: writes if anything has changed. */

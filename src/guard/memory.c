@@ -110,7 +110,7 @@ static void take_unit(struct hf_guard *g, unsigned u, const json_t *one)
 static int take_all(struct hf_guard *g, const json_t *units)
 {
     struct hf_guard_settings *s = &g->settings;
-    unsigned stated = s->count;
+    unsigned stated = s->count + s->route_count;
     for (size_t m = 0; m < json_array_size(units); m++) {
         const json_t *one = json_array_get(units, m);
         unsigned u = 0;

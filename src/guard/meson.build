@@ -1,13 +1,18 @@
 guard_sources = files(
+  'certificate.c',
   'check.c',
   'decide.c',
   'facts.c',
   'follow.c',
+  'haproxy.c',
   'memory.c',
   'order.c',
+  'proxies.c',
   'report.c',
+  'route.c',
   'run.c',
   'settings.c',
+  'setup.c',
   'systemd.c',
   'trust.c',
 )

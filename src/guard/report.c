@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "cli/exits.h"
 #include "guard/guard.h"
+#include "guard/proxies.h"
 
 static const char *path_of(const struct hf_guard_options *options, const char *name,
                            char ret[static PATH_MAX])
@@ -80,6 +81,19 @@ static void add_instances(const struct hf_guard *g, const struct hf_guard_rule *
     }
 }
 
+static json_t *routes_json(const struct hf_guard *g)
+{
+    json_t *routes = json_array();
+    for (size_t p = 0; p < json_array_size(g->routing.proxies); p++) {
+        const json_t *proxy = json_array_get(g->routing.proxies, p);
+        (void)json_array_append_new(routes, json_pack("{s:s, s:s, s:O}", "name",
+                                                      hf_json_text(proxy, "name"), "listen",
+                                                      hf_json_text(proxy, "listen"), "open",
+                                                      json_object_get(proxy, "open")));
+    }
+    return routes;
+}
+
 static json_t *status_json(const struct hf_guard *g, bool running)
 {
     const struct hf_guard_settings *s = &g->settings;
@@ -98,14 +112,15 @@ static json_t *status_json(const struct hf_guard *g, bool running)
         if (trusted)
             add_instances(g, &s->rules[u], instances);
     }
-    for (const char *const *about = (const char *const[]){"memory", "systemd", NULL}; *about;
-         about++)
+    for (const char *const *about = (const char *const[]){"memory", "systemd", "routes", NULL};
+         *about; about++)
         if (hf_json_text(g->said, *about)[0])
             (void)json_array_append_new(
                 troubles, json_sprintf("%s: %s", *about, hf_json_text(g->said, *about)));
-    return json_pack("{s:b, s:s?, s:b, s:o, s:o, s:o, s:o}", "running", running, "cluster",
+    return json_pack("{s:b, s:s?, s:b, s:o, s:o, s:o, s:o, s:o}", "running", running, "cluster",
                      s->cluster[0] ? s->cluster : NULL, "trusted", trusted, "nodes", nodes,
-                     "instances", instances, "units", units, "troubles", troubles);
+                     "instances", instances, "units", units, "troubles", troubles, "routes",
+                     routes_json(g));
 }
 
 int hf_guard_publish(struct hf_guard *g)
@@ -163,6 +178,13 @@ static void show(const json_t *status)
     {
         (void)printf("instance %s: %s%s%s\n", hf_json_text(one, "name"), hf_json_text(one, "phase"),
                      hf_json_text(one, "owner")[0] ? " on " : "", hf_json_text(one, "owner"));
+    }
+    json_array_foreach(json_object_get(status, "routes"), at, one)
+    {
+        struct hf_strbuf HF_STRBUF_CLEANUP text;
+        hf_strbuf_init(&text);
+        hf_guard_proxy_describe(one, &text);
+        (void)printf("route %s: %s\n", hf_json_text(one, "name"), text.data);
     }
     json_array_foreach(json_object_get(status, "units"), at, one)
     {

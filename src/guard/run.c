@@ -22,6 +22,7 @@
 #include "base/json.h"
 #include "cli/exits.h"
 #include "guard/guard.h"
+#include "guard/proxies.h"
 
 #define AGAIN_MS 1000
 
@@ -104,6 +105,20 @@ static void tell_of_instance(struct hf_guard *g, const char *name)
         tell(g, LOG_INFO, subject, "online on %s (generation %lld, attempt %lld)",
              hf_json_text(one, "owner"), (long long)hf_json_int(one, "generation"),
              (long long)hf_json_int(one, "attempt"));
+}
+
+static void tell_of_routes(struct hf_guard *g)
+{
+    char subject[HF_GUARD_TEXT_MAX];
+    tell(g, LOG_ERR, "routes", "%s", g->routing.problem.text);
+    for (size_t p = 0; p < json_array_size(g->routing.proxies); p++) {
+        const json_t *proxy = json_array_get(g->routing.proxies, p);
+        struct hf_strbuf HF_STRBUF_CLEANUP text;
+        hf_strbuf_init(&text);
+        hf_guard_proxy_describe(proxy, &text);
+        (void)snprintf(subject, sizeof(subject), "route %.128s", hf_json_text(proxy, "name"));
+        tell(g, LOG_INFO, subject, "%s", text.data);
+    }
 }
 
 static void hear(struct hf_guard *g)
@@ -264,6 +279,11 @@ static int64_t turn(struct hf_guard *g)
     struct hf_error fault;
     int64_t wake_ms = HF_GUARD_NEVER;
     w->now_ms = (int64_t)hf_monotonic_ms();
+    int64_t route_ms = HF_GUARD_NEVER;
+    if (!w->ending && g->settings.route_count) {
+        route_ms = hf_guard_route(g);
+        tell_of_routes(g);
+    }
     reap(g);
     if (!w->ending)
         hear(g);
@@ -278,7 +298,7 @@ static int64_t turn(struct hf_guard *g)
     for (unsigned u = 0; u < w->count; u++)
         if (g->work[u].job.child.pid && g->work[u].job.until_ms < wake_ms)
             wake_ms = g->work[u].job.until_ms;
-    return wake_ms;
+    return route_ms < wake_ms ? route_ms : wake_ms;
 }
 
 static void loop(struct hf_guard *g, int signals)
@@ -346,7 +366,7 @@ static bool prepare(struct hf_guard *g, bool follows)
     struct hf_guard_world *w = &g->world;
     (void)mkdir(g->options->state, 0700);
     int r = hf_guard_recall(g);
-    if (r == -EBADMSG && s->count > 0) {
+    if (r == -EBADMSG && s->count + s->route_count > 0) {
         assume_the_worst(g);
     } else if (r < 0) {
         tell(g, LOG_ERR, g->options->state, "cannot load the state file memory.json: %s",

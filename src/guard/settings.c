@@ -223,6 +223,68 @@ static void take_units(struct hf_reader *r, const struct hf_key *key, const stru
         take_rule(r, one, &s->rules[u++]);
 }
 
+/* PORT, IP:PORT or [IP]:PORT. */
+static bool listener_of(const char *text, char ret[static HF_GUARD_TEXT_MAX])
+{
+    char whole[HF_GUARD_TEXT_MAX];
+    struct in_addr four;
+    (void)snprintf(whole, sizeof(whole), "%s%.200s", strchr(text, ':') ? "" : "127.0.0.1:", text);
+    if (!node_of(whole, ret) || strcmp(whole, ret) != 0)
+        return false;
+    whole[strcspn(whole, ":")] = '\0';
+    return whole[0] == '[' || inet_pton(AF_INET, whole, &four) == 1;
+}
+
+static void take_listener(struct hf_reader *r, const struct hf_key *key,
+                          const struct hf_yaml *value, void *entity)
+{
+    const struct hf_guard_settings *s = r->settings;
+    char listener[HF_GUARD_TEXT_MAX];
+    if (!listener_of(value->text, listener)) {
+        hf_fault(r, value, "%s: expected PORT or IP:PORT, such as 5432 or 127.0.0.1:5432",
+                 key->name);
+        return;
+    }
+    for (unsigned n = 0; n < s->route_count; n++)
+        if (strcmp(s->routes[n].write, listener) == 0 || strcmp(s->routes[n].read, listener) == 0)
+            hf_fault(r, value, "%s is used twice; choose another port", listener);
+    memcpy(hf_kind_field(key, entity), listener, sizeof(listener));
+}
+
+static const struct hf_key route_keys[] = {
+    {"write", HF_FIELD(hf_guard_route, write), .read = take_listener, .required = true,
+     .example = "5432", .doc = "the local port that leads to the primary"},
+    {"read", HF_FIELD(hf_guard_route, read), .read = take_listener},
+    {0},
+};
+
+static void take_routes(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *map,
+                        void *entity)
+{
+    struct hf_guard_settings *s = entity;
+    struct hf_error error;
+    if (map->type != HF_YAML_MAP || !map->count || map->count > HF_GUARD_ROUTES_MAX) {
+        hf_fault(r, map, "routes: expected 1 to %u entries, such as %s", HF_GUARD_ROUTES_MAX,
+                 key->example);
+        return;
+    }
+    for (const struct hf_yaml *one = map->first; one; one = one->next) {
+        struct hf_guard_route *route = &s->routes[s->route_count++];
+        route->line = one->key->line;
+        if (hf_name_check("routes", one->key->text, sizeof(route->instance), &error) < 0)
+            hf_fault(r, one->key, "%s", error.text);
+        else
+            (void)hf_kind_copy(r, one->key, one->key->text, route->instance,
+                               sizeof(route->instance));
+        for (const struct hf_guard_route *before = s->routes; before < route; before++)
+            if (strcmp(before->instance, one->key->text) == 0)
+                hf_fault(r, one->key, "%s is listed twice; remove one", before->instance);
+        hf_reader_enter(r, "route", route->instance);
+        hf_read_map(r, route_keys, one, route);
+        hf_reader_enter(r, "", "");
+    }
+}
+
 #define FIELD(field) HF_FIELD(hf_guard_settings, field)
 
 static const struct hf_key keys[] = {
@@ -239,8 +301,9 @@ static const struct hf_key keys[] = {
     {"spread", HF_KIND_DURATION, FIELD(spread_ms), .max = HOUR_MS, .example = "5s"},
     {"lost_after", HF_KIND_DURATION, FIELD(lost_after_ms), .min = 1000, .max = HOUR_MS,
      .example = "60s"},
-    {"units", .read = take_units, .required = true, .example = "{app: {needs: main, rule: pause}}",
+    {"units", .read = take_units, .example = "{app: {needs: main, rule: pause}}",
      .doc = "the services that depend on an instance"},
+    {"routes", .read = take_routes, .example = "{main: {write: 5432, read: 5433}}"},
     {0},
 };
 static const struct hf_settings_schema schema = {.keys = keys};
@@ -252,10 +315,19 @@ static struct hf_guard_settings *with_defaults(struct hf_guard_settings *setting
     return settings;
 }
 
+static bool has_work(const char *name, const struct hf_guard_settings *settings,
+                     struct hf_config_errors *errors)
+{
+    if (!settings->count && !settings->route_count)
+        hf_errors_add(errors, name, 1, 1, "units is missing; specify 'units', 'routes' or both");
+    return settings->count || settings->route_count;
+}
+
 bool hf_guard_settings_parse(const char *name, const char *text, size_t length,
                              struct hf_guard_settings *ret, struct hf_config_errors *errors)
 {
-    return hf_settings_parse(name, text, length, &schema, with_defaults(ret), errors);
+    return hf_settings_parse(name, text, length, &schema, with_defaults(ret), errors) &&
+           has_work(name, ret, errors);
 }
 
 bool hf_guard_settings_read(const char *path, struct hf_guard_settings *ret,
@@ -266,7 +338,7 @@ bool hf_guard_settings_read(const char *path, struct hf_guard_settings *ret,
         hf_errors_add(errors, path, 1, 1,
                       "cannot read the file: %s. See man holdfast-guard for an example",
                       strerror(-r));
-    return r == 0;
+    return r == 0 && has_work(path, ret, errors);
 }
 
 void hf_guard_settings_release(struct hf_guard_settings *settings)
@@ -275,5 +347,5 @@ void hf_guard_settings_release(struct hf_guard_settings *settings)
         json_decref(settings->rules[u].pause);
         json_decref(settings->rules[u].resume);
     }
-    settings->count = 0;
+    settings->count = settings->route_count = 0;
 }

@@ -1,5 +1,5 @@
 /*
- * settings.h - guard.yaml: which cluster is followed, and which units depend on what.
+ * settings.h - guard.yaml: which cluster is followed, which units depend on what, and the routes.
  */
 #ifndef HF_GUARD_SETTINGS_H
 #define HF_GUARD_SETTINGS_H
@@ -12,6 +12,7 @@
 #include "guard/order.h"
 
 #define HF_GUARD_NODES_MAX 16u
+#define HF_GUARD_ROUTES_MAX 64u
 #define HF_GUARD_NEEDS_MAX 16u
 #define HF_GUARD_TEXT_MAX 256u /* a unit's name, a node's, a user's */
 #define HF_GUARD_TIMEOUT_MS 60000
@@ -28,6 +29,12 @@ struct hf_guard_rule {
     int64_t timeout_ms;
 };
 
+struct hf_guard_route {
+    char instance[HF_NAME_MAX + 1];
+    unsigned line;
+    char write[HF_GUARD_TEXT_MAX], read[HF_GUARD_TEXT_MAX]; /* IP:port to listen on; "" = none */
+};
+
 struct hf_guard_settings {
     char cluster[HF_GUARD_TEXT_MAX];
     unsigned node_count, nodes_line;
@@ -37,6 +44,8 @@ struct hf_guard_settings {
     int64_t spread_ms, lost_after_ms;
     unsigned count;
     struct hf_guard_rule rules[HF_GUARD_UNITS_MAX];
+    unsigned route_count;
+    struct hf_guard_route routes[HF_GUARD_ROUTES_MAX];
 };
 
 /* Whether it is sound; else errors says why. Either way ret, which begins as zeros, is released by

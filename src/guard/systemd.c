@@ -100,6 +100,18 @@ int hf_guard_systemctl(struct hf_guard_job *job, const char *verb, const struct 
     return spawn(job, argv, -1, rule->timeout_ms);
 }
 
+bool hf_guard_systemctl_wait(const char *verb, const char *unit, struct hf_error *error)
+{
+    const char *argv[] = {"systemctl", "--no-ask-password", "--quiet", verb, "--", unit, NULL};
+    struct hf_guard_job job;
+    int r = spawn(&job, argv, -1, HF_GUARD_TIMEOUT_MS);
+    if (r < 0)
+        hf_error_set(error, "systemctl: %s", strerror(-r));
+    else
+        finish(&job, hf_child_wait(&job.child, (uint64_t)job.until_ms), error);
+    return !error->text[0];
+}
+
 /* systemd would take $NAME for a variable. */
 static void add_word(struct hf_strbuf *all, const char *word, bool program)
 {

@@ -16,6 +16,9 @@ struct hf_guard_job {
 bool hf_guard_look(const struct hf_guard_settings *settings, struct hf_guard_shown *ret,
                    struct hf_error *error);
 
+/* Runs `systemctl VERB UNIT` and waits for it. */
+bool hf_guard_systemctl_wait(const char *verb, const char *unit, struct hf_error *error);
+
 /* These return 0 or a negative errno. */
 int hf_guard_systemctl(struct hf_guard_job *job, const char *verb, const struct hf_guard_rule *rule,
                        bool waits);

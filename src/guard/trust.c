@@ -31,7 +31,7 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
         hf_error_set(why_not,
                      "the node lacks quorum or the current cluster state (node state: %.32s)",
                      state);
-    } else if (!hf_json_is(about, "name", cluster)) {
+    } else if (cluster[0] && !hf_json_is(about, "name", cluster)) {
         hf_error_set(why_not, "the node belongs to cluster '%.64s', not '%s'",
                      hf_json_text(about, "name"), cluster);
     } else if (has < *decisions) {
@@ -44,6 +44,15 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
         return HF_TRUST_YES;
     }
     return HF_TRUST_NO;
+}
+
+bool hf_guard_trust_routes(const json_t *routes, const char *cluster, int64_t *decisions)
+{
+    if (!json_is_object(json_object_get(routes, "instances")) ||
+        !hf_json_is(routes, "cluster", cluster) || hf_json_int(routes, "decisions") < *decisions)
+        return false;
+    *decisions = hf_json_int(routes, "decisions");
+    return true;
 }
 
 uint64_t hf_guard_serves(const json_t *status, const char *name, const json_t **ret_instance)

@@ -9,9 +9,13 @@
 
 enum hf_guard_trust { HF_TRUST_YES, HF_TRUST_BEHIND, HF_TRUST_NO };
 
-/* status: the data of the answer. *decisions: the most that a believed node has had; it grows. */
+/* status: the data of the answer. cluster: "" = any. *decisions: the most that a believed node has
+ * had; it grows. */
 enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, int64_t *decisions,
                                    struct hf_error *why_not);
+
+/* The same for the field "routes" alone, which only a node with the current state sends. */
+bool hf_guard_trust_routes(const json_t *routes, const char *cluster, int64_t *decisions);
 
 /* Whether something serves under this name: the stamp of its incarnation, which is another one
  * after each start; else HF_GUARD_DOWN, or HF_GUARD_UNKNOWN when the cluster has no such instance.

@@ -154,6 +154,10 @@ int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_
                           json_object_get(self, "state"));
     if (route->kind == HF_WEB_LIVENESS)
         return 200;
+    if (route->kind == HF_WEB_ROUTES) {
+        (void)json_object_set(*ret_body, "routes", json_object_get(serving, "routes"));
+        return json_is_object(json_object_get(serving, "routes")) ? 200 : 503;
+    }
     if (checks_role(route) || route->name[0])
         return of_instance(route, instances, up, ret_body);
     if (!up || route->kind == HF_WEB_READINESS)

@@ -240,6 +240,7 @@ static const struct {
 } checks[] = {
     {"/liveness", HF_WEB_LIVENESS, false, HF_WEB_ANY_REPLICA},
     {"/readiness", HF_WEB_READINESS, false, HF_WEB_ANY_REPLICA},
+    {"/routes", HF_WEB_ROUTES, false, HF_WEB_ANY_REPLICA},
     {"/metrics", HF_WEB_METRICS, false, HF_WEB_ANY_REPLICA},
     {"/health", HF_WEB_HEALTH, true, HF_WEB_ANY_REPLICA},
     {"/primary", HF_WEB_PRIMARY, true, HF_WEB_ANY_REPLICA},

@@ -29,6 +29,7 @@ enum hf_web_kind {
     HF_WEB_REFUSED,
     HF_WEB_LIVENESS,
     HF_WEB_READINESS,
+    HF_WEB_ROUTES,
     HF_WEB_HEALTH,    /* name: of an instance, "" = of all */
     HF_WEB_PRIMARY,   /* name: "" = the only one */
     HF_WEB_REPLICA,   /* name: as for HF_WEB_PRIMARY */

@@ -71,6 +71,7 @@ static void dispatch(struct hf_visit *visit)
         return;
     case HF_WEB_LIVENESS:
     case HF_WEB_READINESS:
+    case HF_WEB_ROUTES:
     case HF_WEB_HEALTH:
     case HF_WEB_PRIMARY:
     case HF_WEB_REPLICA:

@@ -49,7 +49,8 @@ class Talk(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         node = self.server
         node.asked.append(self.path)
-        good = self.headers["Authorization"] == f"Bearer {node.token}"
+        public = self.path == "/routes"
+        good = public or self.headers["Authorization"] == f"Bearer {node.token}"
         self.send_response(200 if good else 401)
         if good and self.path == "/api/v1/events":
             self.end_headers()
@@ -61,7 +62,8 @@ class Talk(http.server.BaseHTTPRequestHandler):
                 except queue.Empty:
                     self.wfile.write(b": alive\n\n")
             return
-        body = node.raw or json.dumps({"ok": True, "data": node.status()} if good else
+        body = node.raw or json.dumps({"routes": node.routes()} if public else
+                                      {"ok": True, "data": node.status()} if good else
                                       {"ok": False, "error": {"text": "no \x1b[2J session"}}).encode()
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -52,6 +52,14 @@ class PatroniChecks(WebTest):
         self.serve("primary", "no quorum")
         self.wait_passing(())
 
+    def test_routes_need_no_token(self):
+        routes = {"cluster": "demo", "decisions": 7, "down": [], "instances": {}}
+        self.serve("primary")["routes"] = routes
+        self.start()
+        self.assertEqual(self.ask("/routes", session=None).json["routes"], routes)
+        self.serve("primary", "no quorum")["routes"] = None
+        wait_until(lambda: self.health("/routes") == 503, "a node without quorum has no routes")
+
     def test_daemon_restart(self):
         self.serve("primary")
         self.start()

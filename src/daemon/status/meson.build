@@ -23,6 +23,7 @@ status_sources = files(
   'notes.c',
   'remedy.c',
   'roles.c',
+  'routes.c',
   'said.c',
   'serving.c',
   'shipping.c',

@@ -103,6 +103,9 @@ const char *hf_status_network(unsigned network);
 /* The whole reply: {"ok":true,"self":{"name","state"},"data":{...}}. */
 json_t *hf_status_reply(const struct hf_status_input *input);
 
+/* The field "routes" of status and serving; null on a node without the current state. */
+json_t *hf_status_routes_json(const struct hf_status_input *input);
+
 /* The data of the answer to serving. */
 json_t *hf_status_serving_json(const struct hf_status_input *input);
 

@@ -52,6 +52,10 @@ static void a_sound_file_is_read(void **unused)
     assert_string_equal(settings.token_file, "/etc/../my token");
     assert_int_equal(settings.certificates_line, 3);
     assert_int_equal(settings.token_line, 4);
+    assert_false(parse(strstr(sound, "units:"), ""));
+    assert_true(parse(strstr(sound, "units:"), "routes: {a: {write: 1, read: '[::1]:2'}}"));
+    assert_string_equal(settings.routes[0].write, "127.0.0.1:1");
+    assert_string_equal(settings.routes[0].read, "[::1]:2");
 }
 
 static void each_slip_is_told_with_its_line(void **unused)
@@ -77,6 +81,12 @@ static void each_slip_is_told_with_its_line(void **unused)
         {"spread: 0s", "lost_after: 0s", 5, "1s to 1h"},
         {"spread: 0s", "spraed: 1s", 5, "Did you mean `spread`"},
         {"spread: 0s", "cluster: other", 5, "twice"},
+        {"spread: 0s", "routes: {a: {read: 1}}", 5, "write is missing"},
+        {"spread: 0s", "routes: {a: {write: 'db1:1'}}", 5, "IP:PORT"},
+        {"spread: 0s", "routes: {a: {write: '::1'}}", 5, "IP:PORT"},
+        {"spread: 0s", "routes: {a: {write: 65536}}", 5, "IP:PORT"},
+        {"spread: 0s", "routes: {a: {write: 1, read: '127.0.0.1:1'}}", 5, "used twice"},
+        {"spread: 0s", "routes: {'a b': {write: 1}}", 5, "not a valid name"},
         {"In.Box@1", "in*", 7, "invalid unit name"},
         {"In.Box@1", "in.socket", 7, "not a service"},
         {"In.Box@1", "in@", 7, "template"},

@@ -212,6 +212,7 @@ static json_t *serving_json(struct hf_host *host, const struct hf_status_input *
     }
     json_t *serving = hf_status_serving_json(input);
     hf_verdict_serving(input, json_object_get(health->cached, "warnings"), serving);
+    (void)json_object_set_new(serving, "routes", hf_status_routes_json(input));
     add_validity(host, serving);
     return serving;
 }
@@ -241,6 +242,7 @@ static void on_command(struct hf_host *host, uint64_t connection,
                   "role", hf_role_word(hf_control_role(host->control, connection))));
     add_all(host, &input, status);
     hf_verdict_status(&input, status);
+    (void)json_object_set_new(status, "routes", hf_status_routes_json(&input));
     (void)json_object_set_new(json_object_get(status, "health"), "checking",
                               json_boolean(hf_tolerance_pending(host)));
     hf_host_answer(host, connection, reply);

@@ -50,6 +50,36 @@ static void the_outage_includes_the_election(void **unused)
     assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 5700);
 }
 
+static void expect_primary_route(const char *node)
+{
+    json_auto_t *routes = hf_status_routes_json(&input);
+    const json_t *route = json_object_get(json_object_get(routes, "instances"), "orders");
+    assert_int_equal(hf_json_int(route, "port"), 5432);
+    assert_int_equal(json_object_size(json_object_get(routes, "nodes")), 3);
+    assert_true(json_is_null(json_object_get(route, "address")));
+    assert_string_equal(hf_json_text(route, "primary"), node);
+    assert_false(hf_json_contains(json_object_get(route, "replicas"), "db1"));
+    assert_true(node[0] || hf_json_contains(json_object_get(route, "replicas"), "db3"));
+}
+
+static void the_route_leads_only_to_a_writable_server(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    expect_primary_route("db1");
+    enter(DB1, HF_STOPPING);
+    expect_primary_route("db1");
+    lose(DB1);
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    expect_primary_route("");
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED, 0);
+    expect_primary_route("");
+    enter(DB2, HF_ONLINE);
+    expect_primary_route("db2");
+    input.view.condition = HF_CORE_NO_QUORUM;
+    assert_true(json_is_null(hf_status_routes_json(&input)));
+}
+
 static void offline_waits_for_every_member(void **unused)
 {
     struct hf_control_follow follow;
@@ -370,6 +400,7 @@ int main(void)
         TEST(a_drained_replica_is_not_stranded),
         TEST(adoption_reports_a_missing_node),
         TEST(the_outage_includes_the_election),
+        TEST(the_route_leads_only_to_a_writable_server),
         TEST(offline_waits_for_every_member),
         TEST(a_new_data_directory_needs_the_whole_instance_offline),
         TEST(an_unusable_directory_might_be_a_wrong_path),

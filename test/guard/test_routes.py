@@ -1,0 +1,190 @@
+#!/usr/bin/python3
+"""test_routes.py HOLDFAST-GUARD: routes through a real HAProxy under a real systemd, with mock nodes."""
+
+import json
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "databases"))
+
+import test_guard                                                                                   # noqa: E402
+from named_servers import HOSTS, PORT, Server, Session, enter_namespace, powered_off, reached       # noqa: E402
+from test_guard import GuardHost, is_possible, soon                                                 # noqa: E402
+
+WRITE, READ = PORT, PORT + 1
+HAPROXY = "holdfast-guard-haproxy"
+
+
+class Node(test_guard.Node):
+    def routes(self):
+        now = self.now
+        route = {"port": PORT, "address": None, "primary": now.get("primary", "db1")}
+        return {"cluster": now["name"], "decisions": now["decisions"], "down": now.get("down", []),
+                "nodes": now.get("hosts", HOSTS),
+                "instances": {"orders": {**route, "replicas": now.get("replicas", ["db2", "db3"])},
+                              "shared": {**route, "address": HOSTS["db3"]}}}
+
+    def status(self):
+        return {**super().status(), **({} if self.now.get("old") else {"routes": self.routes()})}
+
+
+class Routes(unittest.TestCase):
+    def setUp(self):
+        self.host = GuardHost(PROGRAM)
+        self.addCleanup(self.host.end)
+        self.addCleanup(lambda: print(self.host.read("log"), self.host.read("systemd.log")[-3000:]))
+        self.node = Node("good")
+        self.addCleanup(self.node.end)
+        for name in HOSTS:
+            self.addCleanup(Server(name).end)
+
+    def setup(self, *words, token="hf1.good"):
+        return self.host.guard("setup", *words, stdin=token + "\n")
+
+    def begin(self):
+        done = self.setup("orders", "--nodes", self.node.name, "--trust-nodes")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.host.said("route orders.write: 127.0.0.1:5432 -> db1")
+        return self.session("db1")
+
+    def session(self, node, port=WRITE):
+        session = Session(port)
+        self.addCleanup(session.close)
+        self.assertEqual(session.node(), node)
+        return session
+
+    def leads_to(self, *nodes, name="orders.write"):
+        soon(lambda: any((route["name"], route["open"]) == (name, list(nodes))
+                         for route in self.host.status()["routes"]), f"{name} leads to {nodes}")
+
+    def workers(self):
+        return set(self.host.run("pgrep", "-P", self.host.show(HAPROXY, "MainPID")).stdout.split())
+
+    def test_a_failover(self):
+        writer = self.begin()
+        self.assertEqual((self.host.guard("check").returncode, self.host.guard("status").returncode), (0, 0))
+        self.assertEqual({reached(READ) for _ in range(6)}, {"db2", "db3"})
+        with powered_off("db1"):
+            early = Session(WRITE)      # connects while HAProxy still tries the dead node
+            self.addCleanup(early.close)
+            self.node.set(primary=None, down=["db1"])
+            self.assertEqual(writer.node(), "")
+            self.leads_to()
+            waiting = Session(WRITE)
+            self.addCleanup(waiting.close)
+            self.node.set(primary="db2", replicas=["db3"])
+            self.assertEqual(waiting.node(), "db2")
+            self.assertIn(early.node(), ("db2", ""))
+        reader = self.session("db3", READ)
+        self.node.set(replicas=[], down=[])
+        self.leads_to("db2", name="orders.read")
+        self.assertEqual((reached(READ), reader.node()), ("db2", "db3"))
+        self.node.set(down=["db2", "db3"])      # in failsafe mode, the primary outlives its node's membership
+        soon(lambda: not reader.node(), "the session on a lost node ends")
+        self.assertEqual(waiting.node(), "db2")
+
+    def test_reloads_and_restarts(self):
+        writer, host = self.begin(), self.host
+        before = self.workers()
+        host.systemctl("reload", HAPROXY)
+        soon(lambda: self.workers() > before, "an old and a new process run")
+        host.systemctl("restart", "holdfast-guard")
+        host.said("route orders.write", 2)
+        self.assertEqual((writer.node(), reached(WRITE)), ("db1", "db1"))
+        self.node.set(primary="db2")
+        soon(lambda: not writer.node(), "the session in the old process ends")
+        soon(lambda: reached(WRITE) == "db2", "the new process follows")
+
+        host.systemctl("stop", "holdfast-guard")
+        host.systemctl("restart", HAPROXY)
+        writer = self.session("db2")
+        self.node.set(primary="db3")
+        host.systemctl("start", "holdfast-guard")
+        soon(lambda: not writer.node(), "the guard makes up for the failover that it missed")
+        self.assertEqual(reached(WRITE), "db3")
+
+        host.systemctl("stop", HAPROXY)
+        self.node.set(primary="db1")
+        self.leads_to("db1")
+        self.assertIn("HAProxy is not responding", host.guard("status").stdout)
+        host.systemctl("start", HAPROXY)
+        self.assertEqual(reached(WRITE), "db1")
+
+    def test_changed_nodes_and_ports(self):
+        self.node.set(hosts={"db1": HOSTS["db1"], "db2\n    bind :1": HOSTS["db2"], "db3": "127.0.0.13 backup"})
+        writer, host = self.begin(), self.host
+        self.assertNotRegex(host.run("cat", "/var/lib/holdfast-guard/haproxy.cfg").stdout, "db2|db3")
+        self.node.set(hosts=HOSTS)
+        host.put("guard.yaml", host.read("guard.yaml") + "  shared: {write: 6000}\n")
+        host.systemctl("restart", "holdfast-guard")
+        soon(lambda: reached(6000) == "db3", "HAProxy has the new port")
+        self.assertEqual(writer.node(), "db1")
+        self.node.set(primary="db3")
+        soon(lambda: reached(WRITE) == "db3" and not writer.node(), "the new node takes over")
+
+    def test_without_a_trusted_node_nothing_changes(self):
+        writer, host = self.begin(), self.host
+        self.node.set(quorate=False, primary="db2")
+        host.said("lacks quorum")
+        host.systemctl("restart", "holdfast-guard")
+        host.said("lacks quorum", 2)
+        self.node.set(quorate=True, decisions=5)
+        host.said("is older")
+        self.assertEqual((writer.node(), reached(WRITE)), ("db1", "db1"))
+        host.systemctl("restart", HAPROXY)
+        self.assertEqual(reached(WRITE), "db1")
+
+    def test_a_key_renewal(self):
+        writer, host = self.begin(), self.host
+        self.node.token = "hf1.new"
+        self.node.set()
+        host.said("rejected the API token")
+        self.node.set(primary="db2", decisions=5)
+        asked = self.node.asked.count("/routes")
+        soon(lambda: self.node.asked.count("/routes") > asked + 2, "the guard has seen the old state")
+        self.assertEqual(writer.node(), "db1")
+        self.node.set(primary="db3", decisions=200)
+        soon(lambda: reached(WRITE) == "db3" and not writer.node(), "the route follows without a token")
+        self.assertEqual(host.guard("status").returncode, 1)
+        writer = self.session("db3")
+        self.assertEqual(self.setup(token="hf1.new").returncode, 0)
+        soon(lambda: host.guard("status").returncode == 0, "the new token works")
+        self.assertEqual(writer.node(), "db3")
+
+    def test_what_setup_refuses(self):
+        host, nodes = self.host, ("--nodes", self.node.name)
+        host.put("other.pem", Path(test_guard.KEYS, "bad.pem").read_text())
+        before = sorted(host.files.iterdir())
+        self.assertEqual(self.setup("orders", *nodes).returncode, 2)
+        self.assertEqual(self.setup("orders", "--nodes", 'a"]\nx: ["', "--trust-nodes").returncode, 2)
+        self.assertEqual(self.setup("orders", *nodes, "--certificates", "/mnt/other.pem").returncode, 9)
+        self.assertEqual(self.node.asked, [], "the token went to no unverified node")
+        self.assertIn("rejected", self.setup("orders", *nodes, "--trust-nodes", token="hf1.bad").stderr)
+        self.assertIn("no route to odrers", self.setup("odrers", *nodes, "--trust-nodes").stderr)
+        self.node.set(old=True)
+        self.assertIn("upgrade", self.setup("orders", *nodes, "--trust-nodes").stderr)
+        self.assertEqual(sorted(host.files.iterdir()), before)
+
+        self.node.set(old=False)
+        host.put("own.pem", Path(test_guard.KEYS, "good.pem").read_text())
+        self.assertEqual(self.setup("shared", *nodes, "--certificates", "/mnt/own.pem", "--port", "7000").returncode, 0)
+        self.assertEqual((reached(7000), reached(7001)), ("db3", ""))
+        self.assertEqual(self.setup("orders", *nodes, "--trust-nodes").returncode, 1)
+        host.put("guard.yaml", host.read("guard.yaml") + "    read: 7001\n")
+        findings = json.loads(host.guard("check", "--json").stdout)["findings"]
+        self.assertRegex(findings[0]["text"], "guard.yaml:6: a read port needs")
+
+
+if __name__ == "__main__":
+    enter_namespace()
+    PROGRAM = sys.argv.pop(1)
+    if not is_possible():
+        print("skipped: needs root, systemd and cgroup v2")
+        sys.exit(77)
+    with tempfile.TemporaryDirectory() as test_guard.KEYS:
+        test_guard.certificate("good")
+        test_guard.certificate("bad")
+        unittest.main(verbosity=2, buffer=True)
