@@ -2,6 +2,7 @@
 #include "config/poolers.h"
 
 #include <arpa/inet.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -61,6 +62,12 @@ const struct hf_key hf_pooler_keys[] = {
      POOLER(sslkey),
      .unset = "none",
      .doc = "private key file for the client certificate"},
+    {.name = "routes",
+     .kind = HF_KIND_SETTINGS,
+     POOLER(routes),
+     .example = "{msgbox: \"127.0.0.1:5432\"}",
+     .doc = "for each instance that PgBouncer reaches through a proxy, the `host` and `port` of "
+            "its entries in `[databases]`"},
     {0},
 };
 
@@ -106,6 +113,39 @@ static void check_stays(struct hf_reader *r, const struct hf_yaml *at, const cha
     }
 }
 
+static bool is_host_and_port(const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    if (!colon || colon == text || strpbrk(text, " ,\t") ||
+        colon[1 + strspn(colon + 1, "0123456789")])
+        return false;
+    unsigned long port = strtoul(colon + 1, NULL, 10);
+    return port > 0 && port <= UINT16_MAX;
+}
+
+static void check_routes(struct hf_reader *r, const struct hf_yaml *routes)
+{
+    for (const struct hf_yaml *one = routes ? routes->first : NULL; one; one = one->next) {
+        uint16_t i = hf_spec_find_instance(r->spec, one->key->text);
+        if (i == HF_INSTANCE_NONE || !hf_engine(r->spec->instances[i].engine.type)->pooled)
+            hf_fault(r, one->key,
+                     "poolers: routes: %.64s is not an instance that PgBouncer can serve.\n"
+                     "  Correct the name, or remove the route.",
+                     one->key->text);
+        else if (!is_host_and_port(one->text))
+            hf_fault(r, one,
+                     "poolers: routes: \"%.64s\" is not HOST:PORT.\n"
+                     "  Use the values from pgbouncer.ini, for example \"127.0.0.1:5432\".",
+                     one->text);
+        for (const struct hf_yaml *before = routes->first; before != one; before = before->next)
+            if (strcmp(before->text, one->text) == 0)
+                hf_fault(r, one,
+                         "poolers: routes: %.64s is listed twice.\n"
+                         "  Give each instance its own port.",
+                         one->text);
+    }
+}
+
 void hf_check_poolers(struct hf_reader *r)
 {
     const struct hf_cluster_spec *cluster = &r->spec->cluster;
@@ -116,6 +156,8 @@ void hf_check_poolers(struct hf_reader *r)
         const struct hf_pooler_spec *pooler = &cluster->poolers[p];
         const struct hf_yaml *at = hf_check_at(item, "host");
         check_stays(r, at, pooler->host);
+        if (pooler->routes[0])
+            check_routes(r, hf_yaml_get(item, "routes"));
         for (unsigned q = 0; q < p; q++)
             if (is_same_host(pooler->host, cluster->poolers[q].host) &&
                 port_of(pooler) == port_of(&cluster->poolers[q]))

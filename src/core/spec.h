@@ -244,6 +244,7 @@ struct hf_pooler_spec {
     char passfile[HF_PATH_MAX]; /* on each node; the password stays there. "" = there is none */
     uint8_t sslmode;            /* enum hf_sslmode */
     char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = libpq's */
+    char routes[512]; /* "instance = host:port" lines: the proxies that it uses; format 4 */
 };
 
 #define HF_FENCE_MARGIN_MS 2000u /* a takeover waits this long beyond the watchdog's timeout */

@@ -14,7 +14,7 @@ HF_TABLE_STATIC(agent_table, A, agent_rows);
 static const struct hf_field pooler_rows[] = {
     HF_TEXT(O, 1, host),     HF_U16(O, 2, port),    HF_TEXT(O, 3, user),
     HF_TEXT(O, 4, passfile), HF_U8(O, 5, sslmode),  HF_TEXT(O, 6, sslrootcert),
-    HF_TEXT(O, 7, sslcert),  HF_TEXT(O, 8, sslkey),
+    HF_TEXT(O, 7, sslcert),  HF_TEXT(O, 8, sslkey), HF_TEXT_SINCE(HF_FORMAT_FOURTH, O, 9, routes),
 };
 HF_TABLE_STATIC(pooler_table, O, pooler_rows);
 #undef O

@@ -7,9 +7,12 @@
 #include "core/spec.h"
 
 /* Whether a pooler could lead to it. */
-bool hf_pooler_may_lead(const struct hf_instance_spec *instance);
-/* Whether poolers are not paused for the instance only because it has no virtual IP address. */
-bool hf_pooler_lacks_address(const struct hf_instance_spec *instance);
+bool hf_pooler_may_lead(const struct hf_cluster_spec *cluster,
+                        const struct hf_instance_spec *instance);
+/* Whether poolers are not paused for the instance only because it has neither a virtual IP address
+ * nor a route. */
+bool hf_pooler_lacks_address(const struct hf_cluster_spec *cluster,
+                             const struct hf_instance_spec *instance);
 
 /* By what a pooler may know it. */
 json_t *hf_pooler_instance(const struct hf_instance_spec *instance);

@@ -121,13 +121,33 @@ static void judge_missing_addresses(struct hf_job *job)
         bool used = json_array_size(json_object_get(job->task, "instances")) == 0;
         for (int row = 0; !used && row < PQntuples(job->databases); row++)
             used = hf_view_points_to(job, row, instance);
-        hf_job_found(job, "no-address", used ? HF_NOTE : HF_WARNING,
-                     "Set `address` for the instance and point the pooler to it. Otherwise, "
-                     "connect the pooler through a load balancer, and list it in `poolers` only if "
-                     "another instance needs it.",
-                     " is not paused or redirected when %s moves, because the instance has no "
-                     "virtual IP address",
-                     hf_json_text(instance, "name"));
+        hf_job_found(
+            job, "no-address", used ? HF_NOTE : HF_WARNING,
+            "Connect the pooler through holdfast-guard and set `routes` in its entry under "
+            "`poolers`, or set `address` for the instance and point the pooler to it.",
+            " is not paused or redirected when %s moves, because the instance has no "
+            "virtual IP address and no route",
+            hf_json_text(instance, "name"));
+    }
+}
+
+/* A mistyped route would otherwise pause nothing, without a sign. */
+static void judge_routes(struct hf_job *job)
+{
+    const json_t *instances = json_object_get(job->task, "instances");
+    for (size_t i = 0; i < json_array_size(instances); i++) {
+        const json_t *instance = json_array_get(instances, i);
+        const char *name = hf_json_text(instance, "name");
+        const json_t *route = json_object_get(json_object_get(job->pooler, "routes"), name);
+        bool used = !route;
+        for (int row = 0; !used && row < PQntuples(job->databases); row++)
+            used = hf_view_points_to(job, row, instance);
+        if (!used && hf_json_count(job->answer, "leads"))
+            hf_job_found(job, "idle", HF_WARNING,
+                         "Correct `routes` in cluster.yaml. Entries that use `*` are detected only "
+                         "after their first use.",
+                         " has no database entry with host %s and port %lld, its route to %s",
+                         hf_json_text(route, "host"), (long long)hf_json_int(route, "port"), name);
     }
 }
 
@@ -154,6 +174,7 @@ bool hf_job_watch(struct hf_job *job)
                          name);
     }
     judge_missing_addresses(job);
+    judge_routes(job);
     bool reached = pools != NULL;
     PQclear(pools);
     return reached;

@@ -4,15 +4,15 @@
  * The task:
  *   do         "look": can they be paused for the instance now? "pause"; "release": let clients
  *              through, at once; "watch": is anything wrong, for any instance?
- *   poolers    [{label, login: {host, port, user, passfile, ssl...}, by_hand, held}]
+ *   poolers    [{label, login: {host, port, user, passfile, ssl...}, routes, by_hand, held}]
+ *              routes: {instance: {host, port}} of the proxies through which it connects
  *              by_hand: databases that somebody else has paused; held: the others are ours
  *   instances  [{name, address, more_addresses, network_name, port, held}]; one, but for "watch"
- *   no_address watch: instances without a virtual IP address; more_addresses has their nodes
- *   within_ms  for all of it; wait_ms: for transactions to end
- *   long       look: {server's process: seconds} of transactions that are open for long
- *   anew       release: the server is a new one
- *   give_back  watch: server_login_retry is no longer needed short
- *   file, note pause: the note is written there first, for good
+ *   no_address watch: instances with neither virtual IP address nor route; more_addresses: their
+ * nodes within_ms  for all of it; wait_ms: for transactions to end long       look: {server's
+ * process: seconds} of transactions that are open for long anew       release: the server is a new
+ * one give_back  watch: server_login_retry is no longer needed short file, note pause: the note is
+ * written there first, for good
  *
  * The answer, for each pooler in its order:
  *   label

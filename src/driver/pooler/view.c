@@ -1,6 +1,7 @@
 /*
  * view.c - which of a pooler's databases lead to an instance: by its port, and by its address, its
- * network name, or any name that the pooler itself has resolved to that address.
+ * network name, or any name that the pooler itself has resolved to that address; or by the
+ * host and port of a proxy, as the pooler's `routes` give them.
  */
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -72,7 +73,12 @@ static bool is_host_of(const struct hf_job *job, const char *host, const json_t 
 bool hf_view_points_to(const struct hf_job *job, int row, const json_t *instance)
 {
     const char *hosts = hf_cell(job->databases, row, "host");
+    const json_t *route =
+        json_object_get(json_object_get(job->pooler, "routes"), hf_json_text(instance, "name"));
     char host[HOST_MAX];
+    if (route && hf_json_int(route, "port") == hf_cell_number(job->databases, row, "port") &&
+        resolves_to(job, hosts, hf_json_text(route, "host")))
+        return true;
     if (hf_json_count(instance, "port") != (uint64_t)hf_cell_number(job->databases, row, "port"))
         return false;
     while (next_of(&hosts, host))

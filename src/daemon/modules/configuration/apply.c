@@ -174,13 +174,13 @@ json_t *hf_apply_json(json_t *changes, const struct hf_spec *spec)
         add_warning(warnings, hf_warning_name(HF_WARNING_PATIENCE_LONG),
                     hf_control_text(doubt.data), HF_CONFIG_PATIENCE_ADVICE);
     for (unsigned i = 0; spec->cluster.pooler_count && i < HF_INSTANCES_MAX; i++)
-        if (hf_pooler_lacks_address(&spec->instances[i]))
+        if (hf_pooler_lacks_address(&spec->cluster, &spec->instances[i]))
             add_warning(warnings, hf_warning_name(HF_WARNING_POOLER),
                         json_sprintf("poolers are not paused when %s moves, because the instance "
-                                     "has no virtual IP address",
+                                     "has no virtual IP address and no pooler has a route to it",
                                      spec->instances[i].name),
-                        "If its clients use PgBouncer, set `address` for the instance and point "
-                        "PgBouncer to it.");
+                        "If its clients use PgBouncer, connect PgBouncer through holdfast-guard "
+                        "and set `routes` in its entry under `poolers`.");
     if (json_array_size(warnings))
         (void)json_object_set(data, "warnings", warnings);
     return data;

@@ -94,7 +94,7 @@ static json_t *nodes_to_check(const struct hf_poolers *poolers,
     json_t *nodes = json_object();
     bool any_pooled = false;
     for (uint16_t i = 0; i < state->instance_end; i++)
-        any_pooled |= hf_pooler_may_lead(&state->spec.instances[i]);
+        any_pooled |= hf_pooler_may_lead(&state->spec.cluster, &state->spec.instances[i]);
     if (!any_pooled || request->anyway ||
         request->verb ==
             (hf_patch_is_open(&state->patch) ? HF_CONTROL_PATCH_START : HF_CONTROL_PATCH_RESUME))

@@ -25,13 +25,16 @@
 
 uint16_t hf_poolers_address_owner(const struct hf_state *state, uint16_t instance)
 {
-    if (instance >= HF_INSTANCES_MAX || !hf_family_address(state, instance)[0] ||
-        hf_is_replica_member(state, instance))
+    if (instance >= HF_INSTANCES_MAX || hf_is_replica_member(state, instance))
         return HF_INSTANCE_NONE;
     bool leads = hf_copy_leader(state, instance) == instance;
     uint16_t address_owner = leads ? hf_copy_root(state, instance) : instance;
-    return hf_pooler_may_lead(&state->spec.instances[address_owner]) ? address_owner
-                                                                     : HF_INSTANCE_NONE;
+    const struct hf_instance_spec *spec = &state->spec.instances[address_owner];
+    /* A former primary has handed its address and its routes to the current one. */
+    bool replaced = !leads && hf_copy_root(state, instance) == instance;
+    if (replaced && !hf_family_address(state, instance)[0])
+        return HF_INSTANCE_NONE;
+    return hf_pooler_may_lead(&state->spec.cluster, spec) ? address_owner : HF_INSTANCE_NONE;
 }
 
 /* The instance that serves the address of the named one. */
@@ -358,9 +361,10 @@ static void track_servers(struct hf_poolers *poolers)
     for (uint16_t i = 0; i < state->instance_end; i++) {
         struct hf_local_view here;
         hf_core_local_view(poolers->host->core, i, &here);
-        uint16_t address_owner = here.phase == HF_ONLINE && here.address_up
-                                     ? hf_poolers_address_owner(state, i)
-                                     : HF_INSTANCE_NONE;
+        uint16_t address_owner =
+            here.phase == HF_ONLINE && (here.address_up || !hf_family_address(state, i)[0])
+                ? hf_poolers_address_owner(state, i)
+                : HF_INSTANCE_NONE;
         uint16_t served = (uint16_t)(address_owner + 1);
         if (served != poolers->served[i] && is_being_promoted(&state->instances[i], &here))
             served = 0;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "config/config.h"
+#include "core/format.h"
 #include "daemon/modules/poolers/record.h"
 #include "daemon/poolers/task.h"
 #include "driver/pooler/inside.h"
@@ -41,6 +42,9 @@ static void slips_are_told(void **unused)
         {"[{host: 10.0.0.9, user: u}]", "moves with instance shop"},
         {"[{host: Shop.example.org, user: u}]", "moves with instance shop"},
         {"[{host: app1, user: u}, {host: APP1, port: 6432, user: v}]", "listed twice"},
+        {"[{host: app1, user: u, routes: {shpo: 'a:1'}}]", "shpo is not an instance"},
+        {"[{host: app1, user: u, routes: {shop: 5432}}]", "not HOST:PORT"},
+        {"[{host: app1, user: u, routes: {shop: 'a:65536'}}]", "not HOST:PORT"},
     };
     (void)unused;
     for (size_t k = 0; k < sizeof(slips) / sizeof(slips[0]); k++) {
@@ -166,6 +170,26 @@ static void a_database_leads_by_address_or_name_and_port(void **unused)
     PQclear(job.names);
 }
 
+static void a_route_stands_in_for_the_address(void **unused)
+{
+    static const char *const databases[][2] = {
+        {"host", "port"}, {"::1", "6000"}, {"::1", "5432"}, {"127.0.0.1", "6000"}};
+    (void)unused;
+    assert_int_equal(parse("[{host: app1, user: u}]", &other), 0);
+    assert_int_equal(parse("[{host: app1, user: u, routes: {shop: '[::1]:6000'}}]", &one), 0);
+    assert_true(hf_spec_format(&other) < HF_FORMAT_FOURTH);
+    assert_int_equal(hf_spec_format(&one), HF_FORMAT_FOURTH);
+    one.instances[0].address[0] = '\0';
+    assert_false(hf_pooler_may_lead(&other.cluster, &one.instances[0]));
+    json_t *task JSON_CLEANUP = hf_pooler_watch_task(&one, 1);
+    struct hf_job job = {.task = task,
+                         .pooler = json_array_get(json_object_get(task, "poolers"), 0),
+                         .databases = rows_of(databases, 4)};
+    for (int row = 0; row < 3; row++)
+        assert_int_equal(hf_view_leads(&job, row) != NULL, row == 0);
+    PQclear(job.databases);
+}
+
 static void a_poolers_words_stay_text(void **unused)
 {
     json_t *escape JSON_CLEANUP = hf_pooler_plain("\x1b[2J\xc3\xbc\xc2\x9b");
@@ -183,6 +207,7 @@ int main(void)
         cmocka_unit_test(what_is_held_is_owed_until_it_is_reached),
         cmocka_unit_test(the_short_delay_says_what_it_was),
         cmocka_unit_test(a_database_leads_by_address_or_name_and_port),
+        cmocka_unit_test(a_route_stands_in_for_the_address),
         cmocka_unit_test(a_poolers_words_stay_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
