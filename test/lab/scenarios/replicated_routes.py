@@ -1,0 +1,66 @@
+"""A replicated instance without a virtual IP address, behind the HAProxy that holdfast-guard steers."""
+
+from support import database, web
+from support.client import RowClient, wall_ms
+from support.pooler import Load, PooledClient, Pooler, put_password, stated
+from support.replicated import DEADLINE_S, Replicated
+from support.routed import LOCAL, routed
+from support.world import expect, wait_until
+
+CLUSTER = "replicated"
+
+
+def _server(world, port):
+    return world.lab.client_run([f"{database.BIN}/psql", "-XAt", "-h", LOCAL, "-p", str(port), "-U", "postgres", "-c",
+                                 "SELECT host(inet_server_addr())"], capture_output=True, text=True).stdout.strip()
+
+
+def _planned(world, orders, pooler):
+    with Load(pooler, "orders", clients=4, rate=10) as load:
+        for command, primary in (("move orders db2", "db2"), ("restart orders", None), ("move orders", None)):
+            world.cluster.run("db3", *command.split())
+            now = orders.wait_healthy()
+            expect(primary in (None, now), f"{command} makes {primary} the primary, not {now}")
+            load.wait_work()
+            expect(_server(world, 5432) == web.address(now), f"the write port leads to {now}")
+    expect(not load.errors, f"no transaction failed: {load.errors}")
+    expect(pooler.ask("orders", "SELECT count(*) FROM pooled")[0]["count"] == str(load.acknowledged),
+           "each row is there once")
+
+
+def _power_cut(world, orders, pooler):
+    primary = orders.wait_healthy()
+    clients = {"direct": RowClient(world.lab, LOCAL, world.folder, 20),
+               "pooled": PooledClient(pooler, "orders", world.folder, 20, 300)}
+    try:
+        for client in clients.values():
+            client.wait_rows(20)
+        since = wall_ms()
+        world.lab.power_off(primary)
+        orders.wait_healthy(1, but=primary)
+        for name, client in clients.items():
+            print(f"  the {name} client waited {client.wait_outage(since, DEADLINE_S)['ms']} ms", flush=True)
+            client.wait_rows(20)
+    finally:
+        results = [client.finish() for client in clients.values()]
+    expect(all(one["lost"] == 0 and one["doubled"] == 0 for one in results), f"no row is lost or doubled: {results}")
+    world.lab.power_on(primary)
+    orders.wait_healthy()
+
+
+def test_replicated_behind_the_guard(world):
+    orders = Replicated(world, address=None).begin()
+    put_password(world.lab)
+    with routed(world.lab) as host, Pooler(world.lab, 6432, {"orders": f"host={LOCAL} dbname=postgres"}) as pooler:
+        world.cluster.apply(orders.yaml() + stated([pooler], f", routes: {{orders: '{LOCAL}:5432'}}"))
+        wait_until(lambda: _server(world, 5433) in (web.address("db2"), web.address("db3")), DEADLINE_S,
+                   "the read port leads to a replica")
+        wait_until(lambda: not world.cluster.status("db3")["warnings"], DEADLINE_S, "status has no warning")
+        _planned(world, orders, pooler)
+        _power_cut(world, orders, pooler)
+
+        world.cluster.run("db3", "key", "renew")
+        host.said("rejected the API token", len(world.lab.nodes))
+        world.cluster.run("db3", "move", "orders")
+        primary = web.address(orders.wait_healthy())
+        wait_until(lambda: _server(world, 5432) == primary, DEADLINE_S, "the route follows after a key renewal")
