@@ -27,6 +27,7 @@
 # make bench-lvm      failover on LVM, compared with a whole LUN
 # make bench-marks    create 1,000 restore points under load and restore 100
 # make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
+# make bench-drivers  power cuts with real drivers over each route; ARGS="--cuts 5"
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
 # make bench-election time the phases of a replicated failover
 # make bench-rest     compare idle resource use with Pacemaker
@@ -47,7 +48,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak soak-array sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers
 .NOTPARALLEL:
 
 all: build
@@ -135,6 +136,11 @@ bench-lvm bench-multipath bench-copies bench-web: lab
 bench-compare: stage
 	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
 	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
+
+bench-drivers: stage
+	@tools/install-packages drivers
+	@tools/install-javascript
+	@$(IN_LAB) bench/drivers $(ARGS)
 
 bench-busy bench-rest: stage
 	@tools/install-packages pacemaker
