@@ -8,11 +8,12 @@
  *              routes: {instance: {host, port}} of the proxies through which it connects
  *              by_hand: databases that somebody else has paused; held: the others are ours
  *   instances  [{name, address, more_addresses, network_name, port, held}]; one, but for "watch"
- *   no_address watch: instances with neither virtual IP address nor route; more_addresses: their
- * nodes within_ms  for all of it; wait_ms: for transactions to end long       look: {server's
- * process: seconds} of transactions that are open for long anew       release: the server is a new
- * one give_back  watch: server_login_retry is no longer needed short file, note pause: the note is
- * written there first, for good
+ *   no_address watch: instances with no virtual IP or route; more_addresses has their nodes
+ *   within_ms  for all of it; wait_ms: for transactions to end
+ *   long       look: {server's process: seconds} of transactions that are open for long
+ *   anew       release: the server is a new one
+ *   give_back  watch: server_login_retry is no longer needed short
+ *   file, note pause: the note is written there first, for good
  *
  * The answer, for each pooler in its order:
  *   label
