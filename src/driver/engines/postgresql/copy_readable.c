@@ -1,5 +1,5 @@
 /*
- * copy_readable.c - finds files whose permissions would make a rewind or a full copy fail.
+ * copy_readable.c - finds files whose permissions or names would make a rewind or a full copy fail.
  *
  * pg_rewind and pg_basebackup stop at a file that the primary cannot read, after the replica's data
  * is gone. Each server's node therefore publishes such a file as the setting holdfast.unreadable,
@@ -24,6 +24,12 @@
 #define UNREADABLE_TEXT                                                                            \
     "replicas cannot be rewound or rebuilt: user %s cannot read %s in the primary's data "         \
     "directory; move it elsewhere or change its owner"
+
+#define TAR_NAME_MAX 99U
+#define LONG_MARK "//" /* before a name that only a full copy rejects */
+#define LONG_TEXT                                                                                  \
+    "replicas cannot be rebuilt: the name %s... in the primary's data directory is too long for "  \
+    "pg_basebackup; rename or move it"
 
 struct walk {
     const struct hf_driver_engine *engine;
@@ -82,7 +88,7 @@ void hf_postgresql_walk(const struct hf_driver_engine *engine, hf_entry_fn each,
 
 struct search {
     const char *user;
-    char name[96];
+    char name[96], long_name[64];
 };
 
 static bool permits(struct search *search, const char *path, const char *name, int rights)
@@ -92,8 +98,11 @@ static bool permits(struct search *search, const char *path, const char *name, i
     return !search->name[0];
 }
 
-static bool check_reading(void *search, const char *path, const char *name, mode_t mode)
+static bool check_reading(void *argument, const char *path, const char *name, mode_t mode)
 {
+    struct search *search = argument;
+    if (strlen(name) > TAR_NAME_MAX && (S_ISREG(mode) || S_ISDIR(mode)))
+        hf_cut(search->long_name, sizeof(search->long_name), LONG_MARK "%.60s", name);
     return (S_ISREG(mode) || S_ISDIR(mode)) && permits(search, path, name, R_OK);
 }
 
@@ -113,6 +122,19 @@ static bool check_erasing(void *argument, const char *path, const char *name, mo
            permits(search, path, name, W_OK | X_OK);
 }
 
+static bool is_long(const char *published)
+{
+    return starts_with(published, LONG_MARK);
+}
+
+static void explain(const char *user, const char *published, char *ret, size_t size)
+{
+    if (is_long(published))
+        hf_cut(ret, size, LONG_TEXT, published + strlen(LONG_MARK));
+    else
+        hf_cut(ret, size, UNREADABLE_TEXT, user, published);
+}
+
 void hf_postgresql_check_readable(const struct hf_driver_request *request,
                                   char ret[HF_DRIVER_TEXT_MAX])
 {
@@ -120,6 +142,8 @@ void hf_postgresql_check_readable(const struct hf_driver_request *request,
     struct hf_error error;
     hf_copy_remove_lost_found(request);
     hf_postgresql_walk(&request->engine, check_reading, &search);
+    if (!search.name[0])
+        hf_cut(search.name, sizeof(search.name), "%s", search.long_name);
     for (char *c = search.name; *c; c++) {
         if (!isalnum((unsigned char)*c) && !strchr(" ./_-+~#,:", *c))
             *c = '?';
@@ -128,16 +152,15 @@ void hf_postgresql_check_readable(const struct hf_driver_request *request,
         (void)hf_postgresql_signal(request, SIGHUP);
     ret[0] = '\0';
     if (search.name[0])
-        hf_cut(ret, HF_DRIVER_TEXT_MAX, UNREADABLE_TEXT, search.user, search.name);
+        explain(search.user, search.name, ret, HF_DRIVER_TEXT_MAX);
 }
 
-bool hf_source_is_readable(struct hf_source *source)
+bool hf_source_is_readable(struct hf_source *source, bool for_rewind)
 {
     struct hf_connection *primary = &source->connection;
     if (hf_postgresql_own_ask(primary, "SHOW holdfast.unreadable", hf_monotonic_ms() + ASK_MS) &&
-        primary->value[0]) {
-        hf_cut(source->text, sizeof(source->text), UNREADABLE_TEXT, source->request->engine.user,
-               primary->value);
+        primary->value[0] && !(for_rewind && is_long(primary->value))) {
+        explain(source->request->engine.user, primary->value, source->text, sizeof(source->text));
         return false;
     }
     if (!primary->pg)

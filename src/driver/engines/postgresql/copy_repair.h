@@ -14,7 +14,7 @@ void hf_postgresql_walk(const struct hf_driver_engine *engine, hf_entry_fn each,
 void hf_postgresql_check_readable(const struct hf_driver_request *request,
                                   char ret[HF_DRIVER_TEXT_MAX]);
 /* Whether the source has published none. Its connection must be open. False: see source->text. */
-bool hf_source_is_readable(struct hf_source *source);
+bool hf_source_is_readable(struct hf_source *source, bool for_rewind);
 bool hf_postgresql_can_erase(const struct hf_driver_request *request, struct hf_error *error);
 
 /* copy_settings.c. Returns the same as hf_postgresql_copies_write. name must need no quoting. */

@@ -100,7 +100,7 @@ static bool is_source_readable(const struct rewind *r, struct hf_source *source)
 {
     struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
     while (source->connection.pg) {
-        if (hf_source_is_readable(source))
+        if (hf_source_is_readable(source, true))
             return true;
         hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "%s", source->text);
         if (r->send(r->user, &reply) < 0)

@@ -53,7 +53,7 @@ static bool wait_for(struct start *start, const char *address, const char *what,
     while (start->send(start->user, &reply) >= 0) {
         hf_source_init(&start->source, start->request, address);
         if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
-            (slot != NEW_SLOT || hf_source_is_readable(&start->source)) &&
+            (slot != NEW_SLOT || hf_source_is_readable(&start->source, false)) &&
             (slot == NO_SLOT || hf_source_slot(&start->source, slot == NEW_SLOT)))
             return true;
         hf_source_close(&start->source);

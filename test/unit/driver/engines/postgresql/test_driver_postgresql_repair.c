@@ -225,6 +225,20 @@ static void unreadable_file_erases_nothing(void **unused)
     assert_false(was_copied(A));
 }
 
+static void long_file_name_prevents_only_a_full_copy(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    SHELL("install -o postgres /dev/null %s/long%0100d", data(B), 0);
+    watch(B);
+    expect_said(B, HF_SAID_IN_FORCE);
+    expect_blocked(A, HF_DATA_DISCARD, "too long");
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    assert_false(was_copied(A));
+}
+
 static void rewind_preserves_logs_and_read_only_files(void **unused)
 {
     (void)unused;
@@ -419,6 +433,7 @@ static int tests(void)
         TEST(full_pool_prevents_neither_failover_nor_rewind),
         TEST(failed_start_fetches_the_primarys_files),
         TEST(unreadable_file_erases_nothing),
+        TEST(long_file_name_prevents_only_a_full_copy),
         TEST(rewind_preserves_logs_and_read_only_files),
         TEST(lack_of_space_erases_nothing),
         TEST(full_disk_is_freed_of_old_wal),
