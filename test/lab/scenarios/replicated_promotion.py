@@ -72,7 +72,7 @@ def test_replicated_failover_after_maintenance(world):
 
 def test_replicated_promotion_after_manual_start(world):
     """A manually started primary commits alone. Its data survives the promotion of a replica, and is promoted back."""
-    orders = Replicated(world).begin()
+    orders = Replicated(world, more="quarantine: {failures: 0}\n").begin()     # earlier scenarios have failed db1 too
     command(world, "maintenance", "on")
     pg_ctl(world, "db1", DATA, "stop")
     wait_stopped(world, "orders@db1")
