@@ -3,6 +3,7 @@
 #include "daemon/status/remedy.h"
 
 #include <stdarg.h>
+#include <string.h>
 
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
@@ -48,6 +49,13 @@ bool hf_remedy_can_run(const struct hf_state *state, uint16_t member)
     return now->wanted && !hf_gave_up(now) && !is_down(state, member);
 }
 
+static bool is_full(const struct hf_status_input *input, uint16_t member)
+{
+    json_auto_t *rooms = hf_status_instance_room_json(input, member);
+    return hf_is_member(input->state, member) && json_array_size(rooms) &&
+           hf_json_uint(json_array_get(rooms, 0), "free_bytes") < HF_REMEDY_FULL_BYTES;
+}
+
 const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t member)
 {
     const struct hf_state *state = input->state;
@@ -56,7 +64,9 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
         input, hf_is_member(state, member) ? node_of(state, member) : one->owner);
     const json_t *cause = json_object_get(json_object_get(report, "unpromotable"),
                                           state->spec.instances[member].name);
-    return one->phase == HF_ONLINE ? NULL : json_string_value(cause);
+    if (one->phase == HF_ONLINE)
+        return is_full(input, member) ? HF_REMEDY_FULL : NULL;
+    return json_string_value(cause);
 }
 
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
@@ -202,6 +212,17 @@ static const char *choose(const struct hf_status_input *input, uint16_t instance
                : "To promote without data loss";
 }
 
+static bool any_is_full(const struct hf_status_input *input, uint16_t instance)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 1, count = hf_copy_members(input->state, instance, members); k < count; k++) {
+        const char *obstacle = hf_remedy_obstacle(input, members[k]);
+        if (obstacle && strcmp(obstacle, HF_REMEDY_FULL) == 0)
+            return true;
+    }
+    return false;
+}
+
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
                       struct hf_strbuf *hint)
 {
@@ -211,6 +232,9 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     hf_strbuf_add(hint, hint->length ? " " : "");
     if (purpose)
         hf_strbuf_addf(hint, "%s, run: %s", purpose, command.data);
+    else if (any_is_full(input, instance))
+        hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
+                            "or delete files that do not belong to the database.");
     else
         hf_strbuf_add(hint, "No running node has a complete copy of the database. Bring back a "
                             "node that has one, or restore a backup.");

@@ -5,6 +5,10 @@
 #include "base/strbuf.h"
 #include "daemon/status/status.h"
 
+/* The obstacle of a member whose promotion would fail, after retaining the other members. */
+#define HF_REMEDY_FULL "its disk is full"
+#define HF_REMEDY_FULL_BYTES (UINT64_C(1) << 20)
+
 /* Whether enough nodes are up to record a decision. Otherwise a command needs --force. */
 bool hf_remedy_has_majority(const struct hf_state *state);
 

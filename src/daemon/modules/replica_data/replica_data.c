@@ -7,7 +7,9 @@
  */
 #include <stdio.h>
 
+#include "base/theirs.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/status/remedy.h"
 #include "daemon/words/group.h"
 #include "driver/engines/kind.h"
 
@@ -50,6 +52,11 @@ static int print_causes(void *user)
         const struct hf_engine_driver *engine = hf_engine_driver_find(request.engine.type);
         const char *cause =
             engine && engine->promotion_obstacle ? engine->promotion_obstacle(&request) : NULL;
+        struct hf_file_room room;
+        if (!cause && hf_is_member(state, i) &&
+            hf_theirs_room(request.engine.user, request.engine.data, &room) == 0 &&
+            room.free < HF_REMEDY_FULL_BYTES)
+            cause = HF_REMEDY_FULL;
         if (cause)
             (void)json_object_set_new(causes, state->spec.instances[i].name, json_string(cause));
     }

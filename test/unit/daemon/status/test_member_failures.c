@@ -1,5 +1,6 @@
 /* What status and alerts report when the primary of a replicated instance fails. */
 #include "daemon/modules/alerts/letter.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "test_members_world.h"
@@ -40,6 +41,25 @@ static void an_incomplete_member_is_not_promoted(void **unused)
     assert_non_null(strstr(advice("no-promotion", "command"), "orders@db3"));
     assert_string_equal(str(PROMOTE(slot(DB2), .lose = UNKNOWN_LOSS), "code"), "copy-not-made");
     notes[DB2] = NULL;
+}
+
+static void a_member_with_a_full_disk_is_not_promoted(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    lose(DB1);
+    lose(DB3);
+    state->nodes[DB3].up = true;
+    json_auto_t *running =
+        json_pack("{s:{s:[{s:i, s:i}]}}", "rooms", "orders@db2", "bytes", 1 << 30, "free", 0);
+    json_auto_t *stopped = json_pack("{s:{s:s}}", "unpromotable", "orders@db3", HF_REMEDY_FULL);
+    notes[DB2] = running;
+    notes[DB3] = stopped;
+    input.notes = notes;
+    assert_non_null(strstr(str(PROMOTE(slot(DB2), .dry_run = false), "hint"), "Enlarge"));
+    notes[DB2] = NULL;
+    assert_null(PROMOTE(slot(DB2), .dry_run = false));
+    notes[DB3] = NULL;
 }
 
 static void a_drain_avoids_paused_replay(void **unused)
@@ -259,6 +279,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_incomplete_member_is_not_promoted),
+        TEST(a_member_with_a_full_disk_is_not_promoted),
         TEST(a_drain_avoids_paused_replay),
         TEST(no_recovery_time_is_shown_without_a_target),
         TEST(a_full_disk_recommends_a_failover),
