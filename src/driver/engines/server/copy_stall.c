@@ -28,6 +28,7 @@ static void end_wait(struct hf_stall *stall, uint64_t position, uint64_t now_ms)
     if (position > stall->wait.position + BULK_BYTES) {
         stall->series_ms = 0;
     } else if (now_ms >= stall->wait_ms + later(LONG_WAIT_MS, stall->wait.needed_ms)) {
+        stall->repeated = stall->series_ms != 0;
         stall->series_ms = stall->series_ms ? stall->series_ms : stall->wait_ms;
         stall->series_end_ms = now_ms;
     }
@@ -94,7 +95,7 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
         find_symptom(stall, later(stall->commit_ms, stall->excused_ms), HF_STALL_MS, now_ms);
     if (cause == HF_STALL_LOG && stall->sampled_ms < stall->wait_ms + stall->wait.needed_ms)
         return HF_STALL_NONE;
-    if (cause == HF_STALL_NONE &&
+    if (cause == HF_STALL_NONE && stall->repeated &&
         lasted(stall->series_ms, stall->excused_ms, stall->series_end_ms, SERIES_MS))
         return HF_STALL_REPEATED;
     return cause;

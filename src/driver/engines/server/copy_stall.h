@@ -46,6 +46,7 @@ struct hf_stall {
     struct hf_log_sample wait;
     uint64_t wait_ms, sampled_ms;      /* the first and the latest sample of the current wait */
     uint64_t series_ms, series_end_ms; /* a series of long waits */
+    bool repeated;                     /* that series has more than one */
     struct hf_copy_slowness slowness;  /* `slow`: commits wait for the log most of the time */
 };
 

@@ -139,6 +139,16 @@ static void a_large_transaction_gets_its_time(void **unused)
     assert_int_equal(pass(POLL_MS), HF_STALL_LOG);
 }
 
+static void one_long_wait_is_no_stall_once_it_has_ended(void **unused)
+{
+    (void)unused;
+    w.log.waits = true;
+    for (unsigned ms = 0; ms < LONG_MS; ms += POLL_MS)
+        (void)pass(POLL_MS);
+    w.log.waits = false;
+    assert_int_equal(pass(LONG_MS), HF_STALL_NONE);
+}
+
 static void only_long_small_consecutive_writes_are_a_stall(void **unused)
 {
     (void)unused;
@@ -162,6 +172,7 @@ int main(void)
         cmocka_unit_test_setup(the_time_starts_again_after_a_shared_freeze, reset),
         cmocka_unit_test_setup(the_time_starts_again_after_a_pause_of_the_replica, reset),
         cmocka_unit_test_setup(a_large_transaction_gets_its_time, reset),
+        cmocka_unit_test_setup(one_long_wait_is_no_stall_once_it_has_ended, reset),
         cmocka_unit_test_setup(only_long_small_consecutive_writes_are_a_stall, reset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
