@@ -94,6 +94,7 @@ void sim_driver_stream(struct sim_world *world, const struct sim_event *event)
         return;
     world->coverage->statuses[answer.step.status]++;
     sim_step(world, event->node, &answer);
-    if (probe && answer.step.status != HF_STEP_NO_ANSWER)
+    if (probe && answer.step.status != HF_STEP_NO_ANSWER &&
+        answer.step.status != HF_STEP_ENGINE_EXIT)
         real->alive_ms = node->core->now_ms;
 }

@@ -259,11 +259,9 @@ static bool all_pass(struct sim_world *world, const struct sim_story *list)
 
 static bool regressions_pass(struct sim_world *world)
 {
-    static const uint64_t runs[][2] = {{2300369005, 38},
-                                       {2300405235, 18},
-                                       {2500684913, 0},
-                                       {2700130841, 9},
-                                       {2800042417, 0}}; /* seed and branch */
+    static const uint64_t runs[][2] = {{2300369005, 38}, {2300405235, 18},
+                                       {2500684913, 0},  {2700130841, 9},
+                                       {2800042417, 0},  {3300398883, 0}}; /* seed and branch */
     for (size_t r = 0; r < sizeof(runs) / sizeof(runs[0]); r++) {
         (void)sim_replicated_run(world, runs[r][0], runs[r][1]);
         if (world->violation[0]) {
