@@ -116,6 +116,7 @@ struct hf_local_view {
     uint64_t asked_ms; /* when the daemon began to look */
     bool acquired, mounted, address_up, engine_up;
     bool unclean;         /* something could not be removed yet */
+    bool disk_hangs;      /* a test write has made no progress for 5 s */
     bool failsafe;        /* it runs without quorum, because replication still works */
     bool replica;         /* of a replicated instance; no failover depends on its stop */
     uint16_t patience_ms; /* as HF_EVENT_PATIENCE said last */

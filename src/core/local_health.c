@@ -28,6 +28,7 @@
  * controller, and the node some more to log in again. */
 #define KEY_SILENCE_MS (HF_PLANTED(CONTROLLER_IS_LOSS) ? 10000u : 15000u)
 #define SLOW_TIMEOUTS 10u /* so many timeouts progress excuses an engine's silence */
+#define WRITE_HANGS_MS 5000u
 #define NEVER 6u
 
 /* The least level at which it is a failure. */
@@ -296,6 +297,13 @@ void hf_local_written(struct hf_core *core, uint16_t i, const struct hf_event_st
         note(core, &local->disk_sick, step);
     else
         hf_local_fail(core, i, step->status, step->text);
+}
+
+bool hf_local_disk_hangs(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    uint64_t due_ms = local->write_ok_ms + core->state.spec.instances[i].health.timeout_ms / 3;
+    return local->disk_id && core->now_ms > due_ms + WRITE_HANGS_MS;
 }
 
 /* The node stood still: silence of that time says nothing. */

@@ -177,6 +177,7 @@ def soak(full: bool) -> Iterator[Job]:
                   "power-cut/replica+bulk+role-settings")
         return
     for engine in ("postgresql", "mariadb"):
+        yield job(f"unobserved/{engine}", "--engine", engine, "--draw", "hung-server/replica+hung-disk/primary+long")
         for storage, rounds in (("replicated", "25"), ("shared", "10")):
             yield job(f"{storage}/{engine}", "--engine", engine, "--storage", storage, "--rounds", rounds,
                       "--seed", str(secrets.randbelow(10 ** 6)))

@@ -110,10 +110,25 @@ static bool web_is_down(void)
     return unlocked;
 }
 
+/* The check of a hung disk sends no reply. Its next reply clears the problem. */
+static void record_hung_disks(struct hf_host *host, struct hf_health *health)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *spec = &state->spec.instances[i];
+        struct hf_local_view here;
+        hf_core_local_view(host->core, i, &here);
+        if (here.disk_hangs && hf_engine(spec->engine.type)->is & HF_IS_DATABASE)
+            record(host, &health->disk, spec->name, HF_WARNING_COMMITS_BLOCKED,
+                   "a test write to its disk hangs");
+    }
+}
+
 static void on_tick(struct hf_host *host)
 {
     struct hf_health *health = HF_STATE(host, health);
     unsigned before = health->web_misses;
+    record_hung_disks(host, health);
     if (++health->seconds % WEB_CHECK_S == 0)
         health->web_misses = web_is_down() ? before + (before < WEB_MISSES) : 0;
     if ((before == WEB_MISSES) != (health->web_misses == WEB_MISSES))
