@@ -40,6 +40,8 @@ def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
         return majority and bool(set(layout.members) - broken - absent)
     if primary in broken:
         return majority and broken == {primary} and not spare & absent and len(spare) > layout.required
+    if primary in harmed(harms, Harm.STANDBY) and not spare - absent:
+        return False            # A node that shuts down stops a primary that it cannot hand over.
     if not broken or (layout.quorum_commit and spare):
         return True
     return majority and primary not in absent and len(spare) >= layout.required

@@ -92,12 +92,13 @@ def undisturbed(commits: Sequence[Commit], start: float, end: float) -> Iterator
 
 def status(commits: Sequence[Commit], samples: Sequence[Sample]) -> Iterator[str]:
     for sample in samples:
-        gap = longest_gap(commits, sample.at - NOTICE_S, sample.at + 5 * sample.available)
+        gap = longest_gap(commits, sample.at - NOTICE_S, sample.at + (5 if sample.available else 2))
         if sample.available and gap > NOTICE_S + 4:
             yield f"wrong-status: available on {sample.node} at {clock(sample.at)}, after {NOTICE_S} s without a commit"
             return
-        # Connected clients still commit when no connection is free.
-        if not sample.available and gap < 1 and sample.code != "connections-full":
+        # A failover can take less than a second, and connected clients still commit when no connection is free.
+        replaced = len({commit.timeline for commit in commits if abs(commit.acknowledged - sample.at) < 2}) > 1
+        if not sample.available and gap < 1 and not replaced and sample.code != "connections-full":
             yield f"wrong-status: {sample.code} on {sample.node} at {clock(sample.at)}, after {NOTICE_S} s of commits"
             return
 

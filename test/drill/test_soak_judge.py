@@ -81,6 +81,8 @@ class Service(unittest.TestCase):
                 (three, {"db2": Harm.REPLICATION, "db3": Harm.SERVER}, False, False),
                 (three, {"db2": Harm.STANDBY, "db3": Harm.STANDBY}, True, True),
                 (three, {"db2": Harm.STANDBY, "db3": Harm.SERVER}, False, False),
+                (three, {"db1": Harm.STANDBY, "db2": Harm.VOTE}, True, False),
+                (three, {"db1": Harm.STANDBY, "db2": Harm.VOTE, "db3": Harm.VOTE}, False, False),
                 (pair, {"db2": Harm.ALL}, True, True), (pair, {"db2": Harm.ALL, "db3": Harm.VOTE}, False, False),
                 (strict, {"db1": Harm.ALL}, False, False), (strict, {"db2": Harm.ALL}, False, False),
                 (strict, {"db3": Harm.ALL}, True, True), (shared, {"db1": Harm.VOTE}, True, False),
@@ -97,6 +99,12 @@ class Reports(unittest.TestCase):
             with self.subTest(at=at, available=available):
                 found = judge.status(BLOCKED, [judge.Sample(at, "db2", available, "commits-wait")])
                 self.assertEqual(codes(found), [] if true else ["wrong-status"])
+
+    def test_status_at_the_start_of_an_outage(self):
+        quick = commits("db1", 0, 1, 100) + commits("db2", 1, 100, 200)[1:]
+        for history in (BLOCKED, quick):
+            self.assertEqual(codes(judge.status(history, [judge.Sample(100.2, "db2", False, None)])), [])
+        self.assertEqual(codes(judge.status(quick, [judge.Sample(105, "db2", False, None)])), ["wrong-status"])
 
     def test_outage(self):
         true = {"time_ms": 139_500, "outage_ms": 39_000, "planned": False}
