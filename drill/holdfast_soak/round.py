@@ -121,6 +121,9 @@ class Round:
     def _has_promoted(self) -> bool:
         return any(command.startswith("holdfast promote") for command in self.commands)
 
+    def _all_are_members(self) -> bool:
+        return self.status is not None and all(one["state"] == "up" for one in self.status["nodes"])
+
     def _restore_members(self) -> None:
         """Undoes a recommended `offline`. Data may be retained only if a promotion could lack proof."""
         for member in self.status["instances"][0].get("members") or () if self.status else ():
@@ -128,7 +131,8 @@ class Round:
                 allowed, command = self._has_promoted() or may_lack_proof(self.harms), f"recopy {member['name']} --yes"
             else:
                 allowed, command = bool(self.commands) and not member["wanted"], f"online {member['name']}"
-            if allowed and f"holdfast {command} --no-wait" not in self.commands:
+            # The node that answered may be rejoining after a partition that has just ended.
+            if allowed and f"holdfast {command} --no-wait" not in self.commands and self._all_are_members():
                 self._run(f"holdfast {command} --no-wait")
 
     # -- The steps
