@@ -155,17 +155,22 @@ static enum hf_driver_status lacks(struct probe *probe, bool full, char *text, s
     return HF_DRV_OK;
 }
 
-/* Observes the clients' commits. A test write would make an idle server produce and archive log. */
+/* Observes the clients' commits. A test write would make an idle server produce and archive log.
+ * A stuck commit can hold a lock that the query needs, so a missing answer counts too. */
 static bool commits_blocked(struct probe *probe, char *text, size_t size)
 {
-    bool found = probe->request->copy.role != HF_COPY_FOLLOWS &&
-                 ask_beside(probe, probe->kind->commits_question, ASK_MS);
-    const char *obstacle = found ? probe->main.value : "";
+    if (probe->request->copy.role == HF_COPY_FOLLOWS)
+        return false;
+    const char *obstacle = "";
+    if (ask_beside(probe, probe->kind->commits_question, ASK_MS))
+        obstacle = probe->main.value;
+    else if (probe->kind->state(probe->main.of) != HF_PROBE_IDLE)
+        obstacle = "queries for the server's status get no answer";
     if (strcmp(obstacle, probe->obstacle) != 0) {
         (void)snprintf(probe->obstacle, sizeof(probe->obstacle), "%s", obstacle);
         probe->obstacle_ms = hf_monotonic_ms();
     }
-    if (!found || hf_monotonic_ms() < probe->obstacle_ms + BLOCKED_MS)
+    if (!obstacle[0] || hf_monotonic_ms() < probe->obstacle_ms + BLOCKED_MS)
         return false;
     (void)snprintf(text, size, "%.*s", (int)strcspn(obstacle, "#"), obstacle);
     return true;
@@ -176,7 +181,7 @@ static void judge_answer(struct probe *probe, struct hf_driver_reply *reply)
 {
     bool full = lacks_connections(probe, reply->text, sizeof(reply->text));
     if (commits_blocked(probe, reply->text, sizeof(reply->text)))
-        reply->error = EROFS;
+        reply->error = probe->kind->state(probe->main.of) == HF_PROBE_IDLE ? EROFS : ETIMEDOUT;
     else if (full)
         reply->error = EUSERS;
     reply->status = lacks(probe, full, reply->text, sizeof(reply->text));

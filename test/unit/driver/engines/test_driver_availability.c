@@ -118,6 +118,19 @@ static void postgresql_that_cannot_commit(void **state)
     server_probe_end(&probe);
 }
 
+static void postgresql_that_answers_only_trivial_queries(void **state)
+{
+    struct hf_driver_request request = start_postgresql("");
+    struct server_probe probe = server_probe(&request);
+    (void)state;
+    PGconn *client = connect_client(&request);
+    assert_true(PQsendQuery(client, "BEGIN; ALTER VIEW pg_stat_activity RESET (security_barrier)"));
+    expect(&probe, HF_DRV_OK, ETIMEDOUT, "get no answer");
+    PQfinish(client);
+    expect(&probe, HF_DRV_OK, 0, "");
+    server_probe_end(&probe);
+}
+
 /* Backdates a database in the catalog instead of using two billion transaction IDs. */
 static void postgresql_at_transaction_id_wraparound(void **state)
 {
@@ -195,6 +208,7 @@ static void mariadb_that_cannot_commit_or_respond(void **state)
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
+        cmocka_unit_test_teardown(postgresql_that_answers_only_trivial_queries, end_postgresql),
         cmocka_unit_test_teardown(postgresql_without_its_shared_memory_has_failed, end_postgresql),
         cmocka_unit_test_teardown(postgresql_with_one_broken_database_has_not_failed,
                                   end_postgresql),
