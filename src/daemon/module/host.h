@@ -75,10 +75,11 @@ bool hf_host_driver_hangs(struct hf_host *host, uint64_t id);
 /* A program or a function that runs in a child process. */
 struct hf_task;
 struct hf_task_options {
-    const char *const *argv;     /* Holdfast's own programs are found by their bare names */
-    int (*function)(void *user); /* instead of argv; returns the exit status */
-    json_t *input;               /* consumed; written to standard input as one line */
-    uint64_t timeout_ms;         /* 0 = none */
+    const char *const *argv; /* Holdfast's own programs are found by their bare names */
+    /* Instead of argv. Returns the exit status. The child does not inherit the core's memory. */
+    int (*function)(void *user);
+    json_t *input;       /* consumed; written to standard input as one line */
+    uint64_t timeout_ms; /* 0 = none */
     /* Receives each line of JSON output, borrowed. Standard input then stays open. */
     void (*line)(void *user, json_t *line);
     /* Called once. status is the exit status or a negative errno. output is never NULL. */

@@ -6,6 +6,7 @@
  * {INSTANCE: cause}, which status/remedy.c reads. A replica that was not checked counts as usable.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/theirs.h"
 #include "daemon/modules/node_report/node_report.h"
@@ -19,6 +20,8 @@
 struct replica_data {
     struct hf_host *host;
     struct hf_task *check;
+    struct hf_driver_request *requests; /* only while the child is forked */
+    size_t request_count;
     json_t *causes;
     uint64_t index; /* of the latest decision when the check began */
     unsigned idle_s;
@@ -40,25 +43,20 @@ static bool is_checked(const struct hf_host *host, uint16_t i)
 
 static int print_causes(void *user)
 {
-    struct hf_host *host = ((struct replica_data *)user)->host;
-    const struct hf_state *state = hf_core_state(host->core);
+    const struct replica_data *data = user;
     json_auto_t *causes = json_object();
-    for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (!is_checked(host, i))
-            continue;
-        struct hf_driver_request request;
-        hf_host_request(host, &(struct hf_action){.step = HF_STEP_INSPECT, .instance = i},
-                        &request);
-        const struct hf_engine_driver *engine = hf_engine_driver_find(request.engine.type);
+    for (size_t r = 0; r < data->request_count; r++) {
+        const struct hf_driver_request *request = &data->requests[r];
+        const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
         const char *cause =
-            engine && engine->promotion_obstacle ? engine->promotion_obstacle(&request) : NULL;
+            engine && engine->promotion_obstacle ? engine->promotion_obstacle(request) : NULL;
         struct hf_file_room room;
-        if (!cause && hf_is_member(state, i) &&
-            hf_theirs_room(request.engine.user, request.engine.data, &room) == 0 &&
+        if (!cause && request->copy.replicated &&
+            hf_theirs_room(request->engine.user, request->engine.data, &room) == 0 &&
             room.free < HF_REMEDY_FULL_BYTES)
             cause = HF_REMEDY_FULL;
         if (cause)
-            (void)json_object_set_new(causes, state->spec.instances[i].name, json_string(cause));
+            (void)json_object_set_new(causes, request->instance, json_string(cause));
     }
     return json_dumpf(causes, stdout, JSON_COMPACT) != 0 || fflush(stdout) != 0;
 }
@@ -76,27 +74,45 @@ static void checked(void *user, int status, const char *output)
     store(user, hf_task_json(status, output));
 }
 
-static void on_tick(struct hf_host *host)
+static void start_check(struct replica_data *data, size_t count)
 {
-    struct replica_data *data = HF_STATE(host, replica_data);
-    const struct hf_state *state = hf_core_state(host->core);
-    bool any = false, due = ++data->idle_s >= IDLE_S || data->index != state->index;
-    for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (is_checked(host, i)) {
-            any = true;
-            due |= state->instances[i].owner != HF_NODE_NONE;
-        }
-    }
-    if (!any)
-        store(data, NULL);
-    if (!any || !due || data->check)
+    struct hf_host *host = data->host;
+    data->requests = calloc(count, sizeof(*data->requests));
+    data->request_count = 0;
+    if (!data->requests)
         return;
-    data->index = state->index;
-    data->idle_s = 0;
+    for (uint16_t i = 0; data->request_count < count; i++) {
+        if (is_checked(host, i))
+            hf_host_request(host, &(struct hf_action){.step = HF_STEP_INSPECT, .instance = i},
+                            &data->requests[data->request_count++]);
+    }
     hf_host_run(
         host, &data->check,
         &(struct hf_task_options){
             .function = print_causes, .timeout_ms = CHECK_MS, .done = checked, .user = data});
+    free(data->requests);
+    data->requests = NULL;
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct replica_data *data = HF_STATE(host, replica_data);
+    const struct hf_state *state = hf_core_state(host->core);
+    size_t count = 0;
+    bool due = ++data->idle_s >= IDLE_S || data->index != state->index;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (is_checked(host, i)) {
+            count++;
+            due |= state->instances[i].owner != HF_NODE_NONE;
+        }
+    }
+    if (!count)
+        store(data, NULL);
+    if (!count || !due || data->check)
+        return;
+    data->index = state->index;
+    data->idle_s = 0;
+    start_check(data, count);
 }
 
 static void on_report(struct hf_host *host, json_t *report)
