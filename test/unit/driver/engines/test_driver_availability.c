@@ -118,15 +118,19 @@ static void postgresql_that_cannot_commit(void **state)
     server_probe_end(&probe);
 }
 
+/* Makes a function hang that the probe calls to look for blocked commits. */
 static void postgresql_that_answers_only_trivial_queries(void **state)
 {
     struct hf_driver_request request = start_postgresql("");
     struct server_probe probe = server_probe(&request);
     (void)state;
-    PGconn *client = connect_client(&request);
-    assert_true(PQsendQuery(client, "BEGIN; ALTER VIEW pg_stat_activity RESET (security_barrier)"));
+    server_query(&request,
+                 "ALTER FUNCTION age(xid) RENAME TO quick_age; CREATE FUNCTION pg_catalog.age(xid) "
+                 "RETURNS int LANGUAGE sql AS 'SELECT 0 FROM pg_sleep(10)'",
+                 NULL, 0);
     expect(&probe, HF_DRV_OK, ETIMEDOUT, "get no answer");
-    PQfinish(client);
+    server_query(&request, "DROP FUNCTION age(xid); ALTER FUNCTION quick_age RENAME TO age", NULL,
+                 0);
     expect(&probe, HF_DRV_OK, 0, "");
     server_probe_end(&probe);
 }
