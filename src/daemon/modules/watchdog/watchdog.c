@@ -180,7 +180,7 @@ static void on_tick(struct hf_host *host)
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
     uint64_t now_ms = hf_boottime_ms();
     hf_last_boot_tick(last);
-    hf_hang_monitor_update(&last->hang, has_replicated(hf_core_state(host->core)));
+    hf_hang_monitor_update(&last->hang, device.fd < 0 || has_replicated(hf_core_state(host->core)));
     if (hf_core_may_feed_watchdog(host->core, now_ms, inherited_ms)) {
         update_timeout(host, cluster);
         (void)hf_watchdog_pet(&device);
