@@ -72,7 +72,9 @@ def test_replicated_advice_works(world):
     orders.run("resume", "db2")
     world.lab.power_off("db3")
     wait_warning(world, "db1", "no-promotion")
-    refused = world.cluster.attempt("db1", "promote", "orders@db2", "--json")
-    expect(json.loads(refused.out)["error"]["code"] == "copy-not-made", f"the empty member is refused: {refused}")
+
+    def refusal():
+        return json.loads(world.cluster.attempt("db1", "promote", "orders@db2", "--json").out)["error"]["code"]
+    wait_until(lambda: refusal() == "copy-not-made", DEADLINE_S, "db1 has the report of db2, and refuses the empty member")
     expect("orders@db1" in follow_advice(world, "db1", "no-promotion"), "the member with data is promoted")
     expect(orders.sql("TABLE t").split() == ["1"], "only the accepted commit is lost")
