@@ -275,6 +275,29 @@ static void an_open_incident_hides_no_promotion(void **unused)
     hf_book_free(book);
 }
 
+static void the_end_of_a_failover_names_a_later_outage(void **unused)
+{
+    json_auto_t *warnings = json_pack("[{s:s, s:s, s:s}]", "code", "commits-wait", "text",
+                                      "commits are blocked", "instance", "orders");
+    struct hf_book *book = hf_book_new();
+    unsigned ends = 0;
+    (void)unused;
+    become_healthy();
+    watch_for(2, book, NULL);
+    fail_over(DB1, DB2, HF_REASON_ENGINE_EXITED);
+    json_auto_t *first = json_pack("[{s:s, s:s, s:s}]", "code", "stranded", "text", "stranded",
+                                   "instance", "orders");
+    watch_for(8, book, first);
+    watch_for(40, book, warnings);
+    for (unsigned n = 0; n < book->letter_count; n++) {
+        const char *title = hf_json_text(book->letters[n].body, "title");
+        assert_null(strstr(title, "is available again"));
+        ends += strstr(title, "another remains: commits are blocked") != NULL;
+    }
+    assert_int_equal(ends, 1);
+    hf_book_free(book);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +314,7 @@ int main(void)
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
         TEST(an_open_incident_hides_no_promotion),
+        TEST(the_end_of_a_failover_names_a_later_outage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
