@@ -146,8 +146,8 @@ static void attach_command(const struct of *of, uint16_t replica, json_t *warnin
         return;
     if (offline && hf_remedy_has_majority(of->state))
         hf_remedy_set(of->state, warning, "online %s", offline);
-    else
-        hf_remedy_set(of->state, warning, "offline %s --yes",
+    else /* commits resume at once, but a hung server may never stop */
+        hf_remedy_set(of->state, warning, "offline %s --yes --no-wait",
                       of->state->spec.instances[replica].name);
 }
 

@@ -124,7 +124,8 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     stopped->phase = HF_OFFLINE;
     stopped->since_ms = input.wall_ms;
     stopped->copy.stand = HF_STAND_RELEASED;
-    assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
+    assert_string_equal(advice("commits-wait", "command"),
+                        "holdfast offline orders@db3 --yes --no-wait");
 }
 
 static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
@@ -221,7 +222,8 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
                         json_integer(HF_COPY_PRIMARY));
     assert_string_equal(str(member("db3"), "state"), "streaming");
     assert_non_null(strstr(advice("commits-wait", "text"), "catching up"));
-    assert_string_equal(advice("commits-wait", "command"), "holdfast offline orders@db3 --yes");
+    assert_string_equal(advice("commits-wait", "command"),
+                        "holdfast offline orders@db3 --yes --no-wait");
     assert_int_equal(hf_json_int(last(), "outage_ms"), 0);
     decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
