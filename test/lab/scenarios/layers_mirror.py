@@ -84,7 +84,8 @@ def test_offline_names_the_node_with_the_reservation(world):
     for node in others:
         world.lab.heal(node, "disks")
     world.cluster.wait_members(3, SOON_S)
-    world.cluster.run(others[0], "online", "lvm", "--no-wait")
+    wait_until(lambda: world.cluster.attempt(others[0], "online", "lvm", "--no-wait").rc == 0, SOON_S,
+               "a node reports that it has the disks again")
 
 
 def test_mirror_that_loses_a_leg_with_its_owner(world):
