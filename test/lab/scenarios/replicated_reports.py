@@ -75,6 +75,6 @@ def test_replicated_advice_works(world):
 
     def refusal():
         return json.loads(world.cluster.attempt("db1", "promote", "orders@db2", "--json").out)["error"]["code"]
-    wait_until(lambda: refusal() == "copy-not-made", DEADLINE_S, "db1 has the report of db2, and refuses the empty member")
+    wait_until(lambda: refusal() == "copy-not-made", DEADLINE_S, "db1 learns that db2 is empty, and refuses it")
     expect("orders@db1" in follow_advice(world, "db1", "no-promotion"), "the member with data is promoted")
     expect(orders.sql("TABLE t").split() == ["1"], "only the accepted commit is lost")

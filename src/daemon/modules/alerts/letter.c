@@ -419,22 +419,6 @@ static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_
     return title;
 }
 
-/* The text of a current warning that makes the instance unavailable, or NULL. */
-static const char *other_outage(const struct hf_desk *desk, const char *name)
-{
-    const struct hf_state *state = desk->state;
-    uint16_t named = hf_spec_find_instance(&state->spec, name);
-    for (size_t at = 0; named != HF_INSTANCE_NONE && at < json_array_size(desk->items); at++) {
-        const json_t *item = json_array_get(desk->items, at);
-        const char *instance = hf_json_text(item, "instance");
-        uint16_t i = instance[0] ? hf_spec_find_instance(&state->spec, instance) : HF_INSTANCE_NONE;
-        if (i != HF_INSTANCE_NONE && hf_copy_root(state, i) == hf_copy_root(state, named) &&
-            hf_warning_severity(state, item) == HF_SEVERITY_CRITICAL)
-            return hf_json_text(item, "text");
-    }
-    return NULL;
-}
-
 /* How things are when a sign has gone. */
 static json_t *end_of(const struct hf_desk *desk, const json_t *part)
 {
@@ -468,10 +452,8 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
     else if (hf_spec_find_node(spec, name) == HF_NODE_NONE &&
              hf_spec_find_instance(spec, name) == HF_INSTANCE_NONE)
         return line("%s was removed", name);
-    const char *outage = is_of_service(part) || strcmp(code, HF_SIGN_PROMOTED) == 0
-                             ? other_outage(desk, name)
-                             : NULL;
-    if (outage)
+    const char *outage = hf_signs_outage(desk->state, desk->items, name);
+    if (outage && (is_of_service(part) || strcmp(code, HF_SIGN_PROMOTED) == 0))
         return line("%s%s: this problem has ended, but another remains: %s", name, more, outage);
     for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++)
         if (strcmp(ends[e][0], code) == 0)

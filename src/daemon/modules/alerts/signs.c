@@ -529,6 +529,20 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
     }
 }
 
+const char *hf_signs_outage(const struct hf_state *state, const json_t *items, const char *name)
+{
+    uint16_t named = hf_spec_find_instance(&state->spec, name);
+    for (size_t at = 0; named != HF_INSTANCE_NONE && at < json_array_size(items); at++) {
+        const json_t *item = json_array_get(items, at);
+        const char *instance = hf_json_text(item, "instance");
+        uint16_t i = instance[0] ? hf_spec_find_instance(&state->spec, instance) : HF_INSTANCE_NONE;
+        if (i != HF_INSTANCE_NONE && hf_copy_root(state, i) == hf_copy_root(state, named) &&
+            hf_warning_severity(state, item) == HF_SEVERITY_CRITICAL)
+            return hf_json_text(item, "text");
+    }
+    return NULL;
+}
+
 void hf_sight_end(struct hf_sight *sight)
 {
     json_decref(sight->items);

@@ -43,6 +43,9 @@ const struct hf_history_record *hf_signs_drain(const struct hf_state *state, uin
 /* How often an instance was started again in place since then. */
 unsigned hf_signs_restarts(const struct hf_state *state, uint16_t instance, uint64_t since_ms);
 
+/* The text of an item that makes the named instance unavailable, or NULL. */
+const char *hf_signs_outage(const struct hf_state *state, const json_t *items, const char *name);
+
 void hf_sight_end(struct hf_sight *sight);
 
 #endif
