@@ -26,8 +26,12 @@ async function edit(page, from, to) {
 export default {
     async move_by_dragging(browser) {
         const page = await browser.login("otto"), dialog = page.getByRole("dialog");
-        const drag = (name, node) => page.getByRole("button", { name: `Move ${name}` })
-            .dragTo(page.getByRole("group", { name: `On ${node}` }));
+        const drag = async (name, node) => {
+            // The board moves down when the expected effect arrives, which would make the pointer miss.
+            await sees(page, "Resulting node load");
+            await page.getByRole("button", { name: `Move ${name}` }).and(page.locator("[draggable=true]"))
+                .dragTo(page.getByRole("group", { name: `On ${node}` }));
+        };
         await go(page, "Plan");
         await sees(page, "Failure tolerance is sufficient");
         await drag("jobs", "db3");
