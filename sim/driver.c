@@ -376,7 +376,7 @@ static void do_step(struct sim_world *world, struct sim_pending *pending)
         sim_stamp_write(world, pending);
         return;
     case HF_STEP_UNMOUNT:
-        if (sim_nfs_hangs(world, n, i)) {
+        if (sim_mount_hangs(world, n, i)) {
             pending->status = HF_STEP_BUSY;
             return;
         }

@@ -11,10 +11,9 @@ bool sim_is_keyed(const struct sim_world *world, uint8_t n, uint16_t i)
     return hf_spec_keyed(&hf_core_state(world->node[n].core)->spec, i);
 }
 
-bool sim_nfs_hangs(const struct sim_world *world, uint8_t n, uint16_t i)
+bool sim_mount_hangs(const struct sim_world *world, uint8_t n, uint16_t i)
 {
-    return world->node[n].nfs_hangs &&
-           hf_spec_uses_nfs(&hf_core_state(world->node[n].core)->spec.instances[i]);
+    return i < 8 && world->node[n].hung_mounts >> i & 1;
 }
 
 static uint8_t probed(const struct sim_real *real, uint16_t i, bool watched)
@@ -75,7 +74,7 @@ void sim_driver_stream(struct sim_world *world, const struct sim_event *event)
             answer.step.more = false;
             real->watch_id = 0;
         }
-    } else if (sim_nfs_hangs(world, event->node, i)) {
+    } else if (sim_mount_hangs(world, event->node, i)) {
         answer.step.status = HF_STEP_NO_ANSWER;
     } else {
         answer.step.status = probe ? probed(real, i, sim_has_disks(world, event->node, i))

@@ -13,7 +13,7 @@
 
 typedef void fencing_fn(struct sim_world *world, struct hf_spec *spec);
 
-static fencing_fn with_nfs;
+static fencing_fn with_nfs, unreserved;
 
 static void add_level(struct hf_cluster_spec *cluster, enum hf_fencing level)
 {
@@ -36,6 +36,8 @@ static bool make(struct sim_world *world, uint64_t seed, fencing_fn *fencing, ui
     for (uint8_t n = 0; n < NODES; n++) {
         world->node[n].watchdog = watchdog_s;
         world->node[n].watchdog_s = watchdog_s;
+        if (fencing == unreserved)
+            world->node[n].config.speaks = HF_FORMAT_FOURTH;
         if (fencing == with_nfs)
             world->node[n].config.speaks = HF_FORMAT_THIRD;
     }
@@ -203,7 +205,7 @@ static void loses_nfs_server(struct sim_world *world)
     uint64_t life = owner->life;
     bool returns = world->seed % 5 == 0, offline = world->seed % 5 == 1;
     run_for(world, 0, 10000);
-    owner->nfs_hangs = true;
+    owner->hung_mounts = 1U << 1;
     owner->real[1].sick = SIM_SICK_HANGS;
     const struct hf_instance_spec *files = &world->spec->instances[1];
     run_for(world, files->health.timeout_ms + 1000,
@@ -212,7 +214,7 @@ static void loses_nfs_server(struct sim_world *world)
         sim_violation(world, "a server was restarted on a hung NFS mount");
     if (offline)
         (void)sim_ask(world, sim_member(world), HF_VERB_OFFLINE, 1, HF_NODE_NONE, NULL);
-    owner->nfs_hangs = !returns;
+    owner->hung_mounts = returns ? 0 : 1U << 1;
     sim_run(world, world->now + 120 * SIM_S);
     if (!offline && sim_state_of(world)->instances[1].phase != HF_ONLINE)
         sim_violation(world, "I4: an instance stays down after its owner lost the NFS server");
@@ -223,6 +225,46 @@ static void loses_nfs_server(struct sim_world *world)
 unsigned sim_hung_nfs(struct sim_world *world)
 {
     return runs(world, "hung_nfs", 30, with_nfs, 15, loses_nfs_server);
+}
+
+/* A fence device or only a watchdog, and a second instance on the same node. */
+static void unreserved(struct sim_world *world, struct hf_spec *spec)
+{
+    add_level(&spec->cluster, world->node[OWNER].watchdog ? HF_FENCING_WATCHDOG : HF_FENCING_AGENT);
+    add_instance(spec, 1, "other");
+    spec->instances[1].priority_stated = true;
+    spec->instances[1].priority = hf_spec_priority(&spec->instances[0]) + (world->seed % 6 == 0);
+}
+
+/* The owner is reset, unless the disk returns in time or the other instance is more important. */
+static void cannot_unmount(struct sim_world *world)
+{
+    struct sim_node *owner = &world->node[OWNER];
+    const struct hf_instance_spec *pg = &world->spec->instances[0];
+    uint64_t life = owner->life;
+    bool outranked = world->seed % 6 == 0, returns = world->seed % 6 == 1;
+    owner->hung_mounts = 1U << 0;
+    owner->real[0].sick = SIM_SICK_HANGS;
+    world->switches = world->seed % 6 >= 4 ? SIM_SWITCH_MIXED : SIM_SWITCH_WORKS;
+    run_for(world, pg->health.timeout_ms + 1000, pg->health.timeout_ms + pg->stop_timeout_ms / 2);
+    owner->hung_mounts = !returns;
+    run_for(world, 30000, 90000);
+    if (world->seed % 6 == 3)
+        restart_one(world);
+    world->switches = SIM_SWITCH_WORKS;
+    sim_run(world, world->now + 300 * SIM_S);
+    if (!outranked && sim_state_of(world)->instances[0].phase != HF_ONLINE)
+        sim_violation(world, "I4: an instance stays down because its owner cannot unmount");
+    if ((returns || outranked) && owner->life != life)
+        sim_violation(world, "I5: a node was reset without need");
+    owner->hung_mounts = 0;
+    sim_ends_well(world);
+}
+
+unsigned sim_hung_disk(struct sim_world *world)
+{
+    return runs(world, "hung_disk", 60, unreserved, 0, cannot_unmount) +
+           runs(world, "hung_disk_watchdog", 18, unreserved, 15, cannot_unmount);
 }
 
 unsigned sim_assumption_02_fabric(struct sim_world *world)

@@ -293,7 +293,8 @@ void sim_power_off(struct sim_world *world, uint8_t n)
     struct sim_node *node = &world->node[n];
     if (!node->powered)
         return;
-    node->powered = node->nfs_hangs = false;
+    node->powered = false;
+    node->hung_mounts = 0;
     node->frozen = node->armed = false; /* a reset disarms the watchdog */
     if (node->blind == SIM_BLIND_NUMB)
         node->blind = SIM_BLIND_NOT; /* what hung in its kernel is gone with that */

@@ -64,6 +64,8 @@ static const struct directed {
     {HF_PLANT_HUNG_NFS_RESTARTED, sim_hung_nfs},
     {HF_PLANT_CANCELLED_OFF_FORGOTTEN, sim_late_power_off},
     {HF_PLANT_HUNG_NFS_KEPT, sim_hung_nfs},
+    {HF_PLANT_STUCK_NOT_FENCED, sim_hung_disk},
+    {HF_PLANT_STUCK_OUTRANKS, sim_hung_disk},
     {HF_PLANT_ARRAY_FENCES_NFS, sim_assumption_02_fabric},
     {HF_PLANT_PREEMPT_IS_FENCE, sim_assumption_12_preempt},
     {HF_PLANT_WATCHDOG_AS_STATED, sim_assumption_15_watchdog},

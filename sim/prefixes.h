@@ -80,6 +80,7 @@ unsigned sim_standby_pauses(struct sim_world *world);
 /* fences.c, in planted only: an agent that shuts paths; PREEMPT alone; a watchdog that is slow. */
 unsigned sim_late_power_off(struct sim_world *world);
 unsigned sim_hung_nfs(struct sim_world *world);
+unsigned sim_hung_disk(struct sim_world *world);
 unsigned sim_assumption_02_fabric(struct sim_world *world);
 unsigned sim_assumption_12_preempt(struct sim_world *world);
 unsigned sim_assumption_15_watchdog(struct sim_world *world);

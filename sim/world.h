@@ -170,7 +170,7 @@ enum sim_blind {
 struct sim_node {
     bool exists, powered, frozen, corosync, daemon, connected, joined;
     bool disk_path;              /* sees the shared disks */
-    bool nfs_hangs;              /* until the next boot */
+    uint8_t hung_mounts;         /* a set of instances; until the next boot */
     uint64_t path_us, errors_us; /* lost it then; commands fail since, and hang until then */
     uint64_t path_before_us, mended_before_us; /* the loss before that one */
     uint64_t mended_us;                        /* got it back then */
@@ -480,7 +480,7 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event);
 /* driver_streams.c. Not keyed: nothing of its node stands on the disk, and all may write it. */
 void sim_driver_stream(struct sim_world *world, const struct sim_event *event);
 bool sim_has_disks(const struct sim_world *world, uint8_t n, uint16_t instance);
-bool sim_nfs_hangs(const struct sim_world *world, uint8_t n, uint16_t i);
+bool sim_mount_hangs(const struct sim_world *world, uint8_t n, uint16_t i);
 bool sim_is_keyed(const struct sim_world *world, uint8_t n, uint16_t instance);
 /* slips.c: its owner has looked at its files: it would start nowhere once it stops; or would. */
 void sim_slip(struct sim_world *world, uint16_t instance, bool there);

@@ -62,6 +62,8 @@
     X(HUNG_NFS_RESTARTED, 0, "a server is restarted in place although its NFS mount hangs")        \
     X(CANCELLED_OFF_FORGOTTEN, 0, "a node that rejoins during its power-off is left off")          \
     X(HUNG_NFS_KEPT, 0, "a node that cannot unmount NFS blocks the failover indefinitely")         \
+    X(STUCK_NOT_FENCED, 0, "a node that cannot release a disk is not powered off")                 \
+    X(STUCK_OUTRANKS, 0, "a hung stop resets a node that runs a more important instance")          \
     X(MAINTENANCE_SUPERVISED, 0, "a server that is stopped in maintenance mode has failed")        \
     X(MAINTENANCE_UNFENCED, 0, "a server in maintenance mode keeps running without quorum")        \
     X(MANUAL_PRIMARY_TRUSTED, 0, "replicas of a manually started primary stay synchronized")       \

@@ -28,6 +28,7 @@
 #include "core/shot.h"
 #include "core/snapshot.h"
 #include "core/stage.h"
+#include "core/stuck.h"
 #include "core/witness_state.h"
 
 #define TILT_REST_MS 1000u /* a node that stood still then only observes, so long */
@@ -423,17 +424,6 @@ static bool may_serve(const struct hf_core *core, uint16_t i)
     return unknown || local->engine_up || local->address_up || writes;
 }
 
-/* Only a reset discards writes that are queued for an unreachable NFS server. */
-static bool blocks_nfs_failover(const struct hf_core *core, uint16_t i, uint64_t now_ms)
-{
-    const struct hf_instance_state *state = &core->state.instances[i];
-    const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    return state->reason.code == HF_REASON_STOP_HANGS && state->owner == core->config.node &&
-           state->wanted && hf_spec_uses_nfs(spec) && core->local[i].phase == HF_STOPPING &&
-           now_ms > core->stop_since_ms[i] + spec->stop_timeout_ms &&
-           hf_core_next(core, i) != HF_NODE_NONE && !HF_PLANTED(HUNG_NFS_KEPT);
-}
-
 bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms, uint64_t promised_ms)
 {
     bool owed = promised_ms && now_ms > promised_ms && core->quorum_lost_ms && !core->running &&
@@ -443,8 +433,9 @@ bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms, uint
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         const struct hf_local *local = &core->local[i];
         uint64_t by_ms = !local->inspected && core->quorum_lost_ms ? duty_ms : local->stop_by_ms;
-        if ((owed || (by_ms && now_ms > by_ms) || blocks_nfs_failover(core, i, now_ms)) &&
-            may_serve(core, i))
+        bool stuck =
+            local->phase == HF_STOPPING && now_ms > hf_stuck_deadline(core, i, core->config.node);
+        if ((owed || (by_ms && now_ms > by_ms) || stuck) && may_serve(core, i))
             return false;
     }
     return true;

@@ -8,6 +8,7 @@
  * the quorum stands on its vote: without one nobody could start anything, nor switch it on again.
  * When all have failed, `fenced` stays false, its instances are stranded, and it is tried again
  * after a while: the switch may be back. An agent that shuts a path instead: path.h.
+ * A node that is up is powered off only if it is stuck (stuck.h), and counts as fenced once lost.
  */
 #include <string.h>
 
@@ -21,6 +22,7 @@
 #include "core/path.h"
 #include "core/power.h"
 #include "core/replication/decide.h"
+#include "core/stuck.h"
 #include "core/times.h"
 
 #define NO_LEVEL HF_FENCING_MAX
@@ -80,10 +82,11 @@ static uint8_t first_runner(const struct hf_core *core, uint8_t n)
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         const struct hf_instance_state *state = &core->state.instances[i];
         if (core->state.spec.instances[i].name[0] && state->owner == n && !state->heir_over &&
-            state->heir < HF_NODES_MAX && hf_up_nodes(core) & hf_bit(state->heir))
+            state->heir != n && state->heir < HF_NODES_MAX &&
+            hf_up_nodes(core) & hf_bit(state->heir))
             return state->heir;
     }
-    return hf_power_runner(core, 0);
+    return hf_power_runner(core, hf_bit(n));
 }
 
 /* The heir of an owner that is lost, too. */
@@ -131,6 +134,8 @@ struct hf_change hf_power_change(uint8_t n, enum hf_power power, enum hf_reason_
 static void propose(struct hf_core *core, struct hf_change *change, struct hf_proposal *proposal)
 {
     change->generation |= core->state.nodes[change->node].power_level & ~HF_PATH_LEVEL;
+    if (hf_up_nodes(core) & hf_bit(change->node))
+        change->flags |= HF_FLAG_ON;
     hf_propose(proposal, change);
 }
 
@@ -216,12 +221,13 @@ static void has_failed(struct hf_core *core, uint8_t n, enum hf_reason_code code
     enum hf_power power = (enum hf_power)state->power;
     struct hf_change change = hf_power_change(n, power, code, state->power_by);
     uint64_t tried = state->power_tried | hf_bit(state->power_by);
-    uint8_t by = hf_power_runner(core, code == HF_REASON_PATH_NO_FENCE ? UINT64_MAX : tried);
+    uint8_t by =
+        hf_power_runner(core, code == HF_REASON_PATH_NO_FENCE ? UINT64_MAX : tried | hf_bit(n));
     uint8_t level = hf_level_tried(state);
     if (by == HF_NODE_NONE && power == HF_POWER_OFF) {
         level = next_level(core, n, level + 1u);
         tried = 0;
-        by = level == NO_LEVEL ? HF_NODE_NONE : hf_power_runner(core, 0);
+        by = level == NO_LEVEL ? HF_NODE_NONE : hf_power_runner(core, hf_bit(n));
     }
     change.generation = level;
     change.key = tried;
@@ -277,7 +283,9 @@ static void under_way(struct hf_core *core, uint8_t n, struct hf_proposal *propo
     if (!answered || !said->order)
         return;
     bool off = said->status == HF_STEP_OK || said->status == HF_STEP_OFF_ALREADY;
-    bool path = hf_path_meant(&core->state, n);
+    bool path = hf_path_meant(&core->state, n), up = hf_up_nodes(core) & hf_bit(n);
+    if (off && up)
+        return;
     if (state->power == HF_POWER_ON && said->status == HF_STEP_OK) {
         struct hf_change change =
             hf_power_change(n, HF_POWER_LEFT, HF_REASON_NONE, state->power_by);
@@ -285,7 +293,7 @@ static void under_way(struct hf_core *core, uint8_t n, struct hf_proposal *propo
     } else if (state->power == HF_POWER_ON) {
         has_failed(core, n, HF_REASON_POWER_ON_FAILED, said->text, proposal);
     } else if (said->status == HF_STEP_FABRIC && !path) {
-        if (is_waited_for(core, n, true))
+        if (!up && is_waited_for(core, n, true))
             is_fabric(core, n, proposal);
         else
             has_failed(core, n, HF_REASON_PATH_NO_FENCE, nothing, proposal);
@@ -334,12 +342,31 @@ static void begin(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
     propose(core, &change, proposal);
 }
 
+static void decide_on_member(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
+{
+    const struct hf_node_state *state = &core->state.nodes[n];
+    if (!state->up || core->state.format < HF_FORMAT_FOURTH)
+        return;
+    bool stuck = hf_node_is_stuck(core, n) && first_runner(core, n) != HF_NODE_NONE;
+    if (stuck && state->power == HF_POWER_LEFT) {
+        begin(core, n, proposal);
+    } else if (stuck) {
+        under_way(core, n, proposal);
+    } else if (state->power != HF_POWER_LEFT || state->power_retry_ms) {
+        struct hf_change change = hf_power_change(n, HF_POWER_LEFT, HF_REASON_NONE, HF_NODE_NONE);
+        propose(core, &change, proposal);
+    }
+}
+
 void hf_propose_power(struct hf_core *core, struct hf_proposal *proposal)
 {
     for (uint8_t n = 0; n < core->state.node_end; n++) {
         const struct hf_node_state *state = &core->state.nodes[n];
-        if (!core->state.spec.nodes[n].name[0] || hf_propose_path(core, n, proposal) ||
-            !hf_node_lost(core, n))
+        if (!core->state.spec.nodes[n].name[0] || hf_propose_path(core, n, proposal))
+            continue;
+        if (hf_up_nodes(core) & hf_bit(n))
+            decide_on_member(core, n, proposal);
+        if (!hf_node_lost(core, n))
             continue; /* that it is lost stands before this in the same decision */
         if (is_cut(core, n, proposal))
             continue;

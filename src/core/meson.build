@@ -78,6 +78,7 @@ core_sources = files(
   'state_power.c',
   'state_takeover.c',
   'state_votes.c',
+  'stuck.c',
   'tables_patch.c',
   'tables_spec.c',
   'tables_state.c',

@@ -26,7 +26,7 @@ static bool is_mine(const struct hf_core *core, uint8_t n)
     /* The path of one that is back: it opens it itself, or was clean when it failed at that. */
     bool opens = state->power == HF_POWER_ON && hf_path_meant(&core->state, n) &&
                  (n == core->config.node || state->power_tried & hf_bit(n));
-    return opens || !(hf_up_nodes(core) & hf_bit(n));
+    return opens || state->up || !(hf_up_nodes(core) & hf_bit(n));
 }
 
 /* Nothing here would write to a disk if it could. */

@@ -155,7 +155,7 @@ enum hf_change_type {
     HF_CHANGE_TYPES
 };
 
-#define HF_FLAG_ON 1u /* HF_CHANGE_WANTED: online */
+#define HF_FLAG_ON 1u /* HF_CHANGE_WANTED: online; HF_CHANGE_POWER: the node is up */
 #define HF_FLAG_DRAINED 2u
 #define HF_FLAG_QUARANTINED 4u
 #define HF_FLAG_FENCED 8u

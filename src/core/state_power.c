@@ -15,12 +15,14 @@ void hf_power_left(struct hf_node_state *node)
     memset(node->power_text, 0, sizeof(node->power_text));
 }
 
-/* Only of a node that is away; once all have failed, what fails again is no news. */
+/* Only of a node that is away or, with HF_FLAG_ON, stuck; once all have failed, what fails again is
+ * no news. */
 bool hf_power_apply(struct hf_state *state, const struct hf_change *change, bool *ret_news)
 {
     HF_ASSERT(change->node < HF_NODES_MAX);
     struct hf_node_state *node = &state->nodes[change->node];
-    if (!state->spec.nodes[change->node].name[0] || node->up || change->phase >= HF_POWERS)
+    if (!state->spec.nodes[change->node].name[0] || node->up != !!(change->flags & HF_FLAG_ON) ||
+        change->phase >= HF_POWERS)
         return false;
     bool worked = change->flags & HF_FLAG_FENCED || change->reason.code == HF_REASON_PATH_IS_SHUT ||
                   change->reason.code == HF_REASON_PATH_IS_OPEN;
