@@ -34,6 +34,7 @@ enum hf_engine_trait {
     HF_HAS_BINDIR = 8192,   /* engine.bindir can select its installation */
     HF_IS_SHIPPED = 4096,   /* its log can be shipped, marked and restored (driver/ship/ship.h) */
     HF_COPIES_FAR = 65536,  /* a copy of it may be delayed, or in another cluster */
+    HF_KILL_COMMITS = 131072,  /* a client can make commits succeed that wait for a replica */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 

@@ -1,4 +1,5 @@
 /* server_watch.c - detects the exit of a server's main process by polling its pidfd. */
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -6,6 +7,7 @@
 #include "core/maintenance.h"
 #include "daemon/host/daemon.h"
 #include "daemon/module/system.h"
+#include "driver/process/process.h"
 
 struct hf_server_watch {
     uv_poll_t poll; /* first: each converts to the other */
@@ -29,6 +31,12 @@ void hf_server_watch_stop(struct hf_host *host, uint16_t instance)
         return;
     uv_close((uv_handle_t *)*slot, closed);
     *slot = NULL;
+}
+
+int hf_host_signal_server(struct hf_host *host, uint16_t instance, int signal)
+{
+    const struct hf_server_watch *watch = hf_daemon_of(host)->watches[instance];
+    return watch ? hf_process_signal(watch->pidfd, signal) : -ESRCH;
 }
 
 static void submit_exit(struct hf_host *host, uint16_t instance, uint32_t generation)

@@ -8,9 +8,11 @@
  *
  * The usual timeouts apply if this node is isolated, ICMP is filtered or the token is already lost.
  * A slow node either answers Corosync or is dropped HF_COROSYNC_HURRY_MS earlier than usual.
+ * If no node answers, isolation.c may suspend the server.
  */
 #include "core/replication/rule.h"
 #include "daemon/module/system.h"
+#include "daemon/modules/commit_stall/isolation.h"
 #include "daemon/modules/corosync/corosync.h"
 #include "driver/heartbeat/ping.h"
 #include "group/corosync_conf.h"
@@ -25,6 +27,7 @@ struct stall {
     uint64_t suspects, others;          /* pinged nodes */
     uint64_t logged_ms;
     bool pinging;
+    struct hf_isolation isolation;
 };
 
 /* Returns 0 if the administrator has set the timings. */
@@ -79,6 +82,8 @@ static void check_answers(void *user)
     for (int from; (from = hf_ping_hear(&stall->ping, 0)) >= 0;)
         answered |= UINT64_C(1) << stall->nodes[from];
     hf_ping_close(&stall->ping);
+    if (!answered)
+        hf_isolation_suspect(&stall->isolation);
     uint64_t silent = stall->suspects & ~answered & host->ring_nodes;
     uint32_t consensus_ms = short_consensus_ms(host);
     if (!silent || !consensus_ms || (stall->others && !answered))
@@ -96,11 +101,14 @@ static void check_answers(void *user)
 static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
 {
     struct stall *stall = HF_STATE(host, commit_stall);
-    if (reply->op != HF_OP_ENGINE_COPIES || reply->status != HF_DRV_OK || !reply->copies.held)
+    if (reply->op != HF_OP_ENGINE_COPIES || reply->status != HF_DRV_OK)
+        return;
+    bool at_risk = hf_isolation_observe(&stall->isolation, instance, &reply->copies);
+    if (!at_risk && !reply->copies.held)
         return;
     uint64_t ring = host->ring_nodes & ~(UINT64_C(1) << hf_core_self(host->core));
     uint64_t nodes = nodes_awaited(hf_core_state(host->core), instance, reply->copies.held) & ring;
-    if (!nodes || stall->pinging || !short_consensus_ms(host))
+    if (stall->pinging || !(at_risk || (nodes && short_consensus_ms(host))))
         return;
     stall->ping.count = 0;
     stall->suspects = add_targets(stall, nodes);
@@ -114,10 +122,29 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     hf_host_timer(host, check_answers, stall, ANSWER_MS);
 }
 
+static void on_message(struct hf_host *host, unsigned node, json_t *json)
+{
+    struct stall *stall = HF_STATE(host, commit_stall);
+    hf_isolation_message(&stall->isolation, node, json);
+}
+
+static void on_action(struct hf_host *host, const struct hf_action *action)
+{
+    struct stall *stall = HF_STATE(host, commit_stall);
+    hf_isolation_action(&stall->isolation, action);
+}
+
+static void on_terminate(struct hf_host *host)
+{
+    struct stall *stall = HF_STATE(host, commit_stall);
+    hf_isolation_terminate(&stall->isolation);
+}
+
 static int on_open(struct hf_host *host)
 {
     struct stall *stall = HF_STATE(host, commit_stall);
     stall->ping.fd4 = stall->ping.fd6 = -1;
+    stall->isolation.host = host;
     return 0;
 }
 
@@ -131,5 +158,9 @@ const struct hf_module hf_commit_stall_module = {
     .size = sizeof(struct stall),
     .open = on_open,
     .close = on_close,
+    .terminate = on_terminate,
+    .action = on_action,
     .observe = on_observe,
+    .tag = "HFIS",
+    .message = on_message,
 };

@@ -1,1 +1,4 @@
-module_sources += files('commit_stall.c')
+module_sources += files(
+  'commit_stall.c',
+  'isolation.c',
+)

@@ -18,6 +18,7 @@
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_progress.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/engines/server/pace.h"
 #include "driver/ship/ship.h"
 
@@ -136,12 +137,16 @@ static bool look(struct lead *lead)
 
 /* KILL QUERY ends the wait of a whole commit group, and the server reports success to its clients.
  * The replica can count as synchronized before this stream has a proof, for example after the
- * primary has moved. The finding holds until the cluster reacts, which restarts the stream. */
+ * primary has moved. The finding holds until the cluster reacts, which restarts the stream.
+ * If the cluster fails over instead, the record keeps a rejoin from discarding those commits. */
 static bool skipped_wait(struct lead *lead)
 {
     uint64_t unacked = lead->facts[UNACKED];
+    struct hf_error error;
     lead->skipped |=
         unacked > lead->unacked_before || (lead->proved && unacked && unacked != lead->unacked);
+    if (lead->skipped && !hf_unmanaged_read(lead->request).cause[0])
+        (void)hf_unmanaged_record(lead->request, HF_UNMANAGED_KILLED, &error);
     /* Commits that were under way when the wait was turned on count as unacknowledged too. */
     lead->unacked_before = lead->facts[WAITING] || !lead->streams ? unacked : UINT64_MAX;
     return lead->skipped;

@@ -73,7 +73,9 @@ static int forward(void *user, const struct hf_driver_reply *reply)
                    "delete " HF_UNMANAGED_FILE " from the primary's data directory");
         return stream->send(stream->user, &warning);
     }
-    if (!stream->cleared && is_covered(&stream->request->copy, reply->copies.said)) {
+    if (reply->copies.said & HF_SAID_DEFIED) {
+        stream->cleared = false;
+    } else if (!stream->cleared && is_covered(&stream->request->copy, reply->copies.said)) {
         hf_unmanaged_clear(stream->request);
         stream->cleared = true;
     }

@@ -14,6 +14,7 @@
 #define HF_UNMANAGED_FILE HF_COPY_NOTE ".unmanaged"
 #define HF_UNMANAGED_STARTED "started outside Holdfast"
 #define HF_UNMANAGED_UNLOGGED HF_UNMANAGED_STARTED " without its binary log"
+#define HF_UNMANAGED_KILLED "KILL may have acknowledged commits without the replica"
 
 struct hf_unmanaged {
     char cause[64]; /* "" = there is no record */

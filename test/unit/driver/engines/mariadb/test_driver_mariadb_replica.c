@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 #include "test_driver_mariadb_pair.h"
 
@@ -440,6 +441,7 @@ static void a_killed_wait_is_reported(void **state)
     assert_int_equal(hf_mariadb_ask(&writer, "INSERT INTO d.t VALUES (4)", 0), HF_ANSWER_NOT_YET);
     wait_for(&primary, SEMI_SYNC("WAIT_SESSIONS"), "1");
     assert_true(stream_until(&primary, kill_until_defied).copies.said & HF_SAID_IN_FORCE);
+    assert_string_equal(hf_unmanaged_read(&primary).cause, HF_UNMANAGED_KILLED);
     hf_mariadb_close(&writer);
 }
 

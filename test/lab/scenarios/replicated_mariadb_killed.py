@@ -1,0 +1,150 @@
+"""MariaDB clients that KILL their slow commits while the primary loses its peers. PARTITIONS=50 sets the number."""
+
+import itertools
+import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+
+import pymysql
+
+from holdfast_lab import network
+from scenarios.replicated_mariadb import MEMBERS, _sql, begin
+from support.faults import partitioned, powered_off
+from support.replicated import DATA, DEADLINE_S
+from support.world import expect, wait_until
+
+CLUSTER = "replicated"
+PARTITIONS = int(os.environ.get("PARTITIONS", 2))
+QUERY_TIMEOUT_S = 1     # the shortest that JDBC offers
+
+
+@contextmanager
+def _session(lab, node):
+    """Yields a function that runs a statement and returns its rows."""
+    with ThreadPoolExecutor(1, initializer=network.enter, initargs=(lab.name,)) as pool:
+        connection = pool.submit(pymysql.connect, host=lab[node].address(), user="app", database="hf", autocommit=True,
+                                 read_timeout=10).result()
+
+    def sql(statement):
+        cursor = connection.cursor()
+        cursor.execute(statement)
+        return cursor.fetchall()
+    with connection:
+        yield sql
+
+
+class Killers:
+    """Four writers on each member. A statement that outlasts the timeout gets KILL QUERY from a new connection."""
+
+    def __init__(self, lab):
+        self.lab, self.acknowledged, self.timeouts = lab, [], 0
+        self._rows, self._stop = itertools.count(1), threading.Event()
+
+    @contextmanager
+    def running(self):
+        for node in MEMBERS * 4:
+            threading.Thread(target=self._write, args=(node,), daemon=True).start()
+        try:
+            yield self
+        finally:
+            self._stop.set()
+
+    def _kill(self, node, victim):
+        self.timeouts += 1
+        with suppress(pymysql.Error), _session(self.lab, node) as sql:
+            sql(f"KILL QUERY {victim}")
+
+    def _write(self, node):
+        while not self._stop.wait(0.2):
+            with suppress(pymysql.Error), _session(self.lab, node) as sql:
+                victim = sql("SELECT connection_id()")[0][0]
+                while not self._stop.wait(0.05):
+                    row, timer = next(self._rows), threading.Timer(QUERY_TIMEOUT_S, self._kill, (node, victim))
+                    timer.start()
+                    try:
+                        sql(f"INSERT INTO written VALUES ({row})")
+                    finally:
+                        timer.cancel()
+                    self.acknowledged.append((node, row))
+
+    def wait_commits(self, node):
+        known = len(self.acknowledged)
+        wait_until(lambda: sum(one == node for one, _ in self.acknowledged[known:]) >= 10, DEADLINE_S,
+                   f"commits on {node}")
+
+
+def _begin(world):
+    orders = begin(world)
+    _sql(world, orders.wait_healthy(), "CREATE TABLE hf.written (id int PRIMARY KEY)")
+    return orders
+
+
+def _other(node):
+    return next(one for one in MEMBERS if one != node)
+
+
+def test_mariadb_killed_commits_are_not_lost(world):
+    orders = _begin(world)
+    with Killers(world.lab).running() as clients:
+        for _ in range(PARTITIONS):
+            old = orders.wait_healthy()
+            clients.wait_commits(old)
+            before = clients.timeouts
+            with partitioned(world.lab, old):
+                wait_until(lambda: clients.timeouts > before, DEADLINE_S, "a client tries to kill its commit")
+                clients.wait_commits(_other(old))
+            world.cluster.wait_members(3)
+        primary = orders.wait_healthy()
+        acknowledged = {str(row) for _, row in clients.acknowledged[:]}
+        lost = acknowledged - set(_sql(world, primary, "SELECT id FROM hf.written").out.split())
+    print(f"{PARTITIONS} partitions, {clients.timeouts} timeouts, {len(acknowledged)} acknowledged rows, "
+          f"{len(lost)} lost", flush=True)
+    expect(not lost, f"no acknowledged row is lost: {sorted(lost)}")
+
+
+def test_mariadb_is_suspended_only_while_isolated(world):
+    """The loss of the replica's node suspends nothing, and a short cut of all networks causes no restart."""
+    orders = _begin(world)
+    primary = orders.wait_healthy()
+
+    def pid():
+        return world.in_node(primary, "pgrep -x mariadbd").out.strip()
+    server = pid()
+
+    def is_suspended():
+        return "T" in world.in_node(primary, f"ps -o stat= -p {server}").out
+
+    def suspensions():
+        return world.in_node(primary, "cat /var/log/holdfastd.log").out.count("the server is suspended")
+    before = suspensions()
+    with Killers(world.lab).running() as clients:
+        clients.wait_commits(primary)
+        with powered_off(world.lab, _other(primary)):
+            clients.wait_commits(primary)
+        expect(suspensions() == before, "a node that reaches a peer keeps its server running")
+        world.cluster.wait_members(3)
+        orders.wait_healthy()
+        with partitioned(world.lab, primary), partitioned(world.lab, "db3"):
+            wait_until(is_suspended, DEADLINE_S, "the server is suspended")
+        clients.wait_commits(primary)
+    expect(pid() == server, "the same server continues")
+
+
+def test_mariadb_killed_commit_is_retained(world):
+    """A KILL that comes before the suspension succeeds. The former primary then keeps the commit."""
+    orders = _begin(world)
+    old = orders.wait_healthy()
+    with _session(world.lab, old) as writer, _session(world.lab, old) as killer:
+        victim = writer("SELECT connection_id()")[0][0]
+        with partitioned(world.lab, old):
+            insert = threading.Thread(target=writer, args=("INSERT INTO written VALUES (1)",))
+            insert.start()
+            while insert.is_alive():
+                if killer("SELECT 1 FROM information_schema.processlist WHERE state LIKE '%semi-sync%'"):
+                    killer(f"KILL QUERY {victim}")
+            orders.wait_healthy(0, but=old)
+    world.cluster.wait_members(3)
+    wait_until(lambda: orders.members()[old]["role"] == "kept", DEADLINE_S, "the former primary is retained")
+    expect("KILL" in world.cluster.run(old, "why", f"orders@{old}"), "why names the cause")
+    expect("KILL" in world.in_node(old, f"cat {DATA}/holdfast.copy.unmanaged").out, "the record stays")
