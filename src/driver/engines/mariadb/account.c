@@ -40,7 +40,7 @@ static void add_hash(const char *password, struct hf_strbuf *out)
 static void add_attributes(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
     hf_strbuf_add(out, "JSON_OBJECT('account_locked', FALSE, 'password_lifetime', 0");
-    if (strcmp(account->name, HF_MARIADB_ACCOUNT) == 0)
+    if (account->password || strcmp(account->name, HF_MARIADB_ACCOUNT) == 0)
         hf_strbuf_add(out, ", 'ssl_type', 0");
     if (account->password) {
         hf_strbuf_add(out, ", 'max_questions', 0, 'max_updates', 0, 'max_connections', 0, "

@@ -302,6 +302,9 @@ void hf_mariadb_backup_close(struct hf_mariadb_backup *backup);
 
 /* copy_purge.c. needed: somebody may still ask for older files. Returns the bytes of all. */
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed);
+/* Begins a new log if the newest was deleted, or else drops the oldest deleted ones from the index.
+ */
+void hf_mariadb_repair_logs(const struct hf_driver_request *request);
 
 /* The operations (engines/kind.h). */
 void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_reply_fn send,

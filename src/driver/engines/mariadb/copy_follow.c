@@ -311,6 +311,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (verdict)
         return verdict;
     if (copies->streams && now_ms >= f->purge_ms) {
+        hf_mariadb_repair_logs(f->request);
         (void)hf_mariadb_purge(f->request, false);
         f->purge_ms = now_ms + PURGE_MS;
     }

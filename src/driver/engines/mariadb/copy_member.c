@@ -14,6 +14,7 @@
 #define REPLICATION_SLAVE (1U << 19U)
 #define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
 #define PROCESS (1U << 8U) /* for copy_observer.c */
+#define CONNECTION_ADMIN (UINT64_C(1) << 32U)
 
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {
@@ -91,6 +92,16 @@ static void remember_account(struct hf_mariadb *own, const char *name,
     own->user = before.user;
 }
 
+/* A failing init_connect ends every session without this privilege. It is granted only then,
+ * because its holder can also take the connection that the server reserves for administrators. */
+static uint64_t bypass_init_connect(struct hf_mariadb *own)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    hf_strbuf_add(&sql, "SELECT LENGTH(@@init_connect) > 0");
+    return hf_mariadb_account_ask(own, &sql) && own->value[0] == '1' ? CONNECTION_ADMIN : 0;
+}
+
 /* Every member has the account for every node, so that ALTER USER and DROP USER replicate. */
 void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *request,
                       struct hf_mariadb_upkeep *upkeep, struct hf_driver_reply *reply)
@@ -112,6 +123,7 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
     }
     if (count) {
         account.password = login.password;
+        account.privileges |= bypass_init_connect(own);
     } else {
         remember_account(own, login.login, upkeep);
         account.hosts[0] = upkeep->host;

@@ -311,6 +311,8 @@ static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
     if (ask(lead, "SELECT @@gtid_binlog_pos") && hf_gtids_add(&all, lead->main.value))
         lead->reply.copies.transactions = hf_gtids_sum(&all);
     bool near = said & HF_SAID_NEAR(lead->other);
+    if (lead->facts[LOGS] && !lead->facts[WAITING])
+        hf_mariadb_repair_logs(lead->request);
     if (now_ms < lead->purge_ms || !lead->facts[LOGS] || (lead->request->copy.awaited && !near))
         return;
     lead->purge_ms = now_ms + PURGE_MS;

@@ -4,11 +4,13 @@
  * Logs that exist only for the replica are removed once it has them, except for the last
  * RECENT_BYTES, or after the server's expiry time if one is set. Any log is removed if it endangers
  * the disk; a replica that needed it is rebuilt. A primary that archives its logs removes only
- * archived ones.
+ * archived ones. Logs that were deleted by hand are replaced and removed from the index.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/theirs.h"
@@ -118,4 +120,34 @@ uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
     }
     hf_mariadb_close(&own);
     return logs.bytes;
+}
+
+static bool is_deleted(const struct hf_driver_request *request, const json_t *logs, size_t n)
+{
+    const char *path = json_string_value(json_array_get(logs, n));
+    return path && hf_theirs_access(request->engine.user, path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* The server keeps writing to a deleted log. A replica then cannot reconnect, and the server cannot
+ * recover from a crash. */
+void hf_mariadb_repair_logs(const struct hf_driver_request *request)
+{
+    struct hf_mariadb own;
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    size_t first = 0, count = json_array_size(logs);
+    while (first < count && is_deleted(request, logs, first))
+        first++;
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    hf_strbuf_init(&statement);
+    if (is_deleted(request, logs, count - 1)) {
+        hf_strbuf_add(&statement, "FLUSH LOCAL BINARY LOGS");
+    } else if (first && first < count) {
+        hf_strbuf_add(&statement, "PURGE BINARY LOGS TO ");
+        hf_mariadb_quote(strrchr(json_string_value(json_array_get(logs, first)), '/') + 1,
+                         &statement);
+    }
+    hf_mariadb_init(&own);
+    if (statement.length && hf_strbuf_ok(&statement))
+        (void)hf_mariadb_do(&own, request, statement.data, hf_monotonic_ms() + ASK_MS);
+    hf_mariadb_close(&own);
 }

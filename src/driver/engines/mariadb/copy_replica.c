@@ -233,6 +233,20 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
            apply(own, request, &relay) && ask(own, request, "SET GLOBAL gtid_strict_mode = 1");
 }
 
+/* A row that was changed on the replica alone must not keep acknowledged commits from being
+ * applied. The primary's version replaces it, and the server logs each such conflict. */
+static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    if (drain(own, request))
+        return true;
+    bool drained =
+        ask(own, request, "SET GLOBAL slave_exec_mode = IDEMPOTENT") && drain(own, request);
+    struct hf_error why;
+    hf_error_set(&why, "%s", own->text);
+    return ask(own, request, "SET GLOBAL slave_exec_mode = STRICT") &&
+           (drained || fail(own, why.text));
+}
+
 static bool promote(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
     enum hf_copy_found found = hf_copy_data_look(request);
@@ -241,7 +255,7 @@ static bool promote(struct hf_mariadb *own, const struct hf_driver_request *requ
     if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
         return ask(own, request, "SELECT 1");
     hf_mariadb_end_readers(own, request);
-    if (!drain(own, request) ||
+    if (!drain_despite_conflicts(own, request) ||
         !hf_mariadb_record_promotion(own, request,
                                      hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST)))
         return false;

@@ -237,6 +237,46 @@ static void the_replication_account_is_repaired(void **state)
     }
 }
 
+static void server_policies_lock_out_no_replica(void **state)
+{
+    (void)state;
+    begin_stream(&primary);
+    begin_stream(&replica);
+    UNTIL(replica_logs_in());
+    sql(&primary, "ALTER USER " REPLICATION " REQUIRE SSL");
+    UNTIL(replica_logs_in());
+    sql(&primary, "SET GLOBAL init_connect = 'INSERT INTO d.t VALUES ()'");
+    UNTIL(replica_logs_in());
+    end_sender();
+    expect_replication();
+    sql(&primary, "SET GLOBAL init_connect = ''");
+}
+
+static bool logs_exist(struct hf_driver_request *server)
+{
+    json_auto_t *logs = hf_mariadb_list_logs(server);
+    return access(json_string_value(json_array_get(logs, 0)), F_OK) == 0;
+}
+
+static void deleted_logs_are_replaced(void **state)
+{
+    begin_stream(&primary);
+    begin_stream(&replica);
+    expect_replication();
+    json_auto_t *logs = hf_mariadb_list_logs(&primary);
+    for (size_t n = 0; n < json_array_size(logs); n++)
+        assert_int_equal(unlink(json_string_value(json_array_get(logs, n))), 0);
+    expect_replication();
+    UNTIL(logs_exist(&primary));
+    end_sender();
+    expect_replication();
+    (void)clean_up(state);
+    expect_ok(mariadb_stop(&primary, HF_STOP_KILL));
+    expect_ok(start(&primary));
+    begin_stream(&replica);
+    expect_replication();
+}
+
 /* The replica repairs nothing here, so it shows that the binary log can be replayed. */
 static void the_own_account_is_repaired(void **state)
 {
@@ -385,6 +425,8 @@ static int all(void)
         cmocka_unit_test_teardown(a_start_creates_the_account, clean_up),
         cmocka_unit_test_teardown(a_full_server_builds_a_replica, clean_up),
         cmocka_unit_test_teardown(replication_changes_ports, clean_up),
+        cmocka_unit_test_teardown(server_policies_lock_out_no_replica, clean_up),
+        cmocka_unit_test_teardown(deleted_logs_are_replaced, clean_up),
         cmocka_unit_test_teardown(the_replication_account_is_repaired, clean_up),
         cmocka_unit_test_teardown(the_own_account_is_repaired, clean_up),
         cmocka_unit_test_teardown(logs_stay_until_they_expire, clean_up),

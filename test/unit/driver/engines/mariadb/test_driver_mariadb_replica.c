@@ -326,12 +326,14 @@ static void a_local_statement_hides_no_commit(void **state)
     sql(&replica, "STOP SLAVE SQL_THREAD");
     sql(&replica, "ANALYZE TABLE d.t");
     sql(&replica, "CREATE DATABASE errant");
+    sql(&replica, "SET STATEMENT sql_log_bin = 0 FOR INSERT INTO d.t VALUES (2)");
     sql(&primary, "INSERT INTO d.t VALUES (2)");
     sql(&primary, "INSERT INTO d.t VALUES (3)");
     assert_int_equal(stream_until(&replica, streams).copies.said, HF_SAID_UNMANAGED);
     assert_true(mariadb_stop(&primary, HF_STOP_KILL).copies.applied == HF_POSITION_UNKNOWN);
     promote();
     assert_string_equal(sql(&primary, "SELECT GROUP_CONCAT(n ORDER BY n) FROM d.t"), "1,2,3");
+    assert_string_equal(sql(&primary, "SELECT @@slave_exec_mode"), "STRICT");
 }
 
 static void a_rewind_spares_other_databases(void **state)
