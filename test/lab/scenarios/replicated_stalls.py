@@ -113,6 +113,14 @@ def test_replicated_stall_smart_shutdown(world):
     _postgresql(world, _signalled(world, "TERM", f"head -1 {DATA}/postmaster.pid"))
 
 
+def test_replicated_stall_deleted_files(world):
+    @contextmanager
+    def emptied(node):
+        world.in_node(node, f"rm -rf {DATA}/* || rm -rf {DATA}/*")
+        yield
+    _postgresql(world, emptied)
+
+
 def test_replicated_stall_mariadb_port(world):
     _mariadb(world, lambda node: faults.port_blocked(world.lab, node, 3306))
 

@@ -44,14 +44,16 @@ struct session {
 
 #define SAMPLE "EXECUTE observe"
 
-/* The WAL writer may leave an incomplete page unflushed, so the positions alone prove nothing. */
+/* The WAL writer may leave an incomplete page unflushed, so the positions alone prove nothing.
+ * An empty catalog means that the server's files were deleted, which counts as REPORT_CLOSED. */
 static const char first_sample[] =
     "PREPARE observe AS SELECT CASE WHEN NOT pg_is_in_recovery() THEN concat_ws(' ', "
     "pg_current_wal_flush_lsn() - '0/0', (pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn() "
     "AND bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync', "
     "'walinsert', 'walbufmapping')) IS TRUE)::int, "
     "count(backend_xid) FILTER (WHERE wait_event IN ('DataFileExtend', 'DataFileWrite')), "
-    "coalesce(max(CASE WHEN application_name NOT LIKE 'holdfast-%' THEN 0 "
+    "coalesce(nullif(2 * (pg_relation_size('pg_database') = 0)::int, 0), "
+    "max(CASE WHEN application_name NOT LIKE 'holdfast-%' THEN 0 "
     "WHEN pg_has_role(usesysid, 'pg_write_server_files', 'USAGE') THEN array_position("
     "'{" FULL_NAME "," CLOSED_NAME "," SENDER_NAME "}'::text[], application_name) END), 0)) END "
     "FROM pg_stat_get_activity(NULL) WHERE backend_type IN ('client backend', "
@@ -154,7 +156,11 @@ static enum hf_stall_cause cause_of_error(const struct hf_connection *connection
 {
     if (hf_connection_found_disk_full(connection))
         return HF_STALL_FULL;
-    return strcmp(connection->sqlstate, "57P03") == 0 ? HF_STALL_REFUSES : HF_STALL_NONE;
+    bool file_missing = strcmp(connection->sqlstate, "58P01") == 0;
+    return strcmp(connection->sqlstate, "57P03") == 0 ||
+                   (file_missing && strstr(connection->text, "global/"))
+               ? HF_STALL_REFUSES
+               : HF_STALL_NONE;
 }
 
 static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *ret)

@@ -115,7 +115,8 @@ const char *hf_stall_text(enum hf_stall_cause cause)
     case HF_STALL_REPEATED:
         return "writes to the primary's transaction log stall most of the time; check its disk";
     case HF_STALL_REFUSES:
-        return "the primary accepts no connections; it is recovering, shutting down or suspended";
+        return "the primary accepts no connections; it is recovering, shutting down or suspended, "
+               "or its files were deleted";
     case HF_STALL_SENDER:
         return "a WAL sender on the primary hangs";
     case HF_STALL_FULL:
