@@ -33,6 +33,12 @@
     "THEN format('ALTER ROLE %%I VALID UNTIL ''infinity'';', login) END, "                         \
     "CASE WHEN rolconnlimit = 0 OR member AND rolconnlimit > 0 "                                   \
     "THEN format('ALTER ROLE %%I CONNECTION LIMIT -1;', login) END, "                              \
+    "(SELECT string_agg(format('ALTER ROLE %%I %%s RESET %%I;', login, (SELECT format('IN "        \
+    "DATABASE "                                                                                    \
+    "%%I', datname) FROM pg_database d WHERE d.oid = setdatabase), split_part(line, '=', 1)), "    \
+    "'') "                                                                                         \
+    "FROM pg_db_role_setting, unnest(setconfig) line WHERE member AND setrole = r.oid AND "        \
+    "line ~ '^(session|local)_preload_libraries='), "                                              \
     "CASE WHEN member AND has_database_privilege(r.oid, 'postgres', 'CONNECT') IS NOT TRUE "       \
     "THEN format('GRANT CONNECT ON DATABASE postgres TO %%I;', login) END, "                       \
     "CASE WHEN member AND pg_has_role(r.oid, 'pg_read_all_stats', 'MEMBER') IS NOT TRUE "          \

@@ -72,6 +72,10 @@ static void login_is_repaired(void **unused)
 {
     (void)unused;
     damage_login(HF_MEMBER_LOGIN);
+    sql(A, "ALTER ROLE " HF_MEMBER_LOGIN
+           " SET session_preload_libraries = missing; ALTER ROLE " HF_MEMBER_LOGIN
+           " IN DATABASE postgres SET local_preload_libraries = missing");
+    UNTIL(sql(A, "SELECT count(*) FROM pg_db_role_setting") == 0);
 }
 
 static void login_is_repaired_on_shared_disks(void **unused)
