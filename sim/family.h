@@ -31,13 +31,14 @@ struct sim_member {
     bool blocked;       /* no other server reaches its port */
     bool hung;          /* its log writes hang, and no local check notices */
     bool slow;          /* it gets rows seldom */
-    bool log_gone;      /* its source has thrown away what it needs */
-    bool no_replay;     /* it receives rows, and cannot apply them */
-    bool precious;      /* it has rows that its source's array lost */
-    bool half;          /* a rewind or a build has begun and not ended */
-    bool restored;      /* from a snapshot, once */
-    bool accepted;      /* a person has accepted the loss of its promotion */
-    bool unmanaged;     /* it has acknowledged commits outside the cluster */
+    bool slow_to_detach;
+    bool log_gone;  /* its source has thrown away what it needs */
+    bool no_replay; /* it receives rows, and cannot apply them */
+    bool precious;  /* it has rows that its source's array lost */
+    bool half;      /* a rewind or a build has begun and not ended */
+    bool restored;  /* from a snapshot, once */
+    bool accepted;  /* a person has accepted the loss of its promotion */
+    bool unmanaged; /* it has acknowledged commits outside the cluster */
 };
 
 /* A member's server on one node. */

@@ -158,6 +158,8 @@ static const struct directed {
     {HF_PLANT_FAILSAFE_IN_MINORITY, sim_replicated_stories},
     {HF_PLANT_REPLICA_RESETS_NODE, sim_replicated_stories},
     {HF_PLANT_STALL_IGNORED, sim_replicated_stories},
+    {HF_PLANT_SHUT_DOWN_AWAITED, sim_replicated_stories},
+    {HF_PLANT_STALLED_REELECTED, sim_replicated_stories},
     {HF_PLANT_ONE_OBSERVER_DEPOSES, sim_replicated_stories},
     {HF_PLANT_NO_BACKOFF, sim_replicated_stories},
     {HF_PLANT_LATER_PROOF_COUNTS, sim_replicated_stories},

@@ -18,6 +18,29 @@ static void primary_stalls(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 8000) != 1, "a replica replaces the stalled primary");
 }
 
+static void replica_detaches_slowly(struct sim_world *world, unsigned variant)
+{
+    world->family->member[2].slow_to_detach = true;
+    stall(world, 1, false, true);
+    pass(world, 25000 + 5000 * variant);
+    world->family->member[2].slow_to_detach = false;
+    expect(world, serves_after(world, 3000) != 1, "the stalled primary is not elected again");
+}
+
+static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
+{
+    uint64_t silent_ms = 4000 + 100 * variant;
+    stall(world, 1, false, true);
+    pass(world, silent_ms);
+    sim_power_off(world, 0);
+    const struct hf_takeover *takeover = &member(world, serves_after(world, 8000))->takeover;
+    uint64_t detection_ms = hf_spec_detection_ms(&sim_state_of(world)->spec.cluster);
+    expect(world, takeover->online_ms - takeover->noticed_ms + detection_ms >= silent_ms,
+           "the outage counts from the primary's last answer");
+    stall(world, 1, false, false);
+    sim_power_on(world, 0);
+}
+
 /* I11: a short stall, one that all members share, and one that only one replica sees. */
 static void stall_is_tolerated(struct sim_world *world, unsigned variant)
 {
@@ -48,12 +71,51 @@ static void stall_follows_primary(struct sim_world *world, unsigned variant)
     expect(world, failovers >= 3 && failovers <= 6, "the failovers become less frequent");
 }
 
+/* As in `systemctl stop holdfastd`, without a watchdog and without a synchronized replica. */
+static void primary_shuts_down_alone(struct sim_world *world, unsigned variant)
+{
+    world->node[0].watchdog = 0;
+    sim_daemon_kill(world, 0);
+    sim_daemon_start(world, 0);
+    world->family->member[2].cut = true;
+    pass(world, 15000 + 500 * variant);
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
+    sim_daemon_kill(world, 0);
+    pass(world, 10000);
+    world->family->member[2].accepted = true;
+    ask(world, HF_VERB_PROMOTE, 2, HF_NODE_NONE);
+    expect(world, serves_after(world, 5000) == 2, "the promotion does not wait for that node");
+    sim_daemon_start(world, 0);
+    pass(world, 5000);
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 0);
+    ask(world, HF_VERB_RECOPY, 1, HF_NODE_NONE);
+}
+
 static uint64_t starts(const struct sim_world *world)
 {
     uint64_t sum = 0;
     for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
         sum += member(world, i)->generation;
     return sum;
+}
+
+static void replica_is_unobserved(struct sim_world *world, unsigned variant)
+{
+    uint32_t term = member(world, 0)->copy.term;
+    world->family->own_network = true;
+    world->node[1].watchdog = 0;
+    sim_daemon_kill(world, 1);
+    sim_daemon_start(world, 1);
+    pass(world, 15000);
+    sim_group_stop(world, 0);
+    pass(world, 6000 + 2000 * variant);
+    sim_daemon_kill(world, 1);
+    expect_no_pause(world, 30000);
+    expect(world, member(world, 0)->copy.term == term, "the primary keeps its role");
+    sim_replicated_heal(world);
 }
 
 static void cluster_layer_fails(struct sim_world *world, unsigned variant)
@@ -148,9 +210,13 @@ const struct sim_story sim_partial_stories[] = {
     {"the primary stalls: all", primary_stalls, {TRIO, .required = 1}},
     {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
     {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
+    {"the primary stalls: a slow replica", replica_detaches_slowly, {QUORUM}},
+    {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},
+    {"the primary shuts down alone", primary_shuts_down_alone, {DUO, .nodes = 3}},
+    {"the replica of a failsafe primary is unobserved", replica_is_unobserved, {DUO, .nodes = 3}},
     {"the cluster layer fails", cluster_layer_fails, {QUORUM}},
     {"the cluster layer fails: all", cluster_layer_fails, {TRIO, .required = 1}},
     {"the cluster layer fails: two members", cluster_layer_fails, {DUO, .nodes = 3}},

@@ -71,6 +71,8 @@
     X(FAILSAFE_UNPROVED, 0, "a primary without quorum serves after its replicas have left")        \
     X(FAILSAFE_IN_MINORITY, 0, "a primary without quorum serves beside a separate majority")       \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
+    X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
+    X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \

@@ -120,7 +120,7 @@ struct hf_report {
     uint8_t companions_failing; /* and of those that were started anew again and again */
     uint64_t place;             /* of its heartbeat on its disks, 0 = it writes none */
     uint64_t noticed_ms;        /* EARLY: wall clock, when its last owner was found dead, */
-    uint32_t silent_ms;         /* after so long a silence */
+    uint32_t silent_ms;         /* after so long a silence; of a replica: its primary's silence */
     uint64_t yields;            /* it holds nothing by this permission (heir_order), 0 = none */
     uint16_t patience_ms;       /* so long its owner may stand still */
     uint64_t copy_said;         /* of a member of a family: HF_SAID_*, */

@@ -97,6 +97,7 @@ struct hf_local_copy {
     uint64_t switchover;   /* turn_order of the switchover that position belongs to; 0 = none */
     uint64_t position;     /* see hf_report.copy_position */
     uint64_t proof_ms;     /* until then it was allowed to run without quorum (failsafe.c) */
+    uint64_t answered_ms;  /* its primary last answered then; 0 = it still does, or never did */
     bool source_fails, source_gone, former_back;
 };
 

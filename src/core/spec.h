@@ -393,4 +393,11 @@ const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster,
  * when all are written by tools, 15 when none is listed; 5 of a copy. */
 int32_t hf_spec_priority(const struct hf_instance_spec *instance);
 
+/* Corosync reports a silent node after its token and consensus timeouts. */
+static inline uint64_t hf_spec_detection_ms(const struct hf_cluster_spec *cluster)
+{
+    return (uint64_t)cluster->token_ms +
+           (cluster->consensus_ms ? cluster->consensus_ms : cluster->token_ms * 6 / 5);
+}
+
 #endif

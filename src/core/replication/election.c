@@ -15,6 +15,7 @@
 
 #define STRAGGLER_MS 400U /* for a running member to report its position */
 #define ABSENT_MS 10000U  /* for other nodes to boot, if the result is not proved */
+#define SLOW_MS 60000U    /* for running voters to detach, before a deposed primary may win */
 
 static const struct hf_instance_state *state_of(const struct hf_replication *g, uint16_t i)
 {
@@ -68,25 +69,18 @@ static bool adopt(const struct hf_replication *g)
 struct ballot {
     const struct hf_replication *g;
     struct hf_commit_rule rule;
-    uint8_t detached, restarted; /* sets; restarted members are also detached */
+    uint8_t running, detached, restarted; /* sets; restarted members are also detached */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
 };
 
-/* A primary that was deposed while it ran takes part only if the others do not succeed. */
-static bool is_excluded(const struct hf_replication *g, uint16_t i)
-{
-    bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
-    return i == g->leader && (g->root->asked || stalled) &&
-           !hf_replication_elapsed(g, g->lead->copy.since_ms, ABSENT_MS);
-}
-
-static void count_vote(struct ballot *ballot, unsigned k)
+static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
 {
     const struct hf_replication *g = ballot->g;
     uint16_t i = g->members[k];
     const struct hf_instance_state *one = state_of(g, i);
-    bool runs = hf_member_runs(g->core, i) && !is_excluded(g, i);
+    bool runs = hf_member_runs(g->core, i) && !excluded;
+    ballot->running |= (uint8_t)((unsigned)runs << k);
     if (!runs || !(hf_replica_observed(g, i) & HF_SAID_DETACHED)) {
         ballot->straggles |= runs;
         ballot->starting |= one->phase == HF_RECOVERING && one->reason.code != HF_REASON_RETRY;
@@ -116,6 +110,33 @@ static bool is_proved(const struct ballot *ballot)
             return false;
     }
     return true;
+}
+
+/* A primary that was deposed while it ran has the most log and would win again. It takes part only
+ * if the other votes cannot give a proved result. */
+static bool excludes_primary(const struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
+    bool others_will_do = is_enough(ballot, ballot->running) && !HF_PLANTED(STALLED_REELECTED) &&
+                          (!is_enough(ballot, ballot->detached) || is_proved(ballot));
+    return (g->root->asked || stalled) &&
+           !hf_replication_elapsed(g, g->lead->copy.since_ms, others_will_do ? SLOW_MS : ABSENT_MS);
+}
+
+static void count_votes(struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    unsigned voters = 0, lead = g->root->lead;
+    for (unsigned k = 1; k < g->count; k++) {
+        if (state_of(g, g->members[k])->wanted &&
+            (ballot->rule.members >> k & 1 || HF_PLANTED(ANY_MEMBER_ELECTED)))
+            voters |= 1U << k;
+        if (voters >> k & 1 && k != lead)
+            count_vote(ballot, k, false);
+    }
+    if (voters >> lead & 1)
+        count_vote(ballot, lead, excludes_primary(ballot));
 }
 
 /* The timeouts end the wait for further votes. They never lower the number that is needed. */
@@ -207,11 +228,7 @@ bool hf_decide_election(const struct hf_replication *g)
         return false; /* an administrator can still force a promotion */
     if (!g->root->term)
         return adopt(g);
-    for (unsigned k = 1; k < g->count; k++) {
-        if (state_of(g, g->members[k])->wanted &&
-            (ballot.rule.members >> k & 1 || HF_PLANTED(ANY_MEMBER_ELECTED)))
-            count_vote(&ballot, k);
-    }
+    count_votes(&ballot);
     unsigned winner = is_settled(&ballot) ? choose_winner(&ballot) : 0;
     /* A promotion that is lost in a restart can reappear later. If the vacancy were lost too, the
      * old primary could commit in between, without the winner. */

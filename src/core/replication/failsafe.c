@@ -111,8 +111,18 @@ bool hf_failsafe_is_replica(const struct hf_core *core, uint16_t i)
 
 /* ---- On the coordinator ---- */
 
+/* Whether the lost primary is likely to run: only its cluster layer has gone, or it has kept its
+ * role since the loss was recorded. */
+static bool may_have_survived(const struct hf_replication *g)
+{
+    const struct hf_core *core = g->core;
+    const struct hf_node_state *node = &core->state.nodes[g->lead->owner];
+    return core->quorum.nodes & hf_bit(g->lead->owner) || !core->away[g->lead->owner].down ||
+           (!node->up && core->wall_ms > node->since_ms + GRACE_MS);
+}
+
 /* Whether the member's node is in the ring, but its daemon has not reported. It gets time to join,
- * without limit while the primary's node is in the ring too. */
+ * without limit while the primary may have survived. */
 static bool report_is_due(const struct hf_replication *g, uint16_t i)
 {
     struct hf_core *core = g->core;
@@ -124,7 +134,7 @@ static bool report_is_due(const struct hf_replication *g, uint16_t i)
     if (core->now_ms < until_ms)
         hf_wake_at(core, until_ms);
     return core->now_ms < until_ms || hf_up_nodes(core) & hf_bit(one->owner) ||
-           core->quorum.nodes & hf_bit(g->lead->owner);
+           may_have_survived(g);
 }
 
 /* Without a virtual IP address, a load balancer needs the daemon to find the primary. */

@@ -94,7 +94,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     if (step == HF_STEP_ENGINE_START || step == HF_STEP_COPIES) {
         local->copy.subject = subject(core, i, ret.role);
         local->copy.switchover = hf_copy_switchover(&core->state, i);
-        local->copy.position = 0;
+        local->copy.position = local->copy.answered_ms = 0;
         say(local, 0);
     }
     bool begins =
@@ -279,6 +279,10 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
     if (step->id != *id)
         return;
     if (id == &local->copy.id) {
+        if (step->found & HF_SAID_PRIMARY_ANSWERS || !ok || !step->more)
+            local->copy.answered_ms = 0;
+        else if (local->copy.said & HF_SAID_PRIMARY_ANSWERS && core->now_ms > HF_CONTACT_MS)
+            local->copy.answered_ms = core->now_ms - HF_CONTACT_MS;
         say(local, with_interruption(core, i, ok && step->more ? step->found : 0));
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         if (ok && compared && step->position > local->copy.position) {
@@ -346,6 +350,8 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
         report->copy_position = stopped_here ? local->copy.position : HF_POSITION_UNKNOWN;
     } else if (copy->role == HF_COPY_FOLLOWS) {
         report->copy_said |= HF_SAID_VERIFIES;
+        if (local->copy.answered_ms)
+            report->silent_ms = (uint32_t)(core->now_ms - local->copy.answered_ms);
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         report->copy_position = compared ? local->copy.position : 0;
     }

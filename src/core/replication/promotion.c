@@ -123,6 +123,14 @@ static bool has_stopped(struct hf_core *core, uint8_t n)
     return core->now_ms >= until;
 }
 
+/* A node that has shut down its member cleanly starts nothing until it is resumed. */
+static bool has_shut_down(const struct hf_replication *g, uint8_t n)
+{
+    return g->replicated && g->lead->owner == HF_NODE_NONE &&
+           g->lead->copy.proof == HF_PROOF_HOLDS && g->core->state.nodes[n].drained &&
+           !HF_PLANTED(SHUT_DOWN_AWAITED);
+}
+
 static bool has_given_way(const struct hf_replication *g)
 {
     struct hf_core *core = g->core;
@@ -130,8 +138,10 @@ static bool has_given_way(const struct hf_replication *g)
     uint64_t up = hf_up_nodes(core), nodes = possible_owners(core, g->leader);
     uint64_t said = gave->order == g->lead->copy.turn_order ? gave->nodes : 0;
     bool all = !(nodes & up & ~said) || HF_PLANTED(SOURCE_NOT_STOPPED);
-    for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1)
-        all &= has_stopped(core, (uint8_t)__builtin_ctzll(lost));
+    for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1) {
+        uint8_t n = (uint8_t)__builtin_ctzll(lost);
+        all &= has_shut_down(g, n) || has_stopped(core, n);
+    }
     return all;
 }
 

@@ -73,13 +73,38 @@ static bool is_stalled(const struct hf_replication *g)
            hf_replication_elapsed(g, backoff->since_ms, backoff->delay_ms);
 }
 
+/* How long no voter has heard from the primary, or 0. */
+static uint32_t silence_ms(const struct hf_replication *g)
+{
+    uint32_t shortest = UINT32_MAX;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (is_voter(g, i) && hf_member_runs(g->core, i) &&
+            hf_member_report(g->core, i)->silent_ms < shortest)
+            shortest = hf_member_report(g->core, i)->silent_ms;
+    }
+    return shortest == UINT32_MAX ? 0 : shortest;
+}
+
+/* The outage is reckoned from this time less Corosync's timeouts. With one-way packet loss,
+ * Corosync needs several times as long. */
+static uint64_t left_ring_at(const struct hf_replication *g, uint8_t node)
+{
+    const struct hf_core *core = g->core;
+    uint64_t due_ms =
+        core->wall_ms + hf_spec_detection_ms(&core->state.spec.cluster) - silence_ms(g);
+    return core->away[node].down && due_ms + CONFIRM_MS < core->away[node].wall_ms
+               ? due_ms
+               : core->away[node].wall_ms;
+}
+
 /* A primary in failsafe mode has served until its replicas lost contact. */
 static uint64_t lost_at(const struct hf_replication *g, uint8_t node)
 {
     const struct hf_core *core = g->core;
     uint64_t contact_ms = core->gave_way[g->leader].contact_ms;
     if (contact_ms <= core->away[node].since_ms)
-        return core->away[node].wall_ms;
+        return left_ring_at(g, node);
     return core->wall_ms - (contact_ms < core->now_ms ? core->now_ms - contact_ms : 0);
 }
 

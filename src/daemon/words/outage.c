@@ -62,13 +62,10 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
     return true;
 }
 
-/* Corosync reports a silent node after its token and consensus timeouts. */
 uint64_t hf_detection_ms(const struct hf_state *state, const struct hf_reason *cause)
 {
-    const struct hf_cluster_spec *cluster = &state->spec.cluster;
     if (cause->code == HF_REASON_NODE_LOST)
-        return (uint64_t)cluster->token_ms +
-               (cluster->consensus_ms ? cluster->consensus_ms : cluster->token_ms * 6 / 5);
+        return hf_spec_detection_ms(&state->spec.cluster);
     bool timed =
         cause->code == HF_REASON_HEARTBEAT_STOPPED || cause->code == HF_REASON_ENGINE_SILENT;
     return timed ? cause->number : 0;
