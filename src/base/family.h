@@ -71,6 +71,9 @@ enum hf_copy_data {
 #define HF_SAID_PRIMARY_STALLED (UINT64_C(1) << 53)
 /* Replicated storage. The primary heard from this attached replica within HF_CONTACT_MS. */
 #define HF_SAID_ATTACHED(k) (UINT64_C(1) << (54 + (k)))
+/* Replicated storage. A replica is silent, and no other host has used the primary's port for
+ * HF_STALL_MS. */
+#define HF_SAID_UNREACHED (UINT64_C(1) << 23)
 #define HF_CONTACT_MS 800u
 #define HF_STALL_MS 5000u
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.

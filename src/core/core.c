@@ -370,6 +370,7 @@ void hf_core_view(const struct hf_core *core, struct hf_core_view *ret)
         .members = core->membership.members,
         .votes = core->quorum.votes,
         .expected = core->quorum.expected,
+        .unrecorded = hf_is_unrecorded(core),
         .tilted = core->now_ms < core->tilt_until_ms,
         .tilt = hf_reason_make(HF_REASON_NONE),
     };

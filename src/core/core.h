@@ -74,6 +74,7 @@ struct hf_core_view {
     bool coordinator;
     uint64_t members; /* of the group as the engine says */
     uint32_t votes, expected;
+    bool unrecorded;       /* enough nodes are up, but too few of them write decisions to disk */
     bool tilted;           /* the clock jumped: observing, not acting */
     struct hf_reason tilt; /* and why, or HF_REASON_NONE */
 };

@@ -22,6 +22,8 @@
 #include "core/stage.h"
 #include "core/witness_state.h"
 
+#define RECORD_MS 3000u /* a working disk has stored a decision by then */
+
 static struct hf_waiting *find_waiting(struct hf_core *core, uint64_t id)
 {
     for (unsigned w = 0; w < HF_REQUESTS_MAX; w++) {
@@ -235,6 +237,17 @@ bool hf_is_durable(const struct hf_core *core, uint64_t index)
 bool hf_can_be_durable(const struct hf_core *core)
 {
     return hf_count_bits(hf_up_nodes(core)) + hf_witness_takes_part(core) >= majority(core);
+}
+
+bool hf_is_unrecorded(const struct hf_core *core)
+{
+    const struct hf_state *state = &core->state;
+    for (uint64_t n = state->history_count; n && state->history_count - n < HF_HISTORY_MAX; n--) {
+        const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
+        if (record->wall_ms + RECORD_MS <= core->wall_ms)
+            return hf_can_be_durable(core) && !hf_is_durable(core, record->index);
+    }
+    return false;
 }
 
 void hf_requests_check(struct hf_core *core)

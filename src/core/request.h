@@ -23,6 +23,8 @@ unsigned hf_holders(const struct hf_core *core, uint64_t index);
 /* Whether that is a majority; whether those who are up could be one. */
 bool hf_is_durable(const struct hf_core *core, uint64_t index);
 bool hf_can_be_durable(const struct hf_core *core);
+/* Whether a decision has long been on too few disks, although enough nodes are up. */
+bool hf_is_unrecorded(const struct hf_core *core);
 void hf_requests_refuse(struct hf_core *core, enum hf_reason_code code);
 void hf_requests_interrupted(struct hf_core *core, bool decided);
 

@@ -136,13 +136,22 @@ static bool may_fail_over(const struct of *of, uint64_t heard_ms)
            of->input->wall_ms < heard_ms + VERDICT_MS;
 }
 
+/* Commits without the replica would then help no client. */
+static bool is_unreachable(const struct of *of)
+{
+    uint64_t said = 0;
+    for (unsigned k = 0; k < of->count; k++)
+        said |= hf_json_uint(hf_copies_now(of->input, of->members[k]), "said");
+    return said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED;
+}
+
 /* A replica that was taken offline during this outage is no substitute. */
 static void attach_command(const struct of *of, uint16_t replica, json_t *warning)
 {
     uint64_t heard_ms = hf_json_uint(hf_copies_last(of->input, replica), "heard_ms");
     const char *offline =
         offline_replica(of, heard_ms ? heard_ms : of->state->instances[of->i].since_ms);
-    if (may_fail_over(of, heard_ms))
+    if (may_fail_over(of, heard_ms) || is_unreachable(of))
         return;
     if (offline && hf_remedy_has_majority(of->state))
         hf_remedy_set(of->state, warning, "online %s", offline);
@@ -196,19 +205,24 @@ static bool warn_waits(const struct of *of)
     return any;
 }
 
-/* If all synchronized replicas find the primary stalled, none of them is to blame. Returns true if
- * a failover can end the stall. */
+/* If all synchronized replicas find the primary stalled, none of them is to blame. One that has no
+ * verdict and no contact, because it is hung itself, is left out. Returns true if a failover can
+ * end the stall. */
 static bool warn_stalled(const struct of *of)
 {
     const char *cause = NULL;
+    bool all = true;
     for (unsigned k = 0; k < of->count; k++) {
         uint16_t i = of->members[k];
         const json_t *own = hf_copies_now(of->input, i);
         if (i == of->i || !own || !hf_stand_votes(of->state->instances[i].copy.stand))
             continue;
-        if (!(hf_json_uint(own, "said") & HF_SAID_PRIMARY_STALLED))
+        if (hf_json_uint(own, "said") & HF_SAID_PRIMARY_STALLED)
+            cause = hf_copies_amiss(of->input, i);
+        else if (hf_json_uint(own, "said") & HF_SAID_PRIMARY_ANSWERS)
             return false;
-        cause = hf_copies_amiss(of->input, i);
+        else
+            all = false;
     }
     if (!cause)
         return false;
@@ -217,7 +231,7 @@ static bool warn_stalled(const struct of *of)
                                        "the replicas of %s report a stall%s%s", of->name,
                                        cause[0] ? ": " : "", cause),
                             "Fix the cause on the primary's node, or in the network.");
-    if (!hf_remedy_attach_failover(of->state, of->i, warning))
+    if (!all || !hf_remedy_attach_failover(of->state, of->i, warning))
         return false;
 
     (void)json_object_set_new(

@@ -181,6 +181,8 @@ static const char *choose(const struct hf_status_input *input, uint16_t instance
     const char *force = hf_remedy_has_majority(state) ? "" : " --force";
     uint16_t voter = stopped_voter(input, instance), leader = hf_copy_leader(state, instance);
     uint16_t i = voter != HF_INSTANCE_NONE ? voter : hf_remedy_candidate(input, instance);
+    if (input->view.unrecorded)
+        return NULL;
     if (hf_in_maintenance(state, instance)) {
         hf_strbuf_addf(command, "holdfast maintenance off %s%s",
                        state->spec.instances[hf_copy_root(state, instance)].name, force);
@@ -232,6 +234,10 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     hf_strbuf_add(hint, hint->length ? " " : "");
     if (purpose)
         hf_strbuf_addf(hint, "%s, run: %s", purpose, command.data);
+    else if (input->view.unrecorded)
+        hf_strbuf_add(hint,
+                      "No promotion can finish, because too few nodes can write the cluster state. "
+                      "Start more nodes, or check the disk of /var/lib/holdfast on each node.");
     else if (any_is_full(input, instance))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");

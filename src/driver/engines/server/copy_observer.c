@@ -204,13 +204,19 @@ static void confirm_silence(struct observer *o)
     }
 }
 
+static bool is_unreached(const struct observer *o)
+{
+    struct hf_socket last = hf_socket_find(o->contacts.request->engine.port, HF_SOCKET_REMOTE, 0);
+    return !last.family || last.silent_ms >= HF_STALL_MS;
+}
+
 static void observe_replicas(struct observer *o)
 {
     const struct hf_driver_copy *copy = &o->contacts.request->copy;
     bool withholds = silent_bits(o) & ~o->confirmed;
     if (!withholds || !o->withheld_ms)
         o->withheld_ms = withholds ? o->contacts.now_ms : 0;
-    o->said = 0;
+    o->said = silent_bits(o) && is_unreached(o) ? HF_SAID_UNREACHED : 0;
     o->settled = true;
     for (unsigned k = 1; k < copy->count; k++) {
         if (is_attached(o, &o->replicas[k], copy->nodes[k]))

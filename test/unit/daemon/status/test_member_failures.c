@@ -114,6 +114,8 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     report_figure(figures, DB2, "said", HF_SAID_PRIMARY_STALLED);
     report_figure(figures, DB3, "said", HF_SAID_PRIMARY_ANSWERS);
     assert_true(warns("commits-wait") && !warns("commits-blocked"));
+    report_figure(figures, DB3, "said", 0); /* hung itself */
+    assert_true(warns("commits-blocked"));
     report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED);
     assert_false(warns("commits-wait"));
     assert_string_equal(advice("commits-blocked", "command"), "holdfast promote orders --failover");
@@ -126,6 +128,11 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     stopped->copy.stand = HF_STAND_RELEASED;
     assert_string_equal(advice("commits-wait", "command"),
                         "holdfast offline orders@db3 --yes --no-wait");
+    report_figure(figures, DB1, "said", HF_SAID_SILENT(3) | HF_SAID_UNREACHED);
+    json_object_set_new(json_object_get(figures, "orders@db1"), "role",
+                        json_integer(HF_COPY_PRIMARY));
+    assert_true(warns("commits-wait"));
+    assert_string_equal(advice("commits-wait", "command"), "");
 }
 
 static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)

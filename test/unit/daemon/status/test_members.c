@@ -145,6 +145,10 @@ static void an_election_names_the_missing_votes(void **unused)
     assert_string_equal(str(PROMOTE(slot(DB3), .lose = ""), "code"), "not-accepted");
     assert_null(PROMOTE(slot(DB3), .lose = UNKNOWN_LOSS));
     assert_string_equal(str(PROMOTE(slot(DB1), .lose = ""), "code"), "node-down");
+    input.view.unrecorded = true;
+    assert_string_equal(advice("no-primary", "command"), "");
+    assert_non_null(strstr(advice("no-primary", "hint"), "/var/lib/holdfast"));
+    input.view.unrecorded = false;
     state->nodes[DB2].drained = true;
     assert_string_equal(advice("no-primary", "command"), "holdfast resume db2");
     state->nodes[DB2].drained = state->instances[slot(DB2)].wanted = false;
