@@ -468,13 +468,23 @@ static void release(const struct hf_watch *watch, struct hf_book *book)
             hf_book_drop_hold(book, h);
 }
 
+/* The outage may continue under another sign, so service is not called restored meanwhile. */
+static bool has_outage(const struct hf_scene *scene)
+{
+    for (unsigned s = 0; s < scene->count; s++)
+        if (scene->signs[s].traits & HF_SIGN_GRAVE)
+            return true;
+    return false;
+}
+
 static bool tell_ends(const struct hf_watch *watch, struct hf_book *book,
                       const struct hf_scene *scene, const struct hf_pen *pen)
 {
     for (unsigned t = 0; t < book->trouble_count;) {
         struct hf_trouble *trouble = &book->troubles[t];
         bool over = !holds_any(book, trouble->number);
-        bool eased = trouble->grave && !(traits_of(book, trouble->number) & HF_SIGN_GRAVE);
+        bool eased = trouble->grave && !(traits_of(book, trouble->number) & HF_SIGN_GRAVE) &&
+                     (over || !has_outage(scene));
         trouble->grave &= !eased;
         if ((over || eased) && !trouble->quiet && !(over && HF_ALERT_PLANTED(NEVER_OVER)) &&
             !add_letter(book, pen, next_number(book, pen, scene->wall_ms),

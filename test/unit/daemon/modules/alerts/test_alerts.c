@@ -70,6 +70,25 @@ static json_t *see(const char *code, const char *text, const char *instance)
     return warning;
 }
 
+static void service_is_not_restored_while_commits_are_blocked(void **unused)
+{
+    (void)unused;
+    lose_db1();
+    state->instances[MAIN].phase = HF_STRANDED;
+    pass(30);
+    (void)see("commits-blocked", "main cannot commit", "main");
+    take_over(MAIN, HF_REASON_NODE_LOST);
+    pass(120);
+    for (unsigned n = 0; n < book->letter_count; n++)
+        assert_false(says(n, "kind", "eased"));
+    json_array_clear(seen);
+    pass(120);
+    bool eased = false;
+    for (unsigned n = 0; n < book->letter_count; n++)
+        eased |= says(n, "kind", "eased");
+    assert_true(eased);
+}
+
 static void restarts_are_one_trouble_with_their_count_and_log(void **unused)
 {
     (void)unused;
@@ -461,6 +480,7 @@ int main(void)
         TEST(a_failover_is_told_and_a_move_is_not),
         TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
+        TEST(service_is_not_restored_while_commits_are_blocked),
         TEST(restarts_are_one_trouble_with_their_count_and_log),
         TEST(failovers_of_a_sick_engine_are_one_trouble),
         TEST(what_is_brief_is_not_told_and_the_next_disk_is_at_once),
