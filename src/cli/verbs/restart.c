@@ -27,6 +27,7 @@ struct restart {
     json_t *servers;    /* the latest status */
     json_t *before;     /* the status before the first restart */
     const char *name;   /* of the server that is restarting */
+    uint64_t asked_ms;  /* identifies the latest check of the settings */
     int64_t generation; /* of that server, before its restart */
 };
 
@@ -56,6 +57,15 @@ static void keep_status(json_t **kept, const json_t *status)
     *kept = json_incref((json_t *)status);
 }
 
+/* A result that changes now may still come from a check that began before the request. */
+static bool is_fresh(const struct restart *restart, size_t k)
+{
+    const json_t *check = json_object_get(member(restart, restart->servers, k), "settings_check");
+    const json_t *old = json_object_get(member(restart, restart->before, k), "settings_check");
+    return !json_equal(check, old) && (!json_object_get(check, "asked_ms") ||
+                                       hf_json_uint(check, "asked_ms") >= restart->asked_ms);
+}
+
 static int all_checked(void *user, const json_t *status, struct hf_error *progress)
 {
     struct restart *restart = user;
@@ -64,8 +74,7 @@ static int all_checked(void *user, const json_t *status, struct hf_error *progre
     for (size_t k = 0; k < json_array_size(restart->group); k++) {
         const json_t *now = member(restart, restart->servers, k);
         if (is_online(now) && hf_json_bool(json_array_get(restart->group, k), "database") &&
-            json_equal(json_object_get(now, "settings_check"),
-                       json_object_get(member(restart, restart->before, k), "settings_check")))
+            !is_fresh(restart, k))
             return HF_NOT_YET;
     }
     return HF_EXIT_OK;
@@ -87,6 +96,7 @@ static int check_settings(struct restart *restart)
         return code;
     json_decref(restart->group);
     restart->group = json_incref(json_object_get(json_object_get(reply, "data"), "servers"));
+    restart->asked_ms = hf_json_uint(json_object_get(reply, "data"), "asked_ms");
     json_decref(reply);
     keep_status(&restart->before, json_object_get(status, "data"));
     keep_status(&restart->servers, restart->before);

@@ -4,7 +4,7 @@
  *
  * A server is checked after a start, when the configuration or its files have changed, and for a
  * dry run of `restart`. The node report gets "settings": {INSTANCE:
- * {"pending","overridden","raises","lowers","checked_ms"}}.
+ * {"pending","overridden","raises","lowers","checked_ms","asked_ms"}}.
  */
 #include <string.h>
 
@@ -32,6 +32,7 @@ struct server {
 struct settings {
     struct hf_host *host;
     json_t *results;
+    uint64_t asked_ms[HF_INSTANCES_MAX]; /* of the latest dry run, by the asking node's clock */
     struct server servers[HF_INSTANCES_MAX];
 };
 
@@ -125,10 +126,11 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     if (json_array_size(overridden)) /* the reload that ends an override changes no file */
         server->retry_s = RETRY_S;
     (void)json_object_set_new(settings->results, name,
-                              json_pack("{s:o, s:o, s:b, s:b, s:I}", "pending", pending,
+                              json_pack("{s:o, s:o, s:b, s:b, s:I, s:I}", "pending", pending,
                                         "overridden", overridden, "raises", reply->reload.raises,
                                         "lowers", reply->reload.lowers, "checked_ms",
-                                        (json_int_t)hf_host_wall_ms(host)));
+                                        (json_int_t)hf_host_wall_ms(host), "asked_ms",
+                                        (json_int_t)settings->asked_ms[i]));
     hf_report_changed(host);
 }
 
@@ -190,8 +192,10 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     (void)node;
     if (named == HF_INSTANCE_NONE)
         return;
-    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++)
+    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++) {
         settings->servers[members[k]].config_version = 0;
+        settings->asked_ms[members[k]] = hf_json_uint(json, "asked_ms");
+    }
 }
 
 /* The servers that `holdfast restart` covers. Only a group's first name stands for all of them. */
@@ -219,11 +223,13 @@ static void on_command(struct hf_host *host, uint64_t connection,
     if (i == HF_INSTANCE_NONE)
         return;
     if (request->dry_run) {
-        (void)hf_message_send(host, &hf_settings_module,
-                              json_pack("{s:s}", "check", request->instance));
+        json_int_t now_ms = (json_int_t)hf_host_wall_ms(host);
+        (void)hf_message_send(
+            host, &hf_settings_module,
+            json_pack("{s:s, s:I}", "check", request->instance, "asked_ms", now_ms));
         hf_host_answer(host, connection,
-                       hf_control_ok(json_pack("{s:b, s:o}", "changed", false, "servers",
-                                               servers_json(state, i))));
+                       hf_control_ok(json_pack("{s:b, s:I, s:o}", "changed", false, "asked_ms",
+                                               now_ms, "servers", servers_json(state, i))));
         return;
     }
     struct hf_command *command = hf_command_new(host, connection);
