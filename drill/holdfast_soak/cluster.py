@@ -144,6 +144,14 @@ class SoakCluster:
             return status if status["cluster"]["current"] else None
         return None
 
+    def latest_history(self) -> list[str]:
+        """For the output of a failed round, which may be all that a CI service keeps."""
+        for node in NODES:
+            with suppress(NodeGone, OSError, subprocess.TimeoutExpired):
+                if text := self.world.cluster.attempt(node, "history", "-n", "14", timeout=5).out:
+                    return [line[11:150] for line in text.splitlines()]
+        return []
+
     def _checksum(self, node: str, last_row: int) -> object:
         tables = {f"written WHERE id <= {last_row}": "id, pad", **self.tables}
         return sorted(self.sql(" UNION ALL ".join(f"SELECT count(*), {self.engine.checksum.format(columns)} "

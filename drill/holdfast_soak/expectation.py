@@ -40,7 +40,7 @@ def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
         return majority and bool(set(layout.members) - broken - absent)
     if primary in broken:
         return majority and broken == {primary} and not spare & absent and len(spare) > layout.required
-    if primary in harmed(harms, Harm.STANDBY) and not spare - absent:
+    if primary in harmed(harms, Harm.STANDBY) and len(spare - absent) <= layout.required:
         return False            # A node that shuts down stops a primary that it cannot hand over.
     if not broken or (layout.quorum_commit and spare):
         return True
@@ -49,6 +49,9 @@ def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
 
 def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
     """Whether the same server process must go on committing."""
+    replicas = set(layout.members) - {primary}
+    if len(replicas) > 1 and replicas <= {node for node, harm in harms.items() if harm == Harm.REPLICATION}:
+        return False            # To the replicas, this looks like a blocked port on the primary.
     tolerated = Harm.NONE if layout.shared else Harm.VOTE
     return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)
 

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from support.writers import Commit, find_second_writer
 
 NOTICE_S = 20           # for status to follow a change
+WRONG_SAMPLES = 3       # in a row
 ALERT_S = 60
 PAUSE_S = 15            # a longer gap is a lasting outage
 OUTAGE_ERROR_S = 2.5
@@ -29,6 +30,7 @@ class Sample(NamedTuple):
     node: str
     available: bool
     code: str | None
+    observed: bool = True       # Holdfast had the means to notice an outage
 
 
 class Remedy(NamedTuple):
@@ -91,9 +93,12 @@ def undisturbed(commits: Sequence[Commit], start: float, end: float) -> Iterator
 
 
 def status(commits: Sequence[Commit], samples: Sequence[Sample]) -> Iterator[str]:
+    """A node that has just resumed, or a primary that has just started, may briefly be called available."""
+    wrong = 0
     for sample in samples:
         gap = longest_gap(commits, sample.at - NOTICE_S, sample.at + (5 if sample.available else 2))
-        if sample.available and gap > NOTICE_S + 4:
+        wrong = wrong + 1 if sample.available and sample.observed and gap > NOTICE_S + 4 else 0
+        if wrong == WRONG_SAMPLES:
             yield f"wrong-status: available on {sample.node} at {clock(sample.at)}, after {NOTICE_S} s without a commit"
             return
         # A failover can take less than a second, and connected clients still commit when no connection is free.

@@ -30,6 +30,7 @@ class Round:
         self.possible_primaries = {self.primary}
         self.harms: dict[str, Harm] = {}
         self.lasting = False                    # some fault is still in effect
+        self.blocked: set[str] = set()          # nodes whose database port is blocked
         self.samples: list[judge.Sample] = []
         self.status: Status | None = None
         self.commands: list[str] = []
@@ -42,6 +43,11 @@ class Round:
 
     # -- Watching
 
+    def _is_observed(self, primary: str) -> bool:
+        """Only a working replica notices that the primary's port is blocked."""
+        replicas = set(self.cluster.layout.members) - {primary}
+        return not (self.lasting and primary in self.blocked and replicas <= harmed(self.harms, Harm.ALL))
+
     def _sample(self) -> None:
         nodes = sorted(set(NODES) - (harmed(self.harms, Harm.CLUSTER) if self.lasting else set()))
         node = nodes[next(self._turn) % len(nodes)] if nodes else ""
@@ -49,7 +55,8 @@ class Round:
         if self.status:
             instance = self.status["instances"][0]
             health = instance["health"]
-            self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"], health["code"]))
+            self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"], health["code"],
+                                             self._is_observed(instance["owner"])))
             self._note(f"status on {node}: {instance['phase']} on {instance['owner']}, available "
                        f"{health['available']}, {[warning['code'] for warning in self.status['warnings']]}")
 
@@ -96,14 +103,16 @@ class Round:
         if done.rc:
             raise Finding(f"bad-advice: `{command}` exits with {done.rc}: {(done.err or done.out).strip()}")
 
+    def _new_commands(self) -> list[str]:
+        return [warning["command"] for warning in (self.status or {}).get("warnings", ())
+                if "command" in warning and warning["command"] not in self.commands]
+
     def _advice(self) -> str | None:
         """The recommended command, unless it needs a server that the round is still breaking."""
-        commands = [warning["command"] for warning in (self.status or {}).get("warnings", ()) if "command" in warning]
         futile = [[verb, name] for node in harmed(self.harms, Harm.SERVER) for verb, name in (
             ("promote", f"orders@{node}"), ("online", f"orders@{node}"), ("recopy", f"orders@{node}"),
             ("online", "orders"))]
-        return next((command for command in commands
-                     if command not in self.commands and command.split()[1:3] not in futile), None)
+        return next((command for command in self._new_commands() if command.split()[1:3] not in futile), None)
 
     def _follow_advice(self) -> None:
         """While an intact member exists, each command must lead to service or to a further command."""
@@ -113,7 +122,7 @@ class Round:
         since = time.time()
         if set(self.cluster.layout.members) <= harmed(self.harms, Harm.SERVER | Harm.CLUSTER):
             return
-        if not self._watch(lambda: self.clients.serving(since) or self._advice(), self.deadline_s):
+        if not self._watch(lambda: self.clients.serving(since) or self._new_commands(), self.deadline_s):
             raise Finding(f"bad-advice: no commits and no further advice for {self.deadline_s:.0f} s after `{command}`")
         if not self._is_served(ADVICE_S):
             self._follow_advice()
@@ -146,6 +155,7 @@ class Round:
         for node in victims:
             self._note(f"{name} on {node}")
             self.cluster.last_fault[node] = time.time()
+            self.blocked |= {node} if name == "port-blocked" else set()
             try:
                 if fault := kind.inject(self.cluster, node):
                     stack.enter_context(fault)
@@ -203,7 +213,10 @@ class Round:
             yield from judge.undisturbed(own, start, end)
         if not self._has_promoted() and not any(kind.planned for kind in self.kinds):
             self.unplanned = judge.failovers(own)
-        if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and not self.kinds[0].untimed:
+        # On shared disks, no other node sees how long a server has run without its cluster layer.
+        unobserved = self.cluster.layout.shared and self.kinds[0].harm in Harm.CLUSTER
+        timed = not (self.kinds[0].untimed or unobserved)
+        if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and timed:
             yield from judge.outage(self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")["last"])
 
     def play(self) -> Iterator[str]:

@@ -53,6 +53,7 @@ class Run:
             played.log += [traceback.format_exc(), f"the clients' last error: {clients.error}",
                            *map(json.dumps, played.status["warnings"] if played.status else ())]
             self.usable = False
+            findings[-1] += "".join(f"\n        {line}" for line in self.cluster.latest_history())
         findings += judge.status(clients.commits[max(0, known - 2000):], played.samples)
         result.seconds, result.commands = round(time.time() - result.began, 1), played.commands
         result.outage_s = round(judge.longest_gap(clients.commits[known:], result.began, time.time()), 1)

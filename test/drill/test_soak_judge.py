@@ -81,7 +81,8 @@ class Service(unittest.TestCase):
                 (three, {"db2": Harm.REPLICATION, "db3": Harm.SERVER}, False, False),
                 (three, {"db2": Harm.STANDBY, "db3": Harm.STANDBY}, True, True),
                 (three, {"db2": Harm.STANDBY, "db3": Harm.SERVER}, False, False),
-                (three, {"db1": Harm.STANDBY, "db2": Harm.VOTE}, True, False),
+                (three, {"db1": Harm.STANDBY}, True, False),
+                (three, {"db1": Harm.STANDBY, "db2": Harm.VOTE}, False, False),
                 (three, {"db1": Harm.STANDBY, "db2": Harm.VOTE, "db3": Harm.VOTE}, False, False),
                 (pair, {"db2": Harm.ALL}, True, True), (pair, {"db2": Harm.ALL, "db3": Harm.VOTE}, False, False),
                 (strict, {"db1": Harm.ALL}, False, False), (strict, {"db2": Harm.ALL}, False, False),
@@ -97,8 +98,12 @@ class Reports(unittest.TestCase):
         for at, available, true in ((90, True, True), (110, True, True), (125, True, False), (125, False, True),
                                     (145, False, True), (170, False, False)):
             with self.subTest(at=at, available=available):
-                found = judge.status(BLOCKED, [judge.Sample(at, "db2", available, "commits-wait")])
+                found = judge.status(BLOCKED, [judge.Sample(at, "db2", available, "commits-wait")] * 3)
                 self.assertEqual(codes(found), [] if true else ["wrong-status"])
+
+    def test_status_is_briefly_wrong(self):
+        samples = [judge.Sample(125, "db2", available, None) for available in (True, True, False, True)]
+        self.assertEqual(codes(judge.status(BLOCKED, samples)), [])
 
     def test_status_at_the_start_of_an_outage(self):
         quick = commits("db1", 0, 1, 100) + commits("db2", 1, 100, 200)[1:]
