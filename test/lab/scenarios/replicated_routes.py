@@ -1,4 +1,10 @@
-"""A replicated instance without a virtual IP address, behind the HAProxy that holdfast-guard steers."""
+"""A replicated instance without a virtual IP address, behind the HAProxy that holdfast-guard steers.
+
+OPERATIONS=100 sets the number of planned operations.
+"""
+
+import itertools
+import os
 
 from support import database, web
 from support.client import RowClient, wall_ms
@@ -8,6 +14,7 @@ from support.routed import LOCAL, routed
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
+OPERATIONS = int(os.environ.get("OPERATIONS", 4))
 
 
 def _server(world, port):
@@ -17,12 +24,16 @@ def _server(world, port):
 
 def _planned(world, orders, pooler):
     with Load(pooler, "orders", clients=4, rate=10) as load:
-        for command, primary in (("move orders db2", "db2"), ("restart orders", None), ("move orders", None)):
-            world.cluster.run("db3", *command.split())
+        for verb in itertools.islice(itertools.cycle(("move", "restart", "drain", "move")), OPERATIONS):
+            old = orders.wait_healthy()
+            world.cluster.run("db3", verb, {"move": "orders", "restart": f"orders@{old}", "drain": old}[verb])
+            if verb == "drain":
+                world.cluster.run("db3", "resume", old)
             now = orders.wait_healthy()
-            expect(primary in (None, now), f"{command} makes {primary} the primary, not {now}")
+            expect((now == old) == (verb == "restart"), f"after {verb}, the primary is {now}, and was {old}")
             load.wait_work()
             expect(_server(world, 5432) == web.address(now), f"the write port leads to {now}")
+    print(f"  {OPERATIONS} operations, {load.acknowledged} transactions, {len(load.errors)} errors", flush=True)
     expect(not load.errors, f"no transaction failed: {load.errors}")
     expect(pooler.ask("orders", "SELECT count(*) FROM pooled")[0]["count"] == str(load.acknowledged),
            "each row is there once")
