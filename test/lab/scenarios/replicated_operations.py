@@ -7,6 +7,7 @@ from pathlib import Path
 from support import database, web
 from support.marks import FOLDER, Shipped
 from support.pooler import HOST, Load, Pooler, put_password, stated
+from support.faults import partitioned
 from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
@@ -156,13 +157,11 @@ def test_replicated_behind_haproxy(world):
         world.in_node("db1", "setsid systemctl restart holdfastd </dev/null >/dev/null 2>&1 &")
         wait_until(restarted, DEADLINE_S, "holdfastd is back")
         orders.wait_healthy()
-        world.in_node("db1", "ip route add blackhole 10.77.0.12/31")
-        try:
-            wait_until(lambda: check("db1", "/readiness") == 503, DEADLINE_S, "db1 loses quorum")
-            expect(check("db1", "/primary") == 503, "a primary without quorum fails its check, also after a restart")
+        with partitioned(lab, "db1"):
+            wait_until(lambda: 200 in (check("db2", "/primary"), check("db3", "/primary")), DEADLINE_S,
+                       "a replica is promoted")
+            expect(check("db1", "/primary") == 503, "the replaced primary fails its check, also after a restart")
             wait_until(lambda: routed_to("db2") or routed_to("db3"), DEADLINE_S, "HAProxy follows the failover")
-        finally:
-            world.in_node("db1", "ip route delete blackhole 10.77.0.12/31")
 
 
 def test_replicated_backups_across_a_failover(world):
