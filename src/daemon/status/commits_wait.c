@@ -205,9 +205,9 @@ static bool warn_waits(const struct of *of)
     return any;
 }
 
-/* If all synchronized replicas find the primary stalled, none of them is to blame. One that has no
- * verdict and no contact, because it is hung itself, is left out. Returns true if a failover can
- * end the stall. */
+/* If the replicas find the primary stalled, none of them is to blame. A replica that is neither in
+ * contact nor synchronized may be the one at fault, and one without a verdict may be hung itself.
+ * Returns true if a failover can end the stall. */
 static bool warn_stalled(const struct of *of)
 {
     const char *cause = NULL;
@@ -215,14 +215,16 @@ static bool warn_stalled(const struct of *of)
     for (unsigned k = 0; k < of->count; k++) {
         uint16_t i = of->members[k];
         const json_t *own = hf_copies_now(of->input, i);
-        if (i == of->i || !own || !hf_stand_votes(of->state->instances[i].copy.stand))
+        uint64_t said = hf_json_uint(own, "said");
+        bool votes = hf_stand_votes(of->state->instances[i].copy.stand);
+        if (i == of->i || !own)
             continue;
-        if (hf_json_uint(own, "said") & HF_SAID_PRIMARY_STALLED)
+        if (said & HF_SAID_PRIMARY_STALLED && (votes || said & HF_SAID_PRIMARY_ANSWERS))
             cause = hf_copies_amiss(of->input, i);
-        else if (hf_json_uint(own, "said") & HF_SAID_PRIMARY_ANSWERS)
+        else if (votes && said & HF_SAID_PRIMARY_ANSWERS)
             return false;
         else
-            all = false;
+            all &= !votes;
     }
     if (!cause)
         return false;

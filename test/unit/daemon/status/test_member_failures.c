@@ -133,6 +133,10 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
                         json_integer(HF_COPY_PRIMARY));
     assert_true(warns("commits-wait"));
     assert_string_equal(advice("commits-wait", "command"), "");
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    assert_false(warns("commits-blocked"));
+    report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED | HF_SAID_PRIMARY_ANSWERS);
+    assert_true(warns("commits-blocked"));
 }
 
 static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
