@@ -116,6 +116,7 @@ class Round:
 
     def _follow_advice(self) -> None:
         """While an intact member exists, each command must lead to service or to a further command."""
+        self._sample()
         if not (command := self._advice()):
             return
         self._run(command)

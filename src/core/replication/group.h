@@ -56,6 +56,7 @@ struct hf_backoff {
 };
 
 #define HF_REPLICA_BACKOFF_MS 3000U /* before a replica that failed is awaited again */
+#define HF_STALL_LEVEL 2U           /* the health.level from which a stalled primary has failed */
 #define HF_STALL_BACKOFF_MS 10000U  /* between two failovers from a stalled primary */
 
 struct hf_copy_state {

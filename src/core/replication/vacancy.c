@@ -9,7 +9,6 @@
 
 #define CONFIRM_MS                                                                                 \
     1000U /* for the replicas to withdraw a report after their network has returned */
-#define UNRESPONSIVE_LEVEL 2U /* the health.level from which an unresponsive server has failed */
 
 static bool is_voter(const struct hf_replication *g, uint16_t i)
 {
@@ -65,8 +64,8 @@ static bool is_stalled(const struct hf_replication *g)
     const struct hf_backoff *backoff = &g->root->backoff;
     return state->format >= HF_FORMAT_FOURTH && g->lead->phase == HF_ONLINE &&
            g->lead->goal == HF_GOAL_RUN &&
-           state->spec.instances[g->leader].health.level >= UNRESPONSIVE_LEVEL &&
-           voters_see_stall(g) && hf_group_can_record(g->core) && !HF_PLANTED(STALL_IGNORED) &&
+           state->spec.instances[g->leader].health.level >= HF_STALL_LEVEL && voters_see_stall(g) &&
+           hf_group_can_record(g->core) && !HF_PLANTED(STALL_IGNORED) &&
            hf_replication_waited(g, HF_WAIT_STALL,
                                  CONFIRM_MS +
                                      (cluster->patience_stated ? cluster->patience_ms : 0)) &&

@@ -233,6 +233,10 @@ static bool warn_stalled(const struct of *of)
                                        "the replicas of %s report a stall%s%s", of->name,
                                        cause[0] ? ": " : "", cause),
                             "Fix the cause on the primary's node, or in the network.");
+    if (hf_remedy_failover_is_due(of->input, of->i)) {
+        hf_warning_hint(warning, "The instance is about to fail over automatically.");
+        return true;
+    }
     if (!all || !hf_remedy_attach_failover(of->state, of->i, warning))
         return false;
 

@@ -67,7 +67,8 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
                                      problems[p].text, text[0] ? ": " : "", text);
         (void)json_object_update_new(warning, json_pack("{s:s, s:s, s:s}", "instance", name, "node",
                                                         node, "hint", problems[p].hint));
-        if (local && hf_remedy_attach_failover(input->state, i, warning))
+        if (local && !hf_remedy_failover_is_due(input, i) &&
+            hf_remedy_attach_failover(input->state, i, warning))
             (void)json_object_set_new(warning, "hint",
                                       json_sprintf("%s To continue on a replica, run: %s",
                                                    problems[p].hint,

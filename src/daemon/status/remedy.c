@@ -282,6 +282,28 @@ void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instan
         hf_remedy_set(state, warning, "online %s", state->spec.instances[instance].name);
 }
 
+bool hf_remedy_failover_is_due(const struct hf_status_input *input, uint16_t primary)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(state, primary, members), stalled = 0;
+    const struct hf_backoff *backoff = &state->instances[members[0]].copy.backoff;
+    for (unsigned k = 1; k < count; k++) {
+        const json_t *own = hf_copies_now(input, members[k]);
+        if (!own || !hf_stand_votes(state->instances[members[k]].copy.stand))
+            continue;
+        if (!(hf_json_uint(own, "said") & HF_SAID_PRIMARY_STALLED))
+            return false;
+        stalled++;
+    }
+    return stalled && state->spec.instances[primary].health.level >= HF_STALL_LEVEL &&
+           !(cluster->patience_stated && cluster->patience_ms > HF_STALL_MS) &&
+           backoff->since_ms + backoff->delay_ms < input->wall_ms + HF_STALL_MS &&
+           hf_remedy_failover_target(state, members[0]) != HF_INSTANCE_NONE &&
+           hf_remedy_has_majority(state) && !hf_in_maintenance(state, primary);
+}
+
 bool hf_remedy_attach_failover(const struct hf_state *state, uint16_t primary, json_t *warning)
 {
     uint16_t root = hf_copy_root(state, primary), target = hf_remedy_failover_target(state, root);

@@ -49,4 +49,8 @@ void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instan
 /* Sets the "command" that replaces a running primary without loss. Returns false if none can. */
 bool hf_remedy_attach_failover(const struct hf_state *state, uint16_t primary, json_t *warning);
 
+/* Whether the replicas will depose a stalled primary within seconds. A forced failover could then
+ * hit its successor. */
+bool hf_remedy_failover_is_due(const struct hf_status_input *input, uint16_t primary);
+
 #endif

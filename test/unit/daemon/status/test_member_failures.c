@@ -118,6 +118,9 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     assert_true(warns("commits-blocked"));
     report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED);
     assert_false(warns("commits-wait"));
+    state->spec.instances[slot(DB1)].health.level = HF_STALL_LEVEL;
+    assert_string_equal(advice("commits-blocked", "command"), "");
+    state->spec.instances[slot(DB1)].health.level = 1;
     assert_string_equal(advice("commits-blocked", "command"), "holdfast promote orders --failover");
     /* Without a second voter no failover is possible, and the advice must not undo itself. */
     struct hf_instance_state *stopped = &state->instances[hf_copy_member_on(state, ORDERS, DB2)];
