@@ -69,3 +69,18 @@ def test_replicated_cancelled_commits_are_lost_without_the_module(world):
         report = world.cluster.attempt("db1", "validate", "--only", "engine.durable")
         expect("holdfast_commit" in report.out, f"validate names the module: {report}")
         expect(_lost_rows(world, orders, 1), "PostgreSQL alone loses acknowledged rows")
+
+
+def test_replicated_stranded_slot_is_named(world):
+    orders = Replicated(world).begin()
+    world.cluster.apply(orders.yaml().replace("type: postgresql", "type: postgresql, settings: {wal_level: logical}"))
+    orders.run("restart", "orders")
+    old = orders.wait_healthy()
+    orders.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')")
+    wait_warning(world, "db3", "copy-unprotected", "slot feed")
+    orders.run("move", "orders")
+    wait_warning(world, "db3", "copy-amiss", "logical slot feed")
+    orders.wait_healthy()
+    orders.run("move", "orders", old)
+    wait_until(lambda: all(one["code"] != "copy-amiss" for one in world.cluster.status("db3")["warnings"]), DEADLINE_S,
+               "the warning ends when the slot is on the primary again")

@@ -3,9 +3,9 @@
  *
  * Every member reports checksums of its access rules and settings. A primary also lists
  * unprotected commits, replication slots and unlogged tables. A replica lists missing libraries and
- * settings that need a restart. Tables and libraries need a connection to each database; that scan
- * advances a little at each poll, so that it does not delay the detection of a failed replica.
- * A failed query keeps the previous result.
+ * settings that need a restart, and unused logical slots. Tables and libraries need a connection to
+ * each database; that scan advances a little at each poll, so that it does not delay the detection
+ * of a failed replica. A failed query keeps the previous result.
  */
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +23,9 @@
 #define STALE_TEXT                                                                                 \
     "logical failover slots deliver nothing, because synchronized_standby_slots lists the "        \
     "inactive or missing slot %.80s; remove that setting"
+#define STRANDED_TEXT                                                                              \
+    "logical slot %.64s has no consumer and retains WAL on this replica; if it was made on the "   \
+    "primary, move the instance back here to resume its feed, or else drop it"
 
 /* clang-format off */
 #define CHECKSUM(text) "1 + hashtext(coalesce(" text ", ''))::bigint + 2147483648"
@@ -61,6 +64,11 @@ static const char stale_slots[] =
     STANDBY_SLOTS " AND NOT " IS_MANAGED "), '[ \",]+') slot WHERE slot <> '' AND NOT EXISTS ("
     "SELECT FROM pg_replication_slots WHERE slot_name = slot AND active) AND EXISTS ("
     "SELECT FROM pg_replication_slots s WHERE slot_type = 'logical' AND " HF_SLOT_CARRIES_SQL ")";
+
+/* Only a failover slot follows the primary to another node. */
+static const char stranded_slots[] =
+    "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "
+    "slot_type = 'logical' AND NOT temporary AND NOT active AND NOT " HF_SLOT_CARRIES_SQL;
 
 static const char prepared[] =
     "SELECT coalesce(max(greatest(1, extract(epoch FROM now() - prepared) * 1000))::bigint, 0) "
@@ -200,6 +208,9 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
             copies->prepared_ms = numbers[0];
         if (primary && ask(own, stale_slots))
             hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s",
+                   own->value);
+        if (!primary && ask(own, stranded_slots))
+            hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STRANDED_TEXT : "%s",
                    own->value);
     }
     join(copies->not_replicated, audit->slots, audit->scanned);

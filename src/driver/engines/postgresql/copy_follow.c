@@ -317,7 +317,7 @@ static void tend(struct follow *f)
             "restarting the replica to match the primary's higher limits, such as max_connections";
         break;
     }
-    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", amiss);
+    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", amiss[0] ? amiss : f->audit.stale);
     if (hf_monotonic_ms() >= f->settings_ms && hf_postgresql_disinherit_running(request, &f->main))
         f->settings_ms = hf_monotonic_ms() + SETTINGS_MS;
     if (!amiss[0] && f->audit.scanned[0])
