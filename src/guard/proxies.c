@@ -21,8 +21,9 @@ static const char defaults[] = "    maxconn 10000\n"
                                "    retries 150\n"
                                "    option redispatch 1\n"
                                "    option tcpka\n"
-                               "    srvtcpka-idle 30s\n"
-                               "    srvtcpka-intvl 10s\n"
+                               "    srvtcpka-idle 2s\n"
+                               "    srvtcpka-intvl 2s\n"
+                               "    srvtcpka-cnt 60\n"
                                "    timeout client 24d\n"
                                "    timeout server 24d\n";
 

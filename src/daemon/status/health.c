@@ -38,6 +38,14 @@ bool hf_health_is_locked_out(const struct hf_status_input *input, uint16_t i)
                          HF_WARNING_HEALTH_UNCHECKED);
 }
 
+bool hf_health_refuses_clients(const struct hf_status_input *input, uint16_t i)
+{
+    const json_t *note = json_object_get(note_of(input, input->state->instances[i].owner, "probe"),
+                                         input->state->spec.instances[i].name);
+    return hf_warning_is(note, HF_WARNING_NOT_RESPONDING) ||
+           hf_warning_is(note, HF_WARNING_CONNECTIONS_FAIL);
+}
+
 static void warn_clients(const struct hf_status_input *input, json_t *warnings, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];

@@ -3,6 +3,7 @@
 
 #include "config/config.h"
 #include "daemon/status/members.h"
+#include "daemon/status/verdict.h"
 
 /* A planned stop can wait minutes for a checkpoint or a pooler, and the server works until then. */
 static bool takes_writes(const struct hf_state *state, uint16_t i)
@@ -25,7 +26,8 @@ static json_t *readers_json(const struct hf_status_input *input, uint16_t group,
         const struct hf_instance_state *now = &state->instances[members[k]];
         if (now->copy.role != HF_COPY_FOLLOWS || now->phase != HF_ONLINE ||
             now->owner >= HF_NODES_MAX || !state->nodes[now->owner].up ||
-            state->spec.instances[members[k]].copies.delay_ms)
+            state->spec.instances[members[k]].copies.delay_ms ||
+            hf_health_refuses_clients(input, members[k]))
             continue;
         if (!has_primary || strcmp(hf_member_state(input, members[k]), "streaming") == 0)
             (void)json_array_append_new(nodes, json_string(state->spec.nodes[now->owner].name));

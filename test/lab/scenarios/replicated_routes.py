@@ -6,7 +6,7 @@ OPERATIONS=100 sets the number of planned operations.
 import itertools
 import os
 
-from support import database, web
+from support import database, faults, web
 from support.client import RowClient, wall_ms
 from support.pooler import Load, PooledClient, Pooler, put_password, stated
 from support.replicated import DEADLINE_S, Replicated
@@ -39,6 +39,14 @@ def _planned(world, orders, pooler):
            "each row is there once")
 
 
+def _hung_replica(world, orders):
+    hung, other = (node for node in ("db1", "db2", "db3") if node != orders.wait_healthy())
+    with faults.hung(world.lab, hung, "postgres"):
+        wait_until(lambda: not orders.members(other)[hung]["synchronized"], DEADLINE_S, "the replica is released")
+        wait_until(lambda: world.cluster.status(other)["routes"]["instances"]["orders"]["replicas"] == [other], 15,
+                   "the read port omits the hung replica before its health check restarts it")
+
+
 def _power_cut(world, orders, pooler):
     primary = orders.wait_healthy()
     clients = {"direct": RowClient(world.lab, LOCAL, world.folder, 20),
@@ -68,6 +76,7 @@ def test_replicated_behind_the_guard(world):
                    "the read port leads to a replica")
         wait_until(lambda: not world.cluster.status("db3")["warnings"], DEADLINE_S, "status has no warning")
         _planned(world, orders, pooler)
+        _hung_replica(world, orders)
         _power_cut(world, orders, pooler)
 
         world.cluster.run("db3", "key", "renew")

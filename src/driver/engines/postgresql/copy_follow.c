@@ -84,8 +84,10 @@ struct follow {
 
 static bool ask(struct follow *f, const char *statement)
 {
-    if (hf_connection_ask(&f->main, statement, hf_monotonic_ms() + ASK_MS) == HF_ANSWER_YES)
+    enum hf_answer answer = hf_connection_ask(&f->main, statement, hf_monotonic_ms() + ASK_MS);
+    if (answer == HF_ANSWER_YES)
         return true;
+    f->reply.copies.streams &= answer != HF_ANSWER_NOT_YET; /* a hung server must get no readers */
     hf_connection_close(&f->main);
     return false;
 }
