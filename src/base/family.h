@@ -74,6 +74,8 @@ enum hf_copy_data {
 /* Replicated storage. A replica is silent, and no other host has used the primary's port for
  * HF_STALL_MS. */
 #define HF_SAID_UNREACHED (UINT64_C(1) << 23)
+/* Replicated storage. TCP is retransmitting on a replication connection of the primary. */
+#define HF_SAID_UNDELIVERED (UINT64_C(1) << 31)
 #define HF_CONTACT_MS 800u
 #define HF_STALL_MS 5000u
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.

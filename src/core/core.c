@@ -398,7 +398,6 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .disk_hangs = hf_local_disk_hangs(core, instance),
         .failsafe = core->quorum_lost_ms && local->phase == HF_ONLINE &&
                     local->copy.proof_ms > core->quorum_lost_ms + HF_CONTACT_MS,
-        .proved_alone = core->quorum_lost_ms && hf_failsafe_has_proof(core, instance),
         .replica = hf_failsafe_is_replica(core, instance),
         .patience_ms = local->patience_ms,
     };

@@ -119,7 +119,6 @@ struct hf_local_view {
     bool unclean;         /* something could not be removed yet */
     bool disk_hangs;      /* a test write has made no progress for 5 s */
     bool failsafe;        /* it runs without quorum, because replication still works */
-    bool proved_alone;    /* ... and that is so at this moment */
     bool replica;         /* of a replicated instance; no failover depends on its stop */
     uint16_t patience_ms; /* as HF_EVENT_PATIENCE said last */
 };

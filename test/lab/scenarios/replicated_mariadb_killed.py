@@ -10,12 +10,12 @@ import pymysql
 
 from holdfast_lab import network
 from scenarios.replicated_mariadb import MEMBERS, _sql, begin
-from support.faults import partitioned, powered_off
+from support.faults import filtered, one_way, partitioned, powered_off, together
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
-PARTITIONS = int(os.environ.get("PARTITIONS", 2))
+PARTITIONS = int(os.environ.get("PARTITIONS", 3))
 QUERY_TIMEOUT_S = 1     # the shortest that JDBC offers
 
 
@@ -84,14 +84,29 @@ def _other(node):
     return next(one for one in MEMBERS if one != node)
 
 
+def _peers(node):
+    return [one for one in ("db1", "db2", "db3") if one != node]
+
+
+def _unheard(lab, node):
+    return one_way(lab, [node], _peers(node))
+
+
+def _only_pings(lab, node):
+    def drop(on, senders):
+        addresses = ", ".join(lab[one].address(name) for one in senders for name in ("public", "private"))
+        return filtered(lab, on, f"ip saddr {{ {addresses} }} meta l4proto != icmp drop")
+    return together(drop(node, _peers(node)), *(drop(peer, [node]) for peer in _peers(node)))
+
+
 def test_mariadb_killed_commits_are_not_lost(world):
     orders = _begin(world)
     with Killers(world.lab).running() as clients:
-        for _ in range(PARTITIONS):
+        for fault in itertools.islice(itertools.cycle((partitioned, _unheard, _only_pings)), PARTITIONS):
             old = orders.wait_healthy()
             clients.wait_commits(old)
             before = clients.timeouts
-            with partitioned(world.lab, old):
+            with fault(world.lab, old):
                 wait_until(lambda: clients.timeouts > before, DEADLINE_S, "a client tries to kill its commit")
                 clients.wait_commits(_other(old))
             world.cluster.wait_members(3)

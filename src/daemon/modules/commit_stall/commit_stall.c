@@ -8,7 +8,7 @@
  *
  * The usual timeouts apply if this node is isolated, ICMP is filtered or the token is already lost.
  * A slow node either answers Corosync or is dropped HF_COROSYNC_HURRY_MS earlier than usual.
- * If no node answers, isolation.c may suspend the server.
+ * isolation.c uses the same pings.
  */
 #include "core/replication/rule.h"
 #include "daemon/module/system.h"
@@ -82,8 +82,7 @@ static void check_answers(void *user)
     for (int from; (from = hf_ping_hear(&stall->ping, 0)) >= 0;)
         answered |= UINT64_C(1) << stall->nodes[from];
     hf_ping_close(&stall->ping);
-    if (!answered)
-        hf_isolation_suspect(&stall->isolation);
+    hf_isolation_pinged(&stall->isolation, answered);
     uint64_t silent = stall->suspects & ~answered & host->ring_nodes;
     uint32_t consensus_ms = short_consensus_ms(host);
     if (!silent || !consensus_ms || (stall->others && !answered))

@@ -9,15 +9,17 @@ struct hf_isolation {
     struct hf_host *host;
     uint64_t question; /* number of the latest round of questions */
     bool unanswered, exiting;
-    bool at_risk[HF_INSTANCES_MAX], suspended[HF_INSTANCES_MAX];
+    struct hf_isolated {
+        bool at_risk, undelivered, suspended;
+    } of[HF_INSTANCES_MAX];
 };
 
 /* Returns whether a client could make the primary acknowledge a commit that a failover would lose.
  * If so, it also asks the cluster whether this node is still a member. */
 bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
                           const struct hf_driver_copies *copies);
-/* No other node has answered a ping since then. */
-void hf_isolation_suspect(struct hf_isolation *isolation);
+/* `answered`: the other nodes that have answered a ping since then. */
+void hf_isolation_pinged(struct hf_isolation *isolation, uint64_t answered);
 
 /* The module's hooks. */
 void hf_isolation_message(struct hf_isolation *isolation, unsigned node, const json_t *json);

@@ -223,6 +223,8 @@ static void observe_replicas(struct observer *o)
             o->said |= HF_SAID_ATTACHED(k);
         else if (o->replicas[k].check.pending)
             o->settled = false;
+        if (o->replicas[k].link.retransmits)
+            o->said |= HF_SAID_UNDELIVERED;
     }
     confirm_silence(o);
 }

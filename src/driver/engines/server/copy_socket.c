@@ -59,7 +59,7 @@ static void take_best(const char *bytes, size_t size, const char *peer, struct h
         if (info.tcpi_state == ESTABLISHED && (!peer || has_peer(&one.body, peer)) &&
             (!best->family || silent_ms < best->silent_ms))
             *best = (struct hf_socket){one.body.idiag_family, one.body.id, silent_ms,
-                                       info.tcpi_bytes_acked};
+                                       info.tcpi_bytes_acked, info.tcpi_retransmits > 0};
     }
 }
 

@@ -11,6 +11,7 @@ struct hf_socket {
     struct inet_diag_sockid id;
     uint32_t silent_ms; /* since the peer last sent data or an acknowledgement */
     uint64_t acked_bytes;
+    bool retransmits; /* after a timeout, and without an acknowledgement since */
 };
 
 #define HF_SOCKET_REMOTE "" /* any peer but this host */
