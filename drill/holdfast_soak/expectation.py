@@ -20,6 +20,9 @@ class Harm(enum.Flag):
     ALL = DATA | CLUSTER
 
 
+HUNG_DISK = Harm.SERVER | Harm.MANAGER
+
+
 @dataclass(frozen=True)
 class Layout:
     members: tuple[str, ...] = NODES        # the nodes that can run the server
@@ -54,6 +57,11 @@ def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -
         return False            # To the replicas, this looks like a blocked port on the primary.
     tolerated = Harm.NONE if layout.shared else Harm.VOTE
     return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)
+
+
+def can_record(harms: Mapping[str, Harm]) -> bool:
+    """False if the disk under the cluster state hangs on a node that the majority needs. No command returns then."""
+    return HUNG_DISK not in harms.values() or 2 * len(harmed(harms, Harm.CLUSTER)) < len(NODES)
 
 
 def may_lack_proof(harms: Mapping[str, Harm]) -> bool:

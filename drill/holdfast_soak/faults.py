@@ -8,7 +8,7 @@ from functools import partial
 
 from . import sequences
 from .cluster import SoakCluster
-from .expectation import Harm
+from .expectation import HUNG_DISK, Harm
 from .sequences import others
 from .sessions import POSTGRESQL, SqlError
 from support import faults
@@ -79,7 +79,7 @@ FAULTS = {
     "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, "replica others", needs="replicated"),
     "end-senders": Kind(end_senders, Harm.REPLICATION, "primary", needs="replicated"),
 
-    "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), Harm.SERVER | Harm.MANAGER),
+    "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), HUNG_DISK),
     "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, hold_s=4,
                             untimed=True),
     "full-disk": Kind(full_disk, Harm.SERVER, hold_s=4, needs="replicated", untimed=True),

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from . import judge
 from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
-from .expectation import NODES, Harm, harmed, may_lack_proof, must_keep_primary, must_serve
+from .expectation import NODES, Harm, can_record, harmed, may_lack_proof, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
 from .plan import AT_ONCE, LONG, UNATTENDED, Draw
 from .sessions import SqlError
@@ -117,7 +117,7 @@ class Round:
     def _follow_advice(self) -> None:
         """While an intact member exists, each command must lead to service or to a further command."""
         self._sample()
-        if not (command := self._advice()):
+        if not (command := self._advice()) or not can_record(self.harms):
             return
         self._run(command)
         since = time.time()
