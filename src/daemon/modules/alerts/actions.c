@@ -1,6 +1,8 @@
 /* actions.c - describes promotions and other decisions for alerts. */
 #include "daemon/modules/alerts/actions.h"
 
+#include <string.h>
+
 #include "base/error.h"
 #include "base/json.h"
 #include "base/strbuf.h"
@@ -160,6 +162,28 @@ static json_t *collect(const struct hf_state *state, const json_t *message,
 json_t *hf_actions_failovers(const struct hf_state *state, const json_t *message)
 {
     return collect(state, message, failover_line);
+}
+
+static bool is_reported(const json_t *message, const char *line)
+{
+    const json_t *done = json_object_get(message, "done");
+    for (size_t at = 0; at < json_array_size(done); at++) {
+        const char *text = json_string_value(json_array_get(done, at));
+        if (text && strncmp(text, line, strlen(line)) == 0)
+            return true;
+    }
+    return false;
+}
+
+json_t *hf_actions_unreported(const struct hf_state *state, const json_t *message)
+{
+    json_t *lines = hf_actions_failovers(state, message);
+    for (size_t at = json_array_size(lines); at-- > 0;) {
+        if (hf_json_is(message, "kind", "worse") ||
+            is_reported(message, json_string_value(json_array_get(lines, at))))
+            (void)json_array_remove(lines, at);
+    }
+    return lines;
 }
 
 json_t *hf_actions_decisions(const struct hf_state *state, const json_t *message)

@@ -14,5 +14,8 @@ json_t *hf_actions_promotion(const struct hf_state *state, uint64_t n);
  * unplanned changes of primary or owner; and all decisions. */
 json_t *hf_actions_failovers(const struct hf_state *state, const json_t *message);
 json_t *hf_actions_decisions(const struct hf_state *state, const json_t *message);
+/* The failovers that an incident's first message does not name yet. Its signs describe only the
+ * latest start of each instance. */
+json_t *hf_actions_unreported(const struct hf_state *state, const json_t *message);
 
 #endif

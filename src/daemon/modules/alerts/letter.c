@@ -332,6 +332,7 @@ static void add_fresh(const struct hf_desk *desk, const struct hf_watch *watch, 
     put_text(body, "what", cause_of(desk, signs, watch->fresh_count));
     for (unsigned s = 0; s < watch->fresh_count; s++)
         add_sign(desk, signs[s], body);
+    put_done(body, hf_actions_unreported(desk->state, body));
     if (!json_array_size(json_object_get(body, "done")))
         put_done(body, hf_actions_decisions(desk->state, body));
     if (!json_array_size(json_object_get(body, "done")))

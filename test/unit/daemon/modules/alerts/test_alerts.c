@@ -40,6 +40,20 @@ static void a_failover_is_told_and_a_move_is_not(void **unused)
     assert_true(says(0, "kind", "past") && says(0, "what", "lost its path to the disk"));
 }
 
+static void failovers_in_quick_succession_are_all_named(void **unused)
+{
+    (void)unused;
+    take_over(MAIN, HF_REASON_DISK_LOST);
+    world_remember(state, &(struct hf_history_record){.type = HF_CHANGE_ASSIGN,
+                                                      .instance = MAIN,
+                                                      .node = DB2,
+                                                      .node2 = DB3,
+                                                      .wall_ms = WORLD_NOW_MS + now_ms + 900,
+                                                      .reason.code = HF_REASON_NODE_LOST});
+    pass(60);
+    assert_true(says(0, "done", "main failed over db3 -> db2"));
+}
+
 static void a_start_after_a_full_stop_is_told_without_a_time(void **unused)
 {
     (void)unused;
@@ -478,6 +492,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_thousand_failovers_are_one_short_letter),
         TEST(a_failover_is_told_and_a_move_is_not),
+        TEST(failovers_in_quick_succession_are_all_named),
         TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
         TEST(service_is_not_restored_while_commits_are_blocked),
