@@ -20,9 +20,12 @@
 #include "base/pages.h"
 
 #if __GLIBC_PREREQ(2, 34)
+#include <sys/single_threaded.h>
+#define MAY_HAVE_THREADS() (!__libc_single_threaded)
 #define FORK_WITHOUT_HANDLERS() _Fork()
 #define ERROR_TEXT(error) strerrordesc_np(error)
 #else
+#define MAY_HAVE_THREADS() true
 #define FORK_WITHOUT_HANDLERS() ((pid_t)syscall(SYS_clone, (long)SIGCHLD, NULL, NULL, NULL, NULL))
 #define ERROR_TEXT(error) strerror(error) /* does not allocate in the C locale */
 #endif
@@ -148,9 +151,12 @@ _Noreturn static void child_main(struct launch *launch)
 {
     const struct hf_child_spec *spec = launch->spec;
     char text[512];
+    /* Without fork handlers, another thread's allocator lock stays held. Trimming needs them all.
+     */
+    bool may_be_locked = skip_fork_handlers && MAY_HAVE_THREADS();
     (void)send_report(launch, 0, "");
     const char *failure = set_up(launch);
-    if (spec->run && spec->name)
+    if (spec->run && spec->name && !may_be_locked)
         hf_pages_trim_process(); /* inherited pages count twice once the parent writes to them */
     if (spec->run)
         _exit(failure ? HF_CHILD_NOT_RUN : spec->run(spec->user, launch->streams[HF_CHILD_FD]));

@@ -1,11 +1,13 @@
 /* The blocking and event-driven child process runners, with real processes. */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -239,6 +241,40 @@ static void loop_kills_cancels_and_abandons(void **state)
     (void)wait(NULL);
 }
 
+static void *keep_allocating(void *user)
+{
+    for (;;) {
+        void *volatile block = calloc(1, 50000);
+        free(block);
+    }
+    return user;
+}
+
+static int succeed(void *user, int fd)
+{
+    (void)user;
+    (void)fd;
+    return 0;
+}
+
+static int spawn_beside_a_thread(void *user, int fd)
+{
+    pthread_t thread;
+    (void)user;
+    (void)fd;
+    int r = pthread_create(&thread, NULL, keep_allocating, NULL);
+    for (int n = 0; r == 0 && n < 100; n++)
+        r = hf_child_run(SPEC(.run = succeed, .name = "named", .flags = HF_CHILD_TIED),
+                         hf_monotonic_ms() + 10000, NULL);
+    return r != 0;
+}
+
+static void child_of_a_threaded_child_does_not_deadlock(void **state)
+{
+    (void)state;
+    assert_int_equal(run(SPEC(.run = spawn_beside_a_thread)), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +287,7 @@ int main(void)
         cmocka_unit_test(loop_delivers_all_output),
         cmocka_unit_test(loop_enforces_limits),
         cmocka_unit_test(loop_kills_cancels_and_abandons),
+        cmocka_unit_test(child_of_a_threaded_child_does_not_deadlock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
