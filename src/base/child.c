@@ -151,8 +151,7 @@ _Noreturn static void child_main(struct launch *launch)
 {
     const struct hf_child_spec *spec = launch->spec;
     char text[512];
-    /* Without fork handlers, another thread's allocator lock stays held. Trimming needs them all.
-     */
+    /* Without fork handlers, another thread's allocator lock stays held and blocks trimming. */
     bool may_be_locked = skip_fork_handlers && MAY_HAVE_THREADS();
     (void)send_report(launch, 0, "");
     const char *failure = set_up(launch);
