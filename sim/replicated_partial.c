@@ -32,6 +32,9 @@ static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
     uint64_t silent_ms = 4000 + 100 * variant;
     stall(world, 1, false, true);
     pass(world, silent_ms);
+    /* Quorum arrives late, so the replicas' reports are due when the loss is recorded. */
+    for (uint8_t n = 1; variant % 2 && n < (uint8_t)world->nodes; n++)
+        world->node[n].quorum_free = world->now + 1500 * SIM_MS;
     sim_power_off(world, 0);
     const struct hf_takeover *takeover = &member(world, serves_after(world, 8000))->takeover;
     uint64_t detection_ms = hf_spec_detection_ms(&sim_state_of(world)->spec.cluster);

@@ -97,12 +97,14 @@ static uint64_t left_ring_at(const struct hf_replication *g, uint8_t node)
                : core->away[node].wall_ms;
 }
 
-/* A primary in failsafe mode has served until its replicas lost contact. */
+/* A primary in failsafe mode has served until its replicas lost contact. While their reports are
+ * due, contact is only assumed, so the silence that they then report takes precedence. */
 static uint64_t lost_at(const struct hf_replication *g, uint8_t node)
 {
     const struct hf_core *core = g->core;
     uint64_t contact_ms = core->gave_way[g->leader].contact_ms;
-    if (contact_ms <= core->away[node].since_ms)
+    uint64_t left_ms = core->away[node].since_ms;
+    if (contact_ms <= left_ms || core->now_ms < left_ms + silence_ms(g))
         return left_ring_at(g, node);
     return core->wall_ms - (contact_ms < core->now_ms ? core->now_ms - contact_ms : 0);
 }
