@@ -5,11 +5,12 @@
  *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
  *   copies --seed S, --order N     one of these, with all printed
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
+ *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "replicated.h"
+#include "operations.h"
 
 #define TOLD_MAX 10u
 
@@ -27,7 +28,8 @@ static int usage(void)
 {
     (void)fputs(
         "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
-        "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n",
+        "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
+        "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
         stderr);
     return 2;
 }
@@ -38,6 +40,28 @@ static int tell_stories(struct sim_coverage *coverage, bool trace)
     world->coverage = coverage;
     world->trace = trace ? stdout : NULL;
     unsigned bad = sim_replicated_stories(world);
+    sim_world_free(world);
+    return bad ? 1 : 0;
+}
+
+static int run_operations(struct sim_coverage *coverage, int argc, char **argv)
+{
+    struct sim_world *world = sim_world_new();
+    uint64_t numbers[16];
+    unsigned count = 0, bad = 0;
+    world->coverage = coverage;
+    if (is(argc, argv, 2, "--plan")) {
+        for (; count < 16 && (int)count + 3 < argc; count++)
+            numbers[count] = number(argc, argv, (int)count + 3);
+        world->trace = stdout;
+        world->trace_steps = true;
+        bad = !sim_operation_replay(world, numbers, count);
+    } else if (is(argc, argv, 2, "--seeds")) {
+        bad = sim_operation_seeds(world, number(argc, argv, 5), number(argc, argv, 3));
+    } else {
+        bad = sim_operations(world);
+    }
+    printf("operations: %u violations\n", bad);
     sim_world_free(world);
     return bad ? 1 : 0;
 }
@@ -56,6 +80,8 @@ static uint64_t run_branches(struct sim_world *world, uint64_t seed, uint64_t br
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
+    if (is(argc, argv, 1, "--operations"))
+        return run_operations(&coverage, argc, argv);
     bool replicated = is(argc, argv, 1, "--replicated");
     argc -= replicated;
     argv += replicated;

@@ -66,6 +66,8 @@ static const char *why_not(const char *what)
 {
     if (strstr(what, " patch"))
         return "no swarm has a patch run: patches.c, story patch_run";
+    if (strstr(what, " operation"))
+        return "no swarm has an operation: operations.c";
     if (strstr(what, "maintenance") || !strcmp(what, "reason upgrade-unfinished") ||
         !strcmp(what, "reason requested-restart") || !strcmp(what, "move online-recovering"))
         return "no swarm has maintenance mode or a requested restart: maintenance.c";

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "base/planted.h"
+#include "operations.h"
 #include "prefixes.h"
-#include "replicated.h"
 
 #define KNOWN "sim/planted.txt"
 #define WHOLE_EVERY 5u /* some faults need more of a world than most seeds keep */
@@ -171,6 +171,14 @@ static const struct directed {
     {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
+    {HF_PLANT_OPERATION_JOB_EARLY, sim_operations},
+    {HF_PLANT_OPERATION_UNDONE_EARLY, sim_operations},
+    {HF_PLANT_OPERATION_NOT_FROZEN, sim_operations},
+    {HF_PLANT_OPERATION_IGNORES_FAILOVER, sim_operations},
+    {HF_PLANT_OPERATION_OLD_REPLICA_STAYS, sim_operations},
+    {HF_PLANT_OPERATION_LIFTS_REQUIRED, sim_operations},
+    {HF_PLANT_OPERATION_STAYS_ON_NODE, sim_operations},
+    {HF_PLANT_HOLD_LOST_AT_START, sim_operations},
     {HF_PLANT_MAINTENANCE_SUPERVISED, sim_maintenance},
     {HF_PLANT_MAINTENANCE_UNFENCED, sim_maintenance},
     {HF_PLANT_MANUAL_PRIMARY_TRUSTED, sim_maintenance},

@@ -223,6 +223,14 @@
     X(STAMP_ONLY_AT_START, 0, "the data stamp does not advance while an instance runs")            \
     X(STAMP_NOT_AT_STOP, 0, "a clean stop does not advance the data stamp")                        \
     X(STAMP_RECORDED_UNWRITTEN, 0, "a data stamp is recorded although its write failed")           \
+    X(OPERATION_JOB_EARLY, 0, "a job runs before its step is durable")                             \
+    X(OPERATION_UNDONE_EARLY, 0, "the old data serves before the undo is durable")                 \
+    X(OPERATION_NOT_FROZEN, 0, "a replica is elected while the primary is converted")              \
+    X(OPERATION_IGNORES_FAILOVER, 0, "an operation continues after a change of primary")           \
+    X(OPERATION_OLD_REPLICA_STAYS, 0, "a replica with the old data stays synchronized")            \
+    X(OPERATION_LIFTS_REQUIRED, 0, "new data accepts commits without its required replicas")       \
+    X(OPERATION_STAYS_ON_NODE, 0, "an operation waits for the node that started it")               \
+    X(HOLD_LOST_AT_START, 0, "a server starts while its data is being replaced")                   \
     X(POOLERS_NOT_PAUSED, 0, "a planned stop does not wait for the poolers to pause")              \
     X(PAUSE_RECORD_UNREAD, 0, "a restarted daemon ignores the pause records on its disk")          \
     X(UNSEEN_PAUSE_DROPPED, 0, "a pause record replaces one that its author never saw")            \

@@ -106,8 +106,8 @@ bool hf_came_by_failure(struct hf_core *core, uint16_t i)
 static bool is_bound(struct hf_core *core, uint16_t i)
 {
     return core->arrange.need[i] == HF_NEED_PLACED &&
-           (hf_in_maintenance(&core->state, i) || hf_came_by_failure(core, i) ||
-            hf_fences_missing(core, i) != HF_FENCE_DONE);
+           (hf_in_maintenance(&core->state, i) || hf_operation_locking(&core->state, i) ||
+            hf_came_by_failure(core, i) || hf_fences_missing(core, i) != HF_FENCE_DONE);
 }
 
 /* No client is turned away for the sake of a copy: where the one that it follows is, it is not. */

@@ -30,6 +30,7 @@ static const char *const change_words[HF_CHANGE_TYPES] = {
     [HF_CHANGE_COPY] = "copy",
     [HF_CHANGE_STAMP] = "stamp",
     [HF_CHANGE_MAINTENANCE] = "maintenance",
+    [HF_CHANGE_OPERATION] = "operation",
 };
 
 const char *hf_change_word(enum hf_change_type type)

@@ -6,10 +6,10 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/asked.h"
 #include "core/await.h"
 #include "core/decide.h"
 #include "core/decide_format.h"
-#include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/heir.h"
 #include "core/inside.h"
@@ -156,7 +156,7 @@ static void take_message(struct hf_core *core, const struct hf_event_message *ev
         hf_report_message(core, event->node, &message);
         return;
     case HF_MESSAGE_REQUEST:
-        hf_patch_message(core, event->node, &message);
+        hf_asked_message(core, event->node, &message);
         hf_request_message(core, event->node, &message.head);
         return;
     case HF_MESSAGE_PART:

@@ -21,6 +21,7 @@
 #include "core/measured.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/operation/decide.h"
 #include "core/path.h"
 #include "core/power.h"
 #include "core/remove.h"
@@ -307,6 +308,8 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
     if (hf_propose_copies(core, proposal))
         return;
     propose_instances(core, proposal);
+    if (!proposal->count)
+        hf_propose_operations(core, proposal);
     if (!proposal->count)
         hf_propose_patch(core, proposal);
     if (!proposal->count)

@@ -92,7 +92,7 @@ static bool may_now(const struct hf_case *v)
 
 bool hf_case_may_fail_back(const struct hf_case *v)
 {
-    return may_now(v) && !failed_lately(v);
+    return may_now(v) && !failed_lately(v) && !hf_operation_locking(&v->core->state, v->i);
 }
 
 /* Whether it is preferred there to where it is. */

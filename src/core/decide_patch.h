@@ -16,9 +16,6 @@ void hf_patch_leave_node(const struct hf_core *core, struct hf_proposal *proposa
 bool hf_patch_moves_alone(const struct hf_state *state);
 
 /* decide_patch_request.c */
-void hf_patch_send(struct hf_core *core, const struct hf_head *head,
-                   const struct hf_event_request *request);
-void hf_patch_message(struct hf_core *core, uint8_t node, struct hf_message *message);
 void hf_decide_patch(struct hf_core *core, const struct hf_queued *queued,
                      struct hf_proposal *proposal, struct hf_change *change);
 /* drain, resume or remove of the node under work. True: change is the answer. */

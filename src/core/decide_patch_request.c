@@ -1,73 +1,24 @@
 /*
  * decide_patch_request.c - what is asked of a patch run, by people and by the node under work; and
  * what other commands may do to that node.
- *
- * What does not fit into the head of a REQUEST follows it as an item, which every member keeps.
  */
 #include <string.h>
 
 #include "base/planted.h"
-#include "core/actions.h"
+#include "core/asked.h"
 #include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/inside.h"
-#include "core/tables.h"
-
-void hf_patch_send(struct hf_core *core, const struct hf_head *head,
-                   const struct hf_event_request *request)
-{
-    struct hf_patch_asked asked = {.wish = request->patch};
-    size_t length = request->words ? strlen(request->words) : 0;
-    uint8_t bytes[2 * HF_PATCH_WORDS_MAX];
-    struct hf_writer_buf out;
-    if (length)
-        memcpy(asked.words, request->words,
-               length < HF_PATCH_WORDS_MAX ? length : HF_PATCH_WORDS_MAX - 1);
-    hf_message_begin(&out, bytes, sizeof(bytes), HF_MESSAGE_REQUEST, head);
-    hf_message_item(&out, &hf_table_patch_asked, &asked);
-    hf_emit_multicast(core, bytes, hf_message_end(&out));
-}
-
-void hf_patch_message(struct hf_core *core, uint8_t node, struct hf_message *message)
-{
-    struct hf_reader_buf item;
-    if (message->head.verb != HF_VERB_PATCH || !hf_message_next(message, &item))
-        return;
-    struct hf_patch_asked *asked = core->patch_asked;
-    memmove(asked + 1, asked, (HF_PATCH_ASKED_MAX - 1) * sizeof(*asked));
-    if (!hf_message_read(&item, &hf_table_patch_asked, asked)) {
-        memset(asked, 0, sizeof(*asked));
-        return;
-    }
-    asked->origin = node;
-    asked->id = message->head.id;
-}
-
-static const struct hf_patch_asked *asked_by(const struct hf_core *core,
-                                             const struct hf_queued *queued)
-{
-    for (unsigned a = 0; a < HF_PATCH_ASKED_MAX; a++) {
-        const struct hf_patch_asked *asked = &core->patch_asked[a];
-        if (asked->id == queued->head.id && asked->origin == queued->origin)
-            return asked;
-    }
-    return NULL;
-}
 
 static void propose_words(struct hf_proposal *proposal, enum hf_patch_op op, const char *words,
                           size_t room)
 {
-    size_t length = strlen(words) < room ? strlen(words) : room - 1;
-    for (size_t at = 0; at < length; at += HF_PATH_MAX - 1) {
-        struct hf_change change = hf_change_make(HF_CHANGE_PATCH, HF_REASON_NONE);
-        change.key = op;
-        change.number = at;
-        memcpy(change.text, words + at, length - at < HF_PATH_MAX ? length - at : HF_PATH_MAX - 1);
-        hf_propose(proposal, &change);
-    }
+    struct hf_change change = hf_change_make(HF_CHANGE_PATCH, HF_REASON_NONE);
+    change.key = op;
+    hf_propose_words(proposal, &change, words, room);
 }
 
-static enum hf_reason_code start(const struct hf_patch_asked *asked, const struct hf_head *head,
+static enum hf_reason_code start(const struct hf_asked *asked, const struct hf_head *head,
                                  struct hf_change *change)
 {
     const struct hf_patch_terms *terms = &asked->wish.terms;
@@ -79,7 +30,7 @@ static enum hf_reason_code start(const struct hf_patch_asked *asked, const struc
 }
 
 /* HF_REASON_NONE: nothing speaks against it. */
-static enum hf_reason_code against(const struct hf_state *state, const struct hf_patch_asked *asked)
+static enum hf_reason_code against(const struct hf_state *state, const struct hf_asked *asked)
 {
     const struct hf_patch_run *run = &state->patch;
     if (!asked)
@@ -111,7 +62,7 @@ void hf_decide_patch(struct hf_core *core, const struct hf_queued *queued,
                                        [HF_PATCH_OP_RESUME] = HF_REASON_PATCH_RESUMED,
                                        [HF_PATCH_OP_ABORT] = HF_REASON_PATCH_ABORTED,
                                        [HF_PATCH_OP_SAY] = HF_REASON_PATCH_SAID};
-    const struct hf_patch_asked *asked = asked_by(core, queued);
+    const struct hf_asked *asked = hf_asked_find(core, queued);
     enum hf_reason_code code = against(&core->state, asked);
     change->origin = queued->origin;
     change->request = queued->head.id;

@@ -10,6 +10,7 @@
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/operation/decide.h"
 #include "core/path.h"
 #include "core/remove.h"
 #include "core/replication/decide.h"
@@ -79,13 +80,15 @@ static void decide_on_instance(struct hf_core *core, const struct hf_head *head,
     struct hf_case v = hf_case_of(core, i, proposal);
     change->instance = i;
     change->generation = v.state->generation;
+    /* A node that shuts down still needs offline and online. */
+    bool only_wanted = head->verb == HF_VERB_OFFLINE || head->verb == HF_VERB_ONLINE;
+    if (!only_wanted && hf_operation_refuses(&core->state, i, change))
+        return;
     if (head->verb == HF_VERB_RESTART) {
         hf_decide_restart(&v, change);
         return;
     }
-    /* A node that shuts down still needs offline and online. */
-    if (hf_in_maintenance(&core->state, i) && head->verb != HF_VERB_OFFLINE &&
-        head->verb != HF_VERB_ONLINE) {
+    if (hf_in_maintenance(&core->state, i) && !only_wanted) {
         change->reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
         change->reason.instance = i;
         return;
@@ -237,7 +240,8 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
             return;
         if (head->verb == HF_VERB_RESTART)
             decide_on_instance(core, head, proposal, &change);
-        else
+        else if (head->verb == HF_VERB_MAINTENANCE_OFF ||
+                 !hf_operation_refuses(&core->state, head->instance, &change))
             hf_decide_maintenance(core, head, &change);
         break;
     case HF_VERB_DRAIN:
@@ -259,6 +263,11 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_PATCH: /* in a decision of its own: it looks at what the others change */
         if (!proposal->count)
             hf_decide_patch(core, queued, proposal, &change);
+        proposal->full = true;
+        return;
+    case HF_VERB_OPERATION: /* likewise */
+        if (!proposal->count)
+            hf_decide_operation(core, queued, proposal);
         proposal->full = true;
         return;
     case HF_VERB_NONE:

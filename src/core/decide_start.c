@@ -180,6 +180,8 @@ bool hf_does_without(const struct hf_core *core, uint16_t i, uint16_t first)
 uint16_t hf_waits_after(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
+    if (hf_is_held(&core->state, i)) /* no server starts */
+        return HF_INSTANCE_NONE;
     for (unsigned a = 0; a < spec->after_count; a++) {
         uint16_t other = hf_copy_meant(&core->state, spec->after[a]);
         if (core->state.spec.instances[other].name[0] &&

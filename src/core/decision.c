@@ -156,6 +156,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         hf_local_copy_decided(core, change);
         break;
     case HF_CHANGE_MAINTENANCE:
+    case HF_CHANGE_OPERATION:
         core->sync_now = core->ack_now = true;
         break;
     case HF_CHANGE_NODE_REMOVE:

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "core/limits.h"
+#include "core/operation/operation.h"
 #include "core/patch.h"
 #include "core/reason.h"
 #include "core/replication/group.h"
@@ -139,9 +140,15 @@ enum hf_verb {
     HF_VERB_MAINTENANCE_ON, /* instance, or HF_INSTANCE_NONE for all */
     HF_VERB_MAINTENANCE_OFF,
     HF_VERB_RESTART,
-    HF_VERB_FAILOVER, /* instance = a synchronized replica, or a replicated instance; format 4 */
+    HF_VERB_FAILOVER,  /* instance = a synchronized replica, or a replicated instance; format 4 */
+    HF_VERB_OPERATION, /* operation, words; instance = a job's member; text = who asks; format 4 */
     HF_VERBS
 };
+
+static inline bool hf_verb_has_words(uint8_t verb)
+{
+    return verb == HF_VERB_PATCH || verb == HF_VERB_OPERATION;
+}
 
 struct hf_event_request {
     uint64_t id;  /* unique at this node; the reply carries it */
@@ -155,7 +162,8 @@ struct hf_event_request {
     uint64_t config_version; /* HF_VERB_APPLY */
     const struct hf_spec *spec;
     struct hf_patch_wish patch;
-    const char *words; /* HF_VERB_PATCH; NULL = none */
+    struct hf_operation_wish operation;
+    const char *words; /* NULL = none */
 };
 
 /* In the units of spec.h, by enum hf_resource; 0 = not known. */

@@ -7,6 +7,7 @@ enum {
     SEED_CLUSTER = 1,
     SEED_FORMAT = 2,
     SEED_PATCH = 120,
+    SEED_OPERATION = 128,
     SEED_NODE = 0x100,
     SEED_SPEC = 0x10000,
     SEED_INSTANCE = 0x20000
@@ -43,6 +44,13 @@ uint64_t hf_hash_patch(const struct hf_state *state)
     return hash_entity(state, SEED_PATCH, &hf_table_patch, &state->patch);
 }
 
+uint64_t hf_hash_operation(const struct hf_state *state, unsigned slot)
+{
+    if (!state->operations[slot].id)
+        return 0;
+    return hash_entity(state, SEED_OPERATION + slot, &hf_table_operation, &state->operations[slot]);
+}
+
 uint64_t hf_hash_node(const struct hf_state *state, uint8_t node)
 {
     if (!state->spec.nodes[node].name[0])
@@ -75,6 +83,8 @@ uint64_t hf_hash_instance(const struct hf_state *state, uint16_t instance)
 uint64_t hf_state_hash(const struct hf_state *state)
 {
     uint64_t hash = hf_hash_cluster(state) ^ hf_hash_format(state) ^ hf_hash_patch(state);
+    for (unsigned slot = 0; slot < HF_OPERATIONS_MAX; slot++)
+        hash ^= hf_hash_operation(state, slot);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         hash ^= hf_hash_node(state, (uint8_t)n);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {

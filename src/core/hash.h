@@ -13,6 +13,7 @@
 uint64_t hf_hash_format(const struct hf_state *state);
 uint64_t hf_hash_cluster(const struct hf_state *state);
 uint64_t hf_hash_patch(const struct hf_state *state);
+uint64_t hf_hash_operation(const struct hf_state *state, unsigned slot);
 uint64_t hf_hash_node(const struct hf_state *state, uint8_t node);
 /* The specification and what is known of an instance are hashed apart. */
 uint64_t hf_hash_instance_spec(const struct hf_state *state, uint16_t instance);

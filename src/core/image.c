@@ -116,6 +116,9 @@ static bool state_valid(const struct hf_state *state)
                 state->format <= HF_FORMAT_PLANNED && hf_spec_image_valid(&state->spec) &&
                 hf_versions_valid(&state->versions) && sane(&hf_table_patch, &state->patch) &&
                 hf_patch_valid(&state->patch);
+    for (unsigned slot = 0; slot < HF_OPERATIONS_MAX && fine; slot++)
+        fine = sane(&hf_table_operation, &state->operations[slot]) &&
+               hf_operation_valid(&state->operations[slot]);
     for (unsigned n = 0; n < HF_NODES_MAX && fine; n++)
         fine =
             sane(&hf_table_node_state, &state->nodes[n]) && hf_node_state_valid(&state->nodes[n]);
@@ -144,8 +147,8 @@ static bool queue_valid(const struct hf_core *core)
     bool fine = core->queue_count <= HF_QUEUE_MAX;
     for (unsigned q = 0; fine && q < core->queue_count; q++)
         fine = sane(&hf_table_head, &core->queue[q].head);
-    for (unsigned a = 0; fine && a < HF_PATCH_ASKED_MAX; a++)
-        fine = sane(&hf_table_patch_asked, &core->patch_asked[a]);
+    for (unsigned a = 0; fine && a < HF_ASKED_MAX; a++)
+        fine = sane(&hf_table_asked, &core->asked[a]);
     return fine && sane(&hf_table_head, &core->outgoing.request);
 }
 

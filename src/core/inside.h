@@ -9,6 +9,7 @@
 #define HF_CORE_INSIDE_H
 
 #include "core/arrange.h"
+#include "core/asked.h"
 #include "core/core.h"
 #include "core/parts.h"
 #include "core/tiebreak.h"
@@ -124,7 +125,7 @@ struct hf_core {
     struct hf_waiting waiting[HF_REQUESTS_MAX];
     uint64_t incoming_hash;
 
-    struct hf_patch_asked patch_asked[HF_PATCH_ASKED_MAX]; /* the newest first */
+    struct hf_asked asked[HF_ASKED_MAX];  /* the newest first */
     uint64_t patch_order, patch_since_ms; /* this node, coordinating, knows that step since then */
 
     uint64_t stop_since_ms[HF_INSTANCES_MAX]; /* monotonic: when its stop was decided */

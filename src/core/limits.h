@@ -20,6 +20,7 @@
 #define HF_CHECKS_MAX 8u       /* query checks of an instance */
 #define HF_RELATIONS_MAX 32u   /* entries of after, apart_from, together_with */
 #define HF_SETTINGS_MAX 18432u /* bytes of engine.settings as "key = value" lines, with the NUL */
+#define HF_OPERATIONS_MAX 16u  /* open operations, and the results of the latest ones */
 #define HF_DEGRADED_MAX 2048u  /* bytes of degraded.settings in the same form */
 #else
 #define HF_DISKS_MAX 4u
@@ -27,6 +28,7 @@
 #define HF_CHECKS_MAX 2u
 #define HF_RELATIONS_MAX 8u
 #define HF_SETTINGS_MAX 512u
+#define HF_OPERATIONS_MAX 2u
 #define HF_DEGRADED_MAX 512u
 #endif
 #define HF_OPTIONS_MAX 256u /* bytes of mount options, with the NUL */

@@ -20,6 +20,7 @@
 #include "core/local_health.h"
 #include "core/maintenance.h"
 #include "core/membership.h"
+#include "core/operation/decide.h"
 #include "core/path.h"
 #include "core/replication/failsafe.h"
 #include "core/replication/local.h"
@@ -221,6 +222,9 @@ static void engine_start(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
     HF_ASSERT(local->phase == HF_RECOVERING && hf_may_act(core));
+    if (!HF_PLANTED(HOLD_LOST_AT_START) && hf_local_hold(core, i))
+        return;
+    local->report |= !local->engine_up;
     local->engine_up = true;
     local->done &= (uint8_t)~HF_DONE_ENGINE;
     local->size = hf_size_number(&core->state, i, hf_local_degraded(core, i));
@@ -333,7 +337,7 @@ static void run(struct hf_core *core, uint16_t i)
             mounting(core, i);
         return;
     case HF_ONLINE:
-        if (hf_local_restart_requested(core, i))
+        if (hf_local_hold(core, i) || hf_local_restart_requested(core, i))
             return;
         if (hf_local_copy_run(core, i) && local->attempt != core->state.instances[i].attempt &&
             !hf_early(core, i)) {
@@ -358,6 +362,8 @@ static void run(struct hf_core *core, uint16_t i)
         acquire_again(core, i);
         return;
     case HF_RECOVERING:
+        if (!HF_PLANTED(HOLD_LOST_AT_START) && hf_local_hold(core, i))
+            return;
         if (!local->main.id && hf_may_act(core)) /* a requested restart has stopped the server */
             engine_start(core, i);
         return;

@@ -43,6 +43,17 @@ void hf_local_reinspected(struct hf_core *core, uint16_t instance, const struct 
     hf_local_watch(core, instance);
 }
 
+void hf_local_leave_online(struct hf_core *core, uint16_t instance)
+{
+    struct hf_local *local = &core->local[instance];
+    local->early.generation = 0;
+    local->announce_ms = 0;
+    memset(local->timings, 0, sizeof(local->timings));
+    hf_local_unwatch(core, instance);
+    hf_emit_cancel(core, &local->resize_id);
+    hf_local_move(core, instance, HF_RESTART);
+}
+
 bool hf_local_restart_requested(struct hf_core *core, uint16_t instance)
 {
     struct hf_local *local = &core->local[instance];
@@ -53,12 +64,7 @@ bool hf_local_restart_requested(struct hf_core *core, uint16_t instance)
     if (local->main.id || local->side.id || !hf_may_act(core))
         return true;
     local->attempt = state->attempt;
-    local->early.generation = 0;
-    local->announce_ms = 0;
-    memset(local->timings, 0, sizeof(local->timings));
-    hf_local_unwatch(core, instance);
-    hf_emit_cancel(core, &local->resize_id);
-    hf_local_move(core, instance, HF_RESTART);
+    hf_local_leave_online(core, instance);
     hf_local_submit(core, instance, &local->main, HF_STEP_ENGINE_STOP,
                     core->state.spec.instances[instance].stop_timeout_ms);
     return true;

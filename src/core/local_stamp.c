@@ -47,8 +47,9 @@ bool hf_local_stamp_admit(struct hf_core *core, uint16_t i, const struct hf_even
     uint64_t found = step->unstamped && !recorded->relocated ? 0 : step->stamp;
     if (found >= local->stamp.expected || HF_PLANTED(STAMP_IGNORED))
         return true;
+    local->stamp.unchecked = !recorded->accept_older && hf_is_held(&core->state, i);
     if (!recorded->accept_older)
-        return false;
+        return local->stamp.unchecked;
     local->stamp.older = true;
     report(local, found);
     return true;

@@ -118,8 +118,12 @@ static void removed(struct hf_core *core, uint16_t i, enum hf_step kind,
     bool ok = step->status == HF_STEP_OK;
     if (kind == HF_STEP_ENGINE_STOP && local->phase != HF_STOPPING) { /* a requested restart */
         local->timings[HF_TIMING_STOP] = step->took_ms;
-        if (!ok)
+        if (!ok) {
             hf_local_fail(core, i, step->status, step->text);
+        } else if (hf_is_held(&core->state, i)) {
+            local->engine_up = false;
+            local->report = true;
+        }
         return;
     }
     HF_ASSERT(local->phase == HF_STOPPING); /* nothing is taken from under what is to run */

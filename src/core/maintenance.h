@@ -18,7 +18,8 @@ struct hf_head;
 /* Whether a restart with this reason stops the server cleanly and does not count as a failure. */
 static inline bool hf_restart_is_planned(uint16_t code)
 {
-    return code == HF_REASON_REQUESTED_RESTART || code == HF_REASON_MAINTENANCE_OFF;
+    return code == HF_REASON_REQUESTED_RESTART || code == HF_REASON_MAINTENANCE_OFF ||
+           code == HF_REASON_OPERATION;
 }
 
 /* maintenance.c. True until every member of the instance's group is supervised again. */
@@ -43,6 +44,8 @@ bool hf_local_unsupervised(const struct hf_core *core, uint16_t instance);
 void hf_local_maintenance(struct hf_core *core, uint16_t instance);
 void hf_local_reinspected(struct hf_core *core, uint16_t instance,
                           const struct hf_event_step *step);
+/* Ends the supervision of a server that is about to be stopped in place. */
+void hf_local_leave_online(struct hf_core *core, uint16_t instance);
 /* Stops an online server if a restart was requested. Returns true while one is pending. */
 bool hf_local_restart_requested(struct hf_core *core, uint16_t instance);
 

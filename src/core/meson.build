@@ -5,6 +5,7 @@ core_sources = files(
   'arrange_order.c',
   'arrange_problem.c',
   'arrange_simple.c',
+  'asked.c',
   'await.c',
   'boot.c',
   'change.c',
@@ -89,6 +90,7 @@ core_sources = files(
   'witness.c',
   'witness_state.c',
 )
+subdir('operation')
 subdir('replication')
 subdir('place')
 core_headers = files(run_command('find', meson.current_source_dir(), '-name', '*.h', check: true).stdout().strip().split())

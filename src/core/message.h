@@ -45,6 +45,7 @@ enum hf_record_kind {
     HF_RECORD_VERSION,     /* slot: the oldest kept is 0 */
     HF_RECORD_REPLACED,    /* slot: which part of all that versions replaced */
     HF_RECORD_PATCH = 120, /* the newest patch run, if there ever was one */
+    HF_RECORD_OPERATION,
 };
 
 #define HF_HEAD_ACK_WANTED 1u /* DECISION: an administrator waits for it to be durable */
@@ -103,6 +104,7 @@ struct hf_head {
 /* At the end of maintenance mode: the server is supervised again, or must be restarted first. */
 #define HF_REPORT_SUPERVISED 131072u
 #define HF_REPORT_NEEDS_RESTART 262144u
+#define HF_REPORT_HELD 524288u /* mounted for an operation, and the server has stopped */
 
 struct hf_report {
     uint16_t instance;

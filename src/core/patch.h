@@ -17,7 +17,6 @@
 #define HF_PATCH_COMMAND_MAX 250u /* bytes of one command */
 #define HF_PATCH_WORDS_MAX 763u   /* three of them, a line each: update, before, after */
 #define HF_PATCH_DETAIL_MAX 255u
-#define HF_PATCH_ASKED_MAX 4u /* requests that wait to be decided */
 #define HF_PATCH_REBOOT_S 900u
 #define HF_PATCH_UPDATE_S 3600u
 
@@ -95,14 +94,6 @@ struct hf_patch_wish {
     uint8_t outcome; /* SAY */
     uint64_t order;  /* SAY */
     struct hf_patch_terms terms;
-};
-
-/* A request, as every member keeps it until it is decided. */
-struct hf_patch_asked {
-    uint8_t origin;
-    uint64_t id;
-    struct hf_patch_wish wish;
-    char words[HF_PATCH_WORDS_MAX]; /* START: the commands; SAY: what went wrong */
 };
 
 struct hf_patch_run {

@@ -372,7 +372,15 @@
     X(NEVER_PROMOTED, "never-promoted",                                                            \
       "the member of %i on %n is configured as delayed or never promoted")                         \
     X(PRIMARY_STALLED, "primary-stalled",                                                          \
-      "the replicas found that the primary on %n could not serve commits")
+      "the replicas found that the primary on %n could not serve commits")                         \
+    X(OPERATION, "operation", "an administrator started an operation")                             \
+    X(OPERATION_BUSY, "operation-busy", "operation %d is in progress")                             \
+    X(OPERATION_ABORTED, "operation-aborted", "an administrator aborted the operation")            \
+    X(OPERATION_COMMITTED, "operation-committed",                                                  \
+      "operation %d has passed its point of no return")                                            \
+    X(OPERATION_JOB_FAILED, "operation-job-failed", "a step of the operation failed on %n")        \
+    X(OPERATION_UNAVAILABLE, "operation-unavailable", "%i is not available for the operation")     \
+    X(OPERATION_FAILOVER, "operation-failover", "the primary of %i changed during the operation")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

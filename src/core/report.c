@@ -15,6 +15,7 @@
 #include "core/local.h"
 #include "core/network.h"
 #include "core/node_set.h"
+#include "core/operation/decide.h"
 #include "core/power.h"
 #include "core/replication/local.h"
 #include "core/report.h"
@@ -151,7 +152,8 @@ static struct hf_report make_report(const struct hf_core *core, uint16_t i)
         .attempt = local->attempt,
         .phase = local->phase,
         .status = local->status,
-        .flags = report_flags(local) | hf_lacks_flags(core, i),
+        .flags = report_flags(local) | hf_lacks_flags(core, i) |
+                 (hf_local_is_stopped(core, i) ? HF_REPORT_HELD : 0),
         .found_generation = local->found_generation,
         .key = local->key,
         .wall_ms = local->event_wall_ms,
@@ -193,7 +195,7 @@ static bool due(struct hf_core *core, uint16_t i)
     struct hf_local *local = &core->local[i];
     bool starting = local->phase == HF_ACQUIRING || local->phase == HF_MOUNTING ||
                     local->phase == HF_RECOVERING;
-    if (!starting)
+    if (!starting || hf_local_is_stopped(core, i))
         return true;
     if (!local->report_ms)
         local->report_ms = core->now_ms + REPORT_DELAY_MS;

@@ -13,8 +13,8 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/asked.h"
 #include "core/decide_format.h"
-#include "core/decide_patch.h"
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
@@ -73,7 +73,7 @@ static struct hf_reason check_now(const struct hf_core *core,
         return hf_reason_make(HF_REASON_CONFIG_BUSY);
     if (request->verb == HF_VERB_APPLY)
         return hf_format_hinders(core, hf_spec_format(request->spec));
-    if (request->verb == HF_VERB_FAILOVER && core->state.format < HF_FORMAT_FOURTH)
+    if (request->verb >= HF_VERB_FAILOVER && core->state.format < HF_FORMAT_FOURTH)
         return hf_reason_make(HF_REASON_UPGRADE_UNFINISHED);
     if (request->verb >= HF_VERB_MAINTENANCE_ON && request->verb <= HF_VERB_RESTART &&
         core->state.format < HF_FORMAT_THIRD)
@@ -129,8 +129,8 @@ void hf_request_event(struct hf_core *core, const struct hf_event_request *reque
         waiting->durable = true;
     }
     struct hf_head head = head_of(request);
-    if (request->verb == HF_VERB_PATCH) {
-        hf_patch_send(core, &head, request);
+    if (hf_verb_has_words(request->verb)) {
+        hf_asked_send(core, &head, request);
         return;
     }
     if (request->verb != HF_VERB_APPLY) {

@@ -27,11 +27,12 @@
 
 #define REPLACED_PART 4096u /* bytes in one record */
 
-/* Positions of the cursor: meta, cluster, nodes, instances, history, versions, end. */
+/* Positions of the cursor: meta, cluster, operations, nodes, instances, history, versions, end. */
 enum {
     AT_META = 0,
     AT_CLUSTER = 1,
-    AT_NODES = 2,
+    AT_OPERATIONS = 2,
+    AT_NODES = AT_OPERATIONS + HF_OPERATIONS_MAX,
     AT_INSTANCES = AT_NODES + HF_NODES_MAX,
     AT_HISTORY = AT_INSTANCES + HF_INSTANCES_MAX,
     AT_VERSIONS = AT_HISTORY + HF_HISTORY_MAX,
@@ -64,6 +65,13 @@ static void write_cluster(struct hf_writer_buf *out, const struct hf_state *stat
     hf_message_record(out, HF_RECORD_CLUSTER_SPEC, 0, &hf_table_cluster_spec, &state->spec.cluster);
     if (state->patch.state != HF_PATCH_NEVER)
         hf_message_record(out, HF_RECORD_PATCH, 0, &hf_table_patch, &state->patch);
+}
+
+static void write_operation(struct hf_writer_buf *out, const struct hf_state *state, uint16_t slot)
+{
+    if (state->operations[slot].id)
+        hf_message_record(out, HF_RECORD_OPERATION, slot, &hf_table_operation,
+                          &state->operations[slot]);
 }
 
 static void write_node(struct hf_writer_buf *out, const struct hf_state *state, uint16_t n)
@@ -110,6 +118,8 @@ static void write_position(struct hf_writer_buf *out, const struct hf_state *sta
         write_meta(out, state);
     else if (at == AT_CLUSTER)
         write_cluster(out, state);
+    else if (at < AT_NODES)
+        write_operation(out, state, (uint16_t)(at - AT_OPERATIONS));
     else if (at < AT_INSTANCES)
         write_node(out, state, (uint16_t)(at - AT_NODES));
     else if (at < AT_HISTORY)
@@ -287,6 +297,10 @@ static bool install_record(struct hf_core *core, const struct hf_record *record,
         return install_replaced(&to->versions, item);
     case HF_RECORD_PATCH:
         return hf_message_read(item, &hf_table_patch, &to->patch) && hf_patch_valid(&to->patch);
+    case HF_RECORD_OPERATION:
+        return record->slot < HF_OPERATIONS_MAX &&
+               hf_message_read(item, &hf_table_operation, &to->operations[record->slot]) &&
+               hf_operation_valid(&to->operations[record->slot]);
     case HF_RECORD_END:
         return install_end(core);
     }

@@ -250,7 +250,9 @@ struct hf_reason hf_spec_against_running(const struct hf_state *state, const str
         reason.instance = i;
         return reason;
     }
-    struct hf_reason reason = hf_replication_check_config(state, to);
+    struct hf_reason reason = hf_operations_check_config(state, to);
+    if (reason.code == HF_REASON_NONE)
+        reason = hf_replication_check_config(state, to);
     return reason.code != HF_REASON_NONE ? reason : hf_reason_make(HF_REASON_CONFIGURED);
 }
 

@@ -29,6 +29,7 @@ struct hf_stamp_state {
 struct hf_local_stamp {
     uint32_t generation; /* that value and older refer to */
     bool older;          /* the mounted data is older than expected, and that is permitted */
+    bool unchecked;      /* it is older, and was mounted only for an operation to replace it */
     bool final_due;      /* a clean stop has yet to write the last stamp */
     uint64_t value;      /* every location has at least this stamp */
     uint64_t expected;   /* by the mount in progress */

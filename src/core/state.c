@@ -419,6 +419,8 @@ static bool apply(struct hf_state *state, const struct hf_change *change, uint64
         return hf_copy_apply(state, change, wall_ms);
     case HF_CHANGE_MAINTENANCE:
         return hf_maintenance_apply(state, change, wall_ms);
+    case HF_CHANGE_OPERATION:
+        return hf_operation_apply(state, change, wall_ms);
     case HF_CHANGE_ASSIGN:
     case HF_CHANGE_GOAL_STOP:
     case HF_CHANGE_CLEARED:

@@ -15,6 +15,7 @@
 
 #include "core/format.h"
 #include "core/lifecycle.h"
+#include "core/operation/operation.h"
 #include "core/patch.h"
 #include "core/reason.h"
 #include "core/replication/group.h"
@@ -81,6 +82,7 @@ struct hf_instance_state {
     struct hf_copy_state copy; /* since format 2 */
     struct hf_stamp_state stamp;
     uint8_t maintenance; /* enum hf_maintenance; since format 3 */
+    struct hf_part part; /* in an operation; since format 4 */
 };
 
 enum hf_maintenance {
@@ -152,6 +154,7 @@ enum hf_change_type {
     HF_CHANGE_STAMP, /* instance, generation; number = its data stamp; since format 3 */
     /* phase = ON or ENDING for a group or the cluster, OFF for one instance; since format 3 */
     HF_CHANGE_MAINTENANCE,
+    HF_CHANGE_OPERATION, /* key = enum hf_operation_change; since format 4 */
     HF_CHANGE_TYPES
 };
 
@@ -220,6 +223,7 @@ struct hf_state {
     uint16_t instance_end;  /* from here on no slot was ever used: loops of every step end here */
     uint8_t node_end;
     struct hf_patch_run patch;
+    struct hf_operation operations[HF_OPERATIONS_MAX];
     struct hf_spec spec;
     struct hf_node_state nodes[HF_NODES_MAX];
     struct hf_instance_state instances[HF_INSTANCES_MAX];

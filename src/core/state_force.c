@@ -97,6 +97,7 @@ bool hf_force_apply(struct hf_state *state, const struct hf_change *change, uint
         if (state->spec.instances[i].name[0])
             force_instance(state, i, change, wall_ms);
     }
+    hf_operations_forced(state, change, wall_ms);
     forget_witness(state, change, wall_ms);
     for (uint8_t n = 0; n < state->node_end; n++) {
         if (lost & hf_bit(n))

@@ -151,6 +151,8 @@ static bool apply_wanted(struct hf_state *state, const struct hf_change *change,
 {
     struct hf_instance_state *instance = &state->instances[change->instance];
     instance->wanted = change->flags & HF_FLAG_ON;
+    if (change->reason.code == HF_REASON_REQUESTED_ONLINE && !instance->part.operation)
+        instance->part.flags &= (uint8_t)~HF_PART_OFFLINE;
     instance->excluded = 0;
     instance->retry_ms = 0;
     instance->failover_count = 0;
@@ -214,6 +216,7 @@ bool hf_instance_apply(struct hf_state *state, const struct hf_change *change, u
     case HF_CHANGE_PATCH:
     case HF_CHANGE_COPY:
     case HF_CHANGE_MAINTENANCE:
+    case HF_CHANGE_OPERATION:
     case HF_CHANGE_TYPES:
         break;
     }

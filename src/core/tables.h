@@ -20,7 +20,8 @@ extern const struct hf_table hf_table_change;
 extern const struct hf_table hf_table_history;
 extern const struct hf_table hf_table_version;
 extern const struct hf_table hf_table_patch;
-extern const struct hf_table hf_table_patch_asked;
+extern const struct hf_table hf_table_asked;
+extern const struct hf_table hf_table_operation;
 
 /* Shorthand for the rows; T is the structure, m the member. */
 #define HF_ROW_SINCE(format_, T, tag_, kind_, m, size_, empty_)                                    \

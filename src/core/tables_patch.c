@@ -1,5 +1,5 @@
-/* Field tables of a patch run, and of what is asked of it. Neither is written before format 2. */
-#include "core/patch.h"
+/* Field tables of a patch run (format 2), of an operation (format 4), and of their requests. */
+#include "core/asked.h"
 #include "core/tables.h"
 
 #define T struct hf_patch_terms
@@ -10,13 +10,21 @@ static const struct hf_field terms_rows[] = {
 HF_TABLE_STATIC(terms_table, T, terms_rows);
 #undef T
 
-#define A struct hf_patch_asked
+#define A struct hf_asked
 static const struct hf_field asked_rows[] = {
-    HF_U8(A, 1, wish.op),     HF_U8(A, 2, wish.outcome),
-    HF_U64(A, 3, wish.order), HF_STRUCT(A, 4, wish.terms, &terms_table),
+    HF_U8(A, 1, wish.op),
+    HF_U8(A, 2, wish.outcome),
+    HF_U64(A, 3, wish.order),
+    HF_STRUCT(A, 4, wish.terms, &terms_table),
     HF_TEXT(A, 5, words),
+    HF_U8(A, 6, operation.what),
+    HF_U8(A, 7, operation.kind),
+    HF_U32(A, 8, operation.id),
+    HF_U32(A, 9, operation.options),
+    HF_U64(A, 10, operation.order),
+    HF_LIST(A, 11, HF_FIELD_U16, operation.instances, operation.count),
 };
-HF_TABLE(hf_table_patch_asked, A, asked_rows);
+HF_TABLE(hf_table_asked, A, asked_rows);
 #undef A
 
 #define P struct hf_patch_run
@@ -45,3 +53,18 @@ static const struct hf_field run_rows[] = {
 };
 HF_TABLE(hf_table_patch, P, run_rows);
 #undef P
+
+#define O struct hf_operation
+static const struct hf_field operation_rows[] = {
+    HF_U32(O, 1, id),        HF_U8(O, 2, kind),
+    HF_U8(O, 3, state),      HF_U8(O, 4, step),
+    HF_U8(O, 5, node),       HF_U16(O, 6, instance),
+    HF_U32(O, 7, options),   HF_U32(O, 8, skipped),
+    HF_BOOL(O, 9, done),     HF_BOOL(O, 10, seen),
+    HF_U64(O, 11, order),    HF_U64(O, 12, begun_ms),
+    HF_U64(O, 13, since_ms), HF_STRUCT(O, 14, reason, &hf_table_reason),
+    HF_TEXT(O, 15, who),     HF_TEXT(O, 16, arguments),
+    HF_TEXT(O, 17, detail),
+};
+HF_TABLE(hf_table_operation, O, operation_rows);
+#undef O

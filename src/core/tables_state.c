@@ -100,6 +100,10 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(4, I, 165, copy.history.had_data),
     HF_U64_SINCE(4, I, 166, copy.backoff.since_ms),
     HF_U32_SINCE(4, I, 167, copy.backoff.delay_ms),
+    HF_U8_SINCE(4, I, 170, part.operation),
+    HF_U8_SINCE(4, I, 171, part.role),
+    HF_U8_SINCE(4, I, 172, part.flags),
+    HF_U32_SINCE(4, I, 173, part.term),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

@@ -98,6 +98,29 @@ static bool get_patch(struct hf_reader_buf *in, struct hf_event_request *request
     return words && !words[length - 1];
 }
 
+static void put_operation(struct hf_writer_buf *out, const struct hf_operation_wish *wish)
+{
+    const uint64_t numbers[] = {wish->what,    wish->kind,  wish->id,
+                                wish->options, wish->order, wish->count};
+    for (size_t k = 0; k < sizeof(numbers) / sizeof(numbers[0]); k++)
+        hf_put_varint(out, numbers[k]);
+    for (unsigned n = 0; n < wish->count; n++)
+        hf_write_u16(out, wish->instances[n]);
+}
+
+static bool get_operation(struct hf_reader_buf *in, struct hf_operation_wish *wish)
+{
+    wish->what = (uint8_t)hf_get_varint(in);
+    wish->kind = (uint8_t)hf_get_varint(in);
+    wish->id = (uint32_t)hf_get_varint(in);
+    wish->options = (uint32_t)hf_get_varint(in);
+    wish->order = hf_get_varint(in);
+    wish->count = (uint8_t)hf_get_varint(in);
+    for (unsigned n = 0; n < wish->count && n < HF_OPERATION_INSTANCES_MAX; n++)
+        wish->instances[n] = hf_read_u16(in);
+    return wish->count <= HF_OPERATION_INSTANCES_MAX;
+}
+
 static void put_request(struct hf_writer_buf *out, const struct hf_event_request *request)
 {
     hf_put_varint(out, request->id);
@@ -109,8 +132,10 @@ static void put_request(struct hf_writer_buf *out, const struct hf_event_request
     hf_put_text(out, request->address);
     hf_put_text(out, request->address2);
     hf_put_varint(out, request->config_version);
-    if (request->verb == HF_VERB_PATCH)
+    if (hf_verb_has_words(request->verb))
         put_patch(out, request);
+    if (request->verb == HF_VERB_OPERATION)
+        put_operation(out, &request->operation);
 }
 
 static bool get_request(struct hf_reader_buf *in, struct hf_event_request *request)
@@ -125,7 +150,9 @@ static bool get_request(struct hf_reader_buf *in, struct hf_event_request *reque
     hf_get_text(in, request->address, sizeof(request->address));
     hf_get_text(in, request->address2, sizeof(request->address2));
     request->config_version = hf_get_varint(in);
-    if (request->verb == HF_VERB_PATCH && !get_patch(in, request))
+    if (hf_verb_has_words(request->verb) && !get_patch(in, request))
+        return false;
+    if (request->verb == HF_VERB_OPERATION && !get_operation(in, &request->operation))
         return false;
     return request->id != 0 && request->verb < HF_VERBS;
 }

@@ -75,6 +75,7 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_REMOVE] = "remove",
     [HF_VERB_APPLY] = "apply",
     [HF_VERB_PATCH] = "patch",
+    [HF_VERB_OPERATION] = "operation",
     [HF_VERB_PROMOTE] = "promote",
     [HF_VERB_DEMOTE] = "demote",
     [HF_VERB_RECOPY] = "recopy",

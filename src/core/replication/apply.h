@@ -37,4 +37,9 @@ bool hf_update_promote(const struct hf_group_update *g);
 bool hf_update_vacate(const struct hf_group_update *g);
 bool hf_update_adopt(const struct hf_group_update *g);
 
+/* apply_replace.c: applies HF_OPERATION_SWITCH to a group. With `lifted`, commits do not wait for
+ * required replicas that have to be rebuilt. The caller updates the hash. */
+void hf_replication_replace(struct hf_state *state, const struct hf_change *change,
+                            uint64_t wall_ms, bool lifted);
+
 #endif

@@ -260,6 +260,7 @@ static bool stop_member(const struct hf_replication *g, uint16_t i)
     if (!report || v.state->goal != HF_GOAL_RUN || v.state->copy.role != HF_COPY_FOLLOWS)
         return false;
     bool outdated = !v.state->copy.made && report->phase == HF_RECOVERING &&
+                    !(report->flags & HF_REPORT_HELD) &&
                     report->copy_order != hf_copy_subject(&g->core->state, i);
     bool drained =
         g->core->state.nodes[v.state->owner].drained && v.state->copy.stand == HF_STAND_OUT;
@@ -339,6 +340,8 @@ static bool decide_in_maintenance(const struct hf_replication *g)
 
 static bool decide(const struct hf_replication *g)
 {
+    if (g->core->state.instances[g->members[0]].part.flags & HF_PART_FROZEN)
+        return false;
     if (decide_to_doubt(g))
         return true;
     if (g->lead->copy.turn != HF_TURN_NONE)

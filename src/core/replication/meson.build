@@ -1,6 +1,7 @@
 core_sources += files(
   'apply.c',
   'apply_promotion.c',
+  'apply_replace.c',
   'configuration.c',
   'decide.c',
   'election.c',

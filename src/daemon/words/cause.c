@@ -17,6 +17,7 @@ bool hf_reason_planned(uint16_t code)
     case HF_REASON_REQUESTED_MOVE:
     case HF_REASON_REQUESTED_RESTART:
     case HF_REASON_MAINTENANCE_OFF:
+    case HF_REASON_OPERATION:
     case HF_REASON_REQUESTED_ONLINE:
     case HF_REASON_DRAINED:
     case HF_REASON_PATCH_TRIES:

@@ -207,6 +207,13 @@ void hf_record_text(const struct hf_state *state, const struct hf_history_record
                        record->phase == HF_MAINTENANCE_ON ? "suspended" : "resumed",
                        record->instance == HF_INSTANCE_NONE ? " for all instances" : "");
         return;
+    case HF_CHANGE_OPERATION:
+        (void)snprintf(
+            text, room, "%s (operation %u) %s",
+            hf_operation_types[record->phase < HF_OPERATION_KINDS ? record->phase : 0].word,
+            record->generation,
+            record->number ? hf_operation_state_word((uint8_t)record->number) : "started");
+        return;
     case HF_CHANGE_MEASURED: /* stand in no history */
     case HF_CHANGE_HEIR:
     case HF_CHANGE_NONE:
@@ -326,6 +333,9 @@ static bool concerns(const struct hf_state *state, const struct hf_history_recor
     case HF_CHANGE_STAMP:
     case HF_CHANGE_NOTED:
         return record->instance == instance || hf_group_of(state, record->instance) == instance;
+    case HF_CHANGE_OPERATION:
+        return record->instance < HF_INSTANCES_MAX &&
+               hf_copy_root(state, record->instance) == hf_copy_root(state, instance);
     case HF_CHANGE_MAINTENANCE:
         return record->instance >= HF_INSTANCES_MAX ||
                hf_copy_root(state, record->instance) == hf_copy_root(state, instance);

@@ -1,0 +1,307 @@
+/*
+ * operations.c - strikes every kind of operation at every one of its decisions (I12, I18).
+ *
+ * Each strike is tried against each node: a power cut that ends, one that lasts until the operation
+ * is over, a killed daemon, a partition, and a power cut of all nodes after which that node returns
+ * late. An abort and a failing job are tried as well.
+ */
+#include "operations.h"
+
+#include "core/maintenance.h"
+
+enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, ABORT, FAILING_JOB, STRIKES };
+
+#define STRIKES_MAX 3U
+#define OVERDUE_US (900 * SIM_S)
+
+static const struct sim_layout layouts[] = {
+    {.nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true, .holder = 1},
+    {.nodes = 3, .members = 3, .preferred = 1, .holder = 1},
+    {.nodes = 3, .members = 2, .required = 1, .preferred = 1, .holder = 1},
+    {.nodes = 3}, /* a shared disk */
+};
+
+static const struct variant {
+    uint8_t kind;
+    uint32_t options;
+} variants[] = {
+    {HF_OPERATION_RESTORE, 0},
+    {HF_OPERATION_RESTORE, HF_WITH_STOP_FIRST},
+    {HF_OPERATION_UPGRADE, 0},
+    {HF_OPERATION_UPGRADE, HF_WITH_KEEPER},
+    {HF_OPERATION_ROLLBACK, HF_WITH_STOP_FIRST | HF_WITH_REQUIRED_LIFTED},
+    {HF_OPERATION_BACKUP, 0},
+    {HF_OPERATION_RESTART, HF_WITH_REPLICAS_FIRST},
+    {HF_OPERATION_CREATE, 0},
+    {HF_OPERATION_ADOPT, 0},
+};
+
+#define LAYOUTS (sizeof(layouts) / sizeof(layouts[0]))
+#define VARIANTS (sizeof(variants) / sizeof(variants[0]))
+
+struct plan {
+    unsigned layout, variant, count;
+    uint64_t seed;
+    struct blow {
+        uint8_t strike, node;
+        unsigned decision; /* counted from the operation's first, which is 1 */
+    } blow[STRIKES_MAX];
+};
+
+struct run {
+    struct plan plan;
+    struct sim_operation operation;
+    uint64_t index;
+    unsigned decisions;
+};
+
+static void on_record(struct sim_world *world, const struct hf_state *state)
+{
+    struct run *run = world->user;
+    if (state->index <= run->index || !state->operations[0].id || world->calm)
+        return;
+    run->index = state->index;
+    run->decisions++;
+    for (unsigned b = 0; b < run->plan.count; b++) {
+        uint64_t delay = sim_between(&world->rng, 1, sim_chance(&world->rng, 500) ? 500 : 40000);
+        if (run->plan.blow[b].decision == run->decisions)
+            sim_at(world, world->now + delay, SIM_EV_FAULT, 0, 0, b, 0);
+    }
+}
+
+static void set_links(struct sim_world *world, uint8_t n, bool whole)
+{
+    for (uint8_t m = 0; m < world->nodes; m++)
+        world->link[n][m] = world->link[m][n] = whole || m == n;
+    sim_group_changed(world);
+}
+
+static void on_fault(struct sim_world *world, uint64_t index, uint64_t stage)
+{
+    struct run *run = world->user;
+    if (index == SIM_STRIKE) {
+        sim_family_strike(world, stage, run->plan.blow[0].node + 1U);
+        return;
+    }
+    const struct blow *blow = &run->plan.blow[index];
+    if (world->calm)
+        return;
+    sim_trace(world, "FAULT %u on %s %s", blow->strike, sim_node_name(world, blow->node),
+              stage ? "ends" : "begins");
+    if (blow->strike == BLACKOUT)
+        sim_family_strike(world, 0, 0);
+    else if (blow->strike == ABORT)
+        sim_operation_ask(world, &run->operation, blow->node, HF_INSTANCE_NONE,
+                          (struct hf_operation_wish){.what = HF_OPERATION_ABORT, .id = 1});
+    else if (blow->strike == FAILING_JOB)
+        run->operation.failing_job = blow->node + 1U;
+    else if (blow->strike == PARTITION)
+        set_links(world, blow->node, stage);
+    else if (blow->strike == KILL)
+        (stage ? sim_daemon_start : sim_daemon_kill)(world, blow->node);
+    else
+        (stage ? sim_power_on : sim_power_off)(world, blow->node);
+    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION))
+        sim_at(world, world->now + sim_between(&world->rng, SIM_S / 2, 8 * SIM_S), SIM_EV_FAULT, 0,
+               0, index, 1);
+}
+
+static void build(struct sim_world *world, unsigned layout)
+{
+    static struct sim_family saved;
+    if (!world->trace && sim_saved_back(world, layout + 1)) {
+        *world->family = saved;
+        return;
+    }
+    sim_replicated_boot(world, &layouts[layout], layout);
+    if (layouts[layout].members) {
+        sim_replicated_build(world);
+    } else {
+        world->family->replicated = false;
+        sim_spec_instance(world->spec, 0, "pg");
+        if (!sim_apply(world, world->spec))
+            sim_violation(world, "setup: the configuration was refused");
+        sim_run(world, world->now + 10 * SIM_S);
+    }
+    saved = *world->family;
+    sim_save(world, layout + 1);
+}
+
+static const struct hf_operation *recorded(const struct sim_world *world)
+{
+    return sim_member(world) == HF_NODE_NONE ? NULL : &sim_state_of(world)->operations[0];
+}
+
+static bool is_over(const struct sim_world *world)
+{
+    return recorded(world) && !hf_operation_is_open(recorded(world));
+}
+
+static bool has_recovered(struct sim_world *world, struct sim_operation *operation)
+{
+    uint64_t commits = world->family->commits;
+    sim_operation_pass(world, operation, SIM_S / 2);
+    for (uint16_t i = 0; is_over(world) && i < world->family->count; i++) {
+        if (sim_state_of(world)->instances[i].part.flags & ~HF_PART_KEEPS)
+            return false;
+    }
+    return is_over(world) && world->family->commits > commits &&
+           (!world->family->replicated || sim_replicated_is_whole(world));
+}
+
+static bool has_strike(const struct plan *plan, enum strike strike)
+{
+    for (unsigned b = 0; b < plan->count; b++) {
+        if (plan->blow[b].strike == strike)
+            return true;
+    }
+    return false;
+}
+
+/* An operation that was never recorded has changed nothing, like one that was undone. */
+static void check_result(struct sim_world *world, const struct run *run)
+{
+    const struct sim_operation *operation = &run->operation;
+    const struct hf_operation *result = recorded(world);
+    const struct hf_operation_type *type = &hf_operation_types[operation->kind];
+    bool done = result->state == HF_OPERATION_DONE;
+    bool achieved = type->replaces ? operation->verified
+                    : type->local  ? operation->configured
+                                   : operation->restarted || operation->kind == HF_OPERATION_BACKUP;
+    bool may_fail = has_strike(&run->plan, FAILING_JOB) || has_strike(&run->plan, LOSS) ||
+                    (has_strike(&run->plan, ABORT) && !type->replaces);
+    if (done && !achieved)
+        sim_violation(world, "I12: the operation is reported as done without its result");
+    if ((!result->id || result->state == HF_OPERATION_UNDONE) && operation->replaced)
+        sim_violation(world, "I12: the operation is undone, but the data was replaced");
+    if (result->state == HF_OPERATION_FAILED && !may_fail)
+        sim_violation(world, "I18: the operation neither finished nor was undone");
+    if (!done && !run->plan.count)
+        sim_violation(world, "I18: the operation did not finish without a fault");
+}
+
+/* With `required`, two members cannot serve alone. The only member with the new data, or with a
+ * database to create, has to return. */
+static bool needs_lost_node(const struct sim_world *world, const struct run *run)
+{
+    const struct hf_operation *operation = recorded(world);
+    return run->plan.count > 1 || (operation && hf_operation_is_committed(operation) &&
+                                   layouts[run->plan.layout].members == 2);
+}
+
+static void finish(struct sim_world *world, struct run *run)
+{
+    uint64_t begun = world->now;
+    while (!world->violation[0] && (world->now < begun + SIM_S || !is_over(world))) {
+        sim_operation_pass(world, &run->operation, 100 * SIM_MS);
+        if (world->now > begun + 60 * SIM_S && needs_lost_node(world, run))
+            break;
+        if (world->now > begun + OVERDUE_US)
+            sim_violation(world, "I18: the operation does not end");
+    }
+    if (has_strike(&run->plan, BLACKOUT))
+        sim_operation_pass(world, &run->operation, 15 * SIM_S);
+    run->operation.failing_job = 0;
+    sim_replicated_heal(world);
+    for (begun = world->now; !world->violation[0] && !has_recovered(world, &run->operation);) {
+        if (world->now > begun + OVERDUE_US)
+            sim_violation(world, "I4: the instance does not recover after the operation");
+        /* Every member failed to replace its data: an administrator has to choose. */
+        if (is_over(world) && recorded(world)->state == HF_OPERATION_FAILED &&
+            hf_operation_step(recorded(world))->action == HF_DO_REPLACE)
+            break;
+    }
+    if (!world->violation[0])
+        check_result(world, run);
+}
+
+/* Returns the number of decisions that the operation took. */
+static unsigned play(struct sim_world *world, const struct plan *plan)
+{
+    static struct run run;
+    const struct variant *variant = &variants[plan->variant];
+    build(world, plan->layout);
+    run = (struct run){.plan = *plan, .operation = {.kind = variant->kind}};
+    world->user = &run;
+    world->on_fault = on_fault;
+    world->family->on_record = on_record;
+    world->rng = (struct sim_rng){plan->seed};
+    if (variant->options & HF_WITH_REQUIRED_LIFTED)
+        world->family->required = 0;
+    uint32_t omitted = layouts[plan->layout].members ? 0 : HF_WITH_KEEPER;
+    sim_operation_ask(
+        world, &run.operation, (uint8_t)(plan->seed % 3), HF_INSTANCE_NONE,
+        (struct hf_operation_wish){.what = HF_OPERATION_START,
+                                   .kind = variant->kind,
+                                   .options = variant->options & ~omitted,
+                                   .count = !hf_operation_types[variant->kind].local});
+    finish(world, &run);
+    return run.decisions;
+}
+
+static bool passes(struct sim_world *world, const struct plan *plan)
+{
+    (void)play(world, plan);
+    if (!world->violation[0])
+        return true;
+    printf("     copies --operations --plan %u %u %llu", plan->layout, plan->variant,
+           (unsigned long long)plan->seed);
+    for (unsigned b = 0; b < plan->count; b++)
+        printf(" %u %u %u", plan->blow[b].strike, plan->blow[b].node, plan->blow[b].decision);
+    printf(": %s\n", world->violation);
+    return false;
+}
+
+unsigned sim_operations(struct sim_world *world)
+{
+    unsigned bad = 0, runs = 0;
+    sim_saved_forget(world);
+    for (unsigned k = 0; k < LAYOUTS * VARIANTS && !(bad && world->hunting); k++) {
+        struct plan plan = {.layout = k / VARIANTS, .variant = k % VARIANTS};
+        unsigned decisions = play(world, &plan);
+        bad += !passes(world, &plan);
+        plan.count = 1;
+        for (unsigned n = 0; n < decisions * STRIKES * 3 && !world->violation[0]; n++, runs++) {
+            plan.seed = runs;
+            plan.blow[0] = (struct blow){(uint8_t)(n % STRIKES), (uint8_t)(n / STRIKES % 3),
+                                         n / STRIKES / 3 + 1};
+            bad += !passes(world, &plan);
+        }
+    }
+    sim_saved_forget(world);
+    if (!world->hunting)
+        printf("     operations: %u runs\n", runs);
+    return bad;
+}
+
+unsigned sim_operation_seeds(struct sim_world *world, uint64_t first, uint64_t count)
+{
+    unsigned bad = 0;
+    for (uint64_t seed = first; seed < first + count && bad < 10; seed++) {
+        struct sim_rng rng = {seed};
+        struct plan plan = {.layout = seed / SIM_FAMILY_ALIKE % LAYOUTS,
+                            .variant = (unsigned)sim_between(&rng, 0, 4),
+                            .count = (unsigned)sim_between(&rng, 2, STRIKES_MAX),
+                            .seed = seed};
+        for (unsigned b = 0; b < plan.count; b++)
+            plan.blow[b] =
+                (struct blow){(uint8_t)sim_between(&rng, 0, STRIKES - 1),
+                              (uint8_t)sim_between(&rng, 0, 2), (unsigned)sim_between(&rng, 1, 40)};
+        bad += !passes(world, &plan);
+    }
+    return bad;
+}
+
+bool sim_operation_replay(struct sim_world *world, const uint64_t *numbers, unsigned count)
+{
+    if (count < 3 || count > 3 + 3 * STRIKES_MAX || numbers[0] >= LAYOUTS || numbers[1] >= VARIANTS)
+        return false;
+    struct plan plan = {
+        (unsigned)numbers[0], (unsigned)numbers[1], count / 3 - 1, numbers[2], {{0}}};
+    for (unsigned b = 0; b < plan.count; b++) {
+        const uint64_t *blow = numbers + 3 * (b + 1UL);
+        plan.blow[b] =
+            (struct blow){(uint8_t)(blow[0] % STRIKES), (uint8_t)(blow[1] % 3), (unsigned)blow[2]};
+    }
+    return passes(world, &plan);
+}

@@ -1,0 +1,48 @@
+/*
+ * operations.h - runs long operations in a world of replicated.h, or on one shared disk.
+ *
+ * operation_jobs.c stands in for each daemon's job runner and checks what the jobs find.
+ * operations.c strikes each kind of operation at each of its decisions.
+ */
+#ifndef HF_SIM_OPERATIONS_H
+#define HF_SIM_OPERATIONS_H
+
+#include "replicated.h"
+
+struct sim_job {
+    const char *name; /* NULL = none */
+    uint64_t order, incarnation;
+    uint64_t ends_us, expires_us, reported_us;
+    bool finished, failed;
+};
+
+/* What the jobs keep on a member's disk. */
+struct sim_staging {
+    struct sim_log log;
+    bool staged, installed;
+};
+
+struct sim_operation {
+    uint8_t kind;
+    uint64_t last_request;
+    struct sim_job job[SIM_NODES][HF_MEMBERS_MAX + 1]; /* the last one is the node's */
+    struct sim_staging staging[HF_MEMBERS_MAX];
+    struct sim_log new_data; /* ends with a row that the old data never has */
+    bool replaced;           /* on some member */
+    bool verified, provisioned, configured, restarted;
+    unsigned failing_job; /* so many jobs finish, and the next one fails; 0 = none */
+};
+
+/* operation_jobs.c */
+void sim_operation_ask(struct sim_world *world, struct sim_operation *operation, uint8_t n,
+                       uint16_t instance, struct hf_operation_wish wish);
+void sim_operation_pass(struct sim_world *world, struct sim_operation *operation, uint64_t us);
+
+/* operations.c: every run, or from `first` on so many seeds with several faults each. Both return
+ * how many runs went wrong. */
+unsigned sim_operations(struct sim_world *world);
+unsigned sim_operation_seeds(struct sim_world *world, uint64_t first, uint64_t count);
+/* Repeats the run whose numbers a failure has printed. */
+bool sim_operation_replay(struct sim_world *world, const uint64_t *numbers, unsigned count);
+
+#endif

@@ -1,0 +1,439 @@
+/*
+ * decide.c - the coordinator takes each operation through its steps.
+ *
+ * A step acts only after the decision that began it is durable, so a cluster that restarts with an
+ * older state never finds the disks more than one step ahead. Before the point of no return, the
+ * loss of the source or a change of primary undoes the operation, and a replica is only dropped.
+ */
+#include "core/operation/decide.h"
+
+#include "base/planted.h"
+#include "core/actions.h"
+#include "core/decision.h"
+#include "core/inside.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+#include "core/replication/decide.h"
+
+#define RETRY_MS 2000U    /* before a member that could not be mounted is tried again */
+#define REBOOT_MS 600000U /* for the node of an operation that cannot continue elsewhere */
+
+enum readiness { READY, COMING, GONE };
+
+static const struct hf_instance_state *state_of(const struct hf_run *run, uint16_t i)
+{
+    return &run->core->state.instances[i];
+}
+
+/* Iterates over the operation's members, and over its groups if `roots` is set. */
+static bool next_part(const struct hf_run *run, uint16_t *i, bool roots)
+{
+    const struct hf_state *state = &run->core->state;
+    for (*i = (uint16_t)(*i + 1); *i < state->instance_end; (*i)++) {
+        bool wanted =
+            roots ? hf_copy_root(state, *i) == *i : state->instances[*i].copy.role != HF_COPY_GROUP;
+        if (state->instances[*i].part.operation == run->slot + 1 && wanted)
+            return true;
+    }
+    return false;
+}
+
+#define EACH_MEMBER(run, i) for (uint16_t i = HF_INSTANCE_NONE; next_part(run, &(i), false);)
+#define EACH_GROUP(run, i) for (uint16_t i = HF_INSTANCE_NONE; next_part(run, &(i), true);)
+
+struct hf_change hf_run_change(const struct hf_run *run, enum hf_operation_change what,
+                               uint16_t instance)
+{
+    struct hf_change change = hf_change_make(HF_CHANGE_OPERATION, HF_REASON_NONE);
+    change.generation = run->slot;
+    change.key = what;
+    change.instance = instance;
+    return change;
+}
+
+static bool propose(const struct hf_run *run, enum hf_operation_change what, uint16_t instance)
+{
+    struct hf_change change = hf_run_change(run, what, instance);
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
+static bool advance(const struct hf_run *run, bool skipped)
+{
+    const struct hf_operation *operation = run->operation;
+    uint8_t next = hf_operation_next(operation, (uint8_t)(operation->step + 1));
+    bool ends = !hf_operation_types[operation->kind].steps[next].name;
+    struct hf_change change =
+        hf_run_change(run, ends ? HF_OPERATION_END : HF_OPERATION_STEP, HF_INSTANCE_NONE);
+    change.number = ends ? HF_OPERATION_DONE : next;
+    change.flags = skipped ? HF_FLAG_ON : 0;
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
+/* ---- Failures ---- */
+
+static bool has_new_data(const struct hf_run *run, uint16_t i)
+{
+    return state_of(run, i)->part.role & (HF_PART_SOURCE | HF_PART_REPLICA);
+}
+
+/* During the replacement, nobody knows which data a member has. */
+static void retain_members(const struct hf_run *run, struct hf_reason reason)
+{
+    EACH_MEMBER (run, i) {
+        struct hf_change keep = hf_replication_change(i, HF_COPY_KEEP, HF_REASON_NONE, i);
+        keep.reason = reason;
+        if (state_of(run, i)->copy.role != HF_COPY_NONE)
+            hf_propose(run->proposal, &keep);
+    }
+}
+
+bool hf_run_stop(const struct hf_run *run, struct hf_reason reason)
+{
+    const struct hf_operation *operation = run->operation;
+    const struct hf_operation_type *type = &hf_operation_types[operation->kind];
+    bool undoes = (type->replaces || type->local) && !hf_operation_is_committed(operation) &&
+                  operation->state == HF_OPERATION_RUNNING;
+    struct hf_change change =
+        hf_run_change(run, undoes ? HF_OPERATION_UNDO : HF_OPERATION_END, HF_INSTANCE_NONE);
+    change.number = HF_OPERATION_FAILED;
+    change.reason = reason;
+    if (hf_operation_step(operation)->action == HF_DO_REPLACE)
+        retain_members(run, reason);
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
+static bool is_dispensable(const struct hf_run *run, uint16_t member)
+{
+    const struct hf_state *state = &run->core->state;
+    uint8_t action = hf_operation_step(run->operation)->action;
+    if (member == HF_INSTANCE_NONE || action == HF_DO_LEADER_JOB || action == HF_DO_START)
+        return false;
+    if (!hf_operation_is_committed(run->operation))
+        return state_of(run, member)->part.role == HF_PART_REPLICA;
+    EACH_MEMBER (run, i) {
+        if (i != member && hf_copy_root(state, i) == hf_copy_root(state, member) &&
+            has_new_data(run, i))
+            return true;
+    }
+    return false;
+}
+
+bool hf_run_fail(const struct hf_run *run, uint16_t member, struct hf_reason reason)
+{
+    if (is_dispensable(run, member))
+        return propose(run, HF_OPERATION_DROP, member);
+    if (hf_operation_step(run->operation)->traits & HF_TRAIT_OPTIONAL)
+        return advance(run, true);
+    return hf_run_stop(run, reason);
+}
+
+static bool fail_on(const struct hf_run *run, uint16_t member)
+{
+    struct hf_reason reason = hf_reason_make(HF_REASON_OPERATION_UNAVAILABLE);
+    reason.instance = member;
+    return hf_run_fail(run, member, reason);
+}
+
+/* ---- Members ---- */
+
+static bool has_waited(const struct hf_run *run, uint16_t i, uint32_t ms)
+{
+    const struct hf_replication g = {.core = run->core};
+    uint64_t since_ms = state_of(run, i)->since_ms;
+    return hf_replication_elapsed(
+        &g, since_ms > run->operation->since_ms ? since_ms : run->operation->since_ms, ms);
+}
+
+static bool is_stopped(const struct hf_run *run, uint16_t i)
+{
+    const struct hf_report *report = hf_member_report(run->core, i);
+    return report && report->flags & HF_REPORT_HELD && state_of(run, i)->goal == HF_GOAL_RUN;
+}
+
+/* Reports are sent again after each change of membership. */
+static bool awaits_report(const struct hf_run *run, uint16_t i)
+{
+    uint8_t owner = state_of(run, i)->owner;
+    return owner != HF_NODE_NONE && run->core->state.nodes[owner].up &&
+           !hf_member_report(run->core, i);
+}
+
+/* Whether the member can run a job. Shared disks can move to another node, so their loss waits. */
+static enum readiness readiness_of(const struct hf_run *run, uint16_t i)
+{
+    const struct hf_state *state = &run->core->state;
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    const struct hf_instance_state *one = state_of(run, i);
+    bool held = hf_is_held(state, i);
+    if (held ? is_stopped(run, i) : hf_member_runs(run->core, i))
+        return READY;
+    if (!one->wanted || (hf_spec_is_member(spec) && hf_node_lost(run->core, hf_member_node(spec))))
+        return GONE;
+    if (!held && one->part.role == HF_PART_REPLICA && one->phase != HF_ONLINE)
+        return GONE;
+    return awaits_report(run, i) ||
+                   !has_waited(run, i, HF_OPERATION_WAIT_MS + spec->stop_timeout_ms)
+               ? COMING
+               : GONE;
+}
+
+/* A start that makes progress may take any time. */
+static enum readiness leader_readiness(const struct hf_run *run, uint16_t root)
+{
+    uint16_t i = hf_copy_leader(&run->core->state, root);
+    const struct hf_instance_state *one = state_of(run, i);
+    bool leads = one->copy.role == HF_COPY_NONE || one->copy.role == HF_COPY_PRIMARY;
+    if (leads && hf_member_runs(run->core, i))
+        return READY;
+    bool starts = leads && one->owner != HF_NODE_NONE && one->phase == HF_RECOVERING;
+    return !starts && !awaits_report(run, i) && has_waited(run, i, HF_OPERATION_WAIT_MS) ? GONE
+                                                                                         : COMING;
+}
+
+/* The new data was built for one primary's history. */
+static bool primary_changed(const struct hf_run *run)
+{
+    EACH_GROUP (run, root) {
+        const struct hf_instance_state *lead =
+            state_of(run, hf_copy_leader(&run->core->state, root));
+        bool turns = lead->copy.turn != HF_TURN_NONE;
+        if (HF_PLANTED(OPERATION_IGNORES_FAILOVER) || HF_PLANTED(OPERATION_NOT_FROZEN) ||
+            (!turns && state_of(run, root)->copy.term == state_of(run, root)->part.term))
+            continue;
+        struct hf_reason reason = hf_reason_make(HF_REASON_OPERATION_FAILOVER);
+        reason.instance = root;
+        return hf_run_stop(run, reason);
+    }
+    return false;
+}
+
+/* Returns true if a member that the operation relies on has gone. */
+static bool members_gone(const struct hf_run *run)
+{
+    EACH_MEMBER (run, i) {
+        const struct hf_instance_state *one = state_of(run, i);
+        bool awaits_hold =
+            run->operation->options & HF_WITH_STOP_FIRST && !hf_is_held(&run->core->state, i);
+        if (one->part.role && !awaits_hold && readiness_of(run, i) == GONE)
+            return fail_on(run, i);
+    }
+    return false;
+}
+
+/* ---- Steps ---- */
+
+static bool node_job(const struct hf_run *run)
+{
+    const struct hf_operation *operation = run->operation;
+    const struct hf_node_state *node = &run->core->state.nodes[operation->node];
+    if (operation->done)
+        return advance(run, false);
+    if (!run->core->state.spec.nodes[operation->node].name[0] &&
+        hf_operation_types[operation->kind].local)
+        return hf_run_stop(run, hf_reason_node(HF_REASON_NODE_REMOVED, operation->node));
+    if (node->up || HF_PLANTED(OPERATION_STAYS_ON_NODE))
+        return false;
+    if (hf_operation_types[operation->kind].local)
+        return hf_replication_elapsed(&(struct hf_replication){.core = run->core}, node->since_ms,
+                                      REBOOT_MS) &&
+               hf_run_stop(run, hf_reason_node(HF_REASON_NODE_LOST, operation->node));
+    struct hf_change change = hf_run_change(run, HF_OPERATION_NODE, HF_INSTANCE_NONE);
+    change.node = run->core->config.node;
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
+static bool member_job(const struct hf_run *run, const struct hf_operation_step *step)
+{
+    EACH_MEMBER (run, i) {
+        const struct hf_part *part = &state_of(run, i)->part;
+        bool serves = step->traits & HF_TRAIT_SERVES && part->role == HF_PART_SOURCE;
+        if (part->role & step->roles && !serves && !(part->flags & HF_PART_DONE))
+            return false;
+    }
+    return advance(run, false);
+}
+
+static bool leader_job(const struct hf_run *run)
+{
+    bool all = true;
+    EACH_GROUP (run, root) {
+        if (state_of(run, root)->part.flags & HF_PART_DONE)
+            continue;
+        if (leader_readiness(run, root) == GONE)
+            return fail_on(run, root);
+        all = false;
+    }
+    return all && advance(run, false);
+}
+
+static bool hold(const struct hf_run *run, const struct hf_operation_step *step)
+{
+    bool all = true;
+    EACH_MEMBER (run, i) {
+        const struct hf_instance_state *one = state_of(run, i);
+        if (step->roles && !(one->part.role & step->roles))
+            continue;
+        bool stranded = one->part.role && one->owner == HF_NODE_NONE &&
+                        (one->retry_ms || one->excluded) && has_waited(run, i, RETRY_MS);
+        bool frozen =
+            state_of(run, hf_copy_root(&run->core->state, i))->part.flags & HF_PART_FROZEN;
+        bool idle = one->part.role && !one->wanted && !(one->part.flags & HF_PART_OFFLINE);
+        if (!hf_is_held(&run->core->state, i) || stranded || idle ||
+            !(frozen || HF_PLANTED(OPERATION_NOT_FROZEN)))
+            return propose(run, HF_OPERATION_HOLD, HF_INSTANCE_NONE);
+        all &= one->part.role ? is_stopped(run, i)
+                              : one->owner == HF_NODE_NONE || readiness_of(run, i) != COMING;
+    }
+    return all && advance(run, false);
+}
+
+/* Returns the group's next primary once no member is still replacing its data. */
+static uint16_t replaced_members(const struct hf_run *run, uint16_t root, uint64_t *ret_set)
+{
+    const struct hf_state *state = &run->core->state;
+    uint16_t members[HF_MEMBERS_MAX], best = HF_INSTANCE_NONE;
+    unsigned best_rank = 0;
+    *ret_set = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, root, members); k < count; k++) {
+        uint16_t i = members[k];
+        const struct hf_part *part = &state_of(run, i)->part;
+        enum readiness ready = part->role ? readiness_of(run, i) : GONE;
+        bool done = part->flags & HF_PART_DONE;
+        if (ready != GONE && !done)
+            return HF_INSTANCE_NONE;
+        if (!done || !has_new_data(run, i))
+            continue;
+        *ret_set |= 1U << k;
+        unsigned rank = part->role == HF_PART_SOURCE ? 3 : 1U + hf_copy_may_vote(state, i);
+        if (ready == READY && rank > best_rank) {
+            best = i;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+static bool replace(const struct hf_run *run)
+{
+    uint64_t set = 0;
+    EACH_GROUP (run, root) {
+        if (replaced_members(run, root, &set) == HF_INSTANCE_NONE)
+            return false;
+    }
+    EACH_GROUP (run, root) {
+        struct hf_change change =
+            hf_run_change(run, HF_OPERATION_SWITCH, replaced_members(run, root, &set));
+        change.number = set;
+        hf_propose(run->proposal, &change);
+    }
+    return advance(run, false);
+}
+
+static bool start(const struct hf_run *run)
+{
+    bool all = true;
+    if (!run->operation->done)
+        return propose(run, HF_OPERATION_RELEASE, HF_INSTANCE_NONE);
+    EACH_GROUP (run, root) {
+        enum readiness ready = leader_readiness(run, root);
+        if (ready == GONE)
+            return fail_on(run, root);
+        all &= ready == READY;
+    }
+    return all && advance(run, false);
+}
+
+static bool is_building(const struct hf_run *run, uint16_t i)
+{
+    const struct hf_instance_spec *spec = &run->core->state.spec.instances[i];
+    const struct hf_instance_state *one = state_of(run, i);
+    if (!one->wanted ||
+        (hf_spec_is_member(spec) && !run->core->state.nodes[hf_member_node(spec)].up))
+        return false;
+    if (one->phase == HF_ONLINE && !(one->part.flags & HF_PART_CLEANS))
+        return false;
+    return (one->phase == HF_RECOVERING && !hf_is_held(&run->core->state, i)) ||
+           !has_waited(run, i, HF_OPERATION_WAIT_MS);
+}
+
+static bool rebuild(const struct hf_run *run)
+{
+    uint16_t spare = HF_INSTANCE_NONE;
+    bool all = true;
+    EACH_MEMBER (run, i) {
+        uint8_t flags = state_of(run, i)->part.flags;
+        if (flags & HF_PART_HELD && !(flags & HF_PART_CLEANS))
+            spare = i;
+        else if (is_building(run, i))
+            return false;
+        all &= state_of(run, i)->phase == HF_ONLINE;
+    }
+    return spare != HF_INSTANCE_NONE ? propose(run, HF_OPERATION_CLEAN, spare) : advance(run, !all);
+}
+
+/* The old data accepts commits only when the operation can no longer continue. */
+static bool undo(const struct hf_run *run)
+{
+    const struct hf_operation *operation = run->operation;
+    if (hf_operation_types[operation->kind].local) {
+        if (!operation->done && run->core->state.nodes[operation->node].up)
+            return false;
+    } else if (!operation->done) {
+        return propose(run, HF_OPERATION_RELEASE, HF_INSTANCE_NONE);
+    }
+    EACH_MEMBER (run, i) {
+        const struct hf_instance_state *one = state_of(run, i);
+        if (one->part.role && one->owner != HF_NODE_NONE && is_building(run, i))
+            return false;
+    }
+    struct hf_change change = hf_run_change(run, HF_OPERATION_END, HF_INSTANCE_NONE);
+    change.number = HF_OPERATION_UNDONE;
+    change.reason = operation->reason;
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
+static bool decide(const struct hf_run *run)
+{
+    const struct hf_operation *operation = run->operation;
+    const struct hf_operation_step *step = hf_operation_step(operation);
+    bool undoing = operation->state == HF_OPERATION_UNDOING;
+    if (!hf_group_is_recorded(run->core, operation->order) &&
+        !(undoing && HF_PLANTED(OPERATION_UNDONE_EARLY)))
+        return false;
+    if (undoing)
+        return undo(run);
+    if (hf_operation_types[operation->kind].replaces && !hf_operation_is_committed(operation) &&
+        (primary_changed(run) || members_gone(run)))
+        return true;
+    switch ((enum hf_operation_action)step->action) {
+    case HF_DO_NODE_JOB:
+        return node_job(run);
+    case HF_DO_MEMBER_JOB:
+        return member_job(run, step);
+    case HF_DO_LEADER_JOB:
+        return leader_job(run);
+    case HF_DO_HOLD:
+        return hold(run, step);
+    case HF_DO_REPLACE:
+        return replace(run);
+    case HF_DO_START:
+        return start(run);
+    case HF_DO_REBUILD:
+        return rebuild(run);
+    }
+    return false;
+}
+
+void hf_propose_operations(struct hf_core *core, struct hf_proposal *proposal)
+{
+    for (unsigned slot = 0; slot < HF_OPERATIONS_MAX; slot++) {
+        const struct hf_run run = {core, proposal, &core->state.operations[slot], slot};
+        if (hf_operation_is_open(run.operation) && decide(&run))
+            return;
+    }
+}

@@ -1,0 +1,7 @@
+core_sources += files(
+  'apply.c',
+  'decide.c',
+  'kinds.c',
+  'local.c',
+  'request.c',
+)
