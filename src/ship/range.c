@@ -159,7 +159,7 @@ static bool scan_log(struct archive *archive, json_t *base, uint64_t until_ms)
     (void)json_object_update_new(base, json_pack("{s:b, s:{s:O, s:O*, s:O*}}", "blocked",
                                                  hf_json_bool(point, "blocked"), "scan", "file",
                                                  json_object_get(point, "file"), "position",
-                                                 json_object_get(point, "position"), "commit_ms",
+                                                 json_object_get(point, "resume"), "commit_ms",
                                                  json_object_get(point, "commit_ms")));
     return true;
 }

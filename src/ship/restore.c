@@ -245,32 +245,25 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
                                           hf_json_text(json_object_get(task, "cut"), "at"), NULL});
 }
 
-static void add_warning(json_t *list, const char *code, json_t *text)
-{
-    (void)json_array_append_new(list, json_pack("{s:s, s:o}", "code", code, "text", text));
-}
-
 /* Checks an external base backup, and reports what could not be verified. */
 static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *ret)
 {
     const char *limit = NULL;
-    json_t *warnings = json_array();
-    (void)json_object_set_new(ret, "warnings", warnings);
-    (void)json_array_extend(warnings, json_object_get(cut, "warnings"));
+    ship->warnings = json_array();
+    (void)json_object_set_new(ret, "warnings", ship->warnings);
+    (void)json_array_extend(ship->warnings, json_object_get(cut, "warnings"));
     if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
         return hf_ship_fail(ship, "the base backup from shipping.unpack failed verification: %s",
                             ship->error.text);
     if (limit)
-        add_warning(warnings, "base-unverified",
-                    json_sprintf("cannot fully verify the base backup from shipping.unpack: %s. "
-                                 "Verify it with your backup tool.",
-                                 limit));
+        hf_ship_warn(ship, "base-unverified",
+                     "cannot fully verify the base backup from shipping.unpack: %s. "
+                     "Verify it with your backup tool.",
+                     limit);
     if (json_object_get(cut, "marked_ms") && !hf_json_text(cut, "fingerprint")[0])
-        add_warning(
-            warnings, "log-unverified",
-            json_string(
-                "this restore point has no checksum of its last log file, so a file that was "
-                "replaced in the archive cannot be detected. Check the restored data."));
+        hf_ship_warn(ship, "log-unverified",
+                     "this restore point has no checksum of its last log file, so a file that was "
+                     "replaced in the archive cannot be detected. Check the restored data.");
     return 0;
 }
 

@@ -32,6 +32,17 @@ int hf_ship_fail(struct hf_ship *ship, const char *format, ...)
     return -EIO;
 }
 
+void hf_ship_warn(struct hf_ship *ship, const char *code, const char *format, ...)
+{
+    struct hf_error warning;
+    va_list args;
+    va_start(args, format);
+    hf_vcut(warning.text, sizeof(warning.text), format, args);
+    va_end(args);
+    (void)json_array_append_new(ship->warnings, json_pack("{s:s, s:o}", "code", code, "text",
+                                                          hf_ship_string(warning.text)));
+}
+
 int hf_ship_become(struct hf_ship *ship)
 {
     struct hf_process_user user;

@@ -40,6 +40,7 @@ struct hf_ship {
     const char *into; /* of a restore: its own folder, with data/ in it */
     pid_t server;     /* the restored one; 0 = none runs */
     void *connection; /* the kind's */
+    json_t *warnings; /* of a restore; borrowed, may be NULL */
     struct hf_error error;
 };
 
@@ -102,8 +103,9 @@ struct hf_shipper {
 
     /* Point-in-time recovery. `describe` adds to a base backup's point what a cut has for a
      * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
-     * history. `locate` then makes it a cut before the first commit at or after time_ms and returns
-     * 1, or at the end of the log and returns 0. It sets "commit_ms" to the last included commit.
+     * history. `locate` then makes it a cut that has every commit before time_ms and no later
+     * change. It returns 1, or 0 if the log ends before time_ms. It sets "commit_ms" to the last
+     * included commit, and "resume" to the position at which a scan for a later time can begin.
      * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails.
      */
     int (*describe)(struct hf_ship *ship, json_t *point);
@@ -123,7 +125,7 @@ struct hf_shipper {
     int (*analyze)(struct hf_ship *ship);
 
     /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
-     * at the cut, on a socket alone, and connected. */
+     * at the cut, on a socket alone, and connected. It fails if the data is not that of the cut. */
     int (*unpack)(struct hf_ship *ship, const char *base);
     int (*recover)(struct hf_ship *ship, const json_t *cut);
     /* Its command line afterwards; port 0 = none. */
@@ -141,6 +143,8 @@ struct hf_shipper {
 void hf_ship_init(struct hf_ship *ship, const json_t *order);
 __attribute__((format(printf, 2, 3))) int hf_ship_fail(struct hf_ship *ship, const char *format,
                                                        ...);
+__attribute__((format(printf, 3, 4))) void hf_ship_warn(struct hf_ship *ship, const char *code,
+                                                        const char *format, ...);
 int hf_ship_become(struct hf_ship *ship); /* the engine's user, for good */
 
 /* A field; "" or 0 when it is missing. */

@@ -8,12 +8,18 @@
 #include "driver/engines/mariadb/shipper.h"
 
 #define FIRST_EVENT 4
-#define GTID_EVENT 162 /* begins a transaction, and has the time of its last statement */
+#define QUERY_EVENT 2
+#define GTID_EVENT 162 /* begins a transaction, and has the start time of its last statement */
 
 struct __attribute__((packed)) event {
     uint32_t time_s;
     uint8_t type;
-    uint32_t server, length;
+    uint32_t server, length, next;
+    uint16_t flags;
+};
+
+struct __attribute__((packed)) query {
+    uint32_t thread, took_s;
 };
 
 void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point)
@@ -27,20 +33,41 @@ void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point)
     }
 }
 
+/* The latest time that an event proves for its transaction, or 0. Only a query event has a
+ * duration: DDL, and the COMMIT that follows changes to a non-transactional table. */
+static uint32_t time_of(int fd, off_t offset, const struct event *event)
+{
+    struct query query;
+    if (event->type == QUERY_EVENT &&
+        pread(fd, &query, sizeof(query), offset + (off_t)sizeof(*event)) == (ssize_t)sizeof(query))
+        return event->time_s + query.took_s;
+    return event->type == GTID_EVENT ? event->time_s : 0;
+}
+
 /* The log has whole seconds, so all transactions in the target's second are left out. */
 static bool scan_file(int fd, uint64_t time_ms, off_t *offset, json_t *point)
 {
     struct event event;
     off_t size = lseek(fd, 0, SEEK_END);
-    while (pread(fd, &event, sizeof(event), *offset) == (ssize_t)sizeof(event) &&
+    off_t start = *offset; /* of the current transaction */
+    uint64_t ended_s = 0;
+    bool found = false;
+    while (!found && pread(fd, &event, sizeof(event), *offset) == (ssize_t)sizeof(event) &&
            event.length >= sizeof(event) && *offset + event.length <= size) {
-        if (event.type == GTID_EVENT && event.time_s >= time_ms / 1000)
-            return true;
-        if (event.type == GTID_EVENT)
-            hf_ship_set_number(point, "commit_ms", event.time_s * UINT64_C(1000));
-        *offset += event.length;
+        if (event.type == GTID_EVENT && ended_s)
+            hf_ship_set_number(point, "commit_ms", ended_s * 1000);
+        if (event.type == GTID_EVENT) {
+            start = *offset;
+            ended_s = 0;
+        }
+        uint32_t time_s = time_of(fd, *offset, &event);
+        ended_s = time_s > ended_s ? time_s : ended_s;
+        found = ended_s >= time_ms / 1000;
+        *offset = found ? start : *offset + event.length;
     }
-    return false;
+    if (!found && ended_s)
+        hf_ship_set_number(point, "commit_ms", ended_s * 1000);
+    return found;
 }
 
 int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
@@ -64,5 +91,6 @@ int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
                            (uint64_t)n << HF_MARIADB_OFFSET_BITS | (uint64_t)offset);
         offset = FIRST_EVENT;
     }
+    hf_ship_set_number(point, "resume", hf_json_uint(point, "position"));
     return found;
 }

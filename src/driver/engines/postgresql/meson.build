@@ -53,6 +53,7 @@ driver_sources += files(
   'resize.c',
   'replace.c',
   'restore.c',
+  'restore_check.c',
   'restore_time.c',
   'upgrade.c',
   'rules.c',

@@ -278,8 +278,11 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
                 hf_json_bool(cut, "inclusive") ? "on" : "off");
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
-    r = hf_ship_start_server(ship, argv, false);
-    return r < 0 ? r : hf_postgresql_reach(ship, 0, NULL);
+    json_auto_t *invalid = hf_postgresql_invalid_in_backup(ship);
+    if ((r = hf_ship_start_server(ship, argv, false)) < 0 ||
+        (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
+        return r;
+    return hf_postgresql_check_recovery(ship, cut, invalid);
 }
 
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows)

@@ -3,6 +3,10 @@
  *
  * recovery_target_time fails if no later commit exists, and does not say beforehand which segments
  * it needs. With a position, a restore can verify its files before it stops production.
+ *
+ * recovery_target_time also replays everything up to the first commit after the target. That
+ * includes records that take effect without a commit, such as those of DROP DATABASE or setval().
+ * Those have no time, so the cut is after the last record that is known to precede the target.
  */
 #include <fcntl.h>
 #include <stdlib.h>
@@ -93,11 +97,12 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
 
 struct scan {
     const struct hf_ship *ship;
-    const json_t *point;
+    json_t *point;
     struct hf_wal wal;
     uint64_t target_ms, commit_ms;
-    uint64_t start, end; /* of the last record read */
-    bool found, tablespace, blocked;
+    uint64_t start, end; /* of the record at the cut */
+    uint64_t resume;     /* where a later scan continues */
+    bool inclusive, found, tablespace, blocked;
 };
 
 static int open_segment(void *context, uint64_t position)
@@ -118,20 +123,39 @@ static void on_tablespace(void *context, const char *location)
     ((struct scan *)context)->tablespace = true;
 }
 
+/* The base backup has the limits of its own time, which can be too low for later WAL. */
+static void raise_limit(json_t *point, const char *name, uint32_t value)
+{
+    if (value <= strtoul(hf_json_text(json_object_get(point, "settings"), name), NULL, 10))
+        return;
+    json_t *settings = json_copy(json_object_get(point, "settings"));
+    hf_ship_set_text(settings, name, hf_ship_path("%u", value).text);
+    (void)json_object_set_new(point, "settings", settings);
+}
+
 /* Replaying CREATE TABLESPACE would write to the production directory, so the cut stays before it.
  */
-static bool on_record(void *context, uint64_t end, uint64_t commit_us)
+static bool on_record(void *context, const struct hf_wal_record *record)
 {
     struct scan *scan = context;
-    if (!scan->blocked) {
+    scan->found = record->time_us && record->time_us / 1000 >= scan->target_ms;
+    bool included = (record->time_us || record->follows_commit) && !scan->found && !scan->blocked;
+    if (included || !scan->start) {
         scan->start = scan->wal.next;
-        scan->end = end;
+        scan->end = record->end;
+        scan->inclusive = included;
     }
+    if (!scan->blocked)
+        scan->resume = scan->wal.next;
     scan->blocked = scan->tablespace;
-    scan->found = commit_us && commit_us / 1000 >= scan->target_ms;
-    if (commit_us && !scan->found)
-        scan->commit_ms = commit_us / 1000;
-    return !scan->found && !(commit_us && scan->blocked);
+    if (record->commit && !scan->found)
+        scan->commit_ms = record->time_us / 1000;
+    if (record->max_connections) {
+        raise_limit(scan->point, "max_connections", record->max_connections);
+        raise_limit(scan->point, "max_prepared_transactions", record->max_prepared);
+        raise_limit(scan->point, "max_locks_per_transaction", record->max_locks);
+    }
+    return !scan->found && !(scan->blocked && (record->commit || record->changes_prepared));
 }
 
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
@@ -157,10 +181,11 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
     if (scan.commit_ms)
         hf_ship_set_number(point, "commit_ms", scan.commit_ms);
     hf_ship_set_number(point, "position", position);
+    hf_ship_set_number(point, "resume", scan.resume ? scan.resume : position);
     (void)json_object_update_new(
         point, json_pack("{s:o, s:b, s:b}", "at",
                          json_sprintf("%X/%X", (unsigned)(position >> 32), (unsigned)position),
-                         "inclusive", !scan.found, "immediate", !scan.start));
+                         "inclusive", scan.inclusive, "immediate", !scan.start));
     if (scan.found || !scan.blocked)
         return scan.found;
     (void)json_object_set(point, "blocked", json_true());

@@ -21,6 +21,13 @@ int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *databas
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
 uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
 
+/* ---- restore_check.c ---- */
+
+/* Before recovery: the OIDs of the unpacked backup's invalid databases, or NULL if not known. */
+json_t *hf_postgresql_invalid_in_backup(const struct hf_ship *ship);
+/* After recovery, with a connection to the server. `invalid` is that list. */
+int hf_postgresql_check_recovery(struct hf_ship *ship, const json_t *cut, const json_t *invalid);
+
 /* ---- restore_time.c ---- */
 
 /* The switch point in a history file, if a promotion from `timeline` wrote the file; otherwise 0.

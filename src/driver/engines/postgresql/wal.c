@@ -17,7 +17,14 @@
 #define TABLESPACE 5u  /* RM_TBLSPC_ID; its info 0 is CREATE */
 #define OVERWRITES 8u  /* XLP_FIRST_IS_OVERWRITE_CONTRECORD */
 #define TRANSACTION 1u /* RM_XACT_ID; its info 0 is COMMIT */
+#define PREPARE 0x10u
+#define ABORT 0x20u
 #define COMMIT_PREPARED 0x30u
+#define ABORT_PREPARED 0x40u
+#define DATABASE 4u            /* RM_DBASE_ID; its info 0 copies files */
+#define PARAMETER_CHANGE 0x60u /* this and the next two: info of kind 0 */
+#define RESTORE_POINT 0x70u
+#define END_OF_RECOVERY 0x90u
 #define YEAR_2000_US UINT64_C(946684800000000)
 #define RECORD_MAX (1u << 30)
 
@@ -138,17 +145,40 @@ static const uint8_t *main_data(const uint8_t *record)
     return data + (*data == 254 ? 5u : 2u);
 }
 
-/* The data of a commit begins with its time. Returns 0 for other records. */
-static uint64_t commit_time_us(struct reader *reader, const uint8_t *head, uint32_t length)
+/* Copies from the main data of the record at `next`; offset + size is at most HEAD. */
+static void read_data(struct reader *reader, uint32_t length, size_t offset, void *ret, size_t size)
 {
-    uint8_t record[2 * HEAD] = {0};
-    uint64_t at = reader->wal->next, time_us;
-    unsigned operation = head[16] & 0x70u;
-    if (head[17] != TRANSACTION || (operation && operation != COMMIT_PREPARED) ||
-        !take(reader, &at, length < sizeof(record) ? length : sizeof(record), record, NULL))
-        return 0;
-    memcpy(&time_us, main_data(record), sizeof(time_us));
-    return time_us + YEAR_2000_US;
+    uint8_t record[3 * HEAD] = {0};
+    uint64_t at = reader->wal->next;
+    (void)take(reader, &at, length < sizeof(record) ? length : sizeof(record), record, NULL);
+    memcpy(ret, main_data(record) + offset, size);
+}
+
+/* A time is at the start of the data, except in PREPARE (xl_xact_prepare). */
+static bool report_record(struct reader *reader, const uint8_t *head, uint32_t length, uint64_t end)
+{
+    uint32_t transaction;
+    uint32_t limits[5] = {0}; /* xl_parameter_change */
+    unsigned kind = head[17];
+    unsigned info = head[16] & (kind == TRANSACTION ? 0x70u : 0xf0u);
+    memcpy(&transaction, head + sizeof(length), sizeof(transaction));
+    if (kind == 0 && info == PARAMETER_CHANGE)
+        read_data(reader, length, 0, limits, sizeof(limits));
+    struct hf_wal_record record = {
+        .end = end,
+        .commit = kind == TRANSACTION && (info == 0 || info == COMMIT_PREPARED),
+        .changes_prepared = kind == TRANSACTION && (info == PREPARE || info == ABORT_PREPARED),
+        .follows_commit = kind == DATABASE && info != 0 && !transaction,
+        .max_connections = limits[0],
+        .max_prepared = limits[3],
+        .max_locks = limits[4]};
+    if (record.commit || record.changes_prepared || (kind == TRANSACTION && info == ABORT) ||
+        (kind == 0 && (info == RESTORE_POINT || info == END_OF_RECOVERY))) {
+        read_data(reader, length, info == PREPARE ? 16 : 0, &record.time_us,
+                  sizeof(record.time_us));
+        record.time_us += YEAR_2000_US;
+    }
+    return reader->wal->on_record(reader->wal->context, &record);
 }
 
 /* The data is an OID and the location. */
@@ -193,7 +223,7 @@ static bool pass_record(struct reader *reader, uint64_t *next)
         return false;
     if (wal->on_tablespace && head[17] == TABLESPACE && (head[16] & 0xf0) == 0)
         report_tablespace(reader, length);
-    if (wal->on_record && !wal->on_record(wal->context, at, commit_time_us(reader, head, length)))
+    if (wal->on_record && !report_record(reader, head, length, at))
         return false;
     uint64_t unit = head[17] == 0 && (head[16] & 0xf0) == SWITCH ? wal->file_bytes : 8;
     *next = behind_head(wal, (at + unit - 1) / unit * unit);

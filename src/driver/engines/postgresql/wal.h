@@ -12,6 +12,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct hf_wal_record {
+    uint64_t end;
+    uint64_t time_us; /* the Unix time at which it was written; 0 = it has none */
+    bool commit;
+    bool changes_prepared; /* PREPARE TRANSACTION or ROLLBACK PREPARED */
+    bool follows_commit;   /* ALTER DATABASE SET TABLESPACE removes the old files */
+    /* From a start with changed limits; otherwise 0. */
+    uint32_t max_connections, max_prepared, max_locks;
+};
+
 struct hf_wal {
     const char *user, *data;
     uint32_t timeline;
@@ -24,9 +34,8 @@ struct hf_wal {
     void (*on_tablespace)(void *context, const char *location);
     /* Opens a segment that is not in pg_wal, like open(2); may be NULL. */
     int (*open_segment)(void *context, uint64_t position);
-    /* Called for the record from `next` to `end`; commit_us is the Unix time of a commit, or 0.
-     * Returning false stops before the record. May be NULL. */
-    bool (*on_record)(void *context, uint64_t end, uint64_t commit_us);
+    /* Called for the record at `next`. Returning false stops before the record. May be NULL. */
+    bool (*on_record)(void *context, const struct hf_wal_record *record);
     void *context;
 };
 

@@ -204,6 +204,37 @@ static void large_statements_replay_in_pieces(void **state)
     run((const char *[]){"sh", "-c", count, file.text, NULL});
 }
 
+static int locate(struct hf_ship *ship, json_t *point)
+{
+    if (mark(ship, json_object_get(point, "end")) < 0)
+        return -1;
+    ship->home = home.text;
+    return shipper->locate(ship, hf_wall_ms() - 500000, point) == 1 ? 0 : -1;
+}
+
+/* With SET timestamp, a statement is logged as if it had run for 1000 s. */
+static void statements_that_end_after_the_target_are_left_out(void **state)
+{
+    (void)state;
+    assert_int_equal(symlink(".", at_home("log").text), 0);
+    sql("CREATE TABLE d.early (n INT)");
+    sql("CREATE TABLE d.myisam (n INT) ENGINE MyISAM");
+    sql("CREATE TABLE d.aria (n INT) ENGINE Aria");
+    const char *const cases[][3] = {
+        {"INSERT INTO d.myisam VALUES (1)", "SELECT COUNT(*) FROM d.myisam JOIN d.early", "0"},
+        {"INSERT INTO d.aria VALUES (1)", "SELECT COUNT(*) FROM d.aria JOIN d.early", "0"},
+        {"DROP TABLE d.early", "SELECT COUNT(*) FROM d.early", "3"}};
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        json_t *start = job(shipper->point, json_pack("{s:{}}", "end"));
+        in_session("SET timestamp = UNIX_TIMESTAMP() - 1000");
+        in_session("INSERT INTO d.early VALUES (1)");
+        in_session(cases[n][0]);
+        in_session("SET timestamp = DEFAULT");
+        json_auto_t *cut = job(locate, start);
+        expect_restored(cut, cases[n][1], cases[n][2]);
+    }
+}
+
 /* The server does not rotate its log after the expiry is set, so only Holdfast can apply it. */
 static void archived_logs_expire(void **state)
 {
@@ -285,6 +316,7 @@ static int all(void)
         cmocka_unit_test(session_state_is_not_needed),
         cmocka_unit_test(large_statements_replay_in_pieces),
         cmocka_unit_test(archived_logs_expire),
+        cmocka_unit_test(statements_that_end_after_the_target_are_left_out),
         cmocka_unit_test(damaged_logs_are_detected),
         cmocka_unit_test(damaged_pages_are_detected),
     };
