@@ -21,6 +21,7 @@
 
 #define OWN_PORT 5432u /* names its socket */
 #define LOOK_MS 50u
+#define ORIGINS_MAX 65535u /* an origin's identifier has 16 bits */
 #define NOT_FETCHED "holdfast: not fetched: "
 
 /* The newest timeline that has begun by the end of the file at that position. */
@@ -153,6 +154,7 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
                                          "ssl=off",
                                          "logging_collector=off",
                                          "log_destination=stderr",
+                                         "lc_messages=C",
                                          "external_pid_file=",
                                          "shared_buffers=128MB",
                                          "huge_pages=off",
@@ -165,9 +167,8 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
                                          "max_logical_replication_workers=0"};
     const char *key;
     json_t *argv = json_array(), *value;
-    hf_ship_add(
-        argv, "%s",
-        hf_postgresql_tool(ship, hf_ship_path("%s/data", ship->into).text, "postgres").text);
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    hf_ship_add(argv, "%s", hf_postgresql_tool(ship, data.text, "postgres").text);
     hf_ship_add(argv, "--data_directory=%s/data", ship->into);
     hf_ship_add(argv, "--config_file=%s/empty.conf", ship->into);
     hf_ship_add(argv, "--ident_file=%s/empty.conf", ship->into);
@@ -179,6 +180,12 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
     {
         hf_ship_add(argv, "--%s=%s", key, json_is_string(value) ? json_string_value(value) : "");
     }
+    /* Replay needs room for each origin, and neither a backup nor the WAL has production's limit.
+     */
+    hf_ship_add(argv, "--%s=%u",
+                hf_postgresql_version_in(ship, data.text) < 18 ? "max_replication_slots"
+                                                               : "max_active_replication_origins",
+                ORIGINS_MAX);
     for (size_t a = 0; a < sizeof(always) / sizeof(always[0]); a++)
         hf_ship_add(argv, "--%s", always[a]);
     return argv;
@@ -220,6 +227,19 @@ static int write_history(struct hf_ship *ship, const json_t *cut)
                : 0;
 }
 
+/* The last lines of the log are about the shutdown that followed the cause. */
+static int server_failed(struct hf_ship *ship, char *log)
+{
+    const char *cause = NULL;
+    for (const char *line; (line = strsep(&log, "\n")) != NULL;)
+        if (strstr(line, "PANIC:  ") ||
+            (strstr(line, "FATAL:  ") && !strstr(line, "the database system is")))
+            cause = line;
+    return cause ? hf_ship_fail(ship, "the restored server exited (see %s/log): %s", ship->into,
+                                cause)
+                 : hf_ship_server_failed(ship);
+}
+
 /* A recovery also asks for files that never were: one counts when the log has ended too early. */
 static int why_not(struct hf_ship *ship)
 {
@@ -231,7 +251,7 @@ static int why_not(struct hf_ship *ship)
         file = strspn(at, "0123456789ABCDEF") == 24 ? at : file;
     }
     if (!file || (!strstr(text, "recovery ended before") && !strstr(text, "could not locate")))
-        return hf_ship_server_failed(ship);
+        return server_failed(ship, text);
     return hf_ship_fail(ship, "WAL segment %.24s could not be fetched or is damaged; see %s/log",
                         file, ship->into);
 }
