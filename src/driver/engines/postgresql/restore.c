@@ -38,7 +38,7 @@ uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end)
     return found;
 }
 
-static uint64_t position_of(const char *file, uint64_t file_bytes)
+uint64_t hf_postgresql_position_of(const char *file, uint64_t file_bytes)
 {
     unsigned high = 0, low = 0;
     return sscanf(file, "%*8X%8X%8X", &high, &low) == 2 ? ((uint64_t)high << 32) + low * file_bytes
@@ -49,8 +49,9 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
 {
     char name[HF_WAL_NAME_MAX];
     uint64_t bytes = hf_json_uint(cut, "file_bytes");
-    uint64_t last = position_of(hf_json_text(cut, "file"), bytes);
-    for (uint64_t at = position_of(first, bytes); bytes && at && at <= last; at += bytes) {
+    uint64_t last = hf_postgresql_position_of(hf_json_text(cut, "file"), bytes);
+    for (uint64_t at = hf_postgresql_position_of(first, bytes); bytes && at && at <= last;
+         at += bytes) {
         hf_wal_name(hf_postgresql_timeline_at(cut, at + bytes), at, bytes, name);
         hf_ship_add(files, "%s", name);
     }

@@ -1,4 +1,4 @@
-/* ship_verify.c - checks WAL segments and base backups with pg_waldump, tar and pg_verifybackup. */
+/* ship_verify.c - checks WAL segments, and base backups with tar and pg_verifybackup. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,16 +61,18 @@ static uint64_t find_switch(const struct hf_ship *ship, const char *directory, c
     return last;
 }
 
-/* Only an invalid record counts. pg_waldump also fails for a segment of another major version, and
- * for one that holds no complete record. hf_ship_become has selected its English messages. */
-static bool has_invalid_record(struct hf_ship *ship, const char *path, uint64_t end)
+struct segment {
+    const char *user, *path;
+    uint64_t position;
+};
+
+static int open_only(void *context, uint64_t position)
 {
-    json_t *argv =
-        json_pack("[s, s]", hf_postgresql_tool(ship, ship->data, "pg_waldump").text, "--quiet");
-    if (end)
-        hf_ship_add(argv, "--end=%X/%X", (unsigned)(end >> 32), (unsigned)end);
-    hf_ship_add(argv, "%s", path);
-    return hf_ship_run(ship, NULL, argv) < 0 && strstr(ship->error.text, "error in WAL record");
+    const struct segment *segment = context;
+    if (position == segment->position)
+        return hf_theirs_open(segment->user, segment->path, O_RDONLY, 0);
+    errno = ENOENT;
+    return -1;
 }
 
 /* The last segment of a timeline has valid records only up to the switch point. */
@@ -81,14 +83,21 @@ bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path)
         return false;
     if (!hf_postgresql_read_segment(ship->user, path, &header))
         return true;
-    if (!has_invalid_record(ship, path, 0))
+    struct segment segment = {ship->user, path,
+                              hf_postgresql_position_of(basename(path), header.segment_bytes)};
+    struct hf_wal wal = {.file_bytes = header.segment_bytes,
+                         .page_bytes = header.page_bytes,
+                         .open_segment = open_only,
+                         .context = &segment};
+    uint64_t valid = hf_wal_valid_until(&wal, segment.position);
+    if (valid == segment.position + header.segment_bytes)
         return false;
     uint64_t end = find_switch(ship, hf_ship_path("%s/pg_wal", ship->data).text, basename(path),
                                header.segment_bytes);
     if (!end)
         end = find_switch(ship, hf_ship_path("%s/log", ship->home).text, basename(path),
                           header.segment_bytes);
-    return !end || has_invalid_record(ship, path, end);
+    return !end || valid < end;
 }
 
 /* The layout ends with the OIDs of the tablespaces, each of which has its own tar file. */

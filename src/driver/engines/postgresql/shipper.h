@@ -19,6 +19,7 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut);
 json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
+uint64_t hf_postgresql_position_of(const char *file, uint64_t file_bytes); /* 0 = no segment */
 uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
 
 /* ---- restore_check.c ---- */

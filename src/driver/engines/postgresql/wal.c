@@ -15,6 +15,7 @@
 #define SUMMED 20u
 #define SWITCH 0x40u   /* info of kind 0: the rest of its file is empty */
 #define TABLESPACE 5u  /* RM_TBLSPC_ID; its info 0 is CREATE */
+#define CONTINUES 1u   /* XLP_FIRST_IS_CONTRECORD */
 #define OVERWRITES 8u  /* XLP_FIRST_IS_OVERWRITE_CONTRECORD */
 #define TRANSACTION 1u /* RM_XACT_ID; its info 0 is COMMIT */
 #define PREPARE 0x10u
@@ -230,10 +231,16 @@ static bool pass_record(struct reader *reader, uint64_t *next)
     return true;
 }
 
+static bool has_valid_sizes(const struct hf_wal *wal)
+{
+    return wal->page_bytes >= 1024 && wal->page_bytes <= PAGE_MAX &&
+           wal->file_bytes >= wal->page_bytes;
+}
+
 int hf_wal_advance(struct hf_wal *wal)
 {
     struct reader reader = {.wal = wal, .fd = -1};
-    if (wal->page_bytes < 1024 || wal->page_bytes > PAGE_MAX || wal->file_bytes < wal->page_bytes)
+    if (!has_valid_sizes(wal))
         return -EINVAL;
     for (uint64_t at = wal->next; pass_record(&reader, &wal->next) || reader.resume > wal->next;
          at = wal->next) {
@@ -247,4 +254,37 @@ int hf_wal_advance(struct hf_wal *wal)
     if (reader.fd >= 0)
         (void)close(reader.fd);
     return r;
+}
+
+/* Where the first record from `page` on begins; `end` if none does, 0 for an invalid page. */
+static uint64_t first_record(const struct hf_wal *wal, uint64_t page, uint64_t end)
+{
+    struct reader reader = {.wal = wal, .fd = -1};
+    uint64_t at = page;
+    for (; page < end && at >= page && read_page(&reader, page); page += wal->page_bytes) {
+        uint16_t flags;
+        uint32_t left;
+        memcpy(&flags, reader.bytes + 2, sizeof(flags));
+        memcpy(&left, reader.bytes + 16, sizeof(left));
+        at = behind_head(wal, page) + (flags & CONTINUES ? (left + UINT64_C(7)) / 8 * 8 : 0);
+    }
+    if (reader.fd >= 0)
+        (void)close(reader.fd);
+    return at < page ? at : page < end ? 0 : end;
+}
+
+uint64_t hf_wal_valid_until(struct hf_wal *wal, uint64_t segment)
+{
+    uint64_t end = segment + wal->file_bytes;
+    uint64_t first = has_valid_sizes(wal) ? first_record(wal, segment, end) : 0;
+    wal->next = first;
+    if (!first || first == end || hf_wal_advance(wal) < 0)
+        return first;
+    uint64_t after =
+        first_record(wal, wal->next - wal->next % wal->page_bytes + wal->page_bytes, end);
+    bool continues = wal->stopped > end && after == end;
+    /* The segment has only the end of a switch record that began in the previous one. */
+    uint64_t leading = first - behind_head(wal, segment);
+    bool switched = wal->stopped == first && leading && leading < HEAD && !after;
+    return wal->next >= end || continues || switched ? end : wal->next;
 }
