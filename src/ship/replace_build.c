@@ -96,7 +96,7 @@ static int build_restored(struct hf_replacement *job)
     if (job->check)
         return 0;
     if (!job->ship->by_commands)
-        job->shipper->archive_rest(job->ship);
+        (void)job->shipper->archive_rest(job->ship);
     if (hf_restore_into(&cluster, job->ship->into, job->result) < 0) {
         free_space(job, 0);
         return hf_ship_fail(job->ship, "%s", cluster.error.text);

@@ -113,9 +113,9 @@ struct hf_shipper {
     int (*locate)(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
     /* Replacing ship->data by into/data, as the engine's user. `archive_rest` archives the log of
-     * the stopped server. `keep_settings` copies the current configuration files to the restored
-     * data. */
-    void (*archive_rest)(struct hf_ship *ship);
+     * the stopped server, and fails if some of it stays unarchived. `keep_settings` copies the
+     * current configuration files to the restored data. */
+    int (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
 
     /* Major upgrades; NULL if the engine has none. `upgrade` converts ship->data into into/data, or

@@ -100,19 +100,24 @@ static int distribute(struct hf_ship *ship)
 const struct hf_data_layout hf_mariadb_layout = {locations, distribute, "data"};
 
 /* After a crash, the next start changes the last file. The archiver then begins a new line. */
-void hf_mariadb_archive_rest(struct hf_ship *ship)
+int hf_mariadb_archive_rest(struct hf_ship *ship)
 {
     json_auto_t *record =
         hf_ship_read(NULL, hf_ship_path("%s/" HF_MARIADB_RECORD, ship->data).text);
     unsigned line = (unsigned)hf_json_int(record, "line");
-    unsigned next = (unsigned)hf_json_int(record, "next");
-    if (hf_mariadb_log_was_replaced(ship, record, hf_json_text(record, "stem")))
-        return;
-    while (hf_json_is(record, "to", ship->home) &&
-           hf_ship_put(hf_ship_path("%s.%06u", hf_json_text(record, "stem"), next).text,
-                       hf_ship_path("%s/log", ship->home).text,
-                       hf_ship_path(HF_MARIADB_SHIPPED, line, next).text, &ship->error) == 0)
-        next++;
+    const char *stem = hf_json_text(record, "stem");
+    if (!hf_json_is(record, "to", ship->home))
+        return 0;
+    if (hf_mariadb_log_was_replaced(ship, record, stem))
+        return hf_ship_fail(ship, "the binary log was reset after it was last archived");
+    for (unsigned next = (unsigned)hf_json_int(record, "next");; next++) {
+        struct hf_ship_path path = hf_ship_path("%s.%06u", stem, next);
+        if (hf_theirs_access(ship->user, path.text, F_OK) < 0 && errno == ENOENT)
+            return 0;
+        if (hf_ship_put(path.text, hf_ship_path("%s/log", ship->home).text,
+                        hf_ship_path(HF_MARIADB_SHIPPED, line, next).text, &ship->error) < 0)
+            return -EIO;
+    }
 }
 
 int hf_mariadb_keep_settings(struct hf_ship *ship)

@@ -7,6 +7,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/server.h"
 
@@ -136,10 +137,14 @@ static int distribute(struct hf_ship *ship)
 
 const struct hf_data_layout hf_postgresql_layout = {locations, distribute, "pgsql_tmp"};
 
-void hf_postgresql_archive_rest(struct hf_ship *ship)
+/* Only a clean shutdown finishes the current segment. */
+int hf_postgresql_archive_rest(struct hf_ship *ship)
 {
-    json_auto_t *names =
-        hf_ship_names(NULL, hf_ship_path("%s/pg_wal/archive_status", ship->data).text);
+    struct hf_postgresql_control control;
+    struct hf_ship_path status = hf_ship_path("%s/pg_wal/archive_status", ship->data);
+    json_auto_t *names = hf_ship_names(NULL, status.text);
+    if (!names)
+        return errno == ENOENT ? 0 : hf_ship_fail(ship, "%s: %s", status.text, strerror(errno));
     for (size_t n = 0; n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         const char *suffix = strstr(name, ".ready");
@@ -147,8 +152,12 @@ void hf_postgresql_archive_rest(struct hf_ship *ship)
             hf_postgresql_put(
                 ship, hf_ship_path("%s/pg_wal/%.*s", ship->data, (int)(suffix - name), name).text) <
                 0)
-            return;
+            return -EIO;
     }
+    if (hf_postgresql_ship_control(ship, &control) == 0 && control.crashed)
+        return hf_ship_fail(ship, "the server did not shut down cleanly, so its last WAL segment "
+                                  "is unfinished");
+    return 0;
 }
 
 /* Other files are copied too, because the settings can refer to certificates and include files. */

@@ -14,7 +14,7 @@
 #define TIMELINE_DIGITS 8
 #define SHARED_FILE ".shared" /* in log/: segment names of different systems have collided */
 
-static int read_control(const struct hf_ship *ship, struct hf_postgresql_control *ret)
+int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret)
 {
     struct hf_driver_engine engine = {0};
     hf_cut(engine.data, sizeof(engine.data), "%s", ship->data);
@@ -91,7 +91,7 @@ int hf_postgresql_put(struct hf_ship *ship, const char *path)
     int r = hf_ship_mounted(ship->folder, &ship->error);
     if (r == 0)
         r = hf_ship_put(path, log.text, name, &ship->error);
-    if (r != -EEXIST || read_control(ship, &control) < 0)
+    if (r != -EEXIST || hf_postgresql_ship_control(ship, &control) < 0)
         return r;
     struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name, control.system);
     if (strstr(name, ".history")) {
@@ -141,7 +141,7 @@ bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, co
         if (json_object_get(base, "kept") && system_of_point(base) == system)
             return false;
     }
-    return system && json_array_size(bases) && read_control(ship, &control) == 0 &&
+    return system && json_array_size(bases) && hf_postgresql_ship_control(ship, &control) == 0 &&
            control.system != system;
 }
 
@@ -204,7 +204,7 @@ static int spool_ready(struct hf_ship *ship, uint64_t redo)
 int hf_postgresql_fill_spool(struct hf_ship *ship)
 {
     struct hf_postgresql_control control;
-    return spool_ready(ship, read_control(ship, &control) == 0 ? control.redo : 0);
+    return spool_ready(ship, hf_postgresql_ship_control(ship, &control) == 0 ? control.redo : 0);
 }
 
 struct spooling {

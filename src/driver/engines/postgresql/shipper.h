@@ -41,7 +41,7 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 /* ---- replace.c ---- */
 
 extern const struct hf_data_layout hf_postgresql_layout;
-void hf_postgresql_archive_rest(struct hf_ship *ship);
+int hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
 
@@ -51,6 +51,8 @@ int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool chec
 
 /* ---- ship_continuity.c ---- */
 
+struct hf_postgresql_control;
+int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret);
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
