@@ -107,8 +107,7 @@ static int check_new(struct hf_ship *ship, const json_t *names, json_t *progress
 static json_t *load_progress(struct hf_ship *ship, const json_t *last)
 {
     json_auto_t *saved = hf_ship_read(NULL, hf_ship_path("%s/" PROGRESS_FILE, ship->home).text);
-    struct hf_ship_path identity = hf_ship_path("%s", hf_json_text(last, "layout"));
-    identity.text[strcspn(identity.text, " ")] = '\0';
+    struct hf_ship_path identity = hf_store_identity(last);
     if (hf_json_is(saved, "identity", identity.text) && sequence(ship, saved, "file") &&
         sequence(ship, saved, "file") <= sequence(ship, last, "file"))
         return json_incref(saved);

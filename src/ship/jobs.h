@@ -69,6 +69,9 @@ bool hf_store_has_bases(const struct hf_ship *ship);
 /* What tells a point's base backups from others'. */
 json_t *hf_store_history(const json_t *point);
 
+/* The part of a point's layout that stays the same while its database exists. */
+struct hf_ship_path hf_store_identity(const json_t *point);
+
 /* Fails with errno for a path in the instance's directory, and explains a wrong owner. */
 int hf_store_fail(struct hf_ship *ship, const char *path);
 
@@ -146,6 +149,15 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 
 /* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
 void hf_verify_save_report(struct hf_verifier *v);
+
+/* ---- config_files.c, as the engine's user ---- */
+
+/* Stores the server's configuration files if they have changed. Needs a connection to it. */
+int hf_config_files_archive(struct hf_ship *ship);
+void hf_config_files_expire(const struct hf_ship *ship, const json_t *oldest_base);
+
+/* Updates the files in into/data from those of the base backup to those of until_ms. */
+int hf_config_files_restore(struct hf_ship *ship, const char *base_path, uint64_t until_ms);
 
 /* ---- external.c ---- */
 

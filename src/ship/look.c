@@ -48,6 +48,9 @@ int hf_job_look(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     int r = shipper ? look(ship, shipper, ret) : -ENOTSUP;
+    /* With an external archive, the tidy job reports the faults of the backup directory. */
+    if (r == 0 && hf_config_files_archive(ship) < 0 && !ship->by_commands)
+        r = -EIO;
     hf_ship_set_number(ret, "next_ms", NEXT_MS);
     return r;
 }

@@ -1,6 +1,7 @@
 ship_lib_sources = files(
   'backlog.c',
   'clock.c',
+  'config_files.c',
   'configuration.c',
   'drill.c',
   'external.c',

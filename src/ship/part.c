@@ -68,6 +68,7 @@ int hf_job_flush(struct hf_ship *ship, json_t *ret)
         shipper->point(ship, cut) < 0 || shipper->seal(ship, cut) < 0)
         return -EIO;
     hf_ship_set_text(ret, "file", hf_json_text(cut, "file"));
+    (void)hf_config_files_archive(ship); /* the look job reports a failure */
     return wait_shipped(ship, shipper, cut)
                ? 0
                : hf_ship_fail(ship, "log file %s is not archived yet; check `holdfast status`",

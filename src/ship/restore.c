@@ -353,6 +353,11 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
             json_string_value(json_array_get(queries, q)), answers);
     if (stop(ship, shipper) != 0 && r == 0)
         return hf_ship_server_failed(ship);
+    /* After the recovery, which a faulty edit of these files must not prevent. */
+    bool latest = hf_json_int(ship->order, "target_ms") == HF_SHIP_LATEST;
+    if (r == 0 && hf_store_has_bases(ship))
+        r = hf_config_files_restore(ship, hf_json_text(task, "base"),
+                                    latest ? HF_SHIP_LATEST : hf_json_uint(task, "time_ms"));
     if (r < 0 || (r = write_start(ship, shipper->command(ship, cut, 0))) < 0 || !port)
         return r;
     if ((r = hf_ship_start_server(ship, shipper->command(ship, cut, port), true)) < 0 ||

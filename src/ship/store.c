@@ -5,6 +5,7 @@
  *   FOLDER/CLUSTER/holdfast.drill                the last drill
  *   FOLDER/CLUSTER/INSTANCE/log/FILE             the engine's user's
  *   FOLDER/CLUSTER/INSTANCE/base/TIME/           with holdfast.json
+ *   FOLDER/CLUSTER/INSTANCE/config/TIME.json     the server's configuration files
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -46,6 +47,12 @@ json_t *hf_store_history(const json_t *point)
 {
     return json_sprintf("%lld %s", (long long)hf_json_int(point, "line"),
                         hf_json_text(point, "layout"));
+}
+
+struct hf_ship_path hf_store_identity(const json_t *point)
+{
+    const char *layout = hf_json_text(point, "layout");
+    return hf_ship_path("%.*s", (int)strcspn(layout, " "), layout);
 }
 
 int hf_store_fail(struct hf_ship *ship, const char *path)

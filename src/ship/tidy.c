@@ -159,6 +159,11 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
             (rename(path, gone.text) < 0 || hf_ship_remove(gone.text) < 0))
             return hf_ship_fail(ship, "cannot remove %s: %s", path, strerror(errno));
     }
+    size_t oldest = 0;
+    while (oldest < json_array_size(bases) &&
+           !json_object_get(json_array_get(bases, oldest), "kept"))
+        oldest++;
+    hf_config_files_expire(ship, json_array_get(bases, oldest));
     int r =
         remove_logs(ship, bases, spans, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS, ship->home).text);
     return r < 0 ? r : remove_logs(ship, bases, spans, hf_ship_path("%s/log", ship->home).text);
@@ -178,6 +183,7 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
                      const char *draft)
 {
     json_auto_t *base = json_object();
+    hf_ship_set_number(base, "began_ms", hf_wall_ms());
     int r = hf_store_make(ship, draft, 0700);
     if (r < 0 || (r = shipper->base(ship, draft)) < 0)
         return r;

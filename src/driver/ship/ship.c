@@ -116,6 +116,21 @@ void hf_ship_add(json_t *list, const char *format, ...)
         free(text);
 }
 
+void hf_ship_to_hex(const struct hf_strbuf *text, struct hf_strbuf *out)
+{
+    hf_strbuf_clear(out);
+    for (size_t n = 0; n < text->length; n++)
+        hf_strbuf_addf(out, "%02x", (unsigned char)text->data[n]);
+}
+
+void hf_ship_from_hex(const char *hex, struct hf_strbuf *out)
+{
+    for (; hex && hex[0] && hex[1]; hex += 2) {
+        char byte = (char)strtoul((char[]){hex[0], hex[1], '\0'}, NULL, 16);
+        hf_strbuf_add_bytes(out, &byte, 1);
+    }
+}
+
 struct hf_ship_path hf_ship_path(const char *format, ...)
 {
     struct hf_ship_path path;

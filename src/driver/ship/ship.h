@@ -56,6 +56,8 @@ struct hf_shipper {
     int (*push)(struct hf_ship *ship);
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
     int (*base)(struct hf_ship *ship, const char *folder);
+    /* Adds the configuration files of the data directory: relative paths, hex-encoded contents. */
+    int (*config_files)(struct hf_ship *ship, json_t *ret);
 
     /* Only for a server with its own archiver. `put` stores a file in the backup directory.
      * `fill_spool` moves the files that a former primary will not archive to `spool`, which is
@@ -159,6 +161,10 @@ json_t *hf_ship_string(const char *text);
 void hf_ship_set_text(json_t *object, const char *key, const char *text);
 void hf_ship_set_number(json_t *object, const char *key, uint64_t number);
 __attribute__((format(printf, 2, 3))) void hf_ship_add(json_t *list, const char *format, ...);
+
+/* The first replaces the contents of `out`, and the second appends to them. */
+void hf_ship_to_hex(const struct hf_strbuf *text, struct hf_strbuf *out);
+void hf_ship_from_hex(const char *hex, struct hf_strbuf *out);
 
 /* One that is too long is "", which no call takes. */
 __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const char *format, ...);

@@ -5,8 +5,11 @@
  * base backup and the current engine.settings. Other settings are left out: paths could point into
  * the production instance, and memory sizes might not fit beside it.
  */
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
@@ -54,4 +57,25 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     if (r == 0)
         r = hf_mariadb_write_init(ship->user, ship->into, "");
     return r < 0 ? hf_ship_fail(ship, "cannot write to %s: %s", ship->into, strerror(-r)) : 0;
+}
+
+int hf_mariadb_config_files(struct hf_ship *ship, json_t *ret)
+{
+    char block[4096];
+    ssize_t n = 0;
+    struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP hex;
+    hf_strbuf_init(&text);
+    hf_strbuf_init(&hex);
+    struct hf_ship_path path = hf_ship_path("%s/my.cnf", ship->data);
+    int fd = hf_theirs_open(ship->user, path.text, O_RDONLY, 0);
+    if (fd < 0)
+        return errno == ENOENT ? 0 : hf_ship_fail(ship, "%s: %s", path.text, strerror(errno));
+    while ((n = read(fd, block, sizeof(block))) > 0)
+        hf_strbuf_add_bytes(&text, block, (size_t)n);
+    (void)close(fd);
+    hf_ship_to_hex(&text, &hex);
+    if (n < 0 || !hf_strbuf_ok(&text) || !hf_strbuf_ok(&hex))
+        return hf_ship_fail(ship, "cannot read %s", path.text);
+    hf_ship_set_text(ret, "my.cnf", hex.data);
+    return 0;
 }

@@ -485,6 +485,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .push = push,
     .point = point,
     .base = base,
+    .config_files = hf_mariadb_config_files,
     .identify = identify,
     .continues = continues,
     .log_is_corrupt = hf_mariadb_log_is_corrupt,

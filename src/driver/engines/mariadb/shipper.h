@@ -31,6 +31,8 @@ bool hf_mariadb_log_was_replaced(const struct hf_ship *ship, const json_t *recor
 int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut);
 int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut);
 
+int hf_mariadb_config_files(struct hf_ship *ship, json_t *ret);
+
 /* Splits very large statements between two offsets of a file. Moves *to by the bytes inserted. */
 int hf_mariadb_split(struct hf_ship *ship, const char *path, unsigned long long from,
                      unsigned long long *to);

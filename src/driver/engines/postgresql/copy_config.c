@@ -38,21 +38,6 @@ const char hf_postgresql_files_sql[] =
     "WHERE position(decode('00', 'hex') IN bytes) = 0";
 /* clang-format on */
 
-static void encode(const struct hf_strbuf *text, struct hf_strbuf *out)
-{
-    hf_strbuf_clear(out);
-    for (size_t n = 0; n < text->length; n++)
-        hf_strbuf_addf(out, "%02x", (unsigned char)text->data[n]);
-}
-
-static void decode(const char *hex, struct hf_strbuf *out)
-{
-    for (; hex && hex[0] && hex[1]; hex += 2) {
-        char byte = (char)strtoul((char[]){hex[0], hex[1], '\0'}, NULL, 16);
-        hf_strbuf_add_bytes(out, &byte, 1);
-    }
-}
-
 /* A content that is not a string removes the file. */
 static int write_file(const struct hf_driver_request *request, const char *name,
                       const json_t *content)
@@ -69,7 +54,7 @@ static int write_file(const struct hf_driver_request *request, const char *name,
         (void)hf_theirs_mkdir(engine->user,
                               hf_ship_path("%s/%.*s", engine->data, (int)(slash - name), name).text,
                               0700);
-    decode(json_string_value(content), &text);
+    hf_ship_from_hex(json_string_value(content), &text);
     return hf_strbuf_ok(&text) ? hf_copy_data_write(request, name, text.data) : -ENOMEM;
 }
 
@@ -148,10 +133,10 @@ static bool disinherit(const struct hf_driver_copy *copy, json_t *content)
     struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP clean;
     hf_strbuf_init(&text);
     hf_strbuf_init(&clean);
-    decode(json_string_value(content), &text);
+    hf_ship_from_hex(json_string_value(content), &text);
     hf_postgresql_disinherit_text(copy, text.data, &clean);
     bool ok = hf_strbuf_ok(&text) && hf_strbuf_ok(&clean);
-    encode(&clean, &text);
+    hf_ship_to_hex(&clean, &text);
     return !content || (ok && hf_strbuf_ok(&text) && json_string_set(content, text.data) == 0);
 }
 
@@ -215,7 +200,7 @@ static bool read_local(void *argument, const char *path, const char *name, mode_
     if (!json_object_get(replica->files, name) && (!suffix || strcmp(suffix, ".conf") != 0))
         return false;
     int r = hf_copy_data_read(replica->request, path, &text);
-    encode(&text, &hex);
+    hf_ship_to_hex(&text, &hex);
     if (r < 0 || !hf_strbuf_ok(&hex) ||
         json_object_set_new(replica->local, name, json_string(hex.data)) < 0)
         (void)json_object_del(replica->files, name);

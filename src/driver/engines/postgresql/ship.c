@@ -18,6 +18,7 @@
 #include <libpq-fe.h>
 
 #include "base/theirs.h"
+#include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
@@ -223,6 +224,14 @@ static int base(struct hf_ship *ship, const char *folder)
     return hf_ship_run(ship, NULL, argv);
 }
 
+static int config_files(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_postgresql_ship_ask(ship, hf_postgresql_files_sql, rows);
+    (void)json_object_update_new(ret, json_loads(hf_ship_cell(rows, 0, 0), 0, NULL));
+    return r;
+}
+
 static int cut(struct hf_ship *ship)
 {
     int r = hf_wal_advance(&wal);
@@ -363,6 +372,7 @@ const struct hf_shipper hf_postgresql_shipper = {
     .look = look,
     .point = point,
     .base = base,
+    .config_files = config_files,
     .put = hf_postgresql_put,
     .fill_spool = hf_postgresql_fill_spool,
     .archived = archived,
