@@ -32,6 +32,17 @@ int hf_ship_fail(struct hf_ship *ship, const char *format, ...)
     return -EIO;
 }
 
+void hf_ship_warn(struct hf_ship *ship, const char *code, const char *format, ...)
+{
+    struct hf_error warning;
+    va_list args;
+    va_start(args, format);
+    hf_vcut(warning.text, sizeof(warning.text), format, args);
+    va_end(args);
+    (void)json_array_append_new(ship->warnings, json_pack("{s:s, s:o}", "code", code, "text",
+                                                          hf_ship_string(warning.text)));
+}
+
 int hf_ship_become(struct hf_ship *ship)
 {
     struct hf_process_user user;
@@ -103,6 +114,21 @@ void hf_ship_add(json_t *list, const char *format, ...)
     (void)json_array_append_new(list, hf_ship_string(length < 0 ? "?" : text));
     if (length >= 0)
         free(text);
+}
+
+void hf_ship_to_hex(const struct hf_strbuf *text, struct hf_strbuf *out)
+{
+    hf_strbuf_clear(out);
+    for (size_t n = 0; n < text->length; n++)
+        hf_strbuf_addf(out, "%02x", (unsigned char)text->data[n]);
+}
+
+void hf_ship_from_hex(const char *hex, struct hf_strbuf *out)
+{
+    for (; hex && hex[0] && hex[1]; hex += 2) {
+        char byte = (char)strtoul((char[]){hex[0], hex[1], '\0'}, NULL, 16);
+        hf_strbuf_add_bytes(out, &byte, 1);
+    }
 }
 
 struct hf_ship_path hf_ship_path(const char *format, ...)

@@ -40,6 +40,7 @@ struct hf_ship {
     const char *into; /* of a restore: its own folder, with data/ in it */
     pid_t server;     /* the restored one; 0 = none runs */
     void *connection; /* the kind's */
+    json_t *warnings; /* of a restore; borrowed, may be NULL */
     struct hf_error error;
 };
 
@@ -55,6 +56,8 @@ struct hf_shipper {
     int (*push)(struct hf_ship *ship);
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
     int (*base)(struct hf_ship *ship, const char *folder);
+    /* Adds the configuration files of the data directory: relative paths, hex-encoded contents. */
+    int (*config_files)(struct hf_ship *ship, json_t *ret);
 
     /* Only for a server with its own archiver. `put` stores a file in the backup directory.
      * `fill_spool` moves the files that a former primary will not archive to `spool`, which is
@@ -102,8 +105,9 @@ struct hf_shipper {
 
     /* Point-in-time recovery. `describe` adds to a base backup's point what a cut has for a
      * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
-     * history. `locate` then makes it a cut before the first commit at or after time_ms and returns
-     * 1, or at the end of the log and returns 0. It sets "commit_ms" to the last included commit.
+     * history. `locate` then makes it a cut that has every commit before time_ms and no later
+     * change. It returns 1, or 0 if the log ends before time_ms. It sets "commit_ms" to the last
+     * included commit, and "resume" to the position at which a scan for a later time can begin.
      * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails.
      */
     int (*describe)(struct hf_ship *ship, json_t *point);
@@ -111,9 +115,9 @@ struct hf_shipper {
     int (*locate)(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
     /* Replacing ship->data by into/data, as the engine's user. `archive_rest` archives the log of
-     * the stopped server. `keep_settings` copies the current configuration files to the restored
-     * data. */
-    void (*archive_rest)(struct hf_ship *ship);
+     * the stopped server, and fails if some of it stays unarchived. `keep_settings` copies the
+     * current configuration files to the restored data. */
+    int (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
 
     /* Major upgrades; NULL if the engine has none. `upgrade` converts ship->data into into/data, or
@@ -123,7 +127,7 @@ struct hf_shipper {
     int (*analyze)(struct hf_ship *ship);
 
     /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
-     * at the cut, on a socket alone, and connected. */
+     * at the cut, on a socket alone, and connected. It fails if the data is not that of the cut. */
     int (*unpack)(struct hf_ship *ship, const char *base);
     int (*recover)(struct hf_ship *ship, const json_t *cut);
     /* Its command line afterwards; port 0 = none. */
@@ -141,6 +145,8 @@ struct hf_shipper {
 void hf_ship_init(struct hf_ship *ship, const json_t *order);
 __attribute__((format(printf, 2, 3))) int hf_ship_fail(struct hf_ship *ship, const char *format,
                                                        ...);
+__attribute__((format(printf, 3, 4))) void hf_ship_warn(struct hf_ship *ship, const char *code,
+                                                        const char *format, ...);
 int hf_ship_become(struct hf_ship *ship); /* the engine's user, for good */
 
 /* A field; "" or 0 when it is missing. */
@@ -155,6 +161,10 @@ json_t *hf_ship_string(const char *text);
 void hf_ship_set_text(json_t *object, const char *key, const char *text);
 void hf_ship_set_number(json_t *object, const char *key, uint64_t number);
 __attribute__((format(printf, 2, 3))) void hf_ship_add(json_t *list, const char *format, ...);
+
+/* The first replaces the contents of `out`, and the second appends to them. */
+void hf_ship_to_hex(const struct hf_strbuf *text, struct hf_strbuf *out);
+void hf_ship_from_hex(const char *hex, struct hf_strbuf *out);
 
 /* One that is too long is "", which no call takes. */
 __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const char *format, ...);

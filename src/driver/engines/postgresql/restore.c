@@ -21,6 +21,7 @@
 
 #define OWN_PORT 5432u /* names its socket */
 #define LOOK_MS 50u
+#define ORIGINS_MAX 65535u /* an origin's identifier has 16 bits */
 #define NOT_FETCHED "holdfast: not fetched: "
 
 /* The newest timeline that has begun by the end of the file at that position. */
@@ -37,7 +38,7 @@ uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end)
     return found;
 }
 
-static uint64_t position_of(const char *file, uint64_t file_bytes)
+uint64_t hf_postgresql_position_of(const char *file, uint64_t file_bytes)
 {
     unsigned high = 0, low = 0;
     return sscanf(file, "%*8X%8X%8X", &high, &low) == 2 ? ((uint64_t)high << 32) + low * file_bytes
@@ -48,8 +49,9 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
 {
     char name[HF_WAL_NAME_MAX];
     uint64_t bytes = hf_json_uint(cut, "file_bytes");
-    uint64_t last = position_of(hf_json_text(cut, "file"), bytes);
-    for (uint64_t at = position_of(first, bytes); bytes && at && at <= last; at += bytes) {
+    uint64_t last = hf_postgresql_position_of(hf_json_text(cut, "file"), bytes);
+    for (uint64_t at = hf_postgresql_position_of(first, bytes); bytes && at && at <= last;
+         at += bytes) {
         hf_wal_name(hf_postgresql_timeline_at(cut, at + bytes), at, bytes, name);
         hf_ship_add(files, "%s", name);
     }
@@ -153,6 +155,7 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
                                          "ssl=off",
                                          "logging_collector=off",
                                          "log_destination=stderr",
+                                         "lc_messages=C",
                                          "external_pid_file=",
                                          "shared_buffers=128MB",
                                          "huge_pages=off",
@@ -165,9 +168,8 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
                                          "max_logical_replication_workers=0"};
     const char *key;
     json_t *argv = json_array(), *value;
-    hf_ship_add(
-        argv, "%s",
-        hf_postgresql_tool(ship, hf_ship_path("%s/data", ship->into).text, "postgres").text);
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    hf_ship_add(argv, "%s", hf_postgresql_tool(ship, data.text, "postgres").text);
     hf_ship_add(argv, "--data_directory=%s/data", ship->into);
     hf_ship_add(argv, "--config_file=%s/empty.conf", ship->into);
     hf_ship_add(argv, "--ident_file=%s/empty.conf", ship->into);
@@ -179,6 +181,12 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
     {
         hf_ship_add(argv, "--%s=%s", key, json_is_string(value) ? json_string_value(value) : "");
     }
+    /* Replay needs room for each origin, and neither a backup nor the WAL has production's limit.
+     */
+    hf_ship_add(argv, "--%s=%u",
+                hf_postgresql_version_in(ship, data.text) < 18 ? "max_replication_slots"
+                                                               : "max_active_replication_origins",
+                ORIGINS_MAX);
     for (size_t a = 0; a < sizeof(always) / sizeof(always[0]); a++)
         hf_ship_add(argv, "--%s", always[a]);
     return argv;
@@ -220,6 +228,19 @@ static int write_history(struct hf_ship *ship, const json_t *cut)
                : 0;
 }
 
+/* The last lines of the log are about the shutdown that followed the cause. */
+static int server_failed(struct hf_ship *ship, char *log)
+{
+    const char *cause = NULL;
+    for (const char *line; (line = strsep(&log, "\n")) != NULL;)
+        if (strstr(line, "PANIC:  ") ||
+            (strstr(line, "FATAL:  ") && !strstr(line, "the database system is")))
+            cause = line;
+    return cause ? hf_ship_fail(ship, "the restored server exited (see %s/log): %s", ship->into,
+                                cause)
+                 : hf_ship_server_failed(ship);
+}
+
 /* A recovery also asks for files that never were: one counts when the log has ended too early. */
 static int why_not(struct hf_ship *ship)
 {
@@ -231,7 +252,7 @@ static int why_not(struct hf_ship *ship)
         file = strspn(at, "0123456789ABCDEF") == 24 ? at : file;
     }
     if (!file || (!strstr(text, "recovery ended before") && !strstr(text, "could not locate")))
-        return hf_ship_server_failed(ship);
+        return server_failed(ship, text);
     return hf_ship_fail(ship, "WAL segment %.24s could not be fetched or is damaged; see %s/log",
                         file, ship->into);
 }
@@ -278,8 +299,11 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
                 hf_json_bool(cut, "inclusive") ? "on" : "off");
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
-    r = hf_ship_start_server(ship, argv, false);
-    return r < 0 ? r : hf_postgresql_reach(ship, 0, NULL);
+    json_auto_t *invalid = hf_postgresql_invalid_in_backup(ship);
+    if ((r = hf_ship_start_server(ship, argv, false)) < 0 ||
+        (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
+        return r;
+    return hf_postgresql_check_recovery(ship, cut, invalid);
 }
 
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows)

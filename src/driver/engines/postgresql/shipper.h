@@ -19,7 +19,15 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut);
 json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
+uint64_t hf_postgresql_position_of(const char *file, uint64_t file_bytes); /* 0 = no segment */
 uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
+
+/* ---- restore_check.c ---- */
+
+/* Before recovery: the OIDs of the unpacked backup's invalid databases, or NULL if not known. */
+json_t *hf_postgresql_invalid_in_backup(const struct hf_ship *ship);
+/* After recovery, with a connection to the server. `invalid` is that list. */
+int hf_postgresql_check_recovery(struct hf_ship *ship, const json_t *cut, const json_t *invalid);
 
 /* ---- restore_time.c ---- */
 
@@ -33,7 +41,7 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 /* ---- replace.c ---- */
 
 extern const struct hf_data_layout hf_postgresql_layout;
-void hf_postgresql_archive_rest(struct hf_ship *ship);
+int hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
 
@@ -43,6 +51,8 @@ int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool chec
 
 /* ---- ship_continuity.c ---- */
 
+struct hf_postgresql_control;
+int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret);
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
