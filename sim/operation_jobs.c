@@ -157,6 +157,32 @@ static void finish(const struct work *w, struct sim_job *job)
               job->failed ? "fails" : "succeeds");
 }
 
+/* A cluster that restarts must not find the disks ahead of its state. */
+static void expect_durable(const struct work *w, uint64_t index, const char *what)
+{
+    unsigned synced = 0;
+    for (unsigned n = 0; n < w->world->nodes; n++) {
+        const struct sim_journal *journal = &w->world->node[n].journal;
+        synced += journal->synced && journal->records[journal->synced - 1].index >= index;
+    }
+    if (2 * synced <= w->world->nodes)
+        sim_violation(w->world, "I12: %s begins before its decision is durable", what);
+}
+
+static void begin(const struct work *w, struct sim_job *job, const struct hf_job *due)
+{
+    struct sim_world *world = w->world;
+    bool slow = w->operation->slow && (!strcmp(due->name, "build") || !strcmp(due->name, "prepare"));
+    uint64_t ends_us = world->now + (slow ? 40 * SIM_S : sim_between(&world->rng, 0, 2) * 60 * SIM_MS);
+    *job = (struct sim_job){.name = due->name,
+                            .order = due->order,
+                            .incarnation = world->node[w->n].incarnation,
+                            .ends_us = ends_us,
+                            .expires_us = ends_us + 10 * SIM_S};
+    if (due->operation)
+        expect_durable(w, due->order, due->name);
+}
+
 static void look(const struct work *w)
 {
     struct sim_world *world = w->world;
@@ -172,12 +198,7 @@ static void look(const struct work *w)
     }
     if (!job->name || strcmp(job->name, due.name) != 0 || job->order != due.order ||
         job->incarnation != node->incarnation)
-        *job =
-            (struct sim_job){.name = due.name,
-                             .order = due.order,
-                             .incarnation = node->incarnation,
-                             .ends_us = world->now + sim_between(&world->rng, 0, 2) * 60 * SIM_MS,
-                             .expires_us = world->now + 10 * SIM_S};
+        begin(w, job, &due);
     if (!job->finished && !due.serves && world->now >= job->ends_us)
         finish(w, job);
     if (!job->finished || world->now < job->reported_us)
@@ -194,6 +215,9 @@ static void look(const struct work *w)
 static void check_server(const struct work *w)
 {
     const struct sim_family *family = w->world->family;
+    const struct hf_operation *recorded = w->world->node[w->n].daemon ? state_of(w)->operations : NULL;
+    if (recorded && recorded->state == HF_OPERATION_UNDOING && recorded->done)
+        expect_durable(w, recorded->order, "the old data's release");
     if (!sim_server_runs(w->world, w->n, w->i) || !w->operation->replaced ||
         is_new(w->operation, &family->member[w->i].log))
         return;

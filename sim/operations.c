@@ -2,14 +2,14 @@
  * operations.c - strikes every kind of operation at every one of its decisions (I12, I18).
  *
  * Each strike is tried against each node: a power cut that ends, one that lasts until the operation
- * is over, a killed daemon, a partition, and a power cut of all nodes after which that node returns
+ * is over, a killed daemon, a partition, a server whose writes hang, and a power cut of all nodes after which that node returns
  * late. An abort and a failing job are tried as well.
  */
 #include "operations.h"
 
 #include "core/maintenance.h"
 
-enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, ABORT, FAILING_JOB, STRIKES };
+enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, STALL, ABORT, FAILING_JOB, STRIKES };
 
 #define STRIKES_MAX 3U
 #define OVERDUE_US (900 * SIM_S)
@@ -97,12 +97,14 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t stage)
         run->operation.failing_job = blow->node + 1U;
     else if (blow->strike == PARTITION)
         set_links(world, blow->node, stage);
+    else if (blow->strike == STALL)
+        world->family->member[blow->node + 1].hung = !stage;
     else if (blow->strike == KILL)
         (stage ? sim_daemon_start : sim_daemon_kill)(world, blow->node);
     else
         (stage ? sim_power_on : sim_power_off)(world, blow->node);
-    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION))
-        sim_at(world, world->now + sim_between(&world->rng, SIM_S / 2, 8 * SIM_S), SIM_EV_FAULT, 0,
+    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION || blow->strike == STALL))
+        sim_at(world, world->now + (blow->strike == STALL ? 2 * HF_STALL_MS * SIM_MS : 0) + sim_between(&world->rng, SIM_S / 2, 8 * SIM_S), SIM_EV_FAULT, 0,
                0, index, 1);
 }
 
@@ -203,9 +205,15 @@ static void finish(struct sim_world *world, struct run *run)
         sim_operation_pass(world, &run->operation, 15 * SIM_S);
     run->operation.failing_job = 0;
     sim_replicated_heal(world);
+    uint64_t administered = world->now;
     for (begun = world->now; !world->violation[0] && !has_recovered(world, &run->operation);) {
         if (world->now > begun + OVERDUE_US)
             sim_violation(world, "I4: the instance does not recover after the operation");
+        if (run->plan.count > 1 && world->family->replicated && is_over(world) &&
+            world->now > administered + 60 * SIM_S) {
+            administered = world->now;
+            sim_replicated_administer(world, false); /* two failures can leave a member retained */
+        }
         /* Every member failed to replace its data: an administrator has to choose. */
         if (is_over(world) && recorded(world)->state == HF_OPERATION_FAILED &&
             hf_operation_step(recorded(world))->action == HF_DO_REPLACE)
@@ -221,7 +229,7 @@ static unsigned play(struct sim_world *world, const struct plan *plan)
     static struct run run;
     const struct variant *variant = &variants[plan->variant];
     build(world, plan->layout);
-    run = (struct run){.plan = *plan, .operation = {.kind = variant->kind}};
+    run = (struct run){.plan = *plan, .operation = {.kind = variant->kind, .slow = has_strike(plan, STALL)}};
     world->user = &run;
     world->on_fault = on_fault;
     world->family->on_record = on_record;
@@ -230,7 +238,7 @@ static unsigned play(struct sim_world *world, const struct plan *plan)
         world->family->required = 0;
     uint32_t omitted = layouts[plan->layout].members ? 0 : HF_WITH_KEEPER;
     sim_operation_ask(
-        world, &run.operation, (uint8_t)(plan->seed % 3), HF_INSTANCE_NONE,
+        world, &run.operation, (uint8_t)sim_between(&world->rng, 0, 2), HF_INSTANCE_NONE,
         (struct hf_operation_wish){.what = HF_OPERATION_START,
                                    .kind = variant->kind,
                                    .options = variant->options & ~omitted,

@@ -13,6 +13,8 @@
 #include "base/finding.h"
 
 /* HF_ENGINE_POSTGRESQL, ... The number is stored, and travels between nodes. */
+#define HF_BACKUP_PORT 5413U /* for database files between nodes */
+
 enum hf_engine_kind {
 #define HF_ENGINE(NAME, word, ...) HF_ENGINE_##NAME,
 #include "base/engines.def"

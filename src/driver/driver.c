@@ -9,6 +9,8 @@
 #include "driver/driver.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -20,7 +22,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
-#include "driver/engines/server/hold.h"
+#include "driver/engines/server/replacing.h"
 #include "driver/engines/server/manual.h"
 #include "driver/engines/server/speed.h"
 #include "driver/process/cgroup.h"
@@ -173,13 +175,26 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         engine->reload(request, reply);
 }
 
+/* A rebuild deletes the journal with the rest of the data. */
+static bool is_partly_replaced(const struct hf_driver_request *request)
+{
+    char path[HF_DRIVER_PATH_MAX + sizeof("/" HF_REPLACE_JOURNAL)];
+    (void)snprintf(path, sizeof(path), "%s/" HF_REPLACE_JOURNAL, request->engine.data);
+    bool rebuilds = request->copy.role != HF_COPY_PRIMARY && request->copy.data == HF_DATA_DISCARD;
+    return request->engine.data[0] && !rebuilds &&
+           hf_theirs_access(request->engine.user, path, F_OK) == 0;
+}
+
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
 {
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     struct hf_driver_reply none = {0};
-    if (engine && request->op == HF_OP_ENGINE_START) {
-        if (hf_hold_wait(request, send_stamped, stamp))
-            engine->start(request, send_stamped, stamp);
+    if (request->op == HF_OP_ENGINE_START && is_partly_replaced(request)) {
+        hf_reply_fail(&none, HF_DRV_FAILED, 0,
+                      "a restore or upgrade was interrupted; repeat the command");
+        (void)send_stamped(stamp, &none);
+    } else if (engine && request->op == HF_OP_ENGINE_START) {
+        engine->start(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
         engine->copies(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_PROBE) {

@@ -19,12 +19,12 @@ int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 int hf_job_flush(struct hf_ship *ship, json_t *ret);   /* archives the current log file */
 
-/* The steps of an in-place restore or an upgrade (replace_job.c). The order also has "cluster" and
- * "request", whose "action" is "restore", "upgrade" or "rollback". */
+/* replace_job.c. The order also has "cluster" and "request", whose "action" is "restore", "upgrade"
+ * or "rollback". The first two come before an operation, and change nothing. */
 int hf_job_installed(struct hf_ship *ship, json_t *ret);
 int hf_job_check(struct hf_ship *ship, json_t *ret);
-int hf_job_replace(struct hf_ship *ship, json_t *ret);
-int hf_job_analyze(struct hf_ship *ship, json_t *ret);
+/* A member's "job" in an operation. README.md lists the further fields of the order. */
+int hf_job_operation(struct hf_ship *ship, json_t *ret);
 
 /* Saves "text" as cluster.yaml in the backup directory. */
 int hf_job_configuration(struct hf_ship *ship, json_t *ret);

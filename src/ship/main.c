@@ -30,9 +30,8 @@ static const struct {
             {"backlog", hf_job_backlog},
             {"flush", hf_job_flush},
             {"check", hf_job_check},
-            {"replace", hf_job_replace},
+            {"operation", hf_job_operation},
             {"installed", hf_job_installed},
-            {"analyze", hf_job_analyze},
             {"configuration", hf_job_configuration}};
 
 /* The tidy job creates a new archive's directories shortly after the server has started. */

@@ -13,15 +13,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/child.h"
 #include "base/match.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
+#include "driver/disk/stamp.h"
 #include "driver/engines/server/copy.h"
-#include "driver/engines/server/hold.h"
 
 #define SOCKET_DIRECTORY_MAX 90U
 #define DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
@@ -58,7 +57,7 @@ static int open_parent(struct hf_replacement *job, struct hf_location *at, int d
         errno != EXDEV)
         return 0;
     (void)close(at->parent);
-    struct hf_ship_path inside = hf_ship_path("%s/" HF_HOLD_KEPT, at->path.text);
+    struct hf_ship_path inside = hf_ship_path("%s/" HF_REPLACE_INSIDE, at->path.text);
     at->stem = hf_ship_path("%s/%s", inside.text, job->layout->not_backed_up);
     (void)hf_theirs_mkdir(job->ship->user, inside.text, 0700);
     at->parent = hf_theirs_open(job->ship->user, inside.text, DIRECTORY, 0);
@@ -110,8 +109,8 @@ int hf_replace_add(struct hf_replacement *job, const char *role, const json_t *a
     int r = claim(job, at, fd) < 0 ? -EIO : open_parent(job, at, fd);
     (void)close(fd);
     job->count += r == 0;
-    struct hf_ship_path work = hf_location_sibling(all, HF_REPLACE_NEW);
-    if (strlen(work.text) > SOCKET_DIRECTORY_MAX || strpbrk(work.text, " ,'\"\\$`"))
+    job->work = hf_location_sibling(all, HF_REPLACE_NEW);
+    if (strlen(job->work.text) > SOCKET_DIRECTORY_MAX || strpbrk(job->work.text, " ,'\"\\$`"))
         return hf_ship_fail(job->ship, HF_REPLACE_UNSUPPORTED,
                             "engine.data is very long or has special characters");
     return r;
@@ -124,7 +123,7 @@ static bool stays(const struct hf_replacement *job, const struct hf_location *at
         if (hf_path_within(job->locations[n].path.text,
                            hf_ship_path("%s/%s", at->path.text, name).text))
             return true;
-    return fnmatch("@(.|..|lost+found|.holdfast*|" HF_HOLD_JOURNAL ")", name, FNM_EXTMATCH) == 0;
+    return fnmatch("@(.|..|lost+found|.holdfast*|" HF_STAMP_FILE "|" HF_REPLACE_JOURNAL ")", name, FNM_EXTMATCH) == 0;
 }
 
 static json_t *list(const struct hf_replacement *job, const struct hf_location *at,
@@ -166,7 +165,7 @@ int hf_replace_prepare(struct hf_replacement *job, const char *suffix)
         int fd = open_sibling(&job->locations[n], suffix, true);
         if (fd < 0 || fchown(fd, job->user.uid, job->user.gid) < 0)
             return fail_on(job, "create", hf_location_sibling(&job->locations[n], suffix).text);
-        (void)(n ? close(fd) : flock(fd, LOCK_EX));
+        (void)close(fd);
     }
     return 0;
 }
@@ -244,6 +243,15 @@ static int sync_disk(const struct hf_replacement *job, const char *path)
     return r;
 }
 
+int hf_replace_sync(const struct hf_replacement *job)
+{
+    for (size_t n = 0; n < job->count; n++)
+        if ((!n || job->locations[n].device != job->locations->device) &&
+            sync_disk(job, job->locations[n].path.text) < 0)
+            return -EIO;
+    return 0;
+}
+
 /* Performs a step, as the engine's user. A missing file was moved before an interruption. */
 static int exchange(const struct hf_replacement *job, const json_t *step)
 {
@@ -280,12 +288,11 @@ static int run_phases(void *argument)
 {
     const struct moves *moves = argument;
     const struct hf_replacement *job = moves->job;
-    for (size_t n = 0; n < job->count; n++)
-        if (sync_disk(job, job->locations[n].path.text) < 0)
-            return -EIO;
+    if (hf_replace_sync(job) < 0)
+        return -EIO;
     for (const char *const *phase = HF_ARGV("out", "in"); *phase; phase++) {
         const json_t *steps = json_object_get(moves->journal, *phase);
-        if (hf_ship_write(moves->journal, job->ship->data, HF_HOLD_JOURNAL, true,
+        if (hf_ship_write(moves->journal, job->ship->data, HF_REPLACE_JOURNAL, true,
                           &job->ship->error) < 0)
             return -EIO;
         for (size_t n = 0; n < json_array_size(steps); n++)
@@ -293,7 +300,7 @@ static int run_phases(void *argument)
                 return -EIO;
         (void)json_object_del(moves->journal, *phase);
     }
-    return hf_ship_write(moves->journal, job->ship->data, HF_HOLD_JOURNAL, true, &job->ship->error);
+    return hf_ship_write(moves->journal, job->ship->data, HF_REPLACE_JOURNAL, true, &job->ship->error);
 }
 
 int hf_replace_move(struct hf_replacement *job, json_t *journal)

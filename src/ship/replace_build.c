@@ -1,70 +1,64 @@
-/* replace_build.c - builds restored or upgraded data next to the current data, as the engine's
- * user. */
+/* replace_build.c - builds restored or upgraded data next to the current data, or checks for that. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/child.h"
-#include "base/size.h"
+#include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/disk/stamp.h"
 #include "driver/engines/server/copy.h"
 #include "ship/replace.h"
 
-#define SPARE_BYTES (UINT64_C(128) << 20)
-#define CONVERTING                                                                                 \
-    "converting" /* exists while an upgrade has files in the locations themselves                  \
-                  */
+#define CONVERTING "converting" /* exists while an upgrade has files in the locations themselves */
 
-static struct hf_ship_path path_at(const char *directory, const json_t *names, size_t n)
+static struct hf_ship_path new_data(const struct hf_replacement *job)
 {
-    return hf_ship_path("%s/%s", directory, json_string_value(json_array_get(names, n)));
+    return hf_location_files(job->locations, hf_json_text(job->record, "source"));
 }
 
-static uint64_t bytes_for(const struct hf_replacement *job, const struct hf_location *at)
+/* What the replicas and the later jobs need to know. */
+static int save_built(struct hf_replacement *job)
 {
-    uint64_t bytes = hf_json_uint(job->request, "bytes");
-    if (json_object_get(at->about, "bytes"))
-        return hf_json_uint(at->about, "bytes");
-    if (hf_json_is(job->request, "action", "restore")) {
-        for (size_t n = 1; n < job->count; n++) {
-            uint64_t elsewhere = hf_json_uint(job->locations[n].about, "bytes");
-            bytes -= elsewhere < bytes ? elsewhere : bytes;
-        }
-        return bytes;
-    }
-    json_auto_t *names = hf_replace_entries(job, at, hf_json_text(at->about, "files"));
-    for (size_t n = 0; n < json_array_size(names); n++)
-        bytes += hf_ship_size(path_at(at->path.text, names, n).text);
-    return bytes;
+    json_t *fingerprint = json_object();
+    (void)json_object_set_new(job->record, "fingerprint", fingerprint);
+    hf_ship_set_number(job->result, "version", hf_replace_version(job, new_data(job).text));
+    if (job->shipper->fingerprint &&
+        job->shipper->fingerprint(job->ship, new_data(job).text, fingerprint) < 0)
+        return -EIO;
+    return hf_replace_save(job, "built");
 }
 
-static int check_space(const struct hf_replacement *job, const struct hf_location *at)
+static int finish_build(struct hf_replacement *job)
 {
-    struct hf_file_room room;
-    uint64_t bytes = at == job->locations ? SPARE_BYTES : 0;
-    for (const struct hf_location *other = job->locations; other < job->locations + job->count;
-         other++) {
-        if (other->device != at->device)
-            continue;
-        if (other < at)
-            return 0; /* already checked */
-        bytes += bytes_for(job, other);
-    }
-    if (hf_theirs_room(job->ship->user, at->path.text, &room) < 0 || room.free >= bytes)
-        return 0;
-    return hf_ship_fail(job->ship,
-                        "not enough space for a second copy of %s: %s is free, but about %s is "
-                        "needed. Enlarge the file system, or delete %s.before-*",
-                        at->path.text, hf_size((double)room.free).text, hf_size((double)bytes).text,
-                        at->stem.text);
+    /* Only root can read this directory of a new file system, which would fail base backups. */
+    (void)rmdir(hf_ship_path("%s/lost+found", job->ship->data).text);
+    (void)unlink(hf_ship_path("%s/" HF_COPY_NOTE, new_data(job).text).text);
+    return job->layout->distribute(job->ship);
 }
 
-/* A disk may be full, and the previous data is about to start again. The logs stay. */
-static void free_space(const struct hf_replacement *job, size_t first)
+/* ---- Restores ---- */
+
+static json_t *restore_order(const struct hf_replacement *job, const json_t *target)
 {
-    for (size_t n = first; n < job->count; n++)
-        (void)hf_ship_remove(hf_location_files(&job->locations[n], HF_REPLACE_NEW).text);
+    json_t *order = json_copy(json_object_get(job->ship->order, "cluster"));
+    (void)json_object_update_missing(order, (json_t *)target);
+    (void)json_object_set_new(order, "only", json_pack("[s]", job->ship->name));
+    return order;
+}
+
+/* Returns what a dry run reports about the instance, or NULL. */
+static json_t *plan_restore(const struct hf_replacement *job, const json_t *target, bool quick)
+{
+    struct hf_ship cluster;
+    json_auto_t *order = restore_order(job, target);
+    json_auto_t *report = json_object();
+    (void)json_object_update_new(order, json_pack("{s:b, s:b}", "dry_run", true, "quick", quick));
+    (void)json_object_del(order, "action");
+    hf_ship_init(&cluster, order);
+    if (hf_job_restore(&cluster, report) == 0)
+        return json_incref(json_array_get(json_object_get(report, "instances"), 0));
+    (void)hf_ship_fail(job->ship, "%s", cluster.error.text);
+    return NULL;
 }
 
 /* The major version of the server in engine.bindir, or of the packaged one for the new data. */
@@ -72,9 +66,9 @@ static unsigned configured_version(const struct hf_replacement *job)
 {
     char text[256] = "";
     const json_t *order = job->ship->order;
-    struct hf_program server = hf_program_find(
-        hf_engine_find(hf_json_text(order, "type")), hf_json_text(order, "bindir"),
-        hf_replace_version(job, hf_ship_path("%s/data", job->ship->into).text), NULL);
+    struct hf_program server =
+        hf_program_find(hf_engine_find(hf_json_text(order, "type")), hf_json_text(order, "bindir"),
+                        hf_replace_version(job, new_data(job).text), NULL);
     const struct hf_child_spec spec = {.argv = HF_ARGV(server.path, "--version"),
                                        .out = HF_CHILD_PIPE};
     if (server.installed && job->shipper->version)
@@ -82,37 +76,82 @@ static unsigned configured_version(const struct hf_replacement *job)
     return (unsigned)strtoul(text + strcspn(text, "0123456789"), NULL, 10);
 }
 
-/* Without a stamp, the cluster knows that the data is older, and stops trusting the replicas. */
+static int archive_stopped(struct hf_replacement *job)
+{
+    if (job->shipper->archive_rest(job->ship) < 0)
+        hf_ship_warn(job->ship, "log-unarchived",
+                     "the last changes of the previous data are not in the archive: %s",
+                     job->ship->error.text);
+    return 0;
+}
+
 static int build_restored(struct hf_replacement *job)
 {
     struct hf_ship cluster;
-    json_auto_t *order = json_copy(json_object_get(job->ship->order, "cluster"));
-    (void)json_object_update_missing(order, job->request);
-    (void)json_object_set_new(order, "only", json_pack("[s]", job->ship->name));
+    json_auto_t *order = restore_order(job, job->request);
+    json_auto_t *earlier = json_incref(json_object_get(job->result, "warnings"));
     for (size_t n = 1; n < job->count; n++)
         if (hf_json_bool(job->locations[n].about, "logged"))
             (void)json_object_set(order, "scan_log", json_true());
     hf_ship_init(&cluster, order);
-    if (job->check)
-        return 0;
-    if (!job->ship->by_commands)
-        (void)job->shipper->archive_rest(job->ship);
-    if (hf_restore_into(&cluster, job->ship->into, job->result) < 0) {
-        free_space(job, 0);
+    int r = hf_replace_begin_work(job);
+    if (r < 0 || job->check)
+        return r;
+    if (hf_restore_into(&cluster, job->ship->into, job->result) < 0)
         return hf_ship_fail(job->ship, "%s", cluster.error.text);
-    }
-    (void)hf_theirs_unlink(job->ship->user,
-                           hf_ship_path("%s/data/" HF_STAMP_FILE, job->ship->into).text);
-    (void)hf_theirs_unlink(job->ship->user,
-                           hf_ship_path("%s/data/" HF_COPY_NOTE, job->ship->into).text);
-    if (configured_version(job) ==
-        hf_replace_version(job, hf_ship_path("%s/data", job->ship->into).text))
+    (void)json_array_extend(json_object_get(job->result, "warnings"), earlier);
+    if (configured_version(job) == hf_replace_version(job, new_data(job).text))
         (void)json_object_del(job->result, "bindir"); /* the backup's may be obsolete */
-    return job->shipper->keep_settings(job->ship);
+    return job->shipper->keep_settings(job->ship) < 0 || finish_build(job) < 0 ? -EIO
+                                                                               : save_built(job);
 }
 
-/* Moves the files that an upgrade has written to the locations into their work directories. */
-static int collect_converted(struct hf_replacement *job)
+static int restore(struct hf_replacement *job)
+{
+    const json_t *order = job->ship->order;
+    if (hf_json_bool(order, "stopped") && hf_json_bool(order, "archives") &&
+        hf_replace_as_user(job, archive_stopped) < 0)
+        return -EIO;
+    hf_ship_set_text(job->request, "action", "restore");
+    json_auto_t *plan = plan_restore(job, job->request, true);
+    if (!plan)
+        return -EIO;
+    for (const char *const *key = HF_ARGV("base", "bytes", "layout"); *key; key++)
+        (void)json_object_set(job->request, *key, json_object_get(plan, *key));
+    if (!json_is_integer(json_object_get(job->request, "bytes")))
+        hf_ship_set_number(job->request, "bytes", 0);
+    if (hf_replace_locate(job, job->request, NULL) < 0 ||
+        hf_replace_prepare(job, HF_REPLACE_NEW) < 0)
+        return -EIO;
+    return hf_replace_as_user(job, build_restored);
+}
+
+static int adopt_kept(struct hf_replacement *job)
+{
+    uint64_t bytes = 0;
+    hf_replace_empty(job, HF_REPLACE_NEW);
+    (void)json_object_set(job->record, "source", json_object_get(job->result, "kept"));
+    for (size_t n = 0; n < job->count; n++)
+        bytes += hf_ship_size(
+            hf_location_files(&job->locations[n], hf_json_text(job->result, "kept")).text);
+    hf_ship_set_number(json_object_get(job->record, "request"), "bytes", bytes);
+    return save_built(job);
+}
+
+static int roll_back(struct hf_replacement *job)
+{
+    int r = hf_replace_find_rollback(job);
+    if (r < 0 || job->check)
+        return r;
+    if (!json_object_get(job->result, "kept"))
+        return hf_ship_fail(job->ship, "%s has no data from before an upgrade",
+                            hf_json_text(job->ship->order, "serves"));
+    return hf_replace_prepare(job, HF_REPLACE_NEW) < 0 ? -EIO : hf_replace_as_user(job, adopt_kept);
+}
+
+/* ---- Upgrades ---- */
+
+int hf_replace_collect(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
     struct hf_ship_path marker = hf_ship_path("%s/" CONVERTING, ship->into);
@@ -122,111 +161,168 @@ static int collect_converted(struct hf_replacement *job)
         json_auto_t *names = hf_replace_entries(job, at, hf_json_text(at->about, "converted"));
         if (!json_array_size(names))
             continue;
-        if (hf_theirs_access(ship->user, marker.text, F_OK) < 0)
+        if (access(marker.text, F_OK) < 0)
             return hf_ship_fail(ship,
-                                "%s already exists; if it remains from a failed upgrade, delete it",
-                                path_at(at->path.text, names, 0).text);
-        (void)hf_theirs_mkdir(ship->user, to.text, 0700);
+                                "%s/%s already exists; if it remains from a failed upgrade, delete it",
+                                at->path.text, json_string_value(json_array_get(names, 0)));
+        (void)mkdir(to.text, 0700);
         json_t *argv = json_pack("[s, s, s]", "mv", "-t", to.text);
         (void)json_array_extend(argv, names);
         if (hf_ship_run(ship, at->path.text, argv) < 0)
             return -EIO;
     }
-    (void)hf_theirs_unlink(ship->user, marker.text);
+    (void)unlink(marker.text);
     return 0;
 }
 
-static int build_upgraded(struct hf_replacement *job)
+/* Only a complete, verified backup can replace the previous data as the way back. */
+static bool is_backed_up(struct hf_replacement *job)
+{
+    json_auto_t *latest =
+        json_pack("{s:s, s:I}", "mark", "latest", "target_ms", (json_int_t)HF_SHIP_LATEST);
+    json_auto_t *plan = hf_json_bool(job->request, "flushed") ? plan_restore(job, latest, false) : NULL;
+    return plan && !json_array_size(json_object_get(plan, "warnings"));
+}
+
+static int note_cloning(struct hf_replacement *job)
+{
+    return json_object_set(job->record, "clones", json_boolean(hf_links_can_clone(job)));
+}
+
+static int choose_mode(struct hf_replacement *job)
+{
+    bool copies = hf_json_bool(job->request, "copy");
+    if (hf_replace_as_user(job, note_cloning) < 0)
+        return -EIO;
+    const char *mode = hf_json_bool(job->record, "clones") ? "clone" : "copy";
+    const char *way_back = "previous";
+    if (!copies && strcmp(mode, "copy") == 0) {
+        way_back = hf_json_bool(job->request, "keeper") ? "replica"
+                   : is_backed_up(job)                  ? "backup"
+                                                        : way_back;
+        mode = strcmp(way_back, "previous") == 0 ? mode : "link";
+    }
+    hf_ship_set_text(job->request, "mode", mode);
+    hf_ship_set_text(job->request, "way_back", way_back);
+    return 0;
+}
+
+static int prepare_upgrade(struct hf_replacement *job)
+{
+    const struct hf_upgrader *upgrader = job->shipper->upgrade;
+    json_t *facts = json_object();
+    (void)json_object_set_new(job->record, "facts", facts);
+    if (hf_replace_begin_work(job) < 0 ||
+        upgrader->prepare(job->ship, job->request, !hf_json_bool(job->ship->order, "stopped"), facts) < 0)
+        return -EIO;
+    if (!job->check)
+        return hf_replace_save(job, "prepared");
+    (void)json_object_set(job->result, "libraries", json_object_get(facts, "libraries"));
+    return upgrader->try_out(job->ship, job->request, facts);
+}
+
+static int upgrade(struct hf_replacement *job)
+{
+    unsigned current = (unsigned)hf_json_int(job->result, "previous_version");
+    unsigned wanted = (unsigned)hf_json_int(job->request, "version");
+    if (wanted < current || (wanted == current && !job->check))
+        return hf_ship_fail(job->ship,
+                            "the database has version %u and cannot be downgraded; to undo an "
+                            "upgrade, use --rollback",
+                            current);
+    hf_ship_set_number(job->result, "version", wanted);
+    hf_ship_set_text(job->result, "bindir", hf_json_text(job->request, "bindir"));
+    if (wanted == current)
+        return 0;
+    if (hf_replace_locate(job, job->request, NULL) < 0 ||
+        hf_replace_prepare(job, HF_REPLACE_NEW) < 0 ||
+        (!json_object_get(job->request, "mode") && choose_mode(job) < 0))
+        return -EIO;
+    if (!hf_json_is(job->request, "mode", "copy"))
+        hf_ship_set_number(job->request, "bytes", 0);
+    for (const char *const *key = HF_ARGV("mode", "way_back"); *key; key++)
+        (void)json_object_set(job->result, *key, json_object_get(job->request, *key));
+    return hf_replace_as_user(job, prepare_upgrade);
+}
+
+/* The old server runs during the conversion, so the replicas are compared with its state before. */
+static int convert_source(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
-    if (hf_ship_write(job->request, ship->into, CONVERTING, true, &ship->error) < 0)
+    json_t *before = json_object();
+    (void)json_object_set_new(job->record, "before", before);
+    hf_ship_set_number(job->record, "stopped_ms", hf_wall_ms());
+    hf_ship_set_text(job->record, "previous_bindir", hf_json_text(ship->order, "bindir"));
+    if (hf_json_is(job->request, "way_back", "backup") && job->shipper->archive_rest(ship) < 0)
+        return hf_ship_fail(ship, "the backup is incomplete, so it is no way back: %s", ship->error.text);
+    if (hf_json_bool(ship->order, "archives"))
+        (void)archive_stopped(job);
+    if (job->shipper->fingerprint(ship, ship->data, before) < 0 ||
+        job->shipper->keep_settings(ship) < 0 ||
+        hf_ship_write(job->request, ship->into, CONVERTING, true, &ship->error) < 0)
         return -EIO;
-    int r = job->shipper->upgrade(ship, job->request, job->check, job->result);
-    if (collect_converted(job) < 0 || r < 0) {
-        free_space(job, 1);
+    int r = job->shipper->upgrade->convert(ship, job->request, json_object_get(job->record, "facts"));
+    if (r < 0 || hf_replace_collect(job) < 0 || finish_build(job) < 0 ||
+        hf_links_list(job, hf_json_is(job->request, "mode", "link")) < 0)
         return -EIO;
-    }
-    (void)hf_ship_put(hf_ship_path("%s/" HF_STAMP_FILE, ship->data).text,
-                      hf_ship_path("%s/data", ship->into).text, HF_STAMP_FILE, &ship->error);
-    return 0;
+    return save_built(job);
 }
 
-static int empty_work(void *argument)
-{
-    const struct hf_replacement *job = argument;
-    for (size_t k = 0; k < job->count; k++) {
-        struct hf_ship_path work = hf_location_sibling(&job->locations[k], HF_REPLACE_NEW);
-        json_auto_t *names = hf_ship_names(NULL, work.text);
-        for (size_t n = 0; n < json_array_size(names); n++)
-            (void)hf_ship_remove(path_at(work.text, names, n).text);
-    }
-    return 0;
-}
-
-/* The engine finds each location's work directory at into/ROLE. */
-static int make_work(struct hf_replacement *job, const struct hf_location *at)
+int hf_replace_convert(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
-    struct hf_ship_path path = hf_location_files(at, HF_REPLACE_NEW);
-    if (hf_theirs_mkdir(ship->user, path.text, 0700) < 0)
-        return hf_ship_fail(ship, "cannot create %s: %s", path.text, strerror(errno));
-    return at->parent == job->locations->parent
-               ? 0
-               : hf_ship_run(ship, ship->into, json_pack("[s, s, s]", "ln", "-s", path.text));
+    if (!hf_json_is(ship->order, "role", "source"))
+        return job->shipper->connect(ship) < 0 ? -EIO : job->shipper->upgrade->catch_up(ship);
+    json_auto_t *record = hf_replace_read(job, job->work.text);
+    (void)json_object_update(job->record, record);
+    (void)json_object_update(job->result, json_object_get(record, "result"));
+    if (hf_json_is(record, "state", "built"))
+        return 0;
+    if (!hf_json_is(record, "state", "prepared") ||
+        hf_theirs_access(ship->user, hf_ship_path("%s/" CONVERTING, job->work.text).text, F_OK) == 0)
+        return hf_ship_fail(ship, "the conversion was interrupted");
+    return hf_replace_locate(job, job->request, NULL) < 0 || hf_replace_prepare(job, HF_REPLACE_NEW) < 0
+               ? -EIO
+               : hf_replace_as_user(job, convert_source);
 }
 
-static int build(struct hf_replacement *job)
-{
-    (void)umask(0077);
-    if (hf_ship_become(job->ship) < 0 || collect_converted(job) < 0)
-        return -EIO;
-    (void)empty_work(job);
-    for (size_t n = 0; n < job->count; n++)
-        if (check_space(job, &job->locations[n]) < 0 || make_work(job, &job->locations[n]) < 0)
-            return -EIO;
-    int r =
-        hf_json_is(job->request, "action", "restore") ? build_restored(job) : build_upgraded(job);
-    if (r < 0 || job->check)
-        return r;
-    /* Only root can read this directory of a new file system, which would fail base backups. */
-    (void)rmdir(hf_ship_path("%s/lost+found", job->ship->data).text);
-    r = job->layout->distribute(job->ship);
-    if (r < 0)
-        free_space(job, 0);
-    return r;
-}
-
-static int run_build(void *argument, int report)
-{
-    struct hf_replacement *job = argument;
-    if (build(job) < 0)
-        hf_ship_set_text(job->result, "fault", job->ship->error.text);
-    return json_dumpfd(job->result, report, JSON_COMPACT) < 0;
-}
+/* ---- Either ---- */
 
 int hf_replace_build(struct hf_replacement *job)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP report;
-    struct hf_ship_path work = hf_location_sibling(job->locations, HF_REPLACE_NEW);
-    hf_strbuf_init(&report);
-    if (hf_replace_prepare(job, HF_REPLACE_NEW) < 0)
-        return -EIO;
-    job->ship->into = work.text;
-    const struct hf_child_spec spec = {.run = run_build,
-                                       .user = job,
-                                       .fd = HF_CHILD_MEMORY,
-                                       .flags = HF_CHILD_INHERIT | HF_CHILD_TIED};
-    int status = hf_child_run(&spec, HF_CHILD_FOREVER, &report);
-    job->ship->into = NULL;
-    if (status != 0 || json_object_update_new(job->result, json_loads(report.data, 0, NULL)) < 0)
-        return hf_ship_fail(job->ship, "the process that builds %s was killed", work.text);
-    if (json_object_get(job->result, "fault"))
-        return hf_ship_fail(job->ship, "%s", hf_json_text(job->result, "fault"));
+    unsigned current = hf_replace_version(job, job->ship->data);
+    json_auto_t *record = job->check ? NULL : hf_replace_read(job, job->work.text);
+    if (record)
+        return json_object_update(job->result, json_object_get(record, "result"));
+    hf_ship_set_number(job->result, "previous_version", current);
+    hf_ship_set_number(job->result, "version", current);
+    (void)json_object_update_new(job->record,
+                                 json_pack("{s:s, s:s, s:O}", "source", HF_REPLACE_NEW, "kind",
+                                           hf_json_text(job->request, "action"), "request", job->request));
+    if (json_object_get(job->request, "mark"))
+        return restore(job);
+    if (!current || !job->shipper->upgrade)
+        return hf_ship_fail(job->ship, "%s has no database that can be upgraded", job->ship->data);
+    return hf_json_is(job->request, "action", "rollback") ? roll_back(job) : upgrade(job);
+}
+
+static int discard(struct hf_replacement *job)
+{
+    hf_replace_empty(job, HF_REPLACE_NEW);
     return 0;
 }
 
-void hf_replace_discard(struct hf_replacement *job)
+/* After a failure, the work directory keeps the logs. */
+int hf_replace_check(struct hf_replacement *job)
 {
-    (void)hf_theirs_do(job->ship->user, empty_work, job);
+    if (hf_theirs_access(job->ship->user, hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data).text, F_OK) == 0)
+        return 0; /* the operation finishes these moves first */
+    if (hf_replace_build(job) < 0)
+        return -EIO;
+    if (!json_object_get(job->request, "mark") && !json_object_get(job->request, "mode"))
+        return 0;
+    json_auto_t *moves = hf_replace_plan(job, HF_REPLACE_NEW, HF_REPLACE_OLD);
+    (void)hf_replace_as_user(job, discard);
     hf_replace_prune(job, HF_REPLACE_NEW);
+    return moves ? 0 : -EIO;
 }

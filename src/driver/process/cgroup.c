@@ -397,6 +397,30 @@ int hf_cgroup_kill(const char *instance, uint32_t timeout_ms)
     return wait_or_kill(instance, timeout_ms, true);
 }
 
+int hf_cgroup_enter_job(const char *instance, uint32_t kill_ms)
+{
+    char path[512];
+    bool populated = true;
+    int r = hf_cgroup_make(instance);
+    if (r < 0 || (r = path_of(instance, "job", path, sizeof(path))) < 0)
+        return r;
+    if (mkdir(path, 0755) < 0 && errno != EEXIST)
+        return -errno;
+    int fd = hf_cgroup_open(instance, "job/cgroup.events", O_RDONLY);
+    for (uint64_t end = hf_monotonic_ms() + kill_ms; fd >= 0 && r == 0 && populated;) {
+        (void)kill_tree(path, 0);
+        if ((r = read_populated(fd, &populated)) == 0 && populated)
+            r = wait_change(fd, end, KILL_AGAIN_MS);
+    }
+    if (fd >= 0)
+        (void)close(fd);
+    fd = r < 0 ? r : hf_cgroup_open(instance, "job/cgroup.procs", O_WRONLY);
+    r = fd < 0 ? fd : hf_cgroup_enter(fd);
+    if (fd >= 0)
+        (void)close(fd);
+    return r;
+}
+
 /* Removes the groups below first: only an empty group can go. */
 static int remove_tree(const char *directory, int depth)
 {

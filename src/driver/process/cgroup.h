@@ -45,6 +45,10 @@ int hf_cgroup_open_procs(const char *instance, int *ret_fd);
 /* Puts the calling process into the group. Safe between fork and exec. */
 int hf_cgroup_enter(int procs_fd);
 
+/* Puts the calling process into the group's child "job", so that it ends with the instance. First
+ * kills what an earlier job has left there. */
+int hf_cgroup_enter_job(const char *instance, uint32_t kill_ms);
+
 /* Whether a process is in the group or below. A missing group is -ENOENT. */
 int hf_cgroup_populated(const char *instance, bool *ret);
 

@@ -44,6 +44,24 @@ struct hf_ship {
     struct hf_error error;
 };
 
+/* A request has the new "version" and "bindir". `facts` passes what `prepare` has learned about the
+ * database to the later steps. All run as the engine's user, and the first three in ship->into. */
+struct hf_upgrader {
+    /* Initializes into/data. Starts the old server for a moment unless it `runs`. */
+    int (*prepare)(struct hf_ship *ship, const json_t *request, bool runs, json_t *facts);
+    /* Tries the upgrade of the running server without its data. Spoils into/data. */
+    int (*try_out)(struct hf_ship *ship, const json_t *request, json_t *facts);
+    /* Converts the stopped data. The new files are hard links where possible, and the old data stays
+     * usable until a server has run on the new data. */
+    int (*convert)(struct hf_ship *ship, const json_t *request, const json_t *facts);
+    /* Checks that this node can load the request's "libraries", which come from the facts. */
+    int (*installed)(struct hf_ship *ship, const json_t *request);
+    int (*catch_up)(struct hf_ship *ship); /* a connected replica replays all that it has */
+    bool (*replica_may_lack)(const char *path);                /* a file of its primary */
+    int (*finish)(struct hf_ship *ship, const json_t *facts); /* connected to the new server */
+    int (*analyze)(struct hf_ship *ship);
+};
+
 struct hf_shipper {
     /* To the instance's server; as root, which it is no longer afterwards. */
     int (*connect)(struct hf_ship *ship);
@@ -120,11 +138,15 @@ struct hf_shipper {
     int (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
 
-    /* Major upgrades; NULL if the engine has none. `upgrade` converts ship->data into into/data, or
-     * only checks the running server and adds to ret what the conversion needs in its request. */
+    /* `fingerprint` describes the stopped data in a directory; equal objects mean the same position
+     * in the same history. It may be NULL. `serves` needs a connection, and fails unless the server has continued
+     * from such data. */
+    int (*fingerprint)(struct hf_ship *ship, const char *data, json_t *ret);
+    int (*serves)(struct hf_ship *ship, const json_t *fingerprint);
+
+    /* Major upgrades; NULL if the engine has none. */
     unsigned (*version)(const struct hf_ship *ship, const char *data); /* 0 = no database */
-    int (*upgrade)(struct hf_ship *ship, const json_t *request, bool check, json_t *ret);
-    int (*analyze)(struct hf_ship *ship);
+    const struct hf_upgrader *upgrade;
 
     /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
      * at the cut, on a socket alone, and connected. It fails if the data is not that of the cut. */

@@ -18,7 +18,7 @@
 #include "base/secret.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/server/hold.h"
+#include "driver/engines/server/replacing.h"
 
 /* With a binary log a recovery rolls back what that lacks, whatever InnoDB has synced; and the
  * server's own default leaves it to the kernel. */
@@ -116,8 +116,8 @@ static bool add_ignored(const struct hf_driver_request *request, struct hf_serve
     bool whole = false;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
         whole |= strcmp(request->disks[d].mount, request->engine.data) == 0;
-    if (hf_mariadb_has_file(&request->engine, HF_HOLD_KEPT) &&
-        !hf_server_add(command, "--ignore-db-dirs=" HF_HOLD_KEPT))
+    if (hf_mariadb_has_file(&request->engine, HF_REPLACE_INSIDE) &&
+        !hf_server_add(command, "--ignore-db-dirs=" HF_REPLACE_INSIDE))
         return false;
     return !whole || hf_server_add(command, "--ignore-db-dirs=lost+found");
 }

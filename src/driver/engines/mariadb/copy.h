@@ -262,7 +262,6 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
                       struct hf_mariadb_upkeep *upkeep, struct hf_driver_reply *reply);
 
 /* copy_transfer.c */
-#define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)
 #define HF_MARIADB_BACKUP_LOCK "'holdfast_backup'"
 #define HF_MARIADB_HELD_BACKUP_LOCK "'holdfast_held_backup'"
 

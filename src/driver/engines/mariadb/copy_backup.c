@@ -91,7 +91,7 @@ static bool end_transfer(const struct hf_driver_request *request, struct hf_mari
     hf_mariadb_backup_close(backup);
     if (result == HF_TRANSFER_UNREACHABLE)
         hf_error_set(error, "cannot connect to %s port %d", request->copy.source,
-                     HF_MARIADB_BACKUP_PORT);
+                     HF_BACKUP_PORT);
     else if (result == HF_TRANSFER_DENIED)
         hf_error_set(error, "TLS handshake with the cluster key failed");
     else if (result == HF_TRANSFER_INCOMPLETE)

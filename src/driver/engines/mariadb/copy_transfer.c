@@ -2,9 +2,7 @@
  * copy_transfer.c - sends the output of mariadb-backup from the primary's node to the replica's.
  *
  * The replica takes a named lock on the primary. The primary's stream sees it and starts a sender,
- * which serves one backup. Both sides authenticate with a TLS key derived from the cluster key.
- * The sender closes TLS cleanly only if mariadb-backup succeeded, so the receiver can detect an
- * incomplete backup. The sender outlives the stream, which restarts at every configuration change,
+ * which serves one backup (server/transfer.h). The sender outlives the stream, which restarts at every configuration change,
  * and exits when the server does.
  *
  * Commits that wait for the replica hold a lock that mariadb-backup needs. A *held* backup
@@ -13,16 +11,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include <gnutls/crypto.h>
-#include <gnutls/gnutls.h>
 
 #include "base/child.h"
 #include "base/clock.h"
@@ -33,86 +26,22 @@
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/transfer.h"
 #include "driver/ship/ship.h"
 
-#define CIPHERS "NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+ECDHE-PSK"
 #define LISTEN_MS 10000u
 #define CONNECT_MS 5000u
 #define RETRY_MS 100u
-#define HANDSHAKE_S 5
-#define SEND_S 60     /* a stalled backup may hold locks on the primary */
-#define RECEIVE_S 600 /* mariadb-backup sends nothing while it waits for a lock */
 #define CHECK_MS 1000
 #define ASK_MS 20000u
-#define KEEPALIVE_S 2 /* the kernel gives up after nine probes */
-#define RECORD_BYTES 16384
-
-static unsigned char key[HF_COPY_KEY_BYTES];
 
 /* The key is valid for one primary's address only. */
 static bool derive_key(const char *address)
 {
-    return hf_copy_derive_key(hf_ship_path("holdfast mariadb-backup %s", address).text, key);
-}
-
-static void set_timeout(int fd, int option, time_t seconds)
-{
-    const struct timeval timeout = {.tv_sec = seconds};
-    (void)setsockopt(fd, SOL_SOCKET, option, &timeout, sizeof(timeout));
-}
-
-static int open_socket(const char *host, bool listens)
-{
-    const int on = 1, keepalive_s = KEEPALIVE_S;
-    struct sockaddr_storage storage;
-    const struct sockaddr *address = (const struct sockaddr *)&storage;
-    socklen_t length = hf_server_socket_address(host, HF_MARIADB_BACKUP_PORT, &storage);
-    int fd = length ? socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
-    if (fd < 0)
-        return -1;
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keepalive_s, sizeof(keepalive_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &keepalive_s, sizeof(keepalive_s));
-    set_timeout(fd, SO_SNDTIMEO, HANDSHAKE_S);
-    set_timeout(fd, SO_RCVTIMEO, HANDSHAKE_S);
-    if (listens ? bind(fd, address, length) == 0 && listen(fd, SOMAXCONN) == 0
-                : connect(fd, address, length) == 0)
-        return fd;
-    (void)close(fd);
-    return -1;
-}
-
-static gnutls_session_t handshake(int fd, unsigned side, void *credentials)
-{
-    gnutls_session_t session = NULL;
-    if (gnutls_init(&session, side | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
-        return NULL;
-    gnutls_transport_set_int(session, fd);
-    gnutls_handshake_set_timeout(session, HANDSHAKE_S * 1000);
-    if (gnutls_priority_set_direct(session, CIPHERS, NULL) < 0 ||
-        gnutls_credentials_set(session, GNUTLS_CRD_PSK, credentials) < 0 ||
-        gnutls_handshake(session) < 0) {
-        gnutls_deinit(session);
-        return NULL;
-    }
-    set_timeout(fd, SO_SNDTIMEO, SEND_S);
-    gnutls_record_set_timeout(session, RECEIVE_S * 1000);
-    return session;
+    return hf_transfer_key(hf_ship_path("holdfast mariadb-backup %s", address).text);
 }
 
 /* ---- Primary ---- */
-
-static int provide_key(gnutls_session_t session, const char *name, gnutls_datum_t *ret)
-{
-    (void)session;
-    (void)name;
-    *ret = (gnutls_datum_t){gnutls_malloc(sizeof(key)), sizeof(key)};
-    if (!ret->data)
-        return -1;
-    memcpy(ret->data, key, sizeof(key));
-    return 0;
-}
 
 /* Returns false after the timeout, or if the server has exited. */
 static bool wait_readable(int fd, int server, int timeout_ms)
@@ -123,16 +52,12 @@ static bool wait_readable(int fd, int server, int timeout_ms)
 
 static gnutls_session_t accept_replica(int server)
 {
-    gnutls_psk_server_credentials_t credentials = NULL;
-    if (gnutls_psk_allocate_server_credentials(&credentials) < 0)
-        return NULL;
-    gnutls_psk_set_server_credentials_function(credentials, provide_key);
     uint64_t until_ms = hf_monotonic_ms() + LISTEN_MS;
     while (hf_left_ms(until_ms) && wait_readable(HF_CHILD_FD, server, hf_left_ms(until_ms))) {
         int fd = accept4(HF_CHILD_FD, NULL, NULL, SOCK_CLOEXEC);
         if (fd < 0)
             break;
-        gnutls_session_t session = handshake(fd, GNUTLS_SERVER, credentials);
+        gnutls_session_t session = hf_transfer_accept(fd);
         if (session)
             return session;
         (void)close(fd);
@@ -190,20 +115,10 @@ static bool may_continue(struct sender *sender, bool stalled)
                           "information_schema.PROCESSLIST WHERE INFO LIKE 'BACKUP %'"));
 }
 
-static bool send_all(gnutls_session_t session, const char *bytes, ssize_t length)
-{
-    for (ssize_t at = 0, sent; at < length; at += sent) {
-        sent = gnutls_record_send(session, bytes + at, (size_t)(length - at));
-        if (sent <= 0)
-            return false;
-    }
-    return true;
-}
-
 /* mariadb-backup opens every table before its first output, so only a later silence is a stall. */
 static bool send_output(struct sender *sender, int output)
 {
-    char bytes[RECORD_BYTES];
+    char bytes[HF_TRANSFER_RECORD_BYTES];
     struct pollfd fds[] = {{.fd = output, .events = POLLIN},
                            {.fd = sender->server, .events = POLLIN},
                            {.fd = gnutls_transport_get_int(sender->session), .events = POLLRDHUP}};
@@ -211,16 +126,16 @@ static bool send_output(struct sender *sender, int output)
     while (poll(fds, 3, CHECK_MS) >= 0 && !fds[1].revents && !fds[2].revents) {
         if (fds[0].revents) {
             ssize_t length = read(output, bytes, sizeof(bytes));
-            if (length <= 0 || !send_all(sender->session, bytes, length))
+            if (length <= 0 || !hf_transfer_send(sender->session, bytes, length))
                 return length == 0;
-            stall_ms = hf_monotonic_ms() + SEND_S * 1000ull;
+            stall_ms = hf_monotonic_ms() + HF_TRANSFER_SEND_S * 1000ull;
         }
         uint64_t now_ms = hf_monotonic_ms();
         if (now_ms < check_ms)
             continue;
         if (!may_continue(sender, now_ms >= stall_ms))
             return false;
-        stall_ms = now_ms >= stall_ms ? now_ms + SEND_S * 1000ull : stall_ms;
+        stall_ms = now_ms >= stall_ms ? now_ms + HF_TRANSFER_SEND_S * 1000ull : stall_ms;
         check_ms = now_ms + CHECK_MS;
     }
     return false;
@@ -236,7 +151,7 @@ static bool send_program(struct sender *sender, const char *const *argv)
         &(struct hf_command){.argv = argv, .output = sender->log, .writes = ends[1]}, &child);
     (void)close(ends[1]);
     bool sent = r == 0 && send_output(sender, ends[0]) &&
-                hf_child_wait(&child, hf_monotonic_ms() + SEND_S * 1000ull) == 0;
+                hf_child_wait(&child, hf_monotonic_ms() + HF_TRANSFER_SEND_S * 1000ull) == 0;
     (void)close(ends[0]);
     return sent;
 }
@@ -321,7 +236,7 @@ void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
     const struct hf_child_spec spec = {.run = run_sender,
                                        .user = &sender,
                                        .name = "hf:backup",
-                                       .fd = open_socket(sender_address(request), true),
+                                       .fd = hf_transfer_socket(sender_address(request), HF_TRANSFER_LISTENS),
                                        .flags = HF_CHILD_DETACH};
     if (spec.fd < 0)
         return; /* a sender is already running */
@@ -333,31 +248,17 @@ void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
 
 static enum hf_transfer_result receive(const char *address)
 {
-    const gnutls_datum_t secret = {key, sizeof(key)};
-    gnutls_psk_client_credentials_t credentials = NULL;
-    char bytes[RECORD_BYTES];
     int fd = -1;
     for (uint64_t until_ms = hf_monotonic_ms() + CONNECT_MS; fd < 0 && hf_left_ms(until_ms);) {
         hf_process_sleep(hf_monotonic_ms() + RETRY_MS);
-        fd = open_socket(address, false);
+        fd = hf_transfer_socket(address, HF_TRANSFER_CONNECTS);
     }
     if (fd < 0)
         return HF_TRANSFER_UNREACHABLE;
-    if (gnutls_psk_allocate_client_credentials(&credentials) < 0 ||
-        gnutls_psk_set_client_credentials(credentials, "replica", &secret, GNUTLS_PSK_KEY_RAW) < 0)
-        return HF_TRANSFER_DENIED;
-    gnutls_session_t session = handshake(fd, GNUTLS_CLIENT, credentials);
+    gnutls_session_t session = hf_transfer_open(fd);
     if (!session)
         return HF_TRANSFER_DENIED;
-    for (;;) {
-        ssize_t length = gnutls_record_recv(session, bytes, sizeof(bytes));
-        if (length == 0)
-            return HF_TRANSFER_COMPLETE;
-        if (length == GNUTLS_E_AGAIN || length == GNUTLS_E_INTERRUPTED)
-            continue; /* for example after a TLS key update */
-        if (length < 0 || write(HF_CHILD_FD, bytes, (size_t)length) != length)
-            return HF_TRANSFER_INCOMPLETE;
-    }
+    return hf_transfer_receive(session, HF_CHILD_FD) ? HF_TRANSFER_COMPLETE : HF_TRANSFER_INCOMPLETE;
 }
 
 static int run_receiver(void *user, int fd)

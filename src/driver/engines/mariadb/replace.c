@@ -129,3 +129,20 @@ int hf_mariadb_keep_settings(struct hf_ship *ship)
         ship, ship->into,
         json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination", file.text, "data"));
 }
+
+/* The caller has checked what is in the data directory. */
+int hf_mariadb_serves(struct hf_ship *ship, const json_t *fingerprint)
+{
+    json_auto_t *rows = json_array();
+    struct stat served;
+    struct stat data;
+    (void)fingerprint;
+    if (hf_mariadb_ship_ask(ship, "SELECT @@datadir", rows) < 0)
+        return -EIO;
+    if (hf_theirs_stat(ship->user, hf_ship_cell(rows, 0, 0), &served) == 0 &&
+        hf_theirs_stat(ship->user, ship->data, &data) == 0 && served.st_dev == data.st_dev &&
+        served.st_ino == data.st_ino)
+        return 0;
+    return hf_ship_fail(ship, "the server uses %s, which is not the new data",
+                        hf_ship_cell(rows, 0, 0));
+}

@@ -503,6 +503,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .locate = hf_mariadb_locate,
     .archive_rest = hf_mariadb_archive_rest,
     .keep_settings = hf_mariadb_keep_settings,
+    .serves = hf_mariadb_serves,
     .unpack = hf_mariadb_unpack,
     .recover = hf_mariadb_recover,
     .command = hf_mariadb_restored,

@@ -72,5 +72,6 @@ int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 extern const struct hf_data_layout hf_mariadb_layout;
 int hf_mariadb_archive_rest(struct hf_ship *ship);
 int hf_mariadb_keep_settings(struct hf_ship *ship);
+int hf_mariadb_serves(struct hf_ship *ship, const json_t *fingerprint);
 
 #endif

@@ -14,7 +14,7 @@
 #include "base/match.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/server/hold.h"
+#include "driver/engines/server/replacing.h"
 
 struct claims {
     const struct hf_driver_request *request;
@@ -54,7 +54,7 @@ struct hf_ship_path hf_postgresql_find_kept(const struct hf_driver_engine *engin
     for (size_t n = 0; n < json_array_size(oids); n++)
         hf_ship_add(prefixes, "pg_tblspc/%s/", json_string_value(json_array_get(oids, n)));
     for (size_t n = 0; n < json_array_size(prefixes); n++) {
-        struct hf_ship_path path = hf_ship_path("%s/%s" HF_HOLD_KEPT, engine->data,
+        struct hf_ship_path path = hf_ship_path("%s/%s" HF_REPLACE_INSIDE, engine->data,
                                                 json_string_value(json_array_get(prefixes, n)));
         if (hf_theirs_do(engine->user, remove_if_empty, path.text) > 0)
             return path;

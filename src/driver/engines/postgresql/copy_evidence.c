@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/replacing.h"
 
 /* The file is not synced, so an empty one proves nothing. Holdfast passes the sockets last. */
 static bool has_other_options(const struct hf_driver_request *request)
@@ -14,6 +15,8 @@ static bool has_other_options(const struct hf_driver_request *request)
     struct hf_strbuf HF_STRBUF_CLEANUP options;
     hf_strbuf_init(&options);
     if (hf_copy_data_read(request, "postmaster.opts", &options) < 0 || !strchr(options.data, '\n'))
+        return false;
+    if (strstr(options.data, "." HF_REPLACE_NEW "/")) /* for a restore or an upgrade, without clients */
         return false;
     const char *sockets = strstr(options.data, "unix_socket_directories=" HF_SERVER_RUN "/");
     return !sockets || strcasestr(sockets + strcspn(sockets, "\""), "synchronous") ||

@@ -56,6 +56,7 @@ driver_sources += files(
   'restore_check.c',
   'restore_time.c',
   'upgrade.c',
+  'upgrade_check.c',
   'rules.c',
   'settings.c',
   'ship.c',

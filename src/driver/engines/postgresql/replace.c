@@ -1,6 +1,8 @@
 /* replace.c - prepares the replacement of a PostgreSQL data directory. */
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -194,5 +196,37 @@ int hf_postgresql_keep_settings(struct hf_ship *ship)
 {
     bool same =
         system_in(ship, ship->data) == system_in(ship, hf_ship_path("%s/data", ship->into).text);
-    return same ? hf_postgresql_copy_settings(ship) : 0;
+    return same || hf_json_is(ship->order, "kind", "upgrade") ? hf_postgresql_copy_settings(ship) : 0;
+}
+
+/* After a clean shutdown, the redo position is that of the last record. */
+int hf_postgresql_fingerprint(struct hf_ship *ship, const char *data, json_t *ret)
+{
+    struct hf_postgresql_control control;
+    struct hf_ship other = *ship;
+    other.data = data;
+    if (hf_postgresql_ship_control(&other, &control) < 0)
+        return hf_ship_fail(ship, "cannot read %s/global/pg_control", data);
+    hf_ship_set_text(ret, "system", hf_ship_path("%" PRId64, (int64_t)control.system).text);
+    hf_ship_set_number(ret, "timeline", control.timeline);
+    hf_ship_set_number(ret, "redo", control.redo);
+    return 0;
+}
+
+/* A restore begins a timeline that the previous data cannot have, and an upgrade a new system. The
+ * checkpoint after a promotion can take minutes, so the timeline comes from the current file. */
+int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint)
+{
+    json_auto_t *rows = json_array();
+    if (hf_postgresql_ship_ask(ship,
+                               "SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8), pg_current_wal_lsn() - '0/0' "
+                               "FROM pg_control_system()",
+                               rows) < 0)
+        return -EIO;
+    if (hf_json_is(fingerprint, "system", hf_ship_cell(rows, 0, 0)) &&
+        strtoull(hf_ship_cell(rows, 0, 1), NULL, 16) >= hf_json_uint(fingerprint, "timeline") &&
+        strtoull(hf_ship_cell(rows, 0, 2), NULL, 10) > hf_json_uint(fingerprint, "redo"))
+        return 0;
+    return hf_ship_fail(ship, "the server runs system %s on timeline %s, which is not the new data",
+                        hf_ship_cell(rows, 0, 0), hf_ship_cell(rows, 0, 1));
 }

@@ -72,7 +72,7 @@ static uint64_t number(const json_t *rows, size_t column)
     return strtoull(hf_ship_cell(rows, 0, column), NULL, 10);
 }
 
-static struct hf_ship_path sockets_of(const struct hf_ship *ship)
+struct hf_ship_path hf_postgresql_ship_sockets(const struct hf_ship *ship)
 {
     struct hf_ship_path path = {""};
     (void)hf_server_directory(hf_json_text(ship->order, "serves"), path.text, sizeof(path.text));
@@ -83,7 +83,7 @@ static int connect_to(struct hf_ship *ship)
 {
     int r = hf_ship_become(ship);
     return r < 0 ? r
-                 : hf_postgresql_ship_open(ship, sockets_of(ship).text,
+                 : hf_postgresql_ship_open(ship, hf_postgresql_ship_sockets(ship).text,
                                            (unsigned)hf_json_int(ship->order, "port"), NULL);
 }
 
@@ -218,7 +218,7 @@ static int base(struct hf_ship *ship, const char *folder)
                      (unsigned)PQserverVersion(ship->connection) / 10000, "pg_basebackup");
     json_t *argv =
         json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]", json_string(program.path), "-D", folder,
-                  "-h", sockets_of(ship).text, "-U", ship->user, "--no-password", "--format=tar",
+                  "-h", hf_postgresql_ship_sockets(ship).text, "-U", ship->user, "--no-password", "--format=tar",
                   "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
     hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
     return hf_ship_run(ship, NULL, argv);
@@ -309,17 +309,6 @@ static int describe(struct hf_ship *ship, json_t *ret)
     return note_settings(ship, ret);
 }
 
-static int analyze(struct hf_ship *ship)
-{
-    json_t *argv =
-        json_pack("[s, s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text,
-                  "--all", "--analyze-in-stages", "--no-password", "-h", sockets_of(ship).text);
-    hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
-    /* The replicas are still being built. */
-    (void)setenv("PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0", 1);
-    return hf_ship_run(ship, NULL, argv);
-}
-
 static int seal(struct hf_ship *ship, json_t *ret)
 {
     char file[HF_WAL_NAME_MAX];
@@ -396,9 +385,10 @@ const struct hf_shipper hf_postgresql_shipper = {
     .locate = hf_postgresql_locate,
     .archive_rest = hf_postgresql_archive_rest,
     .keep_settings = hf_postgresql_keep_settings,
-    .upgrade = hf_postgresql_upgrade,
+    .fingerprint = hf_postgresql_fingerprint,
+    .serves = hf_postgresql_serves,
+    .upgrade = &hf_postgresql_upgrader,
     .version = hf_postgresql_version_in,
-    .analyze = analyze,
     .unpack = hf_postgresql_unpack,
     .recover = hf_postgresql_recover,
     .command = hf_postgresql_restored,

@@ -7,6 +7,7 @@
 
 extern const struct hf_shipper hf_postgresql_shipper;
 
+struct hf_ship_path hf_postgresql_ship_sockets(const struct hf_ship *ship);
 int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned port,
                             const char *database);
 int hf_postgresql_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
@@ -44,10 +45,20 @@ extern const struct hf_data_layout hf_postgresql_layout;
 int hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
+int hf_postgresql_fingerprint(struct hf_ship *ship, const char *data, json_t *ret);
+int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint);
 
 /* ---- upgrade.c ---- */
 
-int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool check, json_t *ret);
+extern const struct hf_upgrader hf_postgresql_upgrader;
+
+/* ---- upgrade_check.c; `sockets` is that of the server to which the ship is connected ---- */
+
+/* Collects the facts about the old server, and refuses what an upgrade would lose. */
+int hf_postgresql_upgrade_facts(struct hf_ship *ship, const char *sockets, json_t *facts);
+/* Warns about extensions of the new server that `ALTER EXTENSION` can update. */
+int hf_postgresql_outdated_extensions(struct hf_ship *ship, const char *sockets);
+int hf_postgresql_libraries_load(struct hf_ship *ship, const json_t *request);
 
 /* ---- ship_continuity.c ---- */
 

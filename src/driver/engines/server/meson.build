@@ -10,7 +10,6 @@ driver_sources += files(
   'copy_unmanaged.c',
   'credentials.c',
   'examine.c',
-  'hold.c',
   'home.c',
   'login.c',
   'manual.c',
@@ -29,5 +28,6 @@ driver_sources += files(
   'speed.c',
   'start.c',
   'stop.c',
+  'transfer.c',
   'version.c',
 )

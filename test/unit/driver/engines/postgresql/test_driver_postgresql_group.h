@@ -20,7 +20,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/server/hold.h"
+#include "driver/engines/server/replacing.h"
 #include "test_driver_postgresql_server.h"
 
 #define WAIT_MS 60000U

@@ -374,7 +374,7 @@ static void a_delayed_member_applies_nothing_early(void **unused)
     expect_sum(C, 13);
 }
 
-#define KEPT HF_HOLD_KEPT "/pgsql_tmp.before-restore"
+#define KEPT HF_REPLACE_INSIDE "/pgsql_tmp.before-restore"
 
 static void a_rejoin_preserves_the_data_from_before_a_restore(void **unused)
 {
@@ -384,7 +384,7 @@ static void a_rejoin_preserves_the_data_from_before_a_restore(void **unused)
     SHELL("d=%s; mv $d/pg_wal $d.wal; ln -s $d.wal $d/pg_wal", data(A));
     SHELL("cd %s; runuser -u postgres -- mkdir -p " KEPT " pg_wal/" KEPT, data(A));
     assert_false(try_start(A, HF_DATA_REWIND));
-    assert_non_null(strstr(last.text, "pg_wal/" HF_HOLD_KEPT));
+    assert_non_null(strstr(last.text, "pg_wal/" HF_REPLACE_INSIDE));
     assert_false(try_start(A, HF_DATA_DISCARD));
     assert_false(was_copied(A));
     SHELL("rmdir %s/pg_wal/" KEPT, data(A));
