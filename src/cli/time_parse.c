@@ -19,6 +19,8 @@
 /* Functions that return a string return NULL, or what is wrong with the text. */
 static const char invalid[] =
     "is not a valid time. Use a form such as '2026-11-23 14:03:07+01:00' or '10min ago'";
+static const char unknown_zone[] = "has an unknown time zone. Use the 24-hour clock with UTC, an "
+                                   "offset such as +01:00, or a name such as Europe/Berlin";
 
 static bool skip(const char **at, const char *word)
 {
@@ -66,8 +68,9 @@ static bool read_clock(const char **at, struct tm *time, int *ret_ms)
     return true;
 }
 
-/* Tries the UTC offsets of the previous and the next day. mktime() would pick one silently. */
-static const char *from_local(time_t *seconds)
+/* Tries the UTC offsets of the previous and the next day. mktime() would pick one silently.
+ * An abbreviation, unless it is NULL, selects one of them. */
+static const char *from_local(const char *abbreviation, time_t *seconds)
 {
     time_t found[2];
     unsigned count = 0;
@@ -75,9 +78,13 @@ static const char *from_local(time_t *seconds)
         struct tm assumed = {0}, actual = {0};
         (void)localtime_r(&near, &assumed);
         time_t candidate = *seconds - assumed.tm_gmtoff;
-        if (localtime_r(&candidate, &actual) && actual.tm_gmtoff == assumed.tm_gmtoff)
+        if (localtime_r(&candidate, &actual) && actual.tm_gmtoff == assumed.tm_gmtoff &&
+            (!abbreviation || strcasecmp(abbreviation, actual.tm_zone) == 0))
             found[count++] = candidate;
     }
+    if (count == 0 && abbreviation)
+        return "is ambiguous: this node's time zone had another abbreviation at that time, because "
+               "of daylight saving. Use a UTC offset such as +01:00";
     if (count == 0)
         return "does not exist, because the clocks were set forward. Add a UTC offset such as "
                "+01:00";
@@ -88,19 +95,46 @@ static const char *from_local(time_t *seconds)
     return NULL;
 }
 
+/* The node's own time zone takes precedence, because its logs and `date` use it. */
+static const char *from_abbreviation(const char *zone, time_t *seconds)
+{
+    static const struct {
+        const char *name;
+        int minutes;
+    } offsets[] = {{"HST", -600}, {"AKST", -540}, {"AKDT", -480}, {"PDT", -420}, {"MST", -420},
+                   {"MDT", -360}, {"EST", -300},  {"EDT", -240},  {"WET", 0},    {"WEST", 60},
+                   {"CET", 60},   {"WAT", 60},    {"CEST", 120},  {"EET", 120},  {"CAT", 120},
+                   {"SAST", 120}, {"EEST", 180},  {"EAT", 180},   {"MSK", 180},  {"PKT", 300},
+                   {"WIB", 420},  {"HKT", 480},   {"AWST", 480},  {"JST", 540},  {"KST", 540},
+                   {"ACST", 570}, {"AEST", 600},  {"ACDT", 630},  {"AEDT", 660}, {"NZST", 720},
+                   {"NZDT", 780}};
+    const char *problem = from_local(zone, seconds);
+    tzset();
+    if (!problem || strcasecmp(zone, tzname[0]) == 0 || strcasecmp(zone, tzname[1]) == 0)
+        return problem;
+    for (size_t n = 0; n < sizeof(offsets) / sizeof(offsets[0]); n++)
+        if (strcasecmp(zone, offsets[n].name) == 0) {
+            *seconds -= (time_t)offsets[n].minutes * 60;
+            return NULL;
+        }
+    if (strlen(zone) != 3 || !strcasestr("AST BST CDT CST IST PST SST", zone))
+        return unknown_zone;
+    return "is ambiguous: several time zones use that abbreviation, and this node's does not. Use "
+           "a UTC offset such as -06:00, or a name such as America/Chicago";
+}
+
 static const char *from_named_zone(const char *zone, time_t *seconds)
 {
     char path[TEXT_MAX + 32];
     struct stat file;
     (void)snprintf(path, sizeof(path), "/usr/share/zoneinfo/%s", zone);
-    if (!strchr(zone, '/') || strchr(zone, '.') || stat(path, &file) < 0 || !S_ISREG(file.st_mode))
-        return "has an unknown or ambiguous time zone. Use the 24-hour clock with UTC, an offset "
-               "such as +01:00, or a name such as Europe/Berlin";
+    if (strchr(zone, '.') || stat(path, &file) < 0 || !S_ISREG(file.st_mode))
+        return unknown_zone;
     const char *current = getenv("TZ");
     char *saved = current ? strdup(current) : NULL;
     (void)setenv("TZ", zone, 1);
     tzset();
-    const char *problem = from_local(seconds);
+    const char *problem = from_local(NULL, seconds);
     (void)(saved ? setenv("TZ", saved, 1) : unsetenv("TZ"));
     tzset();
     free(saved);
@@ -112,11 +146,12 @@ static const char *from_zone(const char *zone, time_t *seconds)
 {
     int hours = 0, minutes = 0, sign = *zone == '-' ? -1 : 1;
     if (!*zone)
-        return from_local(seconds);
+        return from_local(NULL, seconds);
     if (strcasecmp(zone, "Z") == 0 || strcasecmp(zone, "UTC") == 0 || strcasecmp(zone, "GMT") == 0)
         return NULL;
     if (isalpha((unsigned char)*zone))
-        return from_named_zone(zone, seconds);
+        return strchr(zone, '/') ? from_named_zone(zone, seconds)
+                                 : from_abbreviation(zone, seconds);
     if (!(skip(&zone, "+") || skip(&zone, "-")) || !number(&zone, 1, 2, 14, &hours))
         return invalid;
     if ((skip(&zone, ":") || *zone) && (!number(&zone, 2, 2, 59, &minutes) || *zone))
@@ -166,6 +201,31 @@ static bool read_duration(const char *text, uint64_t *ret_ms)
     return hf_duration_parse(spelled, ret_ms);
 }
 
+/* Rewrites the English output of date(1) or systemd, such as "Mon Dec 28 14:03:07 CET 2026", as
+ * "2026-12-28 14:03:07 CET". Leaves other text, and a date with the wrong weekday, unchanged. */
+static void rewrite_date_output(char text[TEXT_MAX])
+{
+    static const char *const formats[] = {
+        "%a %b %d %I:%M:%S %p", "%a %b %d %T", "%a %d %b %Y %I:%M:%S %p", "%a %d %b %Y %T",
+        "%a %d %b %I:%M:%S %p", "%a %d %b %T", "%a, %d %b %Y %T",         "%a %Y-%m-%d %T"};
+    for (size_t n = 0; n < sizeof(formats) / sizeof(formats[0]); n++) {
+        char zone[16] = "";
+        int length = 0;
+        struct tm time = {0};
+        const char *rest = strptime(text, formats[n], &time);
+        int weekday = time.tm_wday;
+        if (!rest || *rest != ' ' || sscanf(rest, "%15s%n", zone, &length) != 1)
+            continue;
+        rest = strstr(formats[n], "%Y") ? rest + length : strptime(rest + length, " %Y", &time);
+        struct tm checked = time;
+        if (!rest || *rest || timegm(&checked) < 0 || checked.tm_wday != weekday)
+            continue;
+        size_t used = strftime(text, TEXT_MAX, "%F %T ", &time);
+        (void)snprintf(text + used, TEXT_MAX - used, "%s", zone);
+        return;
+    }
+}
+
 static const char *read_time(char *text, int64_t now_ms, bool loose, int64_t *ret_ms)
 {
     size_t length = strlen(text);
@@ -194,6 +254,7 @@ int hf_time_parse(const char *text, int64_t now_ms, unsigned flags, int64_t *ret
     while (length && isspace((unsigned char)text[length - 1]))
         length--;
     (void)snprintf(trimmed, sizeof(trimmed), "%.*s", (int)length, text);
+    rewrite_date_output(trimmed);
     const char *problem =
         length < TEXT_MAX ? read_time(trimmed, now_ms, flags & HF_TIME_LOOSE, ret_ms) : invalid;
     if (problem)

@@ -10,9 +10,10 @@
  * and a duration without "ago". */
 #define HF_TIME_LOOSE 1U
 
-/* Accepts "2026-11-23 14:03[:07[.912]][ZONE]", "10min ago" and "@UNIX_SECONDS". ZONE is Z, UTC, an
- * offset or a name such as Europe/Berlin; the default is local time. Digits below a millisecond are
- * dropped. Returns 0, or -EINVAL with the reason if the text is invalid or ambiguous. */
+/* Accepts "2026-11-23 14:03[:07[.912]][ZONE]", the output of date(1), "10min ago" and
+ * "@UNIX_SECONDS". ZONE is an offset, a name such as Europe/Berlin, or an abbreviation that is
+ * local or unambiguous; the default is local time. Digits below a millisecond are dropped. Returns
+ * 0, or -EINVAL with the reason if the text is invalid or ambiguous. */
 int hf_time_parse(const char *text, int64_t now_ms, unsigned flags, int64_t *ret_ms,
                   struct hf_error *error);
 
