@@ -10,6 +10,7 @@
 #include "cli/control_client.h"
 #include "cli/result.h"
 #include "cli/verbs.h"
+#include "daemon/words/reply.h"
 
 #define AGAIN_MS 200
 #define AGAIN_TIMES 75u
@@ -96,6 +97,32 @@ bool hf_answer_again(json_t **reply, unsigned *tries)
     return true;
 }
 
+int hf_answer_without_edits(const json_t *request, json_t **reply, struct hf_error *error)
+{
+    const json_t *refusal = json_object_get(*reply, "error");
+    if (!json_object_get(request, "edits") || !hf_json_is(refusal, "code", "bad-request") ||
+        !strstr(hf_json_text(refusal, "text"), "no field 'edits'"))
+        return 0;
+    json_auto_t *status = json_pack("{s:s}", "verb", "status");
+    json_auto_t *plain = json_deep_copy(request);
+    (void)json_object_del(plain, "edits");
+    json_decref(*reply);
+    *reply = NULL;
+    int r = hf_control_call(status, reply, error);
+    if (r != 0 || !hf_json_bool(*reply, "ok"))
+        return r;
+    json_int_t version =
+        hf_json_int(json_object_get(json_object_get(*reply, "data"), "cluster"), "config_version");
+    json_decref(*reply);
+    *reply = NULL;
+    if (version == hf_json_int(request, "edits"))
+        return hf_control_call(plain, reply, error);
+    *reply = hf_control_error("config-conflict",
+                              "someone else changed the configuration in the meantime",
+                              "Run the command again.");
+    return 0;
+}
+
 int hf_answer_get(json_t *request, json_t **ret_reply)
 {
     struct hf_error error = {0};
@@ -104,7 +131,8 @@ int hf_answer_get(json_t *request, json_t **ret_reply)
     int r = 0;
     do
         r = hf_control_call(request, &reply, &error);
-    while (r == 0 && hf_answer_again(&reply, &tries));
+    while (r == 0 && (r = hf_answer_without_edits(request, &reply, &error)) == 0 &&
+           hf_answer_again(&reply, &tries));
     json_decref(request);
     if (r != 0)
         return hf_answer_failed(r, &error);

@@ -6,9 +6,6 @@
 
 static const struct hf_control_field_row yes = {
     "yes", HF_VALUE_FLAG, 0, "proceed even if this reduces the cluster's failure tolerance"};
-static const struct hf_control_field_row edits = {
-    "edits", HF_VALUE_NUMBER, INT32_MAX,
-    "apply only if this configuration version is still active"};
 static const struct hf_control_field_row keep_secrets = {
     "keep_secrets", HF_VALUE_FLAG, 0,
     "keep the active value of each secret that is masked in the text"};
@@ -51,10 +48,8 @@ static struct hf_web_operation of_verb(enum hf_control_verb verb)
     add_set(&operation, row->may | (row->planned ? HF_GIVEN(DRY_RUN) : 0));
     if (row->planned)
         add(&operation, &yes);
-    if (verb == HF_CONTROL_APPLY) {
-        add(&operation, &edits);
+    if (verb == HF_CONTROL_APPLY)
         add(&operation, &keep_secrets);
-    }
     return operation;
 }
 

@@ -86,6 +86,9 @@ class Daemon:
     def answer(self, request):
         if request["verb"] == "apply" and self.error and not request["dry_run"]:
             return {"ok": False, "error": {"code": self.error, "text": "wrong"}}
+        if "edits" in request and request["edits"] != self.following(self.versions):
+            self.asked.pop()
+            return {"ok": False, "error": {"code": "config-conflict", "text": "someone else changed it"}}
         if request["verb"] == "export":
             return {"ok": True, "data": {"text": self.following(self.texts)}}
         if request["verb"] == "apply":
@@ -295,7 +298,20 @@ class Set(unittest.TestCase):
         with Daemon(versions=[7, 7, 8]) as daemon:
             code, _, err = daemon.run("databases", "set", "rules", "--instance", "msgbox")
             self.assertEqual((code, daemon.applied()), (REFUSED, None))
-            self.assertIn("was modified while this command was running", err)
+            self.assertIn("someone else changed", err)
+
+    def test_older_daemon(self):
+        class Older(Daemon):
+            def answer(self, request):
+                if "edits" not in request:
+                    return super().answer(request)
+                self.asked.pop()
+                return {"ok": False, "error": {"code": "bad-request", "text": "'apply' has no field 'edits'; valid"}}
+        for versions, expected in (([7], OK), ([7, 7, 8], REFUSED)):
+            with Older(versions=versions) as daemon:
+                code, _, err = daemon.run("databases", "set", "rules", "--instance", "msgbox")
+                self.assertEqual((code, daemon.applied() is None), (expected, expected == REFUSED), err)
+                self.assertEqual("someone else changed" in err, expected == REFUSED)
 
     WORSE = [cluster_yaml(memory=32), cluster_yaml(memory=128)]
 

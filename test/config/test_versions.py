@@ -97,7 +97,7 @@ class Rollback(unittest.TestCase):
         with Versioned(versions=[7, 8]) as daemon:
             code, _, err = daemon.run("config", "rollback", "5")
             self.assertEqual((code, daemon.applied()), (REFUSED, None))
-            self.assertIn("was modified while this command was running", err)
+            self.assertIn("someone else changed", err)
 
     def test_asked_when_a_failure_becomes_worse(self):
         with Versioned(texts=[cluster_yaml(memory=128)]) as daemon:

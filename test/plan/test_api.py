@@ -43,6 +43,9 @@ class Daemon(test_admit.Daemon):
         os.unlink(self.path)
 
     def lines(self, request):
+        if request.get("edits") not in (None, self.status["cluster"]["config_version"]):
+            self.asked.pop()
+            return [{"ok": False, "error": {"code": "config-conflict", "text": "wrong"}}]
         if request["verb"] == "why":
             return [{"ok": True, "data": {"nodes": [
                 {"node": node, "role": "not", "reason": {"code": code, "text": f"{node}: {code}"}}
@@ -339,7 +342,7 @@ class Doing(Case):
         self.refused("changed-meanwhile", {**request, "edits": 6})
         self.refused("changed-meanwhile", {**request, "edits": 6, "dry_run": True})
         self.data({**request, "edits": 7})
-        self.assertEqual(self.acted, [request])
+        self.assertEqual(self.acted, [{**request, "edits": 7}])
 
     def test_keep_secrets(self):
         def text(path, header, settings, host="127.0.0.1"):
@@ -361,8 +364,9 @@ class Doing(Case):
     def test_changed_during_the_checks(self):
         class Changing(Daemon):
             def lines(self, request):
+                lines = super().lines(request)
                 self.status["cluster"]["config_version"] += request["verb"] == "apply"
-                return super().lines(request)
+                return lines
         self.daemon = lambda: Changing(self.folder)
         self.refused("changed-meanwhile", {"verb": "apply", "text": ROOMY, "edits": 7})
 

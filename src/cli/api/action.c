@@ -17,27 +17,12 @@ static json_t *take_flag(json_t *request, const char *field, bool *ret)
     return NULL;
 }
 
-static json_t *take_edits(struct hf_api_command *command)
-{
-    const json_t *edits = json_object_get(command->request, "edits");
-    if (!edits || !hf_json_is(command->request, "verb", "apply"))
-        return NULL;
-    command->edits = json_integer_value(edits);
-    (void)json_object_del(command->request, "edits");
-    return command->edits > 0
-               ? NULL
-               : hf_control_error("bad-request",
-                                  "the field 'edits' must be a configuration version number", NULL);
-}
-
 static json_t *take_fields(struct hf_api_command *command)
 {
     struct hf_error error;
     json_t *refusal = take_flag(command->request, "dry_run", &command->options.dry_run);
     if (!refusal)
         refusal = take_flag(command->request, "yes", &command->options.yes);
-    if (!refusal)
-        refusal = take_edits(command);
     bool keep_secrets = false;
     if (!refusal && hf_json_is(command->request, "verb", "apply"))
         refusal = take_flag(command->request, "keep_secrets", &keep_secrets);
@@ -46,7 +31,7 @@ static json_t *take_fields(struct hf_api_command *command)
     if (!refusal && hf_control_parse(command->request, &command->parsed, &error) < 0)
         refusal = hf_control_error("bad-request", error.text,
                                    "Every command also accepts the fields 'dry_run' and 'yes'; "
-                                   "apply also accepts 'edits' and 'keep_secrets'.");
+                                   "apply also accepts 'keep_secrets'.");
     return refusal;
 }
 

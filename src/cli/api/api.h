@@ -56,7 +56,6 @@ struct hf_api_command {
     struct hf_control_request parsed;
     struct hf_options options;
     struct hf_admit_action action;
-    json_int_t edits;       /* 0 = not given */
     struct hf_strbuf notes; /* what the checks had to say, and did not refuse for */
 };
 

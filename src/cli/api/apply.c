@@ -7,25 +7,6 @@
 #include "cli/validate/settings.h"
 #include "daemon/words/reply.h"
 
-static json_t *refuse_other_version(const struct hf_api_command *command)
-{
-    if (!command->edits)
-        return NULL;
-    json_t *status = hf_api_ask(json_pack("{s:s}", "verb", "status"));
-    if (!hf_json_bool(status, "ok"))
-        return status ? status : hf_api_no_memory();
-    long long present =
-        hf_json_int(json_object_get(json_object_get(status, "data"), "cluster"), "config_version");
-    json_decref(status);
-    if (present == command->edits)
-        return NULL;
-    return hf_control_errorf("changed-meanwhile",
-                             "Reload the configuration and make your change again.",
-                             "your change is based on configuration version %lld, but version %lld "
-                             "is now active; nothing was changed",
-                             (long long)command->edits, present);
-}
-
 static json_t *ask_changes(const struct hf_api_command *command)
 {
     json_t *request = json_copy(command->request);
@@ -67,32 +48,41 @@ static json_t *dry_run(struct hf_api_command *command, json_t *would)
     return line;
 }
 
-/* The checks take their time: the version is looked at once more. */
 static json_t *make_changes(struct hf_api_command *command)
 {
     json_t *admission = NULL;
     json_t *refusal = hf_api_admit(command, &admission);
-    if (!refusal)
-        refusal = refuse_other_version(command);
     if (!refusal)
         return hf_api_give(command, admission);
     json_decref(admission);
     return refusal;
 }
 
-json_t *hf_api_apply(struct hf_api_command *command)
+static json_t *apply(struct hf_api_command *command)
 {
-    json_t *line = refuse_other_version(command);
-    if (line)
-        return line;
     json_t *would = ask_changes(command);
     json_t *data = json_object_get(would, "data");
     bool nothing = json_array_size(json_object_get(data, "changes")) == 0;
     if (!hf_json_bool(would, "ok") || (nothing && !command->options.dry_run))
         return would;
-    line = refuse_unworkable(command);
+    json_t *line = refuse_unworkable(command);
     if (!line)
         line = command->options.dry_run ? dry_run(command, data) : make_changes(command);
     json_decref(would);
     return line;
+}
+
+/* The API has its own code for a conflict with "edits". */
+json_t *hf_api_apply(struct hf_api_command *command)
+{
+    json_t *line = apply(command);
+    if (!command->parsed.edits ||
+        !hf_json_is(json_object_get(line, "error"), "code", "config-conflict"))
+        return line;
+    json_decref(line);
+    return hf_control_errorf("changed-meanwhile",
+                             "Reload the configuration and make your change again.",
+                             "your change is based on configuration version %u, which is no longer "
+                             "active; nothing was changed",
+                             command->parsed.edits);
 }

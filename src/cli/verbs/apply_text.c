@@ -21,6 +21,8 @@ static json_t *make_request(const struct hf_apply_text *what, bool dry_run)
     json_t *request =
         json_pack("{s:s, s:s, s:o, s:b, s:b}", "verb", "apply", "file_name", what->name, "text",
                   content, "dry_run", dry_run, "force", options->force);
+    if (what->edits)
+        (void)json_object_set_new(request, "edits", json_integer(what->edits));
     if (options->override && !dry_run)
         (void)json_object_set_new(request, "override_survive", json_true());
     return request;
@@ -165,27 +167,6 @@ static void print_refused(const json_t *admission)
     json_decref(reply);
 }
 
-/* The question above may have stood for an hour, and an edit of what was then would undo what
- * others changed meanwhile. What is left is the moment between this and the daemon's decision. */
-static int still_the_same(const struct hf_apply_text *what)
-{
-    json_t *reply = NULL;
-    int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
-    if (code != HF_EXIT_OK)
-        return code;
-    const json_t *cluster = json_object_get(json_object_get(reply, "data"), "cluster");
-    if (json_integer_value(json_object_get(cluster, "config_version")) != what->edits) {
-        (void)fprintf(stderr,
-                      "holdfast %s: the configuration was modified while this command was running; "
-                      "nothing was changed by this command.\n"
-                      "  Run the command again.\n",
-                      what->verb);
-        code = HF_EXIT_REFUSED;
-    }
-    json_decref(reply);
-    return code;
-}
-
 static int make_changes(const struct hf_apply_text *what, bool *ret_changed)
 {
     json_t *reply = NULL;
@@ -203,8 +184,6 @@ static int make_changes(const struct hf_apply_text *what, bool *ret_changed)
     bool follows = code == HF_EXIT_OK && what->options->timeout_s && !what->options->no_wait &&
                    memmem(what->text, what->length, "storage", strlen("storage"));
     json_auto_t *before = follows ? hf_apply_status() : NULL;
-    if (code == HF_EXIT_OK && what->edits)
-        code = still_the_same(what);
     if (code == HF_EXIT_OK)
         code = ask(what, false, &reply);
     *ret_changed = code == HF_EXIT_OK;

@@ -171,19 +171,6 @@ static int print_cancelled(bool json)
     return puts("The edit was cancelled; nothing was changed.") < 0 ? HF_EXIT_REFUSED : HF_EXIT_OK;
 }
 
-/* hf_apply_text checks this too, but only after errors that the other change would cause. */
-static int check_current(const struct draft *draft)
-{
-    long long version = 0;
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
-    hf_strbuf_init(&text);
-    int code = fetch(&version, &text);
-    if (code != HF_EXIT_OK || version == draft->version)
-        return code;
-    return fail("the configuration was modified during your edit",
-                "nothing was applied. Edit the draft again to merge both changes.");
-}
-
 static int edit_and_apply(struct draft *draft, const char *editor, const struct hf_options *options)
 {
     size_t length = 0;
@@ -210,7 +197,6 @@ static int edit_and_apply(struct draft *draft, const char *editor, const struct 
                                        .text = text.data,
                                        .length = text.length,
                                        .edits = draft->version};
-    code = code ? code : check_current(draft);
     code = code ? code : hf_apply_text(&what, &changed);
     draft->disposable = changed || (code == HF_EXIT_OK && !options->dry_run);
     return code;

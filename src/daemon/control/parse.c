@@ -182,6 +182,8 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_number(value, word, max, &ret->before, error);
     case HF_GIVEN_VERSION:
         return take_number(value, word, max, &ret->version, error);
+    case HF_GIVEN_EDITS:
+        return take_number(value, word, max, &ret->edits, error);
     case HF_GIVEN_FOR_NOW:
         return take_flag(value, word, &ret->for_now, error);
     case HF_GIVEN_PUBLIC:

@@ -44,6 +44,7 @@ struct hf_control_request {
     uint32_t since_s, before; /* 0 = not given */
     enum hf_measure_level per;
     uint32_t version; /* of the configuration; 0 = the present one */
+    uint32_t edits;   /* the version that `text` is based on; 0 = not given */
     bool for_now;     /* with the nodes of now */
     char file_name[HF_CONTROL_FILE_NAME_MAX];
     const char *text; /* apply, facts: the file; borrowed from the JSON value, NUL-terminated */

@@ -28,6 +28,8 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
     [HF_GIVEN_TEXT] = {"text", HF_VALUE_TEXT, 0, "the contents of a cluster.yaml file"},
     [HF_GIVEN_PER] = {"per", HF_VALUE_TEXT, 0, "aggregation interval: minute, hour or day"},
     [HF_GIVEN_VERSION] = {"version", HF_VALUE_NUMBER, INT32_MAX, "configuration version number"},
+    [HF_GIVEN_EDITS] = {"edits", HF_VALUE_NUMBER, INT32_MAX,
+                        "apply only if this configuration version is still active"},
     [HF_GIVEN_FOR_NOW] = {"for_now", HF_VALUE_FLAG, 0,
                           "adapt the requested configuration version to the current nodes"},
     [HF_GIVEN_PUBLIC] = {"public", HF_VALUE_FLAG, 0, "also allow joining over the public network"},

@@ -33,6 +33,7 @@ enum hf_control_field {
     HF_GIVEN_TEXT,
     HF_GIVEN_PER,
     HF_GIVEN_VERSION,
+    HF_GIVEN_EDITS,
     HF_GIVEN_FOR_NOW,
     HF_GIVEN_PUBLIC,
     HF_GIVEN_TOKEN,

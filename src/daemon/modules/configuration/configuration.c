@@ -78,6 +78,14 @@ static void command_apply(struct hf_host *host, uint64_t connection,
                           const struct hf_control_request *request)
 {
     const struct hf_state *state = hf_core_state(host->core);
+    uint64_t version = request->edits ? request->edits : state->config_version;
+    /* The core checks this again, but a conflict must come before the errors that it causes. */
+    if (version != state->config_version) {
+        struct hf_reason conflict = hf_reason_make(HF_REASON_CONFIG_CONFLICT);
+        hf_host_answer(host, connection,
+                       hf_control_refusal(&conflict, &state->spec, HF_INSTANCE_NONE));
+        return;
+    }
     struct hf_apply apply;
     json_t *refused = hf_apply_prepare(state, request, &apply);
     if (!refused)
@@ -105,7 +113,7 @@ static void command_apply(struct hf_host *host, uint64_t connection,
                                        .force = request->force,
                                        .instance = HF_INSTANCE_NONE,
                                        .node = HF_NODE_NONE,
-                                       .config_version = state->config_version,
+                                       .config_version = version,
                                        .spec = apply.spec};
         set_author(host, connection, request->file_name, &out);
         command->result = apply_result(state, &apply);
