@@ -401,6 +401,9 @@ test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], 
 test('postgresql_module', python, args: [files('postgresql/test_module.py'), '/usr/lib/postgresql/15/bin'],
   timeout: 600)
 
+test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
+  args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
+
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 60)
 

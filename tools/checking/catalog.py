@@ -125,9 +125,12 @@ def scenarios(full: bool) -> Iterator[Job]:
 
 
 def without_cluster(server: str) -> Iterator[Job]:
-    """The tests of the module and of logical replication, with another PostgreSQL version."""
+    """The tests of the module, of restores and of logical replication, with another PostgreSQL version."""
     bindir, prepare = f"/var/cache/holdfast-engines/{server}/bin", ("tools/install-engine", server)
     yield Job(f"engine-versions/{server}/module", ["test/postgresql/test_module.py", bindir], prepare=prepare)
+    programs = [str(BUILD / path) for path in ("src/cli/holdfast", "src/ship/holdfast-ship")]
+    yield Job(f"engine-versions/{server}/restore", ["test/postgresql/test_restore.py", *programs, bindir],
+              targets={BUILD: PRODUCT}, prepare=prepare)
     for program in ("test/test_driver_postgresql_module", "test/test_driver_postgresql_logical"):
         yield Job(f"engine-versions/{server}/{Path(program).name}", [str(BUILD / program)],
                   {"HF_POSTGRESQL_BINDIR": bindir}, needs="host", targets={BUILD: [program]}, prepare=prepare)

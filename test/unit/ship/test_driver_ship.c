@@ -8,10 +8,12 @@
 
 #include "unit/skip.h"
 #include <fcntl.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -59,6 +61,32 @@ static void a_file_is_never_replaced(void **state)
     assert_int_equal(hf_ship_remove(folder), 0);
     assert_int_equal(hf_ship_mounted(folder, &error), -ENOENT);
     assert_int_equal(hf_ship_mounted("/etc", &error), -ENODEV);
+}
+
+static void an_unarchived_rest_is_an_error(void **state)
+{
+    char home[] = "/tmp/holdfast-ship-XXXXXX";
+    (void)state;
+    assert_non_null(mkdtemp(home));
+    struct hf_ship ship = {
+        .user = getpwuid(geteuid())->pw_name, .data = home, .folder = home, .home = home};
+    assert_int_equal(hf_postgresql_shipper.archive_rest(&ship), 0); /* the data is lost */
+    assert_int_equal(hf_mariadb_shipper.archive_rest(&ship), 0);
+
+    json_auto_t *record = json_pack("{s:s, s:o, s:i, s:i}", "to", home, "stem",
+                                    json_sprintf("%s/binlog", home), "line", 1, "next", 1);
+    assert_int_equal(hf_ship_write(record, home, HF_MARIADB_RECORD, true, NULL), 0);
+    const char *files = "mkdir -p pg_wal/archive_status && touch pg_wal/archive_status/1.ready && "
+                        "echo > binlog.000001";
+    assert_int_equal(hf_ship_run(&ship, home, json_pack("[s, s, s]", "sh", "-c", files)), 0);
+    assert_true(hf_postgresql_shipper.archive_rest(&ship) < 0);
+    assert_non_null(strstr(ship.error.text, home));
+    assert_true(hf_mariadb_shipper.archive_rest(&ship) < 0);
+    assert_non_null(strstr(ship.error.text, "log/1.000001"));
+    assert_int_equal(mkdir(hf_ship_path("%s/log", home).text, 0700), 0);
+    assert_int_equal(hf_mariadb_shipper.archive_rest(&ship), 0);
+    assert_int_equal(access(hf_ship_path("%s/log/1.000001", home).text, F_OK), 0);
+    assert_int_equal(hf_ship_remove(home), 0);
 }
 
 static void retention_spares_what_a_mark_needs(void **state)
@@ -279,6 +307,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_never_replaced),
+        cmocka_unit_test(an_unarchived_rest_is_an_error),
         cmocka_unit_test(retention_spares_what_a_mark_needs),
         cmocka_unit_test(a_damaged_backup_replaces_none),
         cmocka_unit_test(backups_of_other_databases_are_found),

@@ -235,6 +235,16 @@ static void statements_that_end_after_the_target_are_left_out(void **state)
     }
 }
 
+static void my_cnf_is_archived(void **state)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    (void)state;
+    hf_strbuf_init(&text);
+    json_auto_t *files = job(shipper->config_files, json_object());
+    hf_ship_from_hex(hf_json_text(files, "my.cnf"), &text);
+    assert_non_null(strstr(text.data, "\nmax_connections = 40\n"));
+}
+
 /* The server does not rotate its log after the expiry is set, so only Holdfast can apply it. */
 static void archived_logs_expire(void **state)
 {
@@ -315,6 +325,7 @@ static int all(void)
         cmocka_unit_test(statements_replay_with_the_settings),
         cmocka_unit_test(session_state_is_not_needed),
         cmocka_unit_test(large_statements_replay_in_pieces),
+        cmocka_unit_test(my_cnf_is_archived),
         cmocka_unit_test(archived_logs_expire),
         cmocka_unit_test(statements_that_end_after_the_target_are_left_out),
         cmocka_unit_test(damaged_logs_are_detected),
