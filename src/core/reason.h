@@ -292,7 +292,7 @@
       "the replica's disk holds data that cannot be used to replicate from the primary; the data " \
       "is retained")                                                                               \
     X(GIVES_WAY, "gives-way",                                                                      \
-      "the primary lost its disk and is failing over to %i, which has every acknowledged commit")  \
+      "the primary lost its disk and is failing over to %i, which is synchronized")                \
     X(REQUESTED_PROMOTION, "requested-promotion",                                                  \
       "an administrator requested the promotion of %i")                                            \
     X(PROMOTION_OFF, "promotion-off", "%i became unavailable before it could be promoted")         \

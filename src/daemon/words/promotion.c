@@ -2,6 +2,7 @@
 #include "daemon/words/promotion.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "daemon/words/group.h"
@@ -31,6 +32,10 @@ void hf_own_reason_text(const struct hf_reason *reason, const struct hf_spec *sp
                        again ? " again" : "");
     else
         (void)hf_reason_text(reason, spec, text, room);
+    if (reason->code == HF_REASON_PROMOTED && instance < HF_INSTANCES_MAX &&
+        hf_engine(spec->instances[instance].engine.type)->is & HF_KILL_COMMITS)
+        (void)snprintf(text + strlen(text), room - strlen(text),
+                       ", unless KILL ended a commit's wait for the replica");
 }
 
 json_t *hf_own_reason_json(const struct hf_reason *reason, const struct hf_spec *spec,

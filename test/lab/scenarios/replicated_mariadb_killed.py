@@ -161,5 +161,8 @@ def test_mariadb_killed_commit_is_retained(world):
             orders.wait_healthy(0, but=old)
     world.cluster.wait_members(3)
     wait_until(lambda: orders.members()[old]["role"] == "kept", DEADLINE_S, "the former primary is retained")
+    for command in (("why", "orders"), ("history",)):
+        expect("unless KILL" in " ".join(world.cluster.run(old, *command).split()),
+               f"{command} does not promise the killed commit")
     expect("KILL" in world.cluster.run(old, "why", f"orders@{old}"), "why names the cause")
     expect("KILL" in world.in_node(old, f"cat {DATA}/holdfast.copy.unmanaged").out, "the record stays")
