@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/family.h"
+#include "driver/engines/server/copy_socket.h"
 
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
 #define HF_COPY_SITE HF_COPY_PREFIX "site"
@@ -110,7 +111,9 @@ struct hf_driver_copies {
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */
     char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */
     char not_replicated[HF_COPY_LIST_MAX]; /* never reach a replica, by design: a note */
-    char sync_error[256]; /* replica: why it lacks its primary's configuration; "" = it has it */
+    char local_slots[HF_COPY_LIST_MAX];    /* logical slots that a switchover leaves behind */
+    struct hf_socket link; /* primary: the replication connection of one replica, if any */
+    char sync_error[256];  /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {
         bool streams;
         uint64_t behind;  /* bytes of log that it lacks, */

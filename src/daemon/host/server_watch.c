@@ -1,5 +1,4 @@
 /* server_watch.c - detects the exit of a server's main process by polling its pidfd. */
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -7,13 +6,13 @@
 #include "core/maintenance.h"
 #include "daemon/host/daemon.h"
 #include "daemon/module/system.h"
-#include "driver/process/process.h"
 
 struct hf_server_watch {
     uv_poll_t poll; /* first: each converts to the other */
     struct hf_host *host;
     uint16_t instance;
     uint32_t generation;
+    pid_t pid;
     int pidfd;
 };
 
@@ -33,10 +32,10 @@ void hf_server_watch_stop(struct hf_host *host, uint16_t instance)
     *slot = NULL;
 }
 
-int hf_host_signal_server(struct hf_host *host, uint16_t instance, int signal)
+pid_t hf_host_server_pid(struct hf_host *host, uint16_t instance)
 {
     const struct hf_server_watch *watch = hf_daemon_of(host)->watches[instance];
-    return watch ? hf_process_signal(watch->pidfd, signal) : -ESRCH;
+    return watch ? watch->pid : 0;
 }
 
 static void submit_exit(struct hf_host *host, uint16_t instance, uint32_t generation)
@@ -78,6 +77,7 @@ void hf_server_watch_start(struct hf_host *host, uint16_t instance, pid_t pid)
     }
     watch->host = host;
     watch->instance = instance;
+    watch->pid = pid;
     watch->pidfd = pidfd;
     (void)uv_poll_init(hf_host_loop(host), &watch->poll, pidfd);
     (void)uv_poll_start(&watch->poll, UV_READABLE, exited);

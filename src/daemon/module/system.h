@@ -13,7 +13,7 @@ uv_loop_t *hf_host_loop(struct hf_host *host);
 struct hf_group *hf_host_group(struct hf_host *host);
 struct hf_journal *hf_host_journal(struct hf_host *host);
 
-/* Signals the main process of a server that runs on this node. Returns 0 or a negative errno. */
-int hf_host_signal_server(struct hf_host *host, uint16_t instance, int signal);
+/* The main process of a server that runs on this node, or 0. */
+pid_t hf_host_server_pid(struct hf_host *host, uint16_t instance);
 
 #endif

@@ -10,7 +10,7 @@ import pymysql
 
 from holdfast_lab import network
 from scenarios.replicated_mariadb import MEMBERS, _sql, begin
-from support.faults import filtered, one_way, partitioned, powered_off, together
+from support.faults import filtered, hung, kill, one_way, partitioned, port_blocked, powered_off, together
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
@@ -99,10 +99,25 @@ def _only_pings(lab, node):
     return together(drop(node, _peers(node)), *(drop(peer, [node]) for peer in _peers(node)))
 
 
-def test_mariadb_killed_commits_are_not_lost(world):
+def _is_suspended(world, node):
+    return "T" in world.in_node(node, "ps -o stat= -C mariadbd", check=False).out
+
+
+def _daemon_hung(lab, node):
+    return together(hung(lab, node, "holdfastd"), partitioned(lab, node))
+
+
+@contextmanager
+def _daemon_crashes(lab, node):
+    with partitioned(lab, node):
+        kill(lab, node, "holdfastd")
+        yield
+
+
+def _expect_no_loss(world, faults):
     orders = _begin(world)
     with Killers(world.lab).running() as clients:
-        for fault in itertools.islice(itertools.cycle((partitioned, _unheard, _only_pings)), PARTITIONS):
+        for fault in faults:
             old = orders.wait_healthy()
             clients.wait_commits(old)
             before = clients.timeouts
@@ -113,9 +128,46 @@ def test_mariadb_killed_commits_are_not_lost(world):
         primary = orders.wait_healthy()
         acknowledged = {str(row) for _, row in clients.acknowledged[:]}
         lost = acknowledged - set(_sql(world, primary, "SELECT id FROM hf.written").out.split())
-    print(f"{PARTITIONS} partitions, {clients.timeouts} timeouts, {len(acknowledged)} acknowledged rows, "
+    print(f"{len(faults)} partitions, {clients.timeouts} timeouts, {len(acknowledged)} acknowledged rows, "
           f"{len(lost)} lost", flush=True)
     expect(not lost, f"no acknowledged row is lost: {sorted(lost)}")
+
+
+def test_mariadb_killed_commits_are_not_lost(world):
+    _expect_no_loss(world, list(itertools.islice(itertools.cycle((partitioned, _unheard, _only_pings)), PARTITIONS)))
+
+
+def test_mariadb_killed_commits_without_the_daemon(world):
+    _expect_no_loss(world, [_daemon_hung, _daemon_crashes])
+
+
+def test_mariadb_suspension_outlives_the_daemon(world):
+    """A hung daemon alone suspends nothing, and a new daemon resumes the server that is still the primary."""
+    orders = _begin(world)
+    primary = orders.wait_healthy()
+    server = world.in_node(primary, "pgrep -x mariadbd").out
+
+    def log():
+        return world.in_node(primary, "cat /var/log/holdfastd.log").out
+    before = len(log())
+    with Killers(world.lab).running() as clients:
+        clients.wait_commits(primary)
+        with hung(world.lab, primary, "holdfastd"):
+            for _ in range(5):
+                clients.wait_commits(primary)
+        expect("is suspended" not in log()[before:], "a primary that reaches its replica keeps running")
+        with partitioned(world.lab, "db3"):     # so that no failover is possible
+            # The replication connection stays cut, so only the new daemon can resume the server.
+            with port_blocked(world.lab, primary, 3306):
+                with partitioned(world.lab, primary):
+                    wait_until(lambda: _is_suspended(world, primary), DEADLINE_S, "the server is suspended")
+                    kill(world.lab, primary, "holdfastd")
+                    wait_until(lambda: "holdfastd started" in log()[before:], DEADLINE_S, "a new daemon runs")
+                    expect(_is_suspended(world, primary), "the isolated server stays suspended")
+                wait_until(lambda: f"orders@{primary}: the server is resumed" in log()[before:], DEADLINE_S,
+                           "the new daemon resumes the server")
+            clients.wait_commits(primary)
+    expect(world.in_node(primary, "pgrep -x mariadbd").out == server, "the same server continues")
 
 
 def test_mariadb_is_suspended_only_while_isolated(world):
@@ -126,9 +178,6 @@ def test_mariadb_is_suspended_only_while_isolated(world):
     def pid():
         return world.in_node(primary, "pgrep -x mariadbd").out.strip()
     server = pid()
-
-    def is_suspended():
-        return "T" in world.in_node(primary, f"ps -o stat= -p {server}").out
 
     def suspensions():
         return world.in_node(primary, "cat /var/log/holdfastd.log").out.count("the server is suspended")
@@ -141,7 +190,7 @@ def test_mariadb_is_suspended_only_while_isolated(world):
         world.cluster.wait_members(3)
         orders.wait_healthy()
         with partitioned(world.lab, primary), partitioned(world.lab, "db3"):
-            wait_until(is_suspended, DEADLINE_S, "the server is suspended")
+            wait_until(lambda: _is_suspended(world, primary), DEADLINE_S, "the server is suspended")
         clients.wait_commits(primary)
     expect(pid() == server, "the same server continues")
 

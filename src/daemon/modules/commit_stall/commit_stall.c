@@ -133,31 +133,24 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
     hf_isolation_action(&stall->isolation, action);
 }
 
-static void on_terminate(struct hf_host *host)
-{
-    struct stall *stall = HF_STATE(host, commit_stall);
-    hf_isolation_terminate(&stall->isolation);
-}
-
 static int on_open(struct hf_host *host)
 {
     struct stall *stall = HF_STATE(host, commit_stall);
     stall->ping.fd4 = stall->ping.fd6 = -1;
-    stall->isolation.host = host;
-    return 0;
+    return hf_isolation_open(&stall->isolation, host);
 }
 
 static void on_close(struct hf_host *host)
 {
     struct stall *stall = HF_STATE(host, commit_stall);
     hf_ping_close(&stall->ping);
+    hf_sentry_close(stall->isolation.sentry);
 }
 
 const struct hf_module hf_commit_stall_module = {
     .size = sizeof(struct stall),
     .open = on_open,
     .close = on_close,
-    .terminate = on_terminate,
     .action = on_action,
     .observe = on_observe,
     .tag = "HFIS",

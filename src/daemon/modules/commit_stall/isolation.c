@@ -6,18 +6,18 @@
  * suspended with SIGSTOP until its data reaches the replica again, or a message has made a round
  * trip through a ring with quorum. Otherwise the server is killed without running again.
  *
- * Failure mode: holdfastd crashes meanwhile -> the server counts as hung. holdfastd hangs -> the
- * server keeps running.
+ * Failure mode: holdfastd hangs or exits -> sentry.c takes over. This daemon or the next one then
+ * treats the sentry's suspension as its own.
  */
 #include "daemon/modules/commit_stall/isolation.h"
 
-#include <signal.h>
+#include <errno.h>
+#include <string.h>
 
+#include "base/clock.h"
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
 #include "daemon/module/system.h"
-
-#define REVIEW_MS 100U
 
 static bool is_primary_here(const struct hf_host *host, uint16_t i)
 {
@@ -39,35 +39,18 @@ static void ask(struct hf_isolation *isolation)
 
 static void resume(struct hf_isolation *isolation, uint16_t i)
 {
-    if (isolation->of[i].suspended && hf_host_signal_server(isolation->host, i, SIGCONT) == 0)
+    if (hf_sentry_resume(&isolation->sentry->of[i]))
         hf_log("%s: the server is resumed",
                hf_core_state(isolation->host->core)->spec.instances[i].name);
-    isolation->of[i] = (struct hf_isolated){0};
+    isolation->of[i].at_risk = isolation->of[i].undelivered = false;
 }
 
 static void suspend(struct hf_isolation *isolation, uint16_t i)
 {
-    if (isolation->of[i].suspended || hf_host_signal_server(isolation->host, i, SIGSTOP) < 0)
-        return;
-    isolation->of[i].suspended = true;
-    hf_log_warning("%s: neither the replica nor the cluster responds; the server is suspended, so "
-                   "that KILL cannot acknowledge waiting commits",
-                   hf_core_state(isolation->host->core)->spec.instances[i].name);
-}
-
-static void review(void *user)
-{
-    struct hf_isolation *isolation = user;
-    bool any = false;
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (isolation->of[i].undelivered && !is_member(isolation->host))
-            suspend(isolation, i);
-        any |= isolation->of[i].at_risk;
-    }
-    if (!any)
-        return;
-    ask(isolation);
-    hf_host_timer(isolation->host, review, isolation, REVIEW_MS);
+    if (hf_host_server_pid(isolation->host, i) && hf_sentry_suspend(&isolation->sentry->of[i]))
+        hf_log_warning("%s: neither the replica nor the cluster responds; the server is suspended, "
+                       "so that KILL cannot acknowledge waiting commits",
+                       hf_core_state(isolation->host->core)->spec.instances[i].name);
 }
 
 /* The number of the replica that could replace the primary, or 0. */
@@ -77,30 +60,89 @@ static unsigned voter_of(const struct hf_state *state, uint16_t i)
     return voters ? (unsigned)__builtin_ctz(voters) : 0;
 }
 
+static bool is_supervised(const struct hf_host *host, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    return hf_engine(state->spec.instances[i].engine.type)->is & HF_KILL_COMMITS &&
+           hf_copy_is_replicated(state, i) && is_primary_here(host, i) &&
+           !hf_in_maintenance(state, i);
+}
+
+/* Returns whether the sentry watches the server. */
+static bool attend(struct hf_isolation *isolation, uint16_t i)
+{
+    struct hf_sentry_server *server = &isolation->sentry->of[i];
+    const struct hf_host *host = isolation->host;
+    if (server->suspended && !isolation->of[i].at_risk) { /* not suspended by this daemon */
+        isolation->of[i].at_risk = isolation->unanswered = true;
+        isolation->question++;
+    }
+    if (!server->link.family || !is_member(host))
+        return server->link.family != 0;
+    if (!is_supervised(host, i) || !voter_of(hf_core_state(host->core), i))
+        server->link.family = 0;
+    else if (isolation->of[i].observed)
+        server->attended_ms = hf_monotonic_ms();
+    return server->link.family != 0;
+}
+
+static void review(void *user)
+{
+    struct hf_isolation *isolation = user;
+    bool at_risk = false;
+    bool watched = false;
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        watched |= attend(isolation, i);
+        if (isolation->of[i].undelivered && !is_member(isolation->host))
+            suspend(isolation, i);
+        at_risk |= isolation->of[i].at_risk;
+    }
+    if (watched)
+        hf_sentry_keep(isolation->sentry, isolation->host, !isolation->has_sentry);
+    isolation->has_sentry |= watched;
+    if (at_risk)
+        ask(isolation);
+    if (at_risk || watched)
+        hf_host_timer(isolation->host, review, isolation, HF_SENTRY_POLL_MS);
+}
+
+/* A report can be old, for example after this daemon was hung. */
+static bool delivers_now(const struct hf_driver_copies *copies)
+{
+    struct hf_socket link = copies->link;
+    return hf_socket_refresh(&link) && !link.retransmits;
+}
+
 bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
                           const struct hf_driver_copies *copies)
 {
-    const struct hf_state *state = hf_core_state(isolation->host->core);
     struct hf_isolated *one = &isolation->of[i];
-    if (!(hf_engine(state->spec.instances[i].engine.type)->is & HF_KILL_COMMITS) ||
-        !hf_copy_is_replicated(state, i) || !is_primary_here(isolation->host, i) ||
-        hf_in_maintenance(state, i) || isolation->exiting)
+    struct hf_sentry_server *server = &isolation->sentry->of[i];
+    if (!is_supervised(isolation->host, i))
         return false;
-    unsigned k = voter_of(state, i);
-    if (!k || (copies->said & HF_SAID_ATTACHED(k) && !(copies->said & HF_SAID_UNDELIVERED))) {
-        resume(isolation, i);
-    } else if (!one->suspended) {
-        one->undelivered = copies->said & HF_SAID_UNDELIVERED;
-        one->at_risk =
-            one->undelivered || copies->held || copies->said & (HF_SAID_SILENT(k) | HF_SAID_DEFIED);
+    unsigned k = voter_of(hf_core_state(isolation->host->core), i);
+    pid_t pid = hf_host_server_pid(isolation->host, i);
+    if (pid)
+        server->pid = pid;
+    if (k && copies->link.family) {
+        server->link = copies->link;
+        one->observed = true;
     }
-    if (!one->at_risk || one->suspended)
-        return false;
-    isolation->question += !isolation->unanswered;
-    isolation->unanswered = true;
-    ask(isolation);
-    hf_host_timer(isolation->host, review, isolation, REVIEW_MS);
-    return true;
+    bool delivered = copies->said & HF_SAID_ATTACHED(k) && !(copies->said & HF_SAID_UNDELIVERED);
+    if (!k || (delivered && server->suspended && delivers_now(copies))) {
+        resume(isolation, i);
+    } else if (!server->suspended) {
+        one->undelivered = copies->said & HF_SAID_UNDELIVERED;
+        one->at_risk = !delivered && (one->undelivered || copies->held ||
+                                      copies->said & (HF_SAID_SILENT(k) | HF_SAID_DEFIED));
+    }
+    bool asks = one->at_risk && !server->suspended;
+    if (asks) {
+        isolation->question += !isolation->unanswered;
+        isolation->unanswered = true;
+    }
+    review(isolation);
+    return asks;
 }
 
 /* If only the replica's node is silent, it has probably failed, and reads need not pause. */
@@ -141,11 +183,15 @@ void hf_isolation_action(struct hf_isolation *isolation, const struct hf_action 
         is_primary_here(isolation->host, i))
         resume(isolation, i);
     isolation->of[i] = (struct hf_isolated){0};
+    memset(&isolation->sentry->of[i], 0, sizeof(isolation->sentry->of[i]));
 }
 
-void hf_isolation_terminate(struct hf_isolation *isolation)
+int hf_isolation_open(struct hf_isolation *isolation, struct hf_host *host)
 {
-    isolation->exiting = true;
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        resume(isolation, i);
+    isolation->host = host;
+    isolation->sentry = hf_sentry_open(host);
+    if (!isolation->sentry)
+        return -ENOMEM;
+    hf_host_timer(host, review, isolation, 0);
+    return 0;
 }

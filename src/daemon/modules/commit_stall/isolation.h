@@ -2,15 +2,18 @@
 #ifndef HF_DAEMON_COMMIT_STALL_ISOLATION_H
 #define HF_DAEMON_COMMIT_STALL_ISOLATION_H
 
-#include "daemon/module/module.h"
+#include "daemon/modules/commit_stall/sentry.h"
 
-/* Starts zeroed, except for host. */
+/* Starts zeroed. */
 struct hf_isolation {
     struct hf_host *host;
+    struct hf_sentry *sentry;
     uint64_t question; /* number of the latest round of questions */
-    bool unanswered, exiting;
+    bool unanswered;
+    bool has_sentry; /* of its own, and not of an earlier daemon */
     struct hf_isolated {
-        bool at_risk, undelivered, suspended;
+        bool at_risk, undelivered;
+        bool observed; /* this daemon has had a report on the replication connection */
     } of[HF_INSTANCES_MAX];
 };
 
@@ -22,8 +25,8 @@ bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
 void hf_isolation_pinged(struct hf_isolation *isolation, uint64_t answered);
 
 /* The module's hooks. */
+int hf_isolation_open(struct hf_isolation *isolation, struct hf_host *host);
 void hf_isolation_message(struct hf_isolation *isolation, unsigned node, const json_t *json);
 void hf_isolation_action(struct hf_isolation *isolation, const struct hf_action *action);
-void hf_isolation_terminate(struct hf_isolation *isolation);
 
 #endif

@@ -1,4 +1,5 @@
 module_sources += files(
   'commit_stall.c',
   'isolation.c',
+  'sentry.c',
 )

@@ -272,6 +272,9 @@ static void report(struct observer *o)
     else if (o->stall.slowness.slow && !reply.text[0])
         hf_cut(reply.text, sizeof(reply.text), SLOW_TEXT);
     reply.copies.said = o->sent = all_said(o);
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        if (o->replicas[k].link.family)
+            reply.copies.link = o->replicas[k].link;
     if (o->send_error >= 0)
         o->send_error = o->send(o->user, &reply);
     o->reply.copies.held = 0; /* true only at the moment of the watcher's reply */

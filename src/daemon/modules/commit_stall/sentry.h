@@ -1,0 +1,36 @@
+/* sentry.h - suspends isolated primaries while holdfastd cannot. Private to commit_stall. */
+#ifndef HF_DAEMON_COMMIT_STALL_SENTRY_H
+#define HF_DAEMON_COMMIT_STALL_SENTRY_H
+
+#include <stdatomic.h>
+
+#include "daemon/module/module.h"
+
+#define HF_SENTRY_POLL_MS 100U
+
+/* Shared by holdfastd, the sentry and the next holdfastd. Times are monotonic. A different layout
+ * needs a different file name. */
+struct hf_sentry {
+    _Atomic uint64_t generation; /* the sentry of any other generation exits */
+    _Atomic uint64_t sentry_ms;  /* its latest poll */
+    _Atomic bool exited;         /* holdfastd has exited cleanly */
+    struct hf_sentry_server {
+        _Atomic pid_t pid;
+        _Atomic bool suspended;
+        _Atomic uint64_t attended_ms; /* when a member of the cluster last supervised the server */
+        struct hf_socket link;        /* to the synchronized replica; none = not watched */
+    } of[HF_INSTANCES_MAX];
+};
+
+/* Maps the records of the previous holdfastd, or empty ones. NULL if memory ran out. */
+struct hf_sentry *hf_sentry_open(const struct hf_host *host);
+void hf_sentry_close(struct hf_sentry *sentry);
+
+/* Starts the process unless it is running, or in place of the running one. */
+void hf_sentry_keep(struct hf_sentry *sentry, const struct hf_host *host, bool replace);
+
+/* Both return whether they have changed the server's state. */
+bool hf_sentry_suspend(struct hf_sentry_server *server);
+bool hf_sentry_resume(struct hf_sentry_server *server);
+
+#endif
