@@ -1,4 +1,5 @@
 /* check.c - `check`: the file, and whether this computer and the cluster are as it says. */
+#include <netdb.h>
 #include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -153,6 +154,47 @@ static void check_cluster(struct check *c)
     hf_guard_follow_end(f);
 }
 
+/* Returns 0, or the error that HAProxy would get. listen is IP:port or [IP]:port. */
+static int try_bind(const char *listen, const char *port)
+{
+    char host[HF_GUARD_TEXT_MAX];
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *address = NULL;
+    const int on = 1;
+    int brackets = listen[0] == '[';
+    (void)snprintf(host, sizeof(host), "%.*s", (int)(port - listen) - 1 - 2 * brackets,
+                   listen + brackets);
+    if (getaddrinfo(host, port, &hints, &address) != 0)
+        return 0;
+    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+                 bind(fd, address->ai_addr, address->ai_addrlen) == 0;
+    int r = bound ? 0 : -errno;
+    if (fd >= 0)
+        (void)close(fd);
+    freeaddrinfo(address);
+    return r;
+}
+
+static bool check_port(const struct hf_guard *g, const char *listen, struct hf_error *error)
+{
+    const char *colon = strrchr(listen, ':');
+    int r = colon ? try_bind(listen, colon + 1) : 0;
+    if (r == -EADDRINUSE && hf_guard_haproxy_lacks(g->options->state, colon + 1))
+        hf_error_set(error, "another program is using %s; stop it, or choose another port", listen);
+    else if (r == -EADDRNOTAVAIL)
+        hf_error_set(error, "cannot listen on %s, because this host lacks that address", listen);
+    else
+        return true;
+    return false;
+}
+
+bool hf_guard_ports_check(const struct hf_guard *guard, const struct hf_guard_route *route,
+                          struct hf_error *error)
+{
+    return check_port(guard, route->write, error) && check_port(guard, route->read, error);
+}
+
 static void check_world(struct check *c)
 {
     const struct hf_guard_settings *s = &c->guard->settings;
@@ -167,6 +209,9 @@ static void check_world(struct check *c)
         find(c, true, s->token_line, "%s", fault.text);
     if (may_ask && has_token)
         check_cluster(c);
+    for (unsigned r = 0; r < s->route_count; r++)
+        if (!hf_guard_ports_check(c->guard, &s->routes[r], &fault))
+            find(c, true, s->routes[r].line, "%s", fault.text);
     if (s->count)
         check_units(c);
 }

@@ -5,6 +5,7 @@
 #define HF_GUARD_GUARD_H
 
 #include "guard/follow.h"
+#include "guard/haproxy.h"
 #include "guard/systemd.h"
 
 struct hf_guard_options {
@@ -28,6 +29,7 @@ struct hf_guard_routing {
     json_t *proxies;   /* the latest (proxies.h); NULL until the cluster has answered */
     int64_t due_ms;    /* when to compare HAProxy with them again */
     uint64_t reloaded; /* the stamp for which HAProxy was last reloaded */
+    struct hf_guard_probe probes[HF_GUARD_PROBES_MAX];
     struct hf_error problem;
 };
 
@@ -52,6 +54,10 @@ int hf_guard_setup(struct hf_guard *guard);
 
 /* route.c. Steers HAProxy if anything is due, and returns when to call it again. */
 int64_t hf_guard_route(struct hf_guard *guard);
+
+/* check.c. Whether HAProxy could listen on the route's ports. */
+bool hf_guard_ports_check(const struct hf_guard *guard, const struct hf_guard_route *route,
+                          struct hf_error *error);
 
 /* memory.c. Recall: 0; -EBADMSG when it is damaged, -E2BIG when not all that is held has room
  * beside the rules, or why it cannot be read. Remember: writes if anything has changed. */

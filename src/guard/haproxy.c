@@ -23,6 +23,7 @@
 #include "base/json.h"
 
 #define ANSWER_MS 2000U
+#define PROBE_MS 100U
 #define NOBODY 65534U
 #define WORD_MAX 160U
 #define SESSIONS_COLUMN 4U /* of "show stat" */
@@ -38,16 +39,24 @@ struct master {
     struct hf_error *error;
 };
 
-static int exchange(int fd, const char *directory, const char *command, struct hf_strbuf *answer)
+static int send_command(int fd, const char *directory, const char *command)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    uint64_t until_ms = hf_monotonic_ms() + ANSWER_MS;
     if (snprintf(address.sun_path, sizeof(address.sun_path), "%s/" HF_GUARD_HAPROXY_SOCKET,
                  directory) >= (int)sizeof(address.sun_path))
         return -ENAMETOOLONG;
     if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         send(fd, command, strlen(command), MSG_NOSIGNAL) < 0 || shutdown(fd, SHUT_WR) < 0)
         return -errno;
+    return 0;
+}
+
+static int exchange(int fd, const char *directory, const char *command, struct hf_strbuf *answer)
+{
+    uint64_t until_ms = hf_monotonic_ms() + ANSWER_MS;
+    int r = send_command(fd, directory, command);
+    if (r < 0)
+        return r;
     while (hf_file_wait(fd, POLLIN, until_ms) > 0) {
         char bytes[4096];
         ssize_t count = read(fd, bytes, sizeof(bytes));
@@ -161,10 +170,45 @@ static bool steer_current(const struct master *master, long pid, uint64_t *ret_s
 
 /* ---- Old processes ---- */
 
+/* The master keeps a command for a hung process even after its client has left, and accepts only
+ * ten at a time. So each old process gets one probe, and nothing else until it has answered. */
+static bool responds(const struct master *master, struct hf_guard_probe *probes, long pid)
+{
+    struct hf_guard_probe *probe = NULL;
+    char command[WORD_MAX];
+    for (struct hf_guard_probe *one = probes; one < probes + HF_GUARD_PROBES_MAX; one++) {
+        if (one->pid && hf_file_wait(one->fd, POLLIN, 0) > 0) {
+            (void)close(one->fd);
+            one->pid = 0;
+        }
+        if (one->pid == pid)
+            return false;
+        probe = one->pid ? probe : one;
+    }
+    int fd = probe ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) : -1;
+    if (fd < 0)
+        return false;
+    (void)snprintf(command, sizeof(command), "@!%ld show info\n", pid);
+    if (send_command(fd, master->directory, command) == 0 &&
+        hf_file_wait(fd, POLLIN, hf_monotonic_ms() + PROBE_MS) <= 0) {
+        *probe = (struct hf_guard_probe){pid, fd};
+        return false;
+    }
+    (void)close(fd);
+    return true;
+}
+
 /* An old process rejects commands for servers, so its sessions are ended one by one. It cannot open
  * a server either: a connection that waits there is ended, so that its client tries again. */
-static bool steer_old(const struct master *master, long pid)
+static bool steer_old(const struct master *master, struct hf_guard_probe *probes, long pid)
 {
+    if (!responds(master, probes, pid)) {
+        hf_error_set(master->error,
+                     "the old HAProxy process %ld is not responding, so its sessions cannot be "
+                     "ended; if it hangs, kill it",
+                     pid);
+        return false;
+    }
     struct hf_strbuf HF_STRBUF_CLEANUP sessions;
     if (!ask(master, &sessions, "@!%ld show sess\n", pid))
         return false;
@@ -182,8 +226,9 @@ static bool steer_old(const struct master *master, long pid)
     return true;
 }
 
-bool hf_guard_haproxy_steer(const char *directory, const json_t *proxies, uint64_t *ret_stamp,
-                            struct hf_error *error)
+bool hf_guard_haproxy_steer(const char *directory, const json_t *proxies,
+                            struct hf_guard_probe probes[static HF_GUARD_PROBES_MAX],
+                            uint64_t *ret_stamp, struct hf_error *error)
 {
     const struct master master = {directory, proxies, error};
     struct hf_strbuf HF_STRBUF_CLEANUP processes;
@@ -197,9 +242,23 @@ bool hf_guard_haproxy_steer(const char *directory, const json_t *proxies, uint64
         long pid = strtol(line, &rest, 10);
         old |= strncmp(line, old_heading, strlen(old_heading)) == 0;
         if (pid > 0 && strncmp(rest + strspn(rest, " "), "worker", strlen("worker")) == 0)
-            done &= old ? steer_old(&master, pid) : steer_current(&master, pid, ret_stamp);
+            done &= old ? steer_old(&master, probes, pid) : steer_current(&master, pid, ret_stamp);
     }
     return done;
+}
+
+bool hf_guard_haproxy_lacks(const char *directory, const char *port)
+{
+    char column_end[WORD_MAX];
+    struct hf_strbuf HF_STRBUF_CLEANUP rows;
+    hf_strbuf_init(&rows);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return false;
+    int r = exchange(fd, directory, "@1 show stat -1 8 -1\n", &rows);
+    (void)close(fd);
+    (void)snprintf(column_end, sizeof(column_end), ":%.8s,", port);
+    return r == -ENOENT || r == -ECONNREFUSED || (r == 0 && !strstr(rows.data, column_end));
 }
 
 void hf_guard_haproxy_reload(const char *directory)

@@ -50,7 +50,8 @@ int64_t hf_guard_route(struct hf_guard *g)
     /* Clients wait for the commands, so those come before the disk. */
     uint64_t running = 0;
     uint64_t stamp = hf_guard_proxies_stamp(proxies);
-    (void)hf_guard_haproxy_steer(g->options->state, proxies, &running, &routing->problem);
+    (void)hf_guard_haproxy_steer(g->options->state, proxies, routing->probes, &running,
+                                 &routing->problem);
     int saved = hf_guard_haproxy_save(g->options->state, proxies);
     if (saved < 0)
         hf_error_set(&routing->problem, "cannot write %s/" HF_GUARD_HAPROXY_FILE ": %s",

@@ -194,6 +194,15 @@ static int try_routes(struct setup *s, const json_t *routes)
     return load(s);
 }
 
+static int try_ports(const struct hf_guard *guard)
+{
+    struct hf_error error;
+    for (unsigned r = 0; r < guard->settings.route_count; r++)
+        if (!hf_guard_ports_check(guard, &guard->settings.routes[r], &error))
+            return fail(HF_EXIT_CHECK_FAILED, "%s", error.text);
+    return HF_EXIT_OK;
+}
+
 static int systemctl(const char *verb, const char *unit)
 {
     struct hf_error error;
@@ -279,6 +288,7 @@ int hf_guard_setup(struct hf_guard *guard)
     code = code ? code : try_certificates(&s);
     code = code ? code : try_nodes(&s, &routes);
     code = code ? code : try_routes(&s, routes);
+    code = code ? code : try_ports(guard);
     code = code ? code : install(&s, routes);
     (void)unlink(s.token);
     (void)unlink(s.certificates);

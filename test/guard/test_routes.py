@@ -2,8 +2,10 @@
 """test_routes.py HOLDFAST-GUARD: routes through a real HAProxy under a real systemd, with mock nodes."""
 
 import json
+import socket
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -112,6 +114,37 @@ class Routes(unittest.TestCase):
         self.assertIn("HAProxy is not responding", host.guard("status").stdout)
         host.systemctl("start", HAPROXY)
         self.assertEqual(reached(WRITE), "db1")
+
+    def test_a_hung_old_process(self):
+        writer, host = self.begin(), self.host
+        (old,) = self.workers()
+        host.systemctl("reload", HAPROXY)
+        soon(lambda: self.workers() > {old}, "an old and a new process run")
+        host.run("kill", "-STOP", old)
+        self.addCleanup(host.run, "kill", "-CONT", old)
+        began = time.monotonic()
+        for primary in ("db2", "db3") * 6:      # more switches than the master has connections
+            self.node.set(primary=primary)
+            soon(lambda node=primary: reached(WRITE) == node, "the new process follows")
+        self.assertLess(time.monotonic() - began, 12, "no switch waits for the 2 s timeout")
+        host.said(f"the old HAProxy process {old} is not responding")
+        host.run("kill", "-CONT", old)
+        soon(lambda: not writer.node(), "the session ends once the old process answers")
+        soon(lambda: host.guard("status").returncode == 0, "the problem is resolved")
+
+    def test_ports_in_use(self):
+        host = self.host
+        with socket.create_server(("127.0.0.1", READ)):
+            done = self.setup("orders", "--nodes", self.node.name, "--trust-nodes")
+        self.assertEqual(done.returncode, 9)
+        self.assertIn(f"another program is using 127.0.0.1:{READ}", done.stderr)
+        self.begin()
+        host.put("guard.yaml", host.read("guard.yaml").replace(f":{READ}", ":6000"))
+        self.assertEqual(host.guard("check").returncode, 0)
+        with socket.create_server(("127.0.0.1", 6000)):
+            done = host.guard("check")
+        self.assertEqual(done.returncode, 9)
+        self.assertIn("guard.yaml:6: another program is using 127.0.0.1:6000", done.stdout)
 
     def test_changed_nodes_and_ports(self):
         self.node.set(hosts={"db1": HOSTS["db1"], "db2\n    bind :1": HOSTS["db2"], "db3": "127.0.0.13 backup"})
