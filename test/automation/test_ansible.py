@@ -44,7 +44,8 @@ class Variables(unittest.TestCase):
 
     def test_only_the_wrong_variable_is_named(self):
         mistakes = {"holdfast_hosts": "db1.case0,db2", "holdfast_node_name": "pg1", "holdfast_timeout": "5min",
-                    "holdfast_package_file": "holdfast.tar.gz", "holdfast_apply_options": "--yes"}
+                    "holdfast_package_file": "holdfast.tar.gz", "holdfast_apply_options": "--yes",
+                    "holdfast_module_packages": "holdfast-postgresql-17"}
         errors = check([{"holdfast_config": CONFIG, name: value} for name, value in mistakes.items()])
         self.assertEqual([[name] for name in mistakes], [re.findall(r"holdfast_\w+", error) for error in errors])
 

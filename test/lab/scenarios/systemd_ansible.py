@@ -23,6 +23,7 @@ def _write_project(directory):
     for name, block in zip(("inventory", "site.yml"), re.findall(r"```\S+\n(.*?) *```", page, re.DOTALL), strict=True):
         (directory / name).write_text(textwrap.dedent(block))
     shutil.copy(package(), directory / "holdfast.deb")
+    shutil.copy(next(package().parent.glob("holdfast-postgresql-17_*.deb")), directory / "holdfast-postgresql-17.deb")
     subprocess.run(["dpkg-deb", "--extract", package(), directory / "package"], check=True)
     (directory / "roles").symlink_to("package/usr/share/holdfast/ansible/roles")
 
@@ -65,6 +66,7 @@ def test_systemd_ansible(world):
         _write_project(directory)
         (directory / "cluster.yaml").write_text(config)
         expect(_play(world, directory) == ["db1", "db2", "db3"], "the first run changes every node")
+        world.on_all("test -f /usr/lib/postgresql/17/lib/holdfast_commit.so")
         world.wait_home()
         before = _state(world)
         expect(_play(world, directory) == [], "the second run changes nothing")

@@ -10,6 +10,9 @@ holdfast_node_name: "{{ inventory_hostname_short }}"
 # A .deb or .rpm file on the control node. If empty, the package comes from the host's repositories.
 holdfast_package_file: ""
 
+# The packages of the PostgreSQL module: .deb or .rpm files on the control node, or names in the host's repositories.
+holdfast_module_packages: []
+
 # Options for `holdfast apply`, for example ["--yes"].
 holdfast_apply_options: []
 

@@ -26,7 +26,15 @@
 # An existing installation is never upgraded here, because nodes must be upgraded one at a time.
 - name: Install Holdfast
   ansible.builtin.include_tasks: install.yml
+  vars:
+    _holdfast_source: "{{ holdfast_package_file or 'holdfast' }}"
   when: _holdfast_version.rc != 0
+
+- name: Install the PostgreSQL module
+  ansible.builtin.include_tasks: install.yml
+  loop: "{{ holdfast_module_packages }}"
+  loop_control:
+    loop_var: _holdfast_source
 
 - name: Create the cluster, or check an existing member
   ansible.builtin.command:

@@ -23,6 +23,8 @@
         error: The configuration has no nodes.{{ holdfast_node_name }}.public. Add it, or set holdfast_node_name for this host.
       - valid: "{{ holdfast_package_file is string and holdfast_package_file is search('^$|[.](deb|rpm)$') }}"
         error: holdfast_package_file must be a .deb or .rpm file, or an empty string.
+      - valid: "{{ holdfast_module_packages is sequence and holdfast_module_packages is not string }}"
+        error: holdfast_module_packages must be a list, for example ['holdfast-postgresql-17'].
       - valid: "{{ holdfast_apply_options is sequence and holdfast_apply_options is not string }}"
         error: holdfast_apply_options must be a list, for example ['--yes'].
       - valid: "{{ holdfast_timeout | string is match('[1-9][0-9]*$') }}"

@@ -8,4 +8,4 @@ _holdfast_identity: >-
 _holdfast_members: "{{ _holdfast_node_files.results | selectattr('stat.exists') | map(attribute='item') | list }}"
 # The host that issues join tokens and applies the configuration.
 _holdfast_seed: "{{ (_holdfast_members + holdfast_hosts) | first }}"
-_holdfast_package: "/var/cache/{{ holdfast_package_file | basename }}"
+_holdfast_package: "/var/cache/{{ _holdfast_source | basename }}"
