@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/strbuf.h"
 #include "web/ask.h"
 #include "web/reply.h"
 
@@ -15,6 +16,8 @@
 #define ALIVE_MS 2000u
 #define CHECK_EVERY 5u /* of those: a session is looked at again */
 #define CHECK_MS 10000u
+#define GUARDS_MS 1000u
+#define GUARD_AGENT "holdfast-guard/"
 
 static struct {
     struct hf_ask *ask;
@@ -23,6 +26,47 @@ static struct {
     unsigned ticks;
     json_t *failure; /* while those who waited are told */
 } source;
+
+static struct {
+    struct hf_web *web;
+    struct hf_ask *ask;
+    bool changed;
+} guards;
+
+static void report_guards(void);
+
+static void on_guards_reported(void *user, struct hf_line line)
+{
+    (void)user, (void)line;
+    guards.ask = NULL;
+    if (guards.changed)
+        report_guards();
+}
+
+/* holdfastd forgets the list when the connection closes, so it is repeated unless it is empty. */
+static void report_guards(void)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP hosts;
+    hf_strbuf_init(&hosts);
+    for (const struct hf_visit *one = hf_visits_first(); one; one = one->next)
+        if (one->streams && one->leaves)
+            hf_strbuf_addf(&hosts, "%s%s", hosts.length ? "," : "", one->address);
+    if (guards.ask || (!hosts.length && !guards.changed))
+        return;
+    json_t *request = json_pack("{s:s, s:s}", "verb", "guards", "hosts", hosts.data);
+    guards.changed = false;
+    guards.ask = hf_ask(guards.web, &(struct hf_question){.lane = HF_LANE_KEPT,
+                                                          .request = request,
+                                                          .within_ms = GUARDS_MS,
+                                                          .answer = on_guards_reported});
+    json_decref(request);
+}
+
+static void on_guards_changed(void)
+{
+    guards.changed = true;
+    hf_web_after(source.timer, 0);
+}
 
 static void send_text(struct hf_visit *visit, const char *field, struct hf_line line)
 {
@@ -65,6 +109,12 @@ static void begin_stream(struct hf_visit *visit)
     hf_reply_header(visit, "X-Accel-Buffering", "no"); /* for nginx in front */
     evhttp_send_reply_start(visit->request, 200, NULL);
     visit->streams = true;
+    const char *agent = hf_visit_header(visit, "User-Agent");
+    if (agent && strncmp(agent, GUARD_AGENT, strlen(GUARD_AGENT)) == 0) {
+        guards.web = visit->web;
+        visit->leaves = on_guards_changed;
+        on_guards_changed();
+    }
     int length = snprintf(text, sizeof(text), "{\"event\":\"subscribed\",\"time_ms\":%llu}",
                           (unsigned long long)hf_wall_ms());
     send_text(visit, "data", (struct hf_line){text, (size_t)length});
@@ -120,6 +170,7 @@ static void on_timer(evutil_socket_t fd, short what, void *user)
 {
     unsigned turn = ++source.ticks;
     (void)fd, (void)what, (void)user;
+    report_guards();
     if (listeners() == 0) {
         hf_ask_cancel(source.ask);
         source.ask = NULL;

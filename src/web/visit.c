@@ -151,6 +151,9 @@ static void forget_request(struct hf_visit *visit)
     visit->ask = NULL;
     visit->waits_for = NULL;
     visit->streams = false;
+    if (visit->leaves)
+        visit->leaves();
+    visit->leaves = NULL;
 }
 
 static void release(struct hf_visit *visit)

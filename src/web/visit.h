@@ -48,6 +48,7 @@ struct hf_visit {
     struct hf_web_route route;
     struct hf_ask *ask;
     bool streams;
+    void (*leaves)(void); /* set while a guard streams; called when that ends */
     const void *waits_for;
     void (*go_on)(struct hf_visit *visit);
 };

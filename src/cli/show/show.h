@@ -41,4 +41,8 @@ void hf_show_lifecycle_mermaid(struct hf_strbuf *out);
 void hf_show_poolers(const json_t *told, const char *lead, const struct hf_terminal *terminal,
                      struct hf_strbuf *out);
 
+/* One paragraph for each `text` and `hint`, behind lead. */
+void hf_show_notes(const json_t *findings, const char *lead, const struct hf_terminal *terminal,
+                   struct hf_strbuf *out);
+
 #endif

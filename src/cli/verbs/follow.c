@@ -96,6 +96,7 @@ static int finish(json_t *reply, bool waited, bool json)
         for (size_t p = 0; p < json_array_size(poolers); p++)
             hf_show_poolers(json_array_get(poolers, p),
                             hf_json_text(json_array_get(poolers, p), "instance"), &terminal, &out);
+        hf_show_notes(json_object_get(data, "notes"), "note: ", &terminal, &out);
         code = hf_answer_print(&out);
     }
     json_decref(reply);

@@ -198,6 +198,8 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_name(value, word, ret->mark, error);
     case HF_GIVEN_ONLY:
         return take_words(value, word, &ret->only, error);
+    case HF_GIVEN_HOSTS:
+        return take_words(value, word, &ret->hosts, error);
     case HF_GIVEN_LASTS_S:
         return take_number(value, word, max, &ret->lasts_s, error);
     case HF_GIVEN_ROLE:

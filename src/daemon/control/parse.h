@@ -60,6 +60,7 @@ struct hf_control_request {
     struct hf_control_patch patch;
     char mark[HF_NAME_MAX]; /* "" = not given */
     const char *only;       /* borrowed; NULL = not given */
+    const char *hosts;      /* likewise */
 };
 
 /* The word of the verb in requests, for logs. */

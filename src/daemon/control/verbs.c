@@ -39,6 +39,7 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
     [HF_GIVEN_USER] = {"user", HF_VALUE_TEXT, 0, "end all sessions of this user"},
     [HF_GIVEN_ALL] = {"all", HF_VALUE_FLAG, 0, "end the sessions of all users"},
     [HF_GIVEN_MARK] = {"mark", HF_VALUE_TEXT, 0, "the name of a restore point"},
+    [HF_GIVEN_HOSTS] = {"hosts", HF_VALUE_TEXT, 0, "comma-separated list of IP addresses"},
     [HF_GIVEN_ONLY] = {"only", HF_VALUE_TEXT, 0, "comma-separated list of instances"},
     [HF_GIVEN_STORAGE_ONLY] =
         {"storage_only", HF_VALUE_FLAG, 0,

@@ -53,6 +53,7 @@ enum hf_control_field {
     HF_GIVEN_LOSE,
     HF_GIVEN_REFUSE_OLDER,
     HF_GIVEN_FAILOVER,
+    HF_GIVEN_HOSTS,
     HF_CONTROL_FIELDS
 };
 

@@ -78,9 +78,11 @@ def test_replicated_stranded_slot_is_named(world):
     old = orders.wait_healthy()
     orders.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')")
     wait_warning(world, "db3", "copy-unprotected", "slot feed")
-    orders.run("move", "orders")
+    moved = " ".join(orders.run("move", "orders").split())
+    expect(f"note: these logical slots stay on orders@{old}" in moved and ": feed." in moved,
+           f"the move names the slot: {moved}")
     wait_warning(world, "db3", "copy-amiss", "logical slot feed")
     orders.wait_healthy()
-    orders.run("move", "orders", old)
+    expect("note:" not in orders.run("move", "orders", old), "the move back leaves no slot behind")
     wait_until(lambda: all(one["code"] != "copy-amiss" for one in world.cluster.status("db3")["warnings"]), DEADLINE_S,
                "the warning ends when the slot is on the primary again")

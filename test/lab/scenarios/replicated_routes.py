@@ -5,6 +5,7 @@ OPERATIONS=100 sets the number of planned operations.
 
 import itertools
 import os
+import subprocess
 
 from support import database, faults, web
 from support.client import RowClient, wall_ms
@@ -15,6 +16,7 @@ from support.world import expect, wait_until
 
 CLUSTER = "replicated"
 OPERATIONS = int(os.environ.get("OPERATIONS", 4))
+CATCH_UP_S = 10
 
 
 def _server(world, port):
@@ -47,6 +49,52 @@ def _hung_replica(world, orders):
                    "the read port omits the hung replica before its health check restarts it")
 
 
+def _notes_of_move(world):
+    return [(note["code"], "10.77.0.1 " in note["text"])
+            for note in world.cluster.ask("db3", "move", "orders").get("notes", [])]
+
+
+def _wait_route(world, orders, what):
+    primary = web.address(orders.wait_healthy())
+    wait_until(lambda: _server(world, 5432) == primary, CATCH_UP_S, what)
+
+
+def _stopped_followers(world, orders, host):
+    expect(_notes_of_move(world) == [], "a move with a running guard has no note")
+    orders.wait_healthy()
+    web.stop_web(world.lab)
+    expect(_notes_of_move(world) == [("guard-absent", True)], "without holdfast-web, the move names the guard")
+    web.start_web(world.lab)
+    _wait_route(world, orders, "the route catches up when holdfast-web is back")
+
+    host.systemctl("stop", "holdfast-guard")
+    moved = world.cluster.run("db3", "move", "orders")
+    expect("note: holdfast-guard on 10.77.0.1 " in moved, f"the move names the stopped guard: {moved}")
+    host.systemctl("start", "holdfast-guard")
+    _wait_route(world, orders, "the route catches up when the guard is back")
+    host.systemctl("stop", "holdfast-guard")
+    _reboot(world, orders)
+    host.systemctl("start", "holdfast-guard")
+    _wait_route(world, orders, "the route catches up after the reboot")
+
+
+def _reboot(world, orders):
+    """With the guard stopped, only HAProxy's keepalives can end a session that waits for a rebooted node."""
+    primary, query = orders.wait_healthy(), "SELECT pg_sleep(600)"
+    with world.lab.client_popen([f"{database.BIN}/psql", "-X", "-h", LOCAL, "-U", "postgres", "-c", query],
+                                stderr=subprocess.DEVNULL) as client:
+        try:
+            wait_until(lambda: orders.sql(f"SELECT pid FROM pg_stat_activity WHERE query = '{query}'", primary).strip(),
+                       DEADLINE_S, "the query runs")
+            world.lab.power_off(primary)
+            expect(client.poll() is None, "the session does not notice the power cut")
+            world.lab.power_on(primary)
+            wait_until(lambda: client.poll() is not None, CATCH_UP_S, "the session ends after the reboot")
+        finally:
+            client.kill()
+    world.cluster.wait_members(3)
+
+
 def _power_cut(world, orders, pooler):
     primary = orders.wait_healthy()
     clients = {"direct": RowClient(world.lab, LOCAL, world.folder, 20),
@@ -76,6 +124,7 @@ def test_replicated_behind_the_guard(world):
                    "the read port leads to a replica")
         wait_until(lambda: not world.cluster.status("db3")["warnings"], DEADLINE_S, "status has no warning")
         _planned(world, orders, pooler)
+        _stopped_followers(world, orders, host)
         _hung_replica(world, orders)
         _power_cut(world, orders, pooler)
 

@@ -4,8 +4,11 @@
 #include "daemon/control/copy_verbs.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/commands/internal.h"
+#include "daemon/modules/guards/guards.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/poolers/poolers.h"
+#include "daemon/status/copies.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
@@ -36,6 +39,49 @@ static bool refused(struct hf_host *host, uint64_t connection,
     return refusal != NULL;
 }
 
+/* Whether the command takes the clients of server i to another node. */
+static bool redirects(const struct hf_state *state, const struct hf_control_follow *follow,
+                      uint16_t i)
+{
+    enum hf_copy_role role = hf_copy_acts_as(state, i);
+    uint8_t owner = state->instances[i].owner;
+    if (!state->spec.instances[i].name[0] || owner >= HF_NODES_MAX ||
+        (role != HF_COPY_NONE && role != HF_COPY_PRIMARY))
+        return false;
+    if (follow->verb == HF_CONTROL_MOVE)
+        return i == hf_group_server(state, follow->instance) && owner != follow->node;
+    if (follow->verb == HF_CONTROL_PROMOTE)
+        return i == follow->leader && i != follow->instance;
+    return follow->verb == HF_CONTROL_DRAIN && owner == follow->node;
+}
+
+/* Names the clients that will not follow. Only the current primary can list its slots. */
+static void add_notes(struct hf_host *host, struct hf_command *command)
+{
+    struct hf_status_input input;
+    json_auto_t *notes = json_array();
+    bool any = false;
+    hf_modules_describe(host, &input);
+    for (uint16_t i = 0; i < input.state->instance_end; i++) {
+        if (!redirects(input.state, &command->follow, i))
+            continue;
+        any = true;
+        const char *slots = hf_json_text(hf_copies_now(&input, i), "local_slots");
+        if (slots[0] &&
+            (hf_copy_is_replicated(input.state, i) || command->follow.verb == HF_CONTROL_PROMOTE))
+            hf_warning_hint(hf_warning_named(notes, "slot-stranded",
+                                             "these logical slots stay on %s, so their consumers "
+                                             "get no changes from the new primary: %s",
+                                             input.state->spec.instances[i].name, slots),
+                            "Switch back to resume them, or drop them there and create them on the "
+                            "new primary.");
+    }
+    if (any)
+        hf_guards_note_absent(host, notes);
+    if (json_array_size(notes))
+        command->result = json_pack("{s:O}", "notes", notes);
+}
+
 static void command_on_instance(struct hf_host *host, uint64_t connection,
                                 const struct hf_control_request *request, enum hf_verb verb)
 {
@@ -57,6 +103,7 @@ static void command_on_instance(struct hf_host *host, uint64_t connection,
         .verb = (uint8_t)verb, .force = request->force, .instance = i, .node = node};
     if (request->refuse_older)
         memcpy(out.text, HF_STAMP_REFUSE_OLDER, sizeof(HF_STAMP_REFUSE_OLDER));
+    add_notes(host, command);
     hf_poolers_submit(host, command, request, &out);
 }
 
@@ -75,6 +122,7 @@ static void command_on_node(struct hf_host *host, uint64_t connection,
     bool redrain =
         verb == HF_VERB_DRAIN && !(host->members >> node & 1) && hf_audit_stopped(host, node);
     command->redrain = redrain ? HF_REDRAIN_RESUMES : HF_REDRAIN_NO;
+    add_notes(host, command);
     hf_poolers_submit(host, command, request,
                       &(struct hf_event_request){.verb = (uint8_t)(redrain ? HF_VERB_RESUME : verb),
                                                  .force = request->force,
@@ -111,6 +159,7 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     hf_control_follow_begin(&command->follow, request->verb, out.instance, HF_NODE_NONE,
                             input.state);
     command->follow.failover = out.verb == HF_VERB_FAILOVER;
+    add_notes(host, command);
     if (command->follow.failover) /* a pooler would wait for transactions that cannot finish */
         hf_command_submit(host, command, &out);
     else

@@ -226,6 +226,7 @@ void hf_requests_poll(struct hf_host *host)
         }
         uint64_t connection = command->connection;
         json_t *error = json_object_get(end, "error");
+        (void)json_object_update_missing(json_object_get(end, "data"), command->result);
         if (error && command->follow.instance < HF_INSTANCES_MAX)
             hf_status_add_newest(&input, command->follow.instance, command->begun_ms, error);
         end_command(command);

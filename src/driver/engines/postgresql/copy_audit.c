@@ -66,9 +66,9 @@ static const char stale_slots[] =
     "SELECT FROM pg_replication_slots s WHERE slot_type = 'logical' AND " HF_SLOT_CARRIES_SQL ")";
 
 /* Only a failover slot follows the primary to another node. */
-static const char stranded_slots[] =
-    "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "
-    "slot_type = 'logical' AND NOT temporary AND NOT active AND NOT " HF_SLOT_CARRIES_SQL;
+#define LOCAL_SLOTS                                                                                \
+    "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "     \
+    "slot_type = 'logical' AND NOT temporary AND NOT " HF_SLOT_CARRIES_SQL
 
 static const char prepared[] =
     "SELECT coalesce(max(greatest(1, extract(epoch FROM now() - prepared) * 1000))::bigint, 0) "
@@ -209,7 +209,9 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
         if (primary && ask(own, stale_slots))
             hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s",
                    own->value);
-        if (!primary && ask(own, stranded_slots))
+        if (primary && ask(own, LOCAL_SLOTS))
+            join(copies->local_slots, own->value, "");
+        if (!primary && ask(own, LOCAL_SLOTS " AND NOT active"))
             hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STRANDED_TEXT : "%s",
                    own->value);
     }
