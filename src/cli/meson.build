@@ -24,6 +24,7 @@ subdir('diagnose')
 subdir('drill')
 subdir('api')
 subdir('patch')
+subdir('operation')
 subdir('backup')
 subdir('verbs')
 

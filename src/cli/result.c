@@ -44,6 +44,11 @@ void hf_result_error(const json_t *error, int code)
     result.error_exit = code;
 }
 
+json_t *hf_result_recorded_error(int code)
+{
+    return result.error_exit == code ? result.error : NULL;
+}
+
 static ssize_t copy_message(void *cookie, const char *bytes, size_t count)
 {
     for (size_t i = 0; i < count; i++) {

@@ -29,5 +29,6 @@ void hf_result_would_change(bool would_change);
 
 /* Records a structured error. It is reported if the command exits with code. */
 void hf_result_error(const json_t *error, int code);
+json_t *hf_result_recorded_error(int code); /* borrowed; NULL if there is none for that code */
 
 #endif

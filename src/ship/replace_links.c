@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "ship/replace.h"
@@ -25,10 +26,12 @@ static struct hf_ship_path old_root(const struct hf_replacement *job, const stru
     if (!json_object_get(at->about, "converted"))
         return at->path;
     json_auto_t *names = hf_replace_entries(job, at, hf_json_text(at->about, "files"));
-    return hf_ship_path("%s/%s", at->path.text, json_array_size(names) ? json_string_value(json_array_get(names, 0)) : "");
+    return hf_ship_path("%s/%s", at->path.text,
+                        json_array_size(names) ? json_string_value(json_array_get(names, 0)) : "");
 }
 
-static struct hf_ship_path old_path(const struct hf_location *at, const char *root, const char *name)
+static struct hf_ship_path old_path(const struct hf_location *at, const char *root,
+                                    const char *name)
 {
     size_t skipped = json_object_get(at->about, "converted") ? strcspn(name, "/") : 0;
     return hf_ship_path("%s/%s", root, name + skipped);
@@ -38,7 +41,9 @@ static struct hf_ship_path old_path(const struct hf_location *at, const char *ro
 static int unshare_file(const char *path)
 {
     int from = open(path, O_RDONLY | O_CLOEXEC);
-    int to = from < 0 || unlink(path) < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int to = from < 0 || unlink(path) < 0
+                 ? -1
+                 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     ssize_t copied = to < 0 ? -1 : ioctl(to, FICLONE, from) != 0;
     while (copied > 0)
         copied = sendfile(to, from, NULL, CHUNK_BYTES);
@@ -63,12 +68,14 @@ bool hf_links_can_clone(const struct hf_replacement *job)
     return clones;
 }
 
-static FILE *open_list(const char *directory, const struct hf_location *at, const char *kind, const char *mode)
+static FILE *open_list(const char *directory, const struct hf_location *at, const char *kind,
+                       const char *mode)
 {
     return fopen(hf_ship_path("%s/%s.%s", directory, at->role, kind).text, mode);
 }
 
-static int list_tree(struct hf_replacement *job, const struct hf_location *at, bool shared, FILE *links, FILE *files)
+static int list_tree(struct hf_replacement *job, const struct hf_location *at, bool shared,
+                     FILE *links, FILE *files)
 {
     struct hf_ship_path top = hf_location_files(at, HF_REPLACE_NEW);
     struct hf_ship_path root = old_root(job, at);
@@ -88,7 +95,8 @@ static int list_tree(struct hf_replacement *job, const struct hf_location *at, b
             r = -1;
     }
     if (r < 0)
-        r = hf_ship_fail(job->ship, "cannot copy or list the files in %s: %s", top.text, strerror(errno));
+        r = hf_ship_fail(job->ship, "cannot copy or list the files in %s: %s", top.text,
+                         strerror(errno));
     if (tree)
         (void)fts_close(tree);
     return r;

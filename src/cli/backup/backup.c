@@ -3,15 +3,27 @@
 
 #include <unistd.h>
 
+#include "cli/operation/operation.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
 
-int hf_backup_take(struct hf_backup_cluster *cluster, const char *name, bool forced)
+/* While a node runs an older version, this command drives the two jobs itself. */
+static int take(struct hf_backup_cluster *cluster, const char *name)
 {
-    json_auto_t *request = json_pack("{s:b}", "now", forced);
+    struct hf_following following = {.verb = cluster->verb, .quiet = cluster->options->json};
+    int code = hf_operation_repeats(&following, "backup", name, false)
+                   ? HF_EXIT_OK
+                   : hf_operation_start(
+                         &following, json_pack("{s:s, s:s}", "kind", "backup", "instance", name));
+    if (code == HF_EXIT_OK)
+        code = hf_operation_follow(&following);
+    json_decref(following.operation);
+    if (code != HF_OPERATIONS_UNSUPPORTED)
+        return code;
+    json_auto_t *request = json_pack("{s:b}", "now", true);
     struct hf_backup_step step = {.word = "tidy", .instance = name, .request = request};
     hf_backup_say(cluster, name, "taking a base backup");
-    int code = hf_backup_on_primary(cluster, step, NULL);
+    code = hf_backup_on_primary(cluster, step, NULL);
     step.word = "flush";
     return code == HF_EXIT_OK ? hf_backup_on_primary(cluster, step, NULL) : code;
 }
@@ -36,7 +48,7 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
     bool dry_run = cluster->options->dry_run;
     hf_strbuf_addf(out, "%s %s backed up to %s/%s\n", name, dry_run ? "would be" : "was",
                    hf_json_text(order, "home"), name);
-    return dry_run ? HF_EXIT_OK : hf_backup_take(cluster, name, true);
+    return dry_run ? HF_EXIT_OK : take(cluster, name);
 }
 
 static void show(const json_t *instance, struct hf_strbuf *out)

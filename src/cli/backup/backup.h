@@ -37,11 +37,8 @@ int hf_backup_open(struct hf_backup_cluster *cluster); /* may be repeated */
 void hf_backup_close(struct hf_backup_cluster *cluster);
 void hf_backup_say(const struct hf_backup_cluster *cluster, const char *name, const char *step);
 
-/* Sleeps briefly, renews the running job's lease and reads the status again. */
-int hf_backup_refresh(struct hf_backup_cluster *cluster);
-
 /* The status of an instance or member, and of its current primary; NULL if there is none. Both are
- * valid until the next refresh. */
+ * valid until the next hf_backup_open. */
 json_t *hf_backup_status(const struct hf_backup_cluster *cluster, const char *name);
 json_t *hf_backup_primary(const struct hf_backup_cluster *cluster, const char *name);
 
@@ -52,26 +49,26 @@ struct hf_backup_step {
     bool quiet; /* a failure is not reported */
 };
 
-/* Starts a job and waits until the output of all nodes has the field `until`. ret may be NULL. */
-int hf_backup_start(struct hf_backup_cluster *cluster, const struct hf_backup_step *step,
-                    const char *until, json_t *ret);
-/* Returns each node's latest output, or NULL. */
-json_t *hf_backup_poll(const struct hf_backup_cluster *cluster);
-void hf_backup_cancel(struct hf_backup_cluster *cluster);
+/* Runs a job to its end on those nodes, and merges their output into ret, which may be NULL. */
+int hf_backup_run(struct hf_backup_cluster *cluster, const struct hf_backup_step *step,
+                  json_t *ret);
 
 /* Runs a job to its end on the instance's primary, which must be online. */
 int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_step step,
                          json_t *ret);
 
-/* ---- backup.c ---- */
-
-/* Takes a base backup and archives the current log. Unless forced, a recent backup is enough. */
-int hf_backup_take(struct hf_backup_cluster *cluster, const char *name, bool forced);
-
 /* ---- replace.c ---- */
 
 /* Replaces the data of instances and prints the report. Each element of report.instances has a
- * "name", a "request" for ship/replace.c and a "summary" for the user. */
+ * "name", a "request" for ship/replace_job.c and a "summary" for the user. */
 int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report);
+
+/* ---- replace_check.c ---- */
+
+/* Adds "primary", "replicas", "checked" and the results of the checks to such an element. Sets
+ * "current" if there is nothing to do, and "source" if a member other than the primary has the data
+ * for a rollback. Changes nothing. */
+int hf_backup_check(struct hf_backup_cluster *cluster, json_t *plan);
+int hf_backup_find_members(struct hf_backup_cluster *cluster, json_t *plan);
 
 #endif

@@ -1,4 +1,4 @@
-/* cluster.c - follows the cluster's status, and runs holdfast-ship on other nodes. */
+/* cluster.c - reads the cluster's status, and runs holdfast-ship on other nodes. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -8,9 +8,9 @@
 #include "cli/spec_text.h"
 #include "driver/process/process.h"
 
-#define POLL_MS 250U
+#define POLL_MS 50U
 #define SILENT_MS 15000U
-#define BUSY_MS 5000U /* an interrupted command's job counts as running for 3 s */
+#define BUSY_MS 5000U /* for the cleanup after an operation */
 
 static int read_status(struct hf_backup_cluster *cluster)
 {
@@ -44,7 +44,6 @@ int hf_backup_open(struct hf_backup_cluster *cluster)
 
 void hf_backup_close(struct hf_backup_cluster *cluster)
 {
-    hf_backup_cancel(cluster);
     json_decref(cluster->status);
     free(cluster->spec);
 }
@@ -53,14 +52,6 @@ void hf_backup_say(const struct hf_backup_cluster *cluster, const char *name, co
 {
     if (!cluster->options->json)
         (void)fprintf(stderr, "%s: %s\n", name, step);
-}
-
-int hf_backup_refresh(struct hf_backup_cluster *cluster)
-{
-    hf_process_sleep(hf_monotonic_ms() + POLL_MS);
-    if (cluster->job)
-        json_decref(hf_backup_poll(cluster));
-    return read_status(cluster);
 }
 
 json_t *hf_backup_status(const struct hf_backup_cluster *cluster, const char *name)
@@ -98,12 +89,7 @@ static json_t *send_message(const struct hf_backup_cluster *cluster, json_t *mes
     return code == HF_EXIT_OK ? json_incref(json_object_get(reply, "data")) : NULL;
 }
 
-json_t *hf_backup_poll(const struct hf_backup_cluster *cluster)
-{
-    return send_message(cluster, json_object());
-}
-
-void hf_backup_cancel(struct hf_backup_cluster *cluster)
+static void cancel(struct hf_backup_cluster *cluster)
 {
     if (cluster->job)
         json_decref(send_message(cluster, json_pack("{s:b}", "cancel", true)));
@@ -111,14 +97,13 @@ void hf_backup_cancel(struct hf_backup_cluster *cluster)
 }
 
 /* Returns the node's output, or NULL if this node's daemon fails. */
-static json_t *await_node(const struct hf_backup_cluster *cluster, const char *node,
-                          const char *until)
+static json_t *await_node(const struct hf_backup_cluster *cluster, const char *node)
 {
     uint64_t until_ms = hf_monotonic_ms() + SILENT_MS;
     for (;;) {
-        json_auto_t *outputs = hf_backup_poll(cluster);
+        json_auto_t *outputs = send_message(cluster, json_object());
         json_t *output = json_object_get(outputs, node);
-        if (!outputs || json_object_get(output, until) || hf_json_bool(output, "done"))
+        if (!outputs || hf_json_bool(output, "done"))
             return json_incref(output);
         if (!output && !hf_left_ms(until_ms))
             return json_pack("{s:s}", "fault",
@@ -130,7 +115,7 @@ static json_t *await_node(const struct hf_backup_cluster *cluster, const char *n
 static bool launch(struct hf_backup_cluster *cluster, const struct hf_backup_step *step)
 {
     uint32_t id = 0;
-    hf_backup_cancel(cluster);
+    cancel(cluster);
     if (getrandom(&id, sizeof(id), 0) < 0)
         id = (uint32_t)hf_wall_ms();
     cluster->job = (json_int_t)id + 1;
@@ -143,15 +128,13 @@ static bool launch(struct hf_backup_cluster *cluster, const struct hf_backup_ste
     return accepted != NULL;
 }
 
-int hf_backup_start(struct hf_backup_cluster *cluster, const struct hf_backup_step *step,
-                    const char *until, json_t *ret)
+static int run(struct hf_backup_cluster *cluster, const struct hf_backup_step *step, json_t *ret)
 {
     uint64_t busy_ms = hf_monotonic_ms() + BUSY_MS;
     size_t n = 0;
     while (n < json_array_size(step->nodes)) {
         const char *node = json_string_value(json_array_get(step->nodes, n));
-        json_auto_t *output =
-            n > 0 || launch(cluster, step) ? await_node(cluster, node, until) : NULL;
+        json_auto_t *output = n > 0 || launch(cluster, step) ? await_node(cluster, node) : NULL;
         const char *fault = hf_json_text(output, "fault");
         if (hf_json_bool(output, "busy") && hf_left_ms(busy_ms)) {
             hf_process_sleep(hf_monotonic_ms() + POLL_MS);
@@ -168,6 +151,13 @@ int hf_backup_start(struct hf_backup_cluster *cluster, const struct hf_backup_st
     return HF_EXIT_OK;
 }
 
+int hf_backup_run(struct hf_backup_cluster *cluster, const struct hf_backup_step *step, json_t *ret)
+{
+    int code = run(cluster, step, ret);
+    cancel(cluster);
+    return code;
+}
+
 int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_step step, json_t *ret)
 {
     const json_t *primary = hf_backup_primary(cluster, step.instance);
@@ -180,7 +170,5 @@ int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_ste
     json_auto_t *nodes = json_pack("[s]", hf_json_text(primary, "owner"));
     step.member = hf_json_text(primary, "name");
     step.nodes = nodes;
-    int code = hf_backup_start(cluster, &step, "done", ret);
-    hf_backup_cancel(cluster);
-    return code;
+    return hf_backup_run(cluster, &step, ret);
 }

@@ -3,6 +3,7 @@ cli_sources += files(
   'cluster.c',
   'common.c',
   'replace.c',
+  'replace_check.c',
   'restore.c',
   'upgrade.c',
 )

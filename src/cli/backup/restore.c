@@ -15,17 +15,13 @@
 #define VERB "restore"
 #define EXAMPLE "'2026-12-28 14:03:07+01'"
 
-static const struct option known[] = {{"to", required_argument, NULL, 't'},
-                                      {"into", required_argument, NULL, 'i'},
-                                      {"file", required_argument, NULL, 'f'},
-                                      {"only", required_argument, NULL, 'o'},
-                                      {"query", required_argument, NULL, 'q'},
-                                      {"port", required_argument, NULL, 'p'},
-                                      {"json", no_argument, NULL, 'j'},
-                                      {"in-place", no_argument, NULL, 'P'},
-                                      {"dry-run", no_argument, NULL, 'n'},
-                                      {"yes", no_argument, NULL, 'y'},
-                                      {0}};
+static const struct option known[] = {
+    {"to", required_argument, NULL, 't'},      {"into", required_argument, NULL, 'i'},
+    {"file", required_argument, NULL, 'f'},    {"only", required_argument, NULL, 'o'},
+    {"query", required_argument, NULL, 'q'},   {"port", required_argument, NULL, 'p'},
+    {"json", no_argument, NULL, 'j'},          {"in-place", no_argument, NULL, 'P'},
+    {"lift-required", no_argument, NULL, 'L'}, {"dry-run", no_argument, NULL, 'n'},
+    {"yes", no_argument, NULL, 'y'},           {0}};
 
 static json_t *trimmed(const char *text)
 {
@@ -69,6 +65,8 @@ static int check_combination(const json_t *given)
     if (in_place && (json_object_get(given, "file") || json_object_get(given, "port") ||
                      json_array_size(json_object_get(given, "queries"))))
         return hf_answer_usage(VERB, "--file, --port and --query require --into");
+    if (!in_place && hf_json_bool(given, "lift-required"))
+        return hf_answer_usage(VERB, "--lift-required requires --in-place");
     return HF_EXIT_OK;
 }
 
@@ -189,11 +187,12 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
                            when.text, hf_json_text(one, "folder"));
         if (!in_place)
             continue;
-        json_t *request =
-            json_pack("{s:s, s:s, s:O, s:O*, s:O*, s:O*}", "action", "restore", "base",
-                      hf_json_text(one, "base"), "mark", json_object_get(order, "mark"),
-                      "target_ms", json_object_get(order, "target_ms"), "bytes",
-                      json_object_get(one, "bytes"), "layout", json_object_get(one, "layout"));
+        json_t *request = json_pack("{s:s, s:o, s:O*, s:b}", "action", "restore", "mark",
+                                    json_string(hf_mark_name_is(hf_json_text(order, "mark"))
+                                                    ? hf_json_text(order, "mark")
+                                                    : "time"),
+                                    "target_ms", json_object_get(order, "target_ms"),
+                                    "lift_required", hf_json_bool(order, "lift-required"));
         (void)json_object_del(one, "folder");
         (void)json_object_update_new(
             one, json_pack("{s:o, s:o}", "request", request, "summary",

@@ -13,14 +13,17 @@ static int parse(int argc, char **argv, struct hf_options *options, json_t **ret
     const char *to = NULL;
     const char *bindir = NULL;
     bool rollback = false;
+    bool copy = false;
+    bool lift = false;
     char *end = NULL;
     const struct hf_own_option own[] = {
-        {"to", NULL, &to}, {"bindir", NULL, &bindir}, {"rollback", &rollback, NULL}, {0}};
+        {"to", NULL, &to},     {"bindir", NULL, &bindir},      {"rollback", &rollback, NULL},
+        {"copy", &copy, NULL}, {"lift-required", &lift, NULL}, {0}};
     int code = hf_options_parse_own(argc, argv, HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_YES,
                                     own, 1, 1, "the name of an instance", options);
     if (code != HF_EXIT_OK)
         return code;
-    if (rollback ? to || bindir : !to)
+    if (rollback ? to || bindir || copy : !to)
         return hf_answer_usage(argv[0], "give either --to VERSION or --rollback");
     long version = to ? strtol(to, &end, 10) : 0;
     if (to && (end[strspn(end, " \t\r\n")] || version < VERSION_MIN || version > VERSION_MAX))
@@ -31,8 +34,9 @@ static int parse(int argc, char **argv, struct hf_options *options, json_t **ret
         return hf_answer_usage(argv[0], "--bindir needs an absolute path shorter than %u bytes",
                                HF_PATH_MAX);
     *ret_request =
-        json_pack("{s:s, s:i, s:o}", "action", rollback ? "rollback" : "upgrade", "version",
-                  (int)version, "bindir", hf_ship_string(bindir ? bindir : ""));
+        json_pack("{s:s, s:i, s:o, s:b, s:b}", "action", rollback ? "rollback" : "upgrade",
+                  "version", (int)version, "bindir", hf_ship_string(bindir ? bindir : ""), "copy",
+                  copy, "lift_required", lift);
     return HF_EXIT_OK;
 }
 

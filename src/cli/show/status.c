@@ -434,6 +434,15 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     if (json_array_size(json_object_get(data, "instances")) == 0)
         hf_strbuf_add(out, "\nno instances yet: define them in cluster.yaml, then run holdfast "
                            "apply cluster.yaml\n");
+    const json_t *operations = json_object_get(data, "operations");
+    for (size_t n = 0; n < json_array_size(operations); n++) {
+        const json_t *one = json_array_get(operations, n);
+        if (!hf_json_is(one, "state", "running") && !hf_json_is(one, "state", "undoing"))
+            continue; /* it is a warning */
+        size_t start = out->length + 1;
+        hf_strbuf_addf(out, "\noperation %d: ", (int)hf_json_int(one, "id"));
+        hf_terminal_wrap(terminal, out, (int)(out->length - start), 2, hf_json_text(one, "text"));
+    }
     const json_t *patch = json_object_get(data, "patch");
     if (hf_json_is(patch, "state", "running")) { /* else it is a warning */
         hf_strbuf_add(out, "\n");

@@ -1,4 +1,9 @@
-/* create.c - `holdfast create` and `holdfast adopt`: prepare an instance's data, then apply it. */
+/*
+ * create.c - `holdfast create` and `holdfast adopt`: prepare an instance's data, then apply it.
+ *
+ * The command checks everything and stores what it was given in a file that only root can write.
+ * The jobs of its operation read that file, and run the same code.
+ */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -8,9 +13,11 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/durable_file.h"
 #include "base/match.h"
 #include "base/pages.h"
 #include "cli/answer.h"
+#include "cli/operation/operation.h"
 #include "cli/plan/admit.h"
 #include "cli/read_file.h"
 #include "cli/result.h"
@@ -21,10 +28,12 @@
 #include "cli/verbs/create_check.h"
 #include "cli/verbs/status_poll.h"
 #include "config/config.h"
+#include "core/operation/operation.h"
 #include "daemon/words/disks.h"
 #include "driver/engines/kind.h"
 
 #define LOCK_FILE HF_SERVER_RUN "/provision.lock"
+#define PROGRESS_MS 1000U
 #define TASK_MS 60000U
 
 struct command {
@@ -58,7 +67,12 @@ static void handle_signals(void (*handler)(int))
 static int on_progress(void *user, const struct hf_driver_reply *reply)
 {
     struct command *command = user;
-    hf_progress_say(&command->progress, reply->text);
+    if (!hf_operation_is_job()) {
+        hf_progress_say(&command->progress, reply->text);
+    } else if (hf_monotonic_ms() >= command->progress.begin_ms + PROGRESS_MS) {
+        command->progress = hf_progress_begin();
+        hf_operation_say(json_pack("{s:o}", "progress", hf_ship_string(reply->text)));
+    }
     return interrupted ? -EINTR : 0;
 }
 
@@ -69,7 +83,10 @@ static void on_step(void *user, const char *code, const char *text)
     command->progress = hf_progress_begin();
     (void)json_array_append_new(
         command->steps, json_pack("{s:s, s:o}", "step", code, "text", hf_ship_string(text)));
-    if (!command->options.json)
+    if (hf_operation_is_job())
+        hf_operation_say(
+            json_incref(json_array_get(command->steps, json_array_size(command->steps) - 1)));
+    else if (!command->options.json)
         (void)printf("  %s\n", text);
     (void)fflush(stdout);
 }
@@ -213,7 +230,7 @@ static bool check_backups(struct command *command)
     return r == 0;
 }
 
-static bool provision(struct command *command)
+static bool check_provision(struct command *command)
 {
     struct hf_provision *job = &command->job;
     uint64_t owners = hf_spec_possible(command->spec, &command->spec->instances[command->slot]);
@@ -222,9 +239,13 @@ static bool provision(struct command *command)
                                  "this node is not a possible owner of %s\n"
                                  "  Run the command on a node in owners.possible.",
                                  job->target.instance);
-    if (!check_backups(command) || !hf_create_check_unmanaged(job, command->current) ||
-        !hf_create_check_nodes(job, &command->file, command->spec, command->slot))
-        return false;
+    return check_backups(command) && hf_create_check_unmanaged(job, command->current) &&
+           hf_create_check_nodes(job, &command->file, command->spec, command->slot);
+}
+
+static bool provision(struct command *command)
+{
+    struct hf_provision *job = &command->job;
     if (chdir("/") < 0)
         return hf_provision_fail(job, "cannot change to directory /: %s", strerror(errno));
     handle_signals(on_signal);
@@ -312,6 +333,61 @@ static int finish(struct command *command, bool existed)
     return HF_EXIT_OK;
 }
 
+static json_t *resolved(const char *path)
+{
+    return path ? json_string(resolve(path).text) : NULL;
+}
+
+static bool store_command(struct command *command)
+{
+    const struct hf_apply_text *file = &command->file;
+    json_auto_t *stored = json_pack(
+        "{s:s, s:o, s:s%, s:I, s:o*, s:o*, s:o*, s:b, s:b}", "instance",
+        command->job.target.instance, "name", hf_ship_string(file->name), "text", file->text,
+        file->length, "edits", (json_int_t)file->edits, "from", resolved(command->from), "config",
+        resolved(command->config), "waldir", resolved(command->waldir), "no_format",
+        command->no_format, "override", command->options.override);
+    struct hf_ship_path path = hf_ship_path(HF_PROVISION_COMMAND, command->job.target.instance);
+    bool whole = json_object_size(stored) == 6U + (command->from != NULL) +
+                                                 (command->config != NULL) +
+                                                 (command->waldir != NULL);
+    char *text = whole ? json_dumps(stored, 0) : NULL;
+    int r = text ? hf_durable_file_write(path.text, text, strlen(text), 0600) : -EILSEQ;
+    free(text);
+    return r >= 0 ||
+           hf_provision_fail(&command->job, "cannot write %s: %s", path.text, strerror(-r));
+}
+
+static int follow(struct command *command, struct hf_following *following)
+{
+    following->verb = command->file.verb;
+    following->quiet = command->options.json;
+    following->plain = following->interrupted = true;
+    int code = hf_operation_follow(following);
+    (void)json_array_extend(command->steps, json_object_get(following->operation, "messages"));
+    if (code == HF_EXIT_OK)
+        hf_result_changed();
+    json_decref(following->operation);
+    return code;
+}
+
+static int provision_and_apply(struct command *command)
+{
+    struct hf_following following = {0};
+    int code = HF_OPERATIONS_UNSUPPORTED;
+    if (!check_provision(command) || (!command->options.dry_run && !store_command(command)))
+        return refuse(command);
+    json_auto_t *arguments = json_sprintf("{\"instance\": \"%s\"}", command->job.target.instance);
+    if (!command->options.dry_run)
+        code = hf_operation_start(
+            &following, json_pack("{s:s, s:O}", "kind", command->file.verb, "text", arguments));
+    if (code != HF_OPERATIONS_UNSUPPORTED)
+        return code == HF_EXIT_OK ? follow(command, &following) : code;
+    if (!provision(command))
+        return refuse(command);
+    return command->options.dry_run ? HF_EXIT_OK : apply(command);
+}
+
 static int add_instance(struct command *command, struct hf_strbuf *selected)
 {
     if (!hf_create_select(&command->job, command->current, command->spec, command->slot,
@@ -328,10 +404,8 @@ static int add_instance(struct command *command, struct hf_strbuf *selected)
         command->file.length = selected->length;
     }
     int code = admit(command);
-    if (code == HF_EXIT_OK && !provision(command))
-        return refuse(command);
-    if (code == HF_EXIT_OK && !command->options.dry_run)
-        code = apply(command);
+    if (code == HF_EXIT_OK)
+        code = provision_and_apply(command);
     return code == HF_EXIT_OK ? finish(command, false) : code;
 }
 
@@ -349,9 +423,12 @@ static int run(struct command *command, struct hf_strbuf *selected)
     }
     if (!describe_job(command) || !check_waldir(command))
         return refuse(command);
-    int code = read_cluster(command);
-    if (code != HF_EXIT_OK)
-        return code;
+    struct hf_following following = {0};
+    bool repeats =
+        !job->dry_run && hf_operation_repeats(&following, command->file.verb, name, false);
+    int code = repeats ? follow(command, &following) : read_cluster(command);
+    if (code != HF_EXIT_OK || repeats)
+        return code == HF_EXIT_OK ? finish(command, false) : code;
     uint16_t existing = hf_spec_find_instance(command->current, name);
     if (existing == HF_INSTANCE_NONE)
         return add_instance(command, selected);
@@ -417,6 +494,70 @@ static int parse_and_run(int argc, char **argv, bool adopts)
     free(command.spec);
     free(command.current);
     free(text);
+    return code;
+}
+
+/* The configuration must still be the one that the command has checked. */
+static int run_job(struct command *command, const json_t *order, json_int_t edits)
+{
+    struct hf_provision *job = &command->job;
+    command->slot = hf_spec_find_instance(command->spec, command->options.arguments[0]);
+    if (command->slot == HF_INSTANCE_NONE || !describe_job(command))
+        return refuse(command);
+    int code = read_cluster(command);
+    command->file.edits = edits;
+    if (code != HF_EXIT_OK)
+        return code;
+    if (hf_spec_find_instance(command->current, job->target.instance) != HF_INSTANCE_NONE) {
+        hf_provision_forget(job->target.instance);
+        return HF_EXIT_OK;
+    }
+    if (hf_json_is(order, "job", "provision"))
+        return provision(command) ? HF_EXIT_OK : refuse(command);
+    if (hf_json_is(order, "job", "configure"))
+        return apply(command);
+    if (!hf_json_is(order, "reason",
+                    "operation-job-failed")) /* which has cleaned up after itself */
+        hf_provision_undo(job);
+    return HF_EXIT_OK;
+}
+
+int hf_create_job(const json_t *order, json_t *output)
+{
+    const char *name = hf_json_text(json_object_get(order, "request"), "instance");
+    struct hf_ship_path path = hf_ship_path(HF_PROVISION_COMMAND, strchr(name, '/') ? "" : name);
+    json_auto_t *stored = hf_ship_read(NULL, path.text);
+    json_auto_t *steps = json_array();
+    const json_t *text = json_object_get(stored, "text");
+    static struct command command;
+    (void)output;
+    command = (struct command){.options = {.yes = true,
+                                           .override = hf_json_bool(stored, "override"),
+                                           .timeout_s = TASK_MS / 1000,
+                                           .arguments = {name}},
+                               .from = json_string_value(json_object_get(stored, "from")),
+                               .config = json_string_value(json_object_get(stored, "config")),
+                               .waldir = json_string_value(json_object_get(stored, "waldir")),
+                               .adopts = hf_json_is(order, "kind", "adopt"),
+                               .no_format = hf_json_bool(stored, "no_format"),
+                               .file = {hf_json_text(order, "kind"), &command.options,
+                                        hf_json_text(stored, "name"), json_string_value(text),
+                                        json_string_length(text), 0},
+                               .steps = steps};
+    if (!text && hf_json_is(order, "job", "configure")) /* only its success removes the file */
+        return HF_EXIT_OK;
+    if (!text) {
+        (void)hf_provision_fail(&command.job, "cannot read %s; run the command again", path.text);
+        return refuse(&command);
+    }
+    int code = hf_spec_of_text(command.file.verb, command.file.name, command.file.text,
+                               command.file.length, &command.spec);
+    if (code == HF_EXIT_OK)
+        code = run_job(&command, order, hf_json_int(stored, "edits"));
+    if (hf_json_is(order, "job", HF_JOB_UNDO))
+        (void)unlink(path.text);
+    free(command.spec);
+    free(command.current);
     return code;
 }
 

@@ -34,6 +34,7 @@ cli_sources += files(
   'node.c',
   'online.c',
   'online_older.c',
+  'operation.c',
   'patch.c',
   'place.c',
   'plan.c',

@@ -3,22 +3,26 @@
  *
  * A replica needs at least the primary's value of limits such as max_connections. Replicas
  * therefore restart before the primary, or after it if a limit is lowered. If one limit is raised
- * and another lowered, they do both. The cluster completes each single restart even if this command
- * is interrupted.
+ * and another lowered, they do both. The restart of several servers is an operation, whose jobs run
+ * this code.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/engine.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
+#include "cli/operation/operation.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
 #include "cli/verbs/status_poll.h"
+#include "core/operation/operation.h"
 
 #define CHECK_MS 10000U /* for the owners to check their settings */
 #define COPY_MS 20000U  /* for replicas to copy the primary's configuration files */
+#define TIMEOUT_S 120
 
 struct restart {
     struct hf_options options;
@@ -139,21 +143,9 @@ static bool replicas_have_changes(const struct restart *restart)
     return true;
 }
 
-/* A single server is always included, so that the daemon can explain why it cannot restart. */
-static void add_steps(const struct restart *restart, bool primary, json_t *steps)
-{
-    for (size_t k = 0; k < json_array_size(restart->group); k++) {
-        const json_t *server = member(restart, restart->servers, k);
-        bool runs = is_online(server) ||
-                    (hf_json_is(server, "phase", "failed") && hf_json_bool(server, "maintenance"));
-        if (is_primary(restart, k) == primary &&
-            (runs || primary || json_array_size(restart->group) == 1) &&
-            (!restart->only_pending || is_pending(server)))
-            (void)json_array_append(steps, json_object_get(server, "name"));
-    }
-}
-
-static json_t *plan(const struct restart *restart)
+/* Returns the options of the operation: the order, and the set of the servers. A single server is
+ * always included, so that the daemon can explain why it cannot restart. */
+static uint32_t plan(const struct restart *restart)
 {
     const json_t *primary = primary_of(restart);
     const json_t *check = json_object_get(primary, "settings_check");
@@ -161,13 +153,35 @@ static json_t *plan(const struct restart *restart)
         hf_json_bool(check, "lowers") ||
         (primary &&
          (!is_online(primary) || !hf_json_bool(json_object_get(primary, "health"), "available")));
-    json_t *steps = json_array();
+    uint32_t options = primary_first ? HF_WITH_REPLICAS_LAST : 0;
     if (!primary_first || (hf_json_bool(check, "raises") && hf_json_bool(check, "lowers")))
-        add_steps(restart, false, steps);
-    add_steps(restart, true, steps);
-    if (primary_first)
-        add_steps(restart, false, steps);
-    return steps;
+        options |= HF_WITH_REPLICAS_FIRST;
+    for (size_t k = 0; k < json_array_size(restart->group); k++) {
+        const json_t *server = member(restart, restart->servers, k);
+        bool runs = is_online(server) ||
+                    (hf_json_is(server, "phase", "failed") && hf_json_bool(server, "maintenance"));
+        if ((runs || is_primary(restart, k) || json_array_size(restart->group) == 1) &&
+            (!restart->only_pending || is_pending(server)))
+            options |= 1U << (HF_WITH_SERVERS_SHIFT + k);
+    }
+    return options;
+}
+
+enum turn { REPLICAS_FIRST, PRIMARY, REPLICAS_LAST, TURNS };
+
+/* The names of the servers in the turns before `end`. */
+static json_t *order_of(const struct restart *restart, uint32_t options, unsigned end)
+{
+    const bool taken[TURNS] = {options & HF_WITH_REPLICAS_FIRST, true,
+                               options & HF_WITH_REPLICAS_LAST};
+    json_t *names = json_array();
+    for (unsigned turn = 0; turn < end; turn++)
+        for (size_t k = 0; taken[turn] && k < json_array_size(restart->group); k++)
+            if (is_primary(restart, k) == (turn == PRIMARY) &&
+                options >> (HF_WITH_SERVERS_SHIFT + k) & 1)
+                (void)json_array_append(names,
+                                        json_object_get(json_array_get(restart->group, k), "name"));
+    return names;
 }
 
 /* The owner's settings check shows that its report describes the new server. A delayed replica
@@ -243,31 +257,125 @@ static int restart_one(struct restart *restart, const char *name)
     return code;
 }
 
+static void say(const struct restart *restart, json_t *text)
+{
+    if (hf_operation_is_job())
+        hf_operation_say(json_pack("{s:O}", "text", text));
+    else if (!restart->options.json)
+        (void)puts(json_string_value(text));
+    (void)fflush(stdout);
+    json_decref(text);
+}
+
+/* Continues from a first check of the settings. */
+static int await_changes(struct restart *restart)
+{
+    uint64_t until_ms = hf_monotonic_ms() + COPY_MS;
+    int code = HF_EXIT_OK;
+    while (code == HF_EXIT_OK && !replicas_have_changes(restart) && hf_monotonic_ms() < until_ms)
+        code = check_settings(restart);
+    if (code == HF_EXIT_OK && !replicas_have_changes(restart))
+        say(restart,
+            json_string(
+                "note: a replica does not list the primary's changed settings. Unless it has "
+                "already been restarted, check its configuration."));
+    return code;
+}
+
+static int restart_turns(struct restart *restart, uint32_t options, unsigned first, unsigned end)
+{
+    json_auto_t *before = order_of(restart, options, first);
+    json_auto_t *names = order_of(restart, options, end);
+    json_auto_t *all = order_of(restart, options, TURNS);
+    bool dry_run = restart->options.dry_run;
+    int code = HF_EXIT_OK;
+    for (size_t k = json_array_size(before); code == HF_EXIT_OK && k < json_array_size(names);
+         k++) {
+        const char *name = json_string_value(json_array_get(names, k));
+        say(restart, json_sprintf("%s %s (%zu of %zu)", dry_run ? "would restart" : "restarting",
+                                  name, k + 1, json_array_size(all)));
+        code = dry_run ? HF_EXIT_OK : restart_one(restart, name);
+    }
+    return code;
+}
+
+static void release(struct restart *restart)
+{
+    json_decref(restart->group);
+    json_decref(restart->servers);
+    json_decref(restart->before);
+}
+
+int hf_restart_job(const json_t *order, json_t *output)
+{
+    const json_t *request = json_object_get(order, "request");
+    int timeout_s = (int)hf_json_int(request, "timeout_s");
+    struct restart restart = {.only_pending = hf_json_bool(request, "pending"),
+                              .options = {.force = hf_json_bool(request, "force"),
+                                          .anyway = hf_json_bool(request, "anyway"),
+                                          .timeout_s = timeout_s ? timeout_s : TIMEOUT_S,
+                                          .arguments = {hf_json_text(order, "instance")}}};
+    uint32_t options = (uint32_t)hf_json_int(order, "options");
+    unsigned turn = hf_json_is(order, "job", "restart-primary")    ? PRIMARY
+                    : hf_json_is(order, "job", "restart-replicas") ? REPLICAS_FIRST
+                                                                   : REPLICAS_LAST;
+    int code = check_settings(&restart);
+    if (code == HF_EXIT_OK && !hf_json_is(order, "job", "plan")) {
+        code = restart_turns(&restart, options, turn, turn + 1);
+    } else if (code == HF_EXIT_OK && (code = await_changes(&restart)) == HF_EXIT_OK) {
+        options = plan(&restart);
+        (void)json_object_update_new(output,
+                                     json_pack("{s:I, s:o}", "options", (json_int_t)options,
+                                               "order", order_of(&restart, options, TURNS)));
+    }
+    release(&restart);
+    return code;
+}
+
+static int run_in_cluster(struct restart *restart, json_t **ret_order)
+{
+    const struct hf_options *options = &restart->options;
+    struct hf_following following = {.verb = "restart", .quiet = options->json, .plain = true};
+    int code =
+        hf_operation_repeats(&following, "restart", options->arguments[0], false)
+            ? HF_EXIT_OK
+            : hf_operation_start(&following,
+                                 json_pack("{s:s, s:s, s:b, s:b, s:b, s:i}", "kind", "restart",
+                                           "instance", options->arguments[0], "pending",
+                                           restart->only_pending, "force", options->force, "anyway",
+                                           options->anyway, "timeout_s", options->timeout_s));
+    if (code == HF_EXIT_OK)
+        code = hf_operation_follow(&following);
+    json_t *order = json_object_get(
+        json_object_get(json_object_get(following.operation, "outputs"), ""), "order");
+    *ret_order = order ? json_incref(order) : order_of(restart, plan(restart), TURNS);
+    json_decref(following.operation);
+    return code;
+}
+
+/* The cluster completes the restart of a single server by itself. */
 static int run(struct restart *restart)
 {
     const struct hf_options *options = &restart->options;
-    uint64_t until_ms = hf_monotonic_ms() + COPY_MS;
+    json_auto_t *names = NULL;
     int code = check_settings(restart);
-    while (code == HF_EXIT_OK && !replicas_have_changes(restart) && hf_monotonic_ms() < until_ms)
-        code = check_settings(restart);
-    if (code == HF_EXIT_OK && !replicas_have_changes(restart) && !options->json)
-        (void)puts("note: a replica does not list the primary's changed settings. Unless it has "
-                   "already been restarted, check its configuration.");
-    json_auto_t *steps = plan(restart);
-    size_t count = json_array_size(steps);
-    for (size_t k = 0; code == HF_EXIT_OK && k < count; k++) {
-        const char *name = json_string_value(json_array_get(steps, k));
-        if (!options->json)
-            (void)printf("%s %s (%zu of %zu)\n", options->dry_run ? "would restart" : "restarting",
-                         name, k + 1, count);
-        (void)fflush(stdout);
-        code = options->dry_run ? HF_EXIT_OK : restart_one(restart, name);
+    bool needed = !restart->only_pending || plan(restart) >> HF_WITH_SERVERS_SHIFT;
+    bool here = options->dry_run || !needed || json_array_size(restart->group) < 2;
+    if (code == HF_EXIT_OK && !here)
+        code = run_in_cluster(restart, &names);
+    if (code == HF_OPERATIONS_UNSUPPORTED || (code == HF_EXIT_OK && here)) {
+        code = await_changes(restart);
+        uint32_t planned = plan(restart);
+        json_decref(names);
+        names = order_of(restart, planned, TURNS);
+        code = code == HF_EXIT_OK ? restart_turns(restart, planned, 0, TURNS) : code;
     }
+    size_t count = json_array_size(names);
     if (code != HF_EXIT_OK)
         return code;
     json_auto_t *reply =
         json_pack("{s:{s:b, s:b, s:O}}", "data", "changed", count && !options->dry_run,
-                  "would_change", count > 0, "order", steps);
+                  "would_change", count > 0, "order", names);
     if (options->json)
         return hf_answer_print_json(reply);
     if (!count || !options->dry_run)
@@ -286,8 +394,6 @@ int verb_restart(int argc, char **argv)
                                     own, 1, 1, "an instance name", &restart.options);
     if (code == HF_EXIT_OK)
         code = run(&restart);
-    json_decref(restart.group);
-    json_decref(restart.servers);
-    json_decref(restart.before);
+    release(&restart);
     return code;
 }

@@ -27,7 +27,7 @@ static const struct hf_operation_step restart[] = {
     {"plan", "checking the settings", HF_DO_NODE_JOB, 0, 0, 0, 0},
     {"restart-replicas", "restarting the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_REPLICAS_FIRST, 0},
     {"restart-primary", "restarting the primary", HF_DO_NODE_JOB, 0, 0, 0, 0},
-    {"restart-replicas", "restarting the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_REPLICAS_LAST, 0},
+    {"restart-replicas-last", "restarting the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_REPLICAS_LAST, 0},
     {0}};
 
 /* Also of a rollback, whose data needs no building. */

@@ -202,6 +202,7 @@ static struct hf_reason start(struct hf_core *core, const struct hf_queued *queu
         return reason;
     struct hf_change change =
         hf_run_change(&run, HF_OPERATION_START, wish.count ? wish.instances[0] : HF_INSTANCE_NONE);
+    change.reason.code = HF_REASON_OPERATION;
     change.phase = wish.kind;
     change.number = wish.options;
     change.node = queued->origin;

@@ -196,6 +196,14 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_level(value, &ret->per, error);
     case HF_GIVEN_TOKEN:
         return take_words(value, word, &ret->token, error);
+    case HF_GIVEN_OPERATION:
+        return take_number(value, word, max, &ret->operation, error);
+    case HF_GIVEN_KIND:
+        return take_name(value, word, ret->kind, error);
+    case HF_GIVEN_PENDING:
+        return take_flag(value, word, &ret->pending, error);
+    case HF_GIVEN_TIMEOUT_S:
+        return take_number(value, word, max, &ret->timeout_s, error);
     case HF_GIVEN_MARK:
         return take_name(value, word, ret->mark, error);
     case HF_GIVEN_ONLY:

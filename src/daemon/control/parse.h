@@ -57,7 +57,10 @@ struct hf_control_request {
     bool storage_only;
     bool refuse_older;
     bool failover;
-    char lose[HF_NAME_MAX]; /* "" = not given */
+    char lose[HF_NAME_MAX];        /* "" = not given */
+    uint32_t operation, timeout_s; /* 0 = not given */
+    char kind[HF_NAME_MAX];
+    bool pending;
     struct hf_control_patch patch;
     char mark[HF_NAME_MAX]; /* "" = not given */
     const char *only;       /* borrowed; NULL = not given */

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/cut.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
@@ -172,4 +173,39 @@ json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint1
                   "port", serving->engine.port ? serving->engine.port : engine->port, "command",
                   spec->ship == HF_SHIP_COMMANDS ? hf_json_text(order, "archive") : put.data));
     return order;
+}
+
+json_t *hf_order_member(const struct hf_state *state, uint16_t member, const char *program,
+                        const char *node, json_t *request)
+{
+    const struct hf_instance_spec *spec = &state->spec.instances[member];
+    json_t *order = hf_order_instance(state, hf_copy_root(state, member), member, program);
+    json_t *own = json_is_object(request) ? json_copy(request) : json_object();
+    json_t *mounts = json_array();
+    for (unsigned d = 0; d < spec->disk_count; d++)
+        (void)json_array_append_new(mounts, json_string(spec->disks[d].mount));
+    (void)json_object_set_new(own, "mounts", mounts);
+    (void)json_object_update_new(order, json_pack("{s:s, s:o, s:o}", "node", node, "cluster",
+                                                  hf_order_cluster(&state->spec), "request", own));
+    return order;
+}
+
+bool hf_order_set_version(struct hf_spec *spec, uint16_t root, const json_t *data)
+{
+    uint16_t version = (uint16_t)hf_json_int(data, "version");
+    const char *bindir = hf_json_text(data, "bindir");
+    bool moves =
+        json_object_get(data, "bindir") && strcmp(spec->instances[root].engine.bindir, bindir) != 0;
+    bool changed = false;
+    for (unsigned i = 0; version && i < HF_INSTANCES_MAX; i++) {
+        struct hf_engine_spec *engine = &spec->instances[i].engine;
+        if (i != root &&
+            (!spec->instances[i].name[0] || spec->instances[i].copies.follows != root + 1))
+            continue;
+        changed |= moves || (engine->version && engine->version != version);
+        engine->version = engine->version ? version : 0;
+        if (moves)
+            hf_cut(engine->bindir, sizeof(engine->bindir), "%s", bindir);
+    }
+    return changed;
 }

@@ -13,6 +13,7 @@
 
 #include "core/state.h"
 
+#define HF_BACKUP_PROGRAM "holdfast-ship"
 #define HF_MARK_RULE "up to 63 letters, digits, _ . and -, beginning with a letter or a digit"
 
 bool hf_mark_name_is(const char *text);
@@ -32,5 +33,13 @@ json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *p
 /* program: the path of holdfast-ship. member: whose server and data are meant. */
 json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint16_t member,
                           const char *program);
+
+/* The same for a command's or an operation's job on a node, with "cluster" and "request". */
+json_t *hf_order_member(const struct hf_state *state, uint16_t member, const char *program,
+                        const char *node, json_t *request);
+
+/* Gives all members the "version" and any "bindir" that a job has reported for new data. An
+ * instance without engine.version follows its data. Returns whether that has changed anything. */
+bool hf_order_set_version(struct hf_spec *spec, uint16_t root, const json_t *data);
 
 #endif

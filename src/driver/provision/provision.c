@@ -69,6 +69,7 @@ bool hf_provision_command(struct hf_provision *job, const char *const *argv)
 void hf_provision_forget(const char *instance)
 {
     (void)hf_durable_file_remove(hf_ship_path(RECORDS "/" RECORD, instance).text);
+    (void)hf_durable_file_remove(hf_ship_path(HF_PROVISION_COMMAND, instance).text);
 }
 
 static struct hf_ship_path task_of(const struct hf_provision *job)
@@ -78,9 +79,10 @@ static struct hf_ship_path task_of(const struct hf_provision *job)
 }
 
 /* task is "" until the target directories are known to have been empty. */
-static bool save_record(struct hf_provision *job, const char *task)
+static bool save_record(struct hf_provision *job, const char *task, bool copied)
 {
-    json_auto_t *record = json_pack("{s:I, s:s}", "token", (json_int_t)job->token, "task", task);
+    json_auto_t *record = json_pack("{s:I, s:s, s:b}", "token", (json_int_t)job->token, "task",
+                                    task, "copied", copied);
     return job->dry_run ||
            hf_ship_write(record, RECORDS, hf_ship_path(RECORD, job->target.instance).text, true,
                          &job->error) >= 0;
@@ -193,7 +195,7 @@ static bool adopt_copy(struct hf_provision *job)
     if (!hf_provision_stop(job))
         return false;
     if (hf_provision_lock(job) && copy_data(job))
-        return true;
+        return save_record(job, task_of(job).text, true);
     if (hf_provision_unlock(job))
         (void)hf_provision_fail(job,
                                 "%s\n  The original data is intact. Run this command again, "
@@ -230,8 +232,8 @@ static bool prepare_data(struct hf_provision *job, bool resumed)
                                  data, job->target.engine.user);
     if (visible && found == HF_FOUND_NOTHING && !each_link(job, check_empty))
         return false;
-    if (!job->dry_run && (!save_record(job, task_of(job).text) || !make_directory(job, data) ||
-                          !each_link(job, make_directory)))
+    if (!job->dry_run && (!save_record(job, task_of(job).text, false) ||
+                          !make_directory(job, data) || !each_link(job, make_directory)))
         return false;
     return job->mode == HF_PROVISION_COPY ? adopt_copy(job) : create(job);
 }
@@ -248,7 +250,7 @@ static bool run(struct hf_provision *job)
         (!check_original(job, resumed) || !hf_provision_measure(job)))
         return false;
     return check_location(job, job->target.engine.data) && each_link(job, check_location) &&
-           hf_provision_check_disks(job) && (record || save_record(job, "")) &&
+           hf_provision_check_disks(job) && (record || save_record(job, "", false)) &&
            hf_provision_open_disks(job) && prepare_data(job, resumed);
 }
 
@@ -267,4 +269,21 @@ bool hf_provision_run(struct hf_provision *job)
     json_decref(job->links);
     hf_strbuf_release(&job->settings);
     return done;
+}
+
+void hf_provision_undo(struct hf_provision *job)
+{
+    json_auto_t *record =
+        hf_ship_read(NULL, hf_ship_path(RECORDS "/" RECORD, job->target.instance).text);
+    job->token = (uint32_t)hf_json_uint(record, "token");
+    job->format = false;
+    if (!record || job->mode == HF_PROVISION_IN_PLACE)
+        return;
+    bool ours = hf_provision_check_disks(job);
+    bool complete = hf_json_bool(record, "copied");
+    if (job->mode == HF_PROVISION_COPY && !complete &&
+        strcmp(hf_provision_adopter(job).text, job->target.instance) == 0)
+        (void)hf_provision_unlock(job);
+    if (ours)
+        (void)hf_provision_close_disks(job);
 }

@@ -10,6 +10,7 @@
 #include "driver/ship/ship.h"
 
 #define HF_ADOPTED_SUFFIX ".adopted"
+#define HF_PROVISION_COMMAND "/var/lib/holdfast/provision-%s.command.json" /* by instance */
 
 enum hf_provision_mode {
     HF_PROVISION_CREATE,
@@ -57,6 +58,9 @@ struct hf_provisioner {
 
 /* Leaves the data ready for the first start, and the disks unmounted. */
 bool hf_provision_run(struct hf_provision *job);
+/* After a run was killed: closes its disks, and unlocks the original unless the copy is complete.
+ */
+void hf_provision_undo(struct hf_provision *job);
 /* Call when the instance exists. No later run can then resume this job. */
 void hf_provision_forget(const char *instance);
 

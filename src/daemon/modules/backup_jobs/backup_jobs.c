@@ -1,5 +1,5 @@
 /*
- * backup_jobs.c - runs the steps of `holdfast backup`, `restore` and `upgrade` on other nodes.
+ * backup_jobs.c - runs what `holdfast backup`, `restore` and `upgrade` need outside an operation.
  *
  * The text of the command backup-job is a JSON object with an "id", which is sent to all nodes.
  * With "job", "member", "nodes" and "request", it starts holdfast-ship on those nodes. With
@@ -13,7 +13,6 @@
 
 #define JOBS 16U
 #define LEASE_MS 40000U
-#define ATTENDED_MS 3000U
 #define TEXT_MAX 8192U
 
 struct job {
@@ -57,9 +56,6 @@ static void on_line(void *user, json_t *line)
     (void)hf_message_send(job->host, &hf_backup_jobs_module,
                           json_pack("{s:O, s:s, s:O}", "id", json_object_get(job->start, "id"),
                                     "node", job->host->node.name, "output", line));
-    if (job->done && json_object_get(line, "previous"))
-        hf_log("%s: data replaced; the previous data is in %s", hf_json_text(job->start, "member"),
-               hf_json_text(line, "previous"));
     if (job->done && hf_json_is(job->start, "job", "tidy"))
         hf_backups_refresh(job->host, hf_json_text(job->start, "instance"));
 }
@@ -77,44 +73,32 @@ static void on_done(void *user, int status, const char *output)
     fail(user, "holdfast-ship was killed, or the instance was stopped during the job", false);
 }
 
-/* Whether another command is replacing this data. An abandoned job gives way to a new one. */
-static bool is_busy(const struct job *job)
-{
-    struct backup_jobs *all = HF_STATE(job->host, backup_jobs);
-    for (struct job *other = all->jobs; other < all->jobs + JOBS; other++) {
-        if (other == job || !hf_json_is(other->start, "job", "replace") ||
-            !hf_json_is(other->start, "member", hf_json_text(job->start, "member")))
-            continue;
-        if (job->renewed_ms < other->renewed_ms + ATTENDED_MS)
-            return true;
-        if (hf_json_is(job->start, "job", "replace"))
-            release(other);
-    }
-    return false;
-}
-
 static void run(struct job *job)
 {
     const struct hf_state *state = hf_core_state(job->host->core);
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
-    json_auto_t *known = json_pack("[s, s, s, s, s, s]", "tidy", "flush", "installed", "check",
-                                   "replace", "analyze");
+    json_auto_t *known = json_pack("[s, s, s, s]", "tidy", "flush", "installed", "check");
+    json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);
         return;
     }
-    if (is_busy(job)) {
-        fail(job, "a restore or upgrade of this instance is running; wait until it has ended",
-             true);
+    /* Version 0.2.0 asks this first, and would then stop the instance itself. */
+    if (strcmp(word, "installed") == 0 && !hf_json_bool(request, "operations")) {
+        fail(job, "this node runs a newer version of Holdfast; upgrade the other nodes first",
+             false);
         return;
     }
-    json_t *input = hf_order_instance(state, hf_copy_root(state, member), member,
-                                      hf_host_program(HF_BACKUP_PROGRAM));
-    (void)json_object_update_new(input,
-                                 json_pack("{s:s, s:o, s:O?}", "node", job->host->node.name,
-                                           "cluster", hf_order_cluster(&state->spec), "request",
-                                           json_object_get(job->start, "request")));
+    const struct hf_instance_state *one = &state->instances[member];
+    if (strcmp(word, "check") == 0 &&
+        (hf_operation_of(state, member) ||
+         (one->part.flags & HF_PART_CLEANS && one->phase == HF_ONLINE))) {
+        fail(job, "an operation on this instance is running; see `holdfast operation list`", true);
+        return;
+    }
+    json_t *input = hf_order_member(state, member, hf_host_program(HF_BACKUP_PROGRAM),
+                                    job->host->node.name, request);
     const struct hf_task_options options = {.argv = HF_ARGV(HF_BACKUP_PROGRAM, word),
                                             .input = input,
                                             .line = on_line,

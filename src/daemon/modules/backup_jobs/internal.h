@@ -4,8 +4,6 @@
 
 #include "daemon/module/module.h"
 
-#define HF_BACKUP_PROGRAM "holdfast-ship"
-
 struct hf_saved_configuration {
     struct hf_task *task;
     uint64_t version, due_ms;

@@ -1,0 +1,4 @@
+cli_sources += files(
+  'follow.c',
+  'job.c',
+)

@@ -1,0 +1,6 @@
+module_sources += files(
+  'commands.c',
+  'describe.c',
+  'jobs.c',
+  'operations.c',
+)
