@@ -120,7 +120,7 @@ def scenarios(full: bool) -> Iterator[Job]:
         if full and "/differential/" in name:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
         tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
-        engine = ("tools/install-engine", "postgresql-17") if "/life_cycle" in name else ()
+        engine = ("tools/install-engine", "postgresql-17", "postgresql-18") if "/life_cycle" in name else ()
         yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else engine)
 
 
