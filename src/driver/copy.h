@@ -105,6 +105,7 @@ struct hf_driver_copies {
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
     bool replay_paused;    /* replica: an administrator has paused replay */
+    bool unanswered;       /* replica: hf_stall_is_unreached; primary: the last poll timed out */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
     uint64_t prepared_ms; /* primary: age of the oldest prepared transaction; 0 = none is known */
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */

@@ -207,11 +207,12 @@ static bool warn_waits(const struct of *of)
 
 /* If the replicas find the primary stalled, none of them is to blame. A replica that is neither in
  * contact nor synchronized may be the one at fault, and one without a verdict may be hung itself.
+ * A replica that fails its own test gives no verdict, but still sees a blocked port.
  * Returns true if a failover can end the stall. */
 static bool warn_stalled(const struct of *of)
 {
     const char *cause = NULL;
-    bool all = true;
+    bool all = true, unreached = false;
     for (unsigned k = 0; k < of->count; k++) {
         uint16_t i = of->members[k];
         const json_t *own = hf_copies_now(of->input, i);
@@ -225,7 +226,16 @@ static bool warn_stalled(const struct of *of)
             return false;
         else
             all &= !votes;
+        unreached |= votes && hf_json_uint(own, "unanswered_ms");
     }
+    if (!cause && unreached)
+        (void)about(of,
+                    hf_warning(of->list, HF_WARNING_COMMITS_BLOCKED,
+                               "the primary of %s does not answer new connections from a "
+                               "synchronized replica",
+                               of->name),
+                    "Check the primary's server and firewall. A failover also needs a replica "
+                    "whose own server and disk work.");
     if (!cause)
         return false;
     json_t *warning = about(of,

@@ -3,9 +3,12 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
+
+#define UNANSWERED_MS 3000U /* after the first poll has timed out, which takes 2 s */
 
 static const struct problem {
     enum hf_warning_code code;
@@ -46,6 +49,24 @@ bool hf_health_refuses_clients(const struct hf_status_input *input, uint16_t i)
            hf_warning_is(note, HF_WARNING_CONNECTIONS_FAIL);
 }
 
+/* The replication stream polls a primary far more often than the probe does. A replica that still
+ * gets answers shows that the server is merely slow. Returns a new note, or NULL. */
+static json_t *unanswered_note(const struct hf_status_input *input, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    const json_t *own = hf_copies_now(input, i);
+    uint64_t since_ms = hf_json_uint(own, "unanswered_ms");
+    if (input->state->instances[i].copy.role != HF_COPY_PRIMARY || !since_ms ||
+        hf_json_uint(own, "at_ms") < since_ms + UNANSWERED_MS)
+        return NULL;
+    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
+        if (hf_json_uint(hf_copies_now(input, members[k]), "said") & HF_SAID_PRIMARY_ANSWERS)
+            return NULL;
+    }
+    return json_pack("{s:s, s:s}", "code", hf_warning_name(HF_WARNING_NOT_RESPONDING), "text",
+                     "queries for the replication status get no answer");
+}
+
 static void warn_clients(const struct hf_status_input *input, json_t *warnings, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
@@ -54,6 +75,8 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
     bool disk = !note;
     if (disk)
         note = json_object_get(note_of(input, now->owner, "disk"), name);
+    json_auto_t *unanswered = note ? NULL : unanswered_note(input, i);
+    note = note ? note : unanswered;
     const char *text = json_string_value(json_object_get(note, "text"));
     if (now->phase != HF_ONLINE || !text)
         return;

@@ -94,11 +94,21 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         (void)json_object_set_new(json, "not_replicated", hf_control_text(sample->not_replicated));
 }
 
+/* The start is kept here, because each change of a replica restarts the primary's stream. */
+static void put_unanswered(json_t *json, const json_t *before)
+{
+    bool same = hf_json_uint(before, "generation") == hf_json_uint(json, "generation") &&
+                hf_json_uint(before, "role") == hf_json_uint(json, "role");
+    uint64_t since_ms = same ? hf_json_uint(before, "unanswered_ms") : 0;
+    put(json, "unanswered_ms", since_ms ? since_ms : hf_json_uint(json, "at_ms"));
+}
+
 static bool should_send(const json_t *now, const json_t *received)
 {
     const char *key = NULL;
     json_t *value = NULL;
-    if (json_object_size(now) != json_object_size(received))
+    if (json_object_size(now) != json_object_size(received) ||
+        json_object_get(now, "unanswered_ms"))
         return true;
     json_object_foreach((json_t *)now, key, value)
     {
@@ -137,6 +147,8 @@ static bool record(struct stats *stats, const struct hf_state *state, uint16_t i
     put(json, "edition", now->copy.edition);
     put(json, "generation", now->generation);
     put(json, "said", sample->said);
+    if (sample->unanswered)
+        put_unanswered(json, before);
     if (json && role != HF_COPY_NONE && (before != received || should_send(json, received)))
         set(&stats->pending, name, json);
     json_decref(json);

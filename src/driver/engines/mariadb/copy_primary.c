@@ -332,7 +332,10 @@ static void check_schema(struct lead *lead)
 static uint64_t one_round(struct lead *lead, bool all)
 {
     lead->reply.copies.held = 0;
-    if (!look(lead)) {
+    uint64_t began_ms = hf_monotonic_ms();
+    bool answered = look(lead);
+    hf_observer_note_poll(answered, began_ms);
+    if (!answered) {
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->main.text);
         return 0;
     }

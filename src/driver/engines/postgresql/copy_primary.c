@@ -512,7 +512,10 @@ static uint64_t one_round(struct lead *lead, bool all)
     const struct hf_driver_copy *copy = &lead->request->copy;
     all |= !lead->main.pg;
     lead->reply.copies.held = 0;
-    if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
+    uint64_t began_ms = hf_monotonic_ms();
+    bool answered = (lead->main.pg || connect_to(lead)) && look(lead, all);
+    hf_observer_note_poll(answered, began_ms);
+    if (!answered)
         return 0;
     uint64_t now_ms = hf_monotonic_ms();
     uint64_t said = judge_setting(lead, now_ms, all);

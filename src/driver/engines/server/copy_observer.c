@@ -29,6 +29,7 @@
 #define WITHHOLD_MS 12000U /* long enough for a failover, if one is possible */
 #define TEST_VALID_MS 500U
 #define ANSWER_MS 100U
+#define TIMEOUT_MS 1500U /* a poll that fails sooner was rejected */
 #define LOGIN_MS 5000U
 #define PASSIVE_MS 500U
 #define FIRST_REPLY_MS 50U /* a primary's commit rule waits for that reply */
@@ -52,8 +53,9 @@ struct observer {
     hf_driver_reply_fn send;
     void *user;
     int send_error;
-    struct hf_driver_reply reply; /* the watcher's latest */
-    uint64_t said, sent;          /* the observer's bits; all bits of the last reply */
+    struct hf_driver_reply reply;     /* the watcher's latest */
+    uint64_t said, sent;              /* the observer's bits; all bits of the last reply */
+    bool unanswered, sent_unanswered; /* hf_driver_copies.unanswered: now; in the last reply */
     uint64_t wake_ms, login_ms;
     struct hf_contacts contacts;
     struct hf_self_test self;
@@ -105,6 +107,7 @@ static void observe_primary(struct observer *o)
     o->stall.tested_ms = o->self.passed_ms;
     o->stall.testing_ms = o->self.testing_ms;
     o->cause = hf_stall_judge(&o->stall, contacts->now_ms);
+    o->unanswered = hf_stall_is_unreached(&o->stall, contacts->now_ms);
     bool answers = o->attached && (before(o, o->session.exchange.answered_ms + HF_CONTACT_MS) ||
                                    before(o, o->port.answered_ms + HF_CONTACT_MS));
     o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
@@ -229,6 +232,16 @@ static void observe_replicas(struct observer *o)
     confirm_silence(o);
 }
 
+void hf_observer_note_poll(bool succeeded, uint64_t began_ms)
+{
+    struct observer *o = current;
+    if (!o)
+        return;
+    pthread_mutex_lock(&o->lock);
+    o->unanswered = !succeeded && hf_monotonic_ms() >= began_ms + TIMEOUT_MS;
+    pthread_mutex_unlock(&o->lock);
+}
+
 bool hf_observer_needs_port(unsigned k)
 {
     struct observer *o = current;
@@ -272,6 +285,7 @@ static void report(struct observer *o)
     else if (o->stall.slowness.slow && !reply.text[0])
         hf_cut(reply.text, sizeof(reply.text), SLOW_TEXT);
     reply.copies.said = o->sent = all_said(o);
+    reply.copies.unanswered = o->sent_unanswered = o->unanswered;
     if (o->send_error >= 0)
         o->send_error = o->send(o->user, &reply);
     o->reply.copies.held = 0; /* true only at the moment of the watcher's reply */
@@ -297,7 +311,7 @@ static void *run_thread(void *argument)
     pthread_mutex_lock(&o->lock);
     while (!o->ends) {
         observe(o);
-        if (o->has_reply && all_said(o) != o->sent)
+        if (o->has_reply && (all_said(o) != o->sent || o->unanswered != o->sent_unanswered))
             report(o);
         pthread_cond_signal(&o->polled);
         pthread_mutex_unlock(&o->lock);

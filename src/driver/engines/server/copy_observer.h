@@ -61,6 +61,9 @@ void hf_observer_run(const struct hf_driver_request *request, const struct hf_ob
 /* On a replica. `commits` is any number that changes when a commit arrives. */
 void hf_observer_note_replica(bool attached, uint64_t commits);
 
+/* On a primary, after reading the server's replication status. began_ms is monotonic. */
+void hf_observer_note_poll(bool succeeded, uint64_t began_ms);
+
 /* On a primary: whether member k has no known, working replication connection. If the member
  * streams, the watcher then passes the client port of that connection. */
 bool hf_observer_needs_port(unsigned k);

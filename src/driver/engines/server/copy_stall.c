@@ -82,7 +82,9 @@ bool hf_stall_is_suspected(const struct hf_stall *stall, uint64_t now_ms)
 
 enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
 {
-    if (now_ms >= stall->judged_ms + PAUSE_MS || lasted(stall->testing_ms, 0, now_ms, SLOW_TEST_MS))
+    if (now_ms >= stall->judged_ms + PAUSE_MS)
+        stall->paused_ms = stall->excused_ms = now_ms;
+    if (lasted(stall->testing_ms, 0, now_ms, SLOW_TEST_MS))
         stall->excused_ms = now_ms;
     stall->judged_ms = now_ms;
     if ((stall->wait_ms ? stall->wait_ms : now_ms) > stall->series_end_ms + GAP_MS)
@@ -99,6 +101,12 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
         lasted(stall->series_ms, stall->excused_ms, stall->series_end_ms, SERIES_MS))
         return HF_STALL_REPEATED;
     return cause;
+}
+
+bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms)
+{
+    return lasted(stall->unreached_ms, later(stall->commit_ms, stall->paused_ms), now_ms,
+                  HF_STALL_MS);
 }
 
 const char *hf_stall_text(enum hf_stall_cause cause)

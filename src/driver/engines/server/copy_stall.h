@@ -40,6 +40,7 @@ struct hf_stall {
     uint64_t testing_ms;    /* start of the first such test since then */
 
     uint64_t judged_ms;
+    uint64_t paused_ms;  /* the end of this node's last pause */
     uint64_t excused_ms; /* until then, this node was paused or no better than the primary */
     enum hf_stall_cause reported;
     uint64_t reported_ms; /* the first of the consecutive samples with such a report */
@@ -60,6 +61,10 @@ bool hf_stall_is_suspected(const struct hf_stall *stall, uint64_t now_ms);
 
 /* Call several times a second. A longer interval counts as a pause of this node. */
 enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms);
+
+/* Whether HF_STALL_PORT holds, whatever the state of this node's own server and disk. That is
+ * enough for status, but not for a failover. Call after hf_stall_judge. */
+bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms);
 
 const char *hf_stall_text(enum hf_stall_cause cause);
 

@@ -142,6 +142,46 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
     assert_true(warns("commits-blocked"));
 }
 
+static void a_replica_that_cannot_take_over_still_reports_a_blocked_port(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    report_figure(figures, DB2, "said", 0);
+    assert_false(warns("commits-blocked"));
+    json_object_set_new(json_object_get(figures, "orders@db2"), "unanswered_ms", json_integer(1));
+    assert_true(warns("commits-blocked"));
+    assert_string_equal(advice("commits-blocked", "command"), "");
+    report_figure(figures, DB3, "said", HF_SAID_PRIMARY_ANSWERS);
+    assert_false(warns("commits-blocked"));
+    report_figure(figures, DB3, "said", 0);
+    state->instances[slot(DB2)].copy.stand = HF_STAND_OUT;
+    assert_false(warns("commits-blocked"));
+}
+
+static bool primary_is_not_responding(void)
+{
+    json_auto_t *warnings = json_array();
+    hf_warn_health(&input, warnings);
+    return hf_warnings_have(warnings, HF_WARNING_NOT_RESPONDING, "orders@db1");
+}
+
+static void a_hung_primary_is_reported_before_the_next_probe(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB1, "role", HF_COPY_PRIMARY);
+    assert_false(primary_is_not_responding());
+    json_t *own = json_object_get(figures, "orders@db1");
+    json_object_set_new(own, "unanswered_ms", json_integer((json_int_t)input.wall_ms));
+    assert_false(primary_is_not_responding());
+    json_object_set_new(own, "unanswered_ms", json_integer((json_int_t)input.wall_ms - 3000));
+    assert_true(primary_is_not_responding());
+    report_figure(figures, DB2, "said", HF_SAID_PRIMARY_ANSWERS);
+    assert_false(primary_is_not_responding());
+}
+
 static void a_failsafe_primary_waits_without_a_streaming_replica(void **unused)
 {
     json_auto_t *figures = json_object();
@@ -323,6 +363,8 @@ int main(void)
         TEST(no_recovery_time_is_shown_without_a_target),
         TEST(a_full_disk_recommends_a_failover),
         TEST(a_stall_is_not_blamed_on_the_replicas),
+        TEST(a_replica_that_cannot_take_over_still_reports_a_blocked_port),
+        TEST(a_hung_primary_is_reported_before_the_next_probe),
         TEST(a_failsafe_primary_waits_without_a_streaming_replica),
         TEST(no_offline_is_advised_if_a_retained_member_would_be_awaited),
         TEST(a_replica_that_lost_confirmed_log_needs_an_accepted_loss),

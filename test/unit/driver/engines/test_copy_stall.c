@@ -131,6 +131,23 @@ static void the_time_starts_again_after_a_pause_of_the_replica(void **unused)
     expect_after_stall_time(HF_STALL_PORT);
 }
 
+static void a_replica_with_a_failed_disk_still_sees_a_blocked_port(void **unused)
+{
+    (void)unused;
+    w.stall.unreached_ms = w.now_ms;
+    w.commits = w.own_disk_hangs = true;
+    (void)pass(LONG_MS);
+    assert_false(hf_stall_is_unreached(&w.stall, w.now_ms));
+    w.commits = false;
+    (void)pass(ALMOST_MS);
+    assert_false(hf_stall_is_unreached(&w.stall, w.now_ms));
+    assert_int_equal(pass(POLL_MS), HF_STALL_NONE);
+    assert_true(hf_stall_is_unreached(&w.stall, w.now_ms));
+    w.now_ms += LONG_MS; /* a pause */
+    (void)pass(ALMOST_MS);
+    assert_false(hf_stall_is_unreached(&w.stall, w.now_ms));
+}
+
 static void a_large_transaction_gets_its_time(void **unused)
 {
     (void)unused;
@@ -171,6 +188,7 @@ int main(void)
         cmocka_unit_test_setup(arriving_commits_outweigh_symptoms, reset),
         cmocka_unit_test_setup(the_time_starts_again_after_a_shared_freeze, reset),
         cmocka_unit_test_setup(the_time_starts_again_after_a_pause_of_the_replica, reset),
+        cmocka_unit_test_setup(a_replica_with_a_failed_disk_still_sees_a_blocked_port, reset),
         cmocka_unit_test_setup(a_large_transaction_gets_its_time, reset),
         cmocka_unit_test_setup(one_long_wait_is_no_stall_once_it_has_ended, reset),
         cmocka_unit_test_setup(only_long_small_consecutive_writes_are_a_stall, reset),
