@@ -17,6 +17,7 @@ from holdfast_lab import NodeGone
 
 SAMPLE_S = 1
 ADVICE_S = 3        # status has so long to add a command after it has admitted an outage
+HANG_S = 9          # a returning replica can hang MariaDB 3 s after the port opens, and a hang is evident after 6 s
 
 
 class Round:
@@ -31,6 +32,8 @@ class Round:
         self.harms: dict[str, Harm] = {}
         self.lasting = False                    # some fault is still in effect
         self.blocked: set[str] = set()          # nodes whose database port is blocked
+        self.unblocked = 0.0                    # when those ports were opened again
+        self.blind: set[str] = set()            # nodes with a fault other than a full disk
         self.samples: list[judge.Sample] = []
         self.status: Status | None = None
         self.commands: list[str] = []
@@ -43,10 +46,15 @@ class Round:
 
     # -- Watching
 
-    def _is_observed(self, primary: str) -> bool:
-        """Only a working replica notices that the primary's port is blocked."""
-        replicas = set(self.cluster.layout.members) - {primary}
-        return not (self.lasting and primary in self.blocked and replicas <= harmed(self.harms, Harm.ALL))
+    def _is_observed(self, instance: Status) -> bool:
+        """Only a replica notices that the primary's port is blocked. With a full disk, it must be synchronized."""
+        if instance["owner"] not in self.blocked:
+            return True
+        if not self.lasting:
+            return time.time() > self.unblocked + HANG_S
+        replicas = set(self.cluster.layout.members) - {instance["owner"]}
+        voters = {one["node"] for one in instance["members"] if one["synchronized"] and one["phase"] == "online"}
+        return bool(replicas - harmed(self.harms, Harm.ALL) or (replicas & voters) - self.blind)
 
     def _sample(self) -> None:
         nodes = sorted(set(NODES) - (harmed(self.harms, Harm.CLUSTER) if self.lasting else set()))
@@ -56,7 +64,7 @@ class Round:
             instance = self.status["instances"][0]
             health = instance["health"]
             self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"], health["code"],
-                                             self._is_observed(instance["owner"])))
+                                             self._is_observed(instance)))
             self._note(f"status on {node}: {instance['phase']} on {instance['owner']}, available "
                        f"{health['available']}, {[warning['code'] for warning in self.status['warnings']]}")
 
@@ -157,6 +165,7 @@ class Round:
             self._note(f"{name} on {node}")
             self.cluster.last_fault[node] = time.time()
             self.blocked |= {node} if name == "port-blocked" else set()
+            self.blind |= {node} if name != "full-disk" else set()
             try:
                 if fault := kind.inject(self.cluster, node):
                     stack.enter_context(fault)
@@ -192,7 +201,7 @@ class Round:
                 if (last := count == len(self.kinds)) or AT_ONCE not in self.draw.words:
                     self._judge_service(FAULTS[name], server, last and UNATTENDED not in self.draw.words)
             self._note("ending the faults")
-        self.lasting = False
+        self.lasting, self.unblocked = False, time.time()
         self._require_service("after all faults had ended")
 
     def _wait_redundant(self) -> None:
