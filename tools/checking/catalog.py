@@ -80,6 +80,7 @@ def simulator(full: bool) -> Iterator[Job]:
         yield job("fresh-replica-seeds", "copies", "--seeds", 5000, "--first", first)
         yield job("fresh-replicated-seeds", "copies", "--replicated", "--seeds", 5000, "--first", first)
         yield job("fresh-module-seeds", "modules", "--seeds", 3000, "--first", first)
+        yield job("operation-seeds", "copies", "--operations", "--seeds", 2000, "--first", first)
         yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
         yield job("replicated-fault-pairs", "copies", "--replicated", "--orders", "--every", 7)
         yield job("interrupted-prefixes", "worlds", "prefixes")
@@ -88,6 +89,7 @@ def simulator(full: bool) -> Iterator[Job]:
     yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
     yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
+    yield job("operations", "copies", "--operations")
     yield job("replicated-stories", "copies", "--replicated", "--stories")
     yield job("fixed-module-seeds", "modules", "--seeds", 300)
     yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
@@ -120,7 +122,9 @@ def scenarios(full: bool) -> Iterator[Job]:
         if full and "/differential/" in name:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
         tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
-        engine = ("tools/install-engine", "postgresql-17", "postgresql-18") if "/life_cycle" in name else ()
+        engine = ("tools/install-engine", "postgresql-17") if "/life_cycle" in name else ()
+        if "operations_upgrade_of_a_subscriber" in tests:
+            engine = ("sh", "-c", "tools/install-engine postgresql-17 && tools/install-engine postgresql-18")
         yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else engine)
 
 
