@@ -138,10 +138,12 @@ class LifeCycle:
         return next_second()
 
     def interrupt_at(self, step: str, *argv: str) -> None:
-        """Kills the command when it announces the step."""
+        """Kills the command when it announces the step, and waits until the cluster has finished its work."""
         script = ("""sh -c 'echo $$; exec holdfast "$@" --yes' sh "$@" 2>&1 | { read pid; while read -r line; do """
                   """echo "$line"; case $line in *"$0"*) kill -KILL $pid; exit;; esac; done; false; }""")
         self.world.in_node(NODE, ["sh", "-c", script, step, *argv], timeout=COMMAND_S)
+        wait_until(lambda: self.holdfast("operation", "list")["operations"][0]["state"] == "done", COMMAND_S,
+                   "the operation finishes without its command")
 
     def finish(self, *argv: str) -> Any:
         """Commits a row, and then repeats an interrupted command."""

@@ -100,10 +100,10 @@ def test_restore_interrupted_late(world):
     life.wait_healthy()
     target = life.commit(1)
     command = ("restore", "--in-place", "--to", target)
-    life.interrupt_at("rebuilding the replica", *command)
+    life.interrupt_at("building the new data", *command)
     life.finish(*command)
 
-    life.interrupt_at("taking a base backup", *command)
+    life.interrupt_at("replacing the data", *command)
     expect(life.rows() == 1, "after a finished restore, the same command is a second attempt")
     life.wait_healthy()
     life.switch_over()
@@ -134,11 +134,15 @@ def test_major_upgrade_and_back(world):
     refused(world, "99", "upgrade", "left", "--to", "99")
     refused(world, "before-upgrade", "upgrade", "left", "--rollback")
     life.sql("CREATE TABLE obstacle (p regproc)")
-    generation = life.members()[0]["generation"]
+    started = life.sql("SELECT pg_postmaster_start_time()")
     refused(world, "tables_using_reg.txt", *command)
-    expect(life.members()[0]["generation"] == generation, "a failed check causes no restart")
     life.sql("DROP TABLE obstacle")
     refused(world, "pg_type_oid_index", *command)       # pg_upgrade --check does not notice the fixture's OIDs.
+    expect(life.sql("SELECT pg_postmaster_start_time()") == started, "a failed check causes no restart")
+    life.holdfast("offline", "left")
+    refused(world, "pg_type_oid_index", *command)       # An offline instance cannot be checked beforehand.
+    expect(not life.members()[0]["wanted"], "the undo leaves the instance offline")
+    life.holdfast("online", "left")
     expect(life.version() == 15, "the old version serves again after a failed conversion")
     life.sql(RECREATE)
     life.sql("ALTER SYSTEM SET work_mem = '7MB'")

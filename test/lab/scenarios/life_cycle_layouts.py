@@ -8,7 +8,7 @@ from support.world import expect, wait_until
 CLUSTER = "native"
 OWNER = "db1"
 DATA, LOG, SPACE = MOUNTS = ("/srv/orders", "/srv/orders-log", "/srv/orders-space")
-UPGRADE = ("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin")
+UPGRADE = ("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--copy")
 ROLLBACK = ("upgrade", "orders", "--rollback")
 
 
@@ -102,18 +102,19 @@ def test_layout_upgrade_postgresql(world):
     _run(life, f"mkdir {SPACE}/PG_17_1")
     refused(world, "PG_17_1", *UPGRADE, "--yes")
     _run(life, f"rmdir {SPACE}/PG_17_1")
-    pid = world.in_node(NODE, f"setsid holdfast {' '.join(UPGRADE)} --yes >/dev/null 2>&1 & echo $!").out.strip()
-    _run(life, f"until ls -d {SPACE}/PG_17_*; do sleep 0.05; done 2>/dev/null")
-    world.in_node(NODE, f"kill -KILL {pid}")
-    life.holdfast("offline", "orders")
+    world.in_node(NODE, f"setsid holdfast {' '.join(UPGRADE)} --yes >/dev/null 2>&1 &")
+    _run(life, f"until ls -d {SPACE}/PG_17_*; do sleep 0.05; done 2>/dev/null; "
+               "kill -STOP $(pidof pg_upgrade)")
+    expect(life.holdfast("operation", "abort")["operation"]["state"] == "undone", "the conversion is undone")
+    _expect_postgresql(life, 15, 1)
 
-    life.interrupt_at("collecting planner statistics", *UPGRADE)
+    life.interrupt_at("converting the data", *UPGRADE)
     life.finish(*UPGRADE)
     _expect_postgresql(life, 17, 2)
     expect(not life.holdfast(*UPGRADE)["changed"], "a finished upgrade is not repeated")
 
     life.commit(3)
-    life.interrupt_at("taking a base backup", *ROLLBACK)
+    life.interrupt_at("replacing the data", *ROLLBACK)
     previous = life.finish(*ROLLBACK)["previous"]
     _expect_postgresql(life, 15, 2)
     expect("before-rollback" in previous and _run(life, f"cat {previous}/PG_VERSION") == "17", "version 17 is kept")
@@ -152,11 +153,11 @@ def test_layout_restore_mariadb(world):
 
     # An immutable file stops the replacement after the data directory has been emptied.
     _run(life, f"touch {LOG}/redo/undo099; chattr +i {LOG}/redo/undo099")
-    life.interrupt_at("undo099", *command)
+    refused(world, "undo099", *command, "--yes")
     life.holdfast("offline", "orders")
     refused(world, "repeat the command", "online", "orders", "--yes")
     _offline(life, f"test ! -e {DATA}/mysql; test ! -e {SPACE}/ibdata1; chattr -i {LOG}/redo/undo099")
-    life.interrupt_at("taking a base backup", *command)
+    life.interrupt_at("building the new data", *command)
     expect(life.rows() == 1, "the repeated command completes the replacement")
     life.finish(*command)
     _run(life, f"ls {LOG}/redo.before-restore-*/*/undo001 {LOG}/bin.before-restore-*/*/log.000001")

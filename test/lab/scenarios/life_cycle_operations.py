@@ -248,7 +248,7 @@ def test_operations_restore_on_the_last_member(world):
 
 def test_operations_upgrade_checks_first(world):
     life = _begin(world)
-    generations = [one["generation"] for one in life.members()]
+    started = life.sql("SELECT pg_postmaster_start_time()")
     life.sql("CREATE VIEW checkpoints AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
     refused(world, "checkpoints_timed", *UPGRADE, "--yes")
     life.sql("DROP VIEW checkpoints")
@@ -260,8 +260,7 @@ def test_operations_upgrade_checks_first(world):
     world.in_node("db2", f"touch /tmp/empty && mount --bind /tmp/empty {library}")
     refused(world, "pg_trgm.so", *UPGRADE, "--yes")
     world.in_node("db2", f"umount {library}")
-    expect(generations == [one["generation"] for one in life.members()] and not _latest(world)["kind"] == "upgrade",
-           "no refusal has stopped a server")
+    expect(life.sql("SELECT pg_postmaster_start_time()") == started, "no refusal has stopped the server")
 
     life.edit("s/settings: {/&max_replication_slots: 20, /")
     life.holdfast("restart", "orders", "--pending")
