@@ -11,6 +11,7 @@
 
 #include "base/child.h"
 #include "cli/backup/backup.h"
+#include "cli/control_client.h"
 #include "cli/operation/operation.h"
 #include "cli/output/time_text.h"
 #include "core/codec.h"
@@ -28,7 +29,6 @@ static bool is_action(const json_t *plan, const char *action)
 /* Consumes the warning. Several members report the same ones. */
 static void add_warning(json_t *plan, json_t *warning)
 {
-    (void)json_object_update_missing_new(plan, json_pack("{s:[]}", "warnings"));
     json_t *all = json_object_get(plan, "warnings");
     for (size_t n = json_array_size(all); n-- > 0;)
         if (json_equal(json_array_get(all, n), warning))
@@ -140,6 +140,23 @@ static int start(struct hf_following *following, const json_t *plans)
                                            "that upgrade first. Nothing was changed");
 }
 
+/* Someone may have stopped the instance before repeating the command. */
+static int ensure_online(const struct hf_backup_cluster *cluster, const json_t *plan)
+{
+    const json_t *primary = hf_backup_primary(cluster, hf_json_text(plan, "name"));
+    json_auto_t *reply = NULL;
+    struct hf_error error = {0};
+    if (!hf_json_bool(plan, "resumed") || hf_json_is(primary, "phase", "online"))
+        return HF_EXIT_OK;
+    json_auto_t *request =
+        json_pack("{s:s, s:s, s:b}", "verb", "online", "instance",
+                  hf_json_text(primary ? primary : plan, "name"), "follow", true);
+    int r = hf_control_stream(request, -1, NULL, NULL, &reply, &error);
+    if (r != 0)
+        return hf_answer_failed(r, &error);
+    return hf_json_bool(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);
+}
+
 static int await_result(struct hf_backup_cluster *cluster, struct hf_following *following,
                         const json_t *plans)
 {
@@ -147,8 +164,10 @@ static int await_result(struct hf_backup_cluster *cluster, struct hf_following *
     int code = hf_operation_follow(following);
     if (code == HF_EXIT_OK)
         code = hf_backup_open(cluster);
-    for (size_t p = 0; code == HF_EXIT_OK && p < json_array_size(plans); p++)
+    for (size_t p = 0; code == HF_EXIT_OK && p < json_array_size(plans); p++) {
         take_result(cluster, json_array_get(plans, p), following->operation);
+        code = ensure_online(cluster, json_array_get(plans, p));
+    }
     if (code == HF_EXIT_OK &&
         version != hf_json_int(json_object_get(cluster->status, "cluster"), "config_version"))
         hf_backup_say(
@@ -231,6 +250,7 @@ static int confirm(const struct hf_backup_cluster *cluster, const json_t *plans)
 
 static int check(struct hf_backup_cluster *cluster, json_t *plan, bool resumed)
 {
+    (void)json_object_update_missing_new(plan, json_pack("{s:[]}", "warnings"));
     if (!resumed)
         return hf_backup_check(cluster, plan);
     (void)json_object_update_new(
