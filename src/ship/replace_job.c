@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/theirs.h"
 #include "driver/engines/kind.h"
 #include "driver/process/cgroup.h"
-#include "base/theirs.h"
 #include "ship/replace.h"
 
 #define KILL_MS 30000U
@@ -47,6 +47,34 @@ int hf_job_check(struct hf_ship *ship, json_t *ret)
     return perform(ship, ret, hf_replace_check, true);
 }
 
+/* A rebuild needs a directory that is a mount point to be empty, unless it is the data directory.
+ */
+static bool fits_twice(struct hf_ship *ship)
+{
+    json_auto_t *request = json_pack("{s:s}", "action", "replace");
+    json_auto_t *all = json_pack("{s:{s:s}}", "data", "path", ship->data);
+    bool fits = hf_engine_driver_find(hf_json_text(ship->order, "type"))
+                    ->layout->locations(ship, request, all) == 0;
+    uint64_t bytes = 0;
+    struct stat data = {0};
+    (void)stat(ship->data, &data);
+    for (void *at = json_object_iter(all); fits && at; at = json_object_iter_next(all, at)) {
+        const char *path = hf_json_text(json_object_iter_value(at), "path");
+        struct hf_file_room room;
+        struct stat own;
+        struct stat parent;
+        if (stat(path, &own) < 0 || stat(hf_ship_path("%s/..", path).text, &parent) < 0 ||
+            hf_file_room(path, &room) < 0)
+            return false;
+        uint64_t needed = hf_ship_size(hf_ship_path("%s/.", path).text);
+        if (own.st_dev == data.st_dev)
+            needed = bytes += needed;
+        fits = room.free / 5 * 4 > needed &&
+               (own.st_dev == parent.st_dev || strcmp(path, ship->data) == 0);
+    }
+    return fits;
+}
+
 /* "fits" says whether the member could keep its data beside a rebuilt copy. */
 int hf_job_installed(struct hf_ship *ship, json_t *ret)
 {
@@ -55,17 +83,18 @@ int hf_job_installed(struct hf_ship *ship, json_t *ret)
     unsigned version = (unsigned)hf_json_int(request, "version");
     struct hf_program server = hf_program_find(hf_engine_find(hf_json_text(ship->order, "type")),
                                                hf_json_text(request, "bindir"), version, NULL);
-    struct hf_file_room room;
     hf_ship_set_text(ret, "program", server.path);
     if (!version)
         return 0;
     if (!server.installed)
-        return hf_ship_fail(ship, "version %u is not installed: %s does not exist. Install it on every possible owner",
-                            version, server.path);
+        return hf_ship_fail(
+            ship,
+            "version %u is not installed: %s does not exist. Install it on every possible owner",
+            version, server.path);
     if (!shipper || !shipper->upgrade || hf_ship_become(ship) < 0)
         return -EIO;
-    if (hf_json_bool(request, "measure") && hf_file_room(ship->data, &room) == 0)
-        (void)json_object_set(ret, "fits", json_boolean(room.free / 5 * 4 > hf_ship_size(ship->data)));
+    if (hf_json_bool(request, "measure"))
+        (void)json_object_set(ret, "fits", json_boolean(fits_twice(ship)));
     return shipper->upgrade->installed(ship, request);
 }
 
@@ -103,7 +132,8 @@ static int analyze(struct hf_ship *ship, json_t *ret)
 static int back_up(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *ignored = json_object();
-    bool forced = hf_json_is(ship->order, "kind", "backup") || hf_json_is(ship->order, "kind", "rollback");
+    bool forced =
+        hf_json_is(ship->order, "kind", "backup") || hf_json_is(ship->order, "kind", "rollback");
     (void)ret;
     (void)json_object_set(json_object_get(ship->order, "request"), "now", json_boolean(forced));
     if (!hf_json_bool(ship->order, "backed_up"))
@@ -112,7 +142,9 @@ static int back_up(struct hf_ship *ship, json_t *ret)
         return hf_ship_fail(ship, "shipping.unpack is set, so use your backup tool");
     if (hf_job_tidy(ship, ignored) < 0)
         return -EIO;
-    return json_object_get(ignored, "fault") ? hf_ship_fail(ship, "%s", hf_json_text(ignored, "fault")) : 0;
+    return json_object_get(ignored, "fault")
+               ? hf_ship_fail(ship, "%s", hf_json_text(ignored, "fault"))
+               : 0;
 }
 
 static int archive(struct hf_ship *ship, json_t *ret)
@@ -143,6 +175,7 @@ int hf_job_operation(struct hf_ship *ship, json_t *ret)
     };
     for (size_t j = 0; j < sizeof(jobs) / sizeof(jobs[0]); j++)
         if (hf_json_is(ship->order, "job", jobs[j].name))
-            return jobs[j].on_files ? perform(ship, ret, jobs[j].on_files, false) : jobs[j].on_server(ship, ret);
+            return jobs[j].on_files ? perform(ship, ret, jobs[j].on_files, false)
+                                    : jobs[j].on_server(ship, ret);
     return hf_ship_fail(ship, "this version of Holdfast does not know the job");
 }

@@ -238,7 +238,9 @@ void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *
                               ? instance->address
                               : run->spec->nodes[n].public_address;
     const unsigned ports[] = {hf_engine_port(instance),
-                              hf_engine(instance->engine.type)->backup_port,
+                              instance->storage == HF_STORAGE_REPLICATED
+                                  ? HF_BACKUP_PORT
+                                  : hf_engine(instance->engine.type)->backup_port,
                               hf_reserved_port(run->spec, instance)};
     static const char *const purposes[] = {"replication", "physical backups",
                                            "reserved connections"};
