@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "web/ask.h"
+#include "web/follow.h"
 #include "web/reply.h"
 
 #define QUESTION_MS 10000u
@@ -77,6 +78,8 @@ static void on_answer(void *user, struct hf_line line)
     int status = hf_line_status(line);
     size_t skip = evbuffer_get_length(body) > 0 && line.length > 0; /* its opening brace */
     visit->ask = NULL;
+    if (status == 200 && hf_follow_begin(visit, line))
+        return;
     if (status == 401)
         trier_of(visit)->count++;
     if (evbuffer_get_length(body) > HF_WEB_HELD_MAX) {
@@ -138,7 +141,7 @@ void hf_web_call(struct hf_visit *visit)
         hf_web_logged_in(visit, ask); /* no program is started for a stranger */
         return;
     }
-    if (turned_away(visit, route->operation.role != HF_ROLE_NONE))
+    if (turned_away(visit, route->operation.role != HF_ROLE_NONE) || !hf_follow_admit(visit))
         return;
     if (route->operation.word == hf_control_verbs[HF_CONTROL_LOGOUT].word &&
         json_object_size(route->json) == 1)

@@ -11,6 +11,7 @@ web_sources = files(
   'ask.c',
   'certificate.c',
   'files.c',
+  'follow.c',
   'health.c',
   'known.c',
   'metrics.c',

@@ -72,13 +72,14 @@ static json_t *describe(const char *id, const char *text, enum hf_user_role role
 static json_t *path_of(const struct hf_web_operation *operation)
 {
     char id[80];
+    const char *good = operation->streams ? "followed" : "done";
     json_t *post =
-        describe(operation->word, operation->text, operation->role, named("responses", "done"));
+        describe(operation->word, operation->text, operation->role, named("responses", good));
     (void)json_object_set_new(post, "requestBody", body(operation));
     if (!operation->reads)
         return json_pack("{s:o}", "post", post);
     (void)snprintf(id, sizeof(id), "get-%s", operation->word);
-    json_t *get = describe(id, operation->text, operation->role, named("responses", "done"));
+    json_t *get = describe(id, operation->text, operation->role, named("responses", good));
     (void)json_object_set_new(get, "parameters", parameters(operation));
     return json_pack("{s:o, s:o}", "get", get, "post", post);
 }
@@ -89,7 +90,7 @@ static json_t *paths(void)
     char path[80];
     json_t *events =
         response("Each `data:` line contains one control protocol event as a JSON object",
-                 "text/event-stream", json_pack("{s:s}", "type", "string"));
+                 HF_WEB_EVENT_STREAM, json_pack("{s:s}", "type", "string"));
     json_t *all = json_pack(
         "{s:{s:o}, s:{s:o}}", "/events", "get",
         describe("events", hf_control_verbs[HF_CONTROL_SUBSCRIBE].text, HF_ROLE_VIEW, events),
@@ -100,6 +101,16 @@ static json_t *paths(void)
         (void)json_object_set_new(all, path, path_of(&operation));
     }
     return all;
+}
+
+static json_t *followed(json_t *done)
+{
+    return json_pack("{s:s, s:{s:{s:O}, s:{s:{s:s}}}}", "description",
+                     "`data` is the result (see docs/reference/control-protocol.md). With `follow` "
+                     "and `Accept: text/event-stream`, each change of the operation is a `data:` "
+                     "line with the event `operation`, and the last `data:` line is the result",
+                     "content", "application/json", "schema", done, HF_WEB_EVENT_STREAM, "schema",
+                     "type", "string");
 }
 
 static json_t *responses(void)
@@ -115,7 +126,7 @@ static json_t *responses(void)
     json_t *refused =
         json_pack("{s:s, s:[s, s], s:{s:{s:s}, s:o}}", "type", "object", "required", "ok", "error",
                   "properties", "ok", "type", "boolean", "error", error);
-    return json_pack("{s:o, s:o}", "done",
+    return json_pack("{s:o, s:o, s:o}", "followed", followed(done), "done",
                      response("`data` is the result (see docs/reference/control-protocol.md); "
                               "`events` lists any progress events",
                               "application/json", done),

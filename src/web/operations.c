@@ -17,9 +17,14 @@ static const struct hf_control_field_row of_plan[] = {
     {"lost", HF_VALUE_NAMES, 0, "analyse only the failure of these one or two nodes"},
 };
 
-static const struct hf_web_operation plan = {
-    "plan", "Show the effect of each possible node failure", HF_ROLE_VIEW, true, HF_WEB_PLANS, 3,
-    0,      {&of_plan[0], &of_plan[1], &of_plan[2]}};
+static const struct hf_web_operation plan = {.word = "plan",
+                                             .text =
+                                                 "Show the effect of each possible node failure",
+                                             .role = HF_ROLE_VIEW,
+                                             .reads = true,
+                                             .way = HF_WEB_PLANS,
+                                             .count = 3,
+                                             .fields = {&of_plan[0], &of_plan[1], &of_plan[2]}};
 
 static void add(struct hf_web_operation *operation, const struct hf_control_field_row *field)
 {
@@ -43,9 +48,16 @@ static struct hf_web_operation of_verb(enum hf_control_verb verb)
                                              verb == HF_CONTROL_LOGIN ? HF_ROLE_NONE : row->role,
                                          .reads = row->effect == HF_VERB_READS,
                                          .way = row->planned ? HF_WEB_JUDGES : HF_WEB_SOCKET};
-    add_set(&operation, row->must);
+    uint64_t must = row->must, may = row->may;
+    if (verb == HF_CONTROL_OPERATION_START) { /* a session can start only a backup or a restart */
+        must |= HF_GIVEN(INSTANCE);
+        may &= ~(HF_GIVEN(INSTANCE) | HF_GIVEN(TEXT) | HF_GIVEN(ONLY));
+    }
+    operation.streams = verb == HF_CONTROL_OPERATIONS || verb == HF_CONTROL_OPERATION_START ||
+                        verb == HF_CONTROL_OPERATION_ABORT;
+    add_set(&operation, must);
     operation.required = operation.count;
-    add_set(&operation, row->may | (row->planned ? HF_GIVEN(DRY_RUN) : 0));
+    add_set(&operation, may | (row->planned ? HF_GIVEN(DRY_RUN) : 0));
     if (row->planned)
         add(&operation, &yes);
     if (verb == HF_CONTROL_APPLY)

@@ -8,6 +8,7 @@
 #include "daemon/control/verbs.h"
 
 #define HF_WEB_API "/api/v1/"
+#define HF_WEB_EVENT_STREAM "text/event-stream"
 #define HF_WEB_FIELDS_MAX 16u
 
 enum hf_web_way {
@@ -23,6 +24,7 @@ struct hf_web_operation {
     enum hf_web_way way;
     unsigned count, required; /* of fields; those come first */
     const struct hf_control_field_row *fields[HF_WEB_FIELDS_MAX];
+    bool streams; /* with `follow`, it follows a long operation (follow.h) */
 };
 
 /* One after the other, from *at = 0; false: there are no more. */

@@ -34,23 +34,15 @@ int hf_web_status(const json_t *answer)
         const char *code;
         int status;
     } statuses[] = {
-        {"bad-request", 400},
-        {"bad-file", 400},
-        {"no-session", 401},
-        {"not-permitted", 403},
-        {"foreign-origin", 403},
-        {"not-found", 404},
-        {"unknown-node", 404},
-        {"unknown-instance", 404},
-        {"unknown-version", 404},
-        {"wrong-method", 405},
-        {"request-too-large", 413},
-        {"too-many-tries", 429},
-        {"internal", 500},
-        {"out-of-memory", 500},
-        {"busy", 503},
-        {"no-daemon", 503},
-        {"too-many-connections", 503},
+        {"bad-request", 400},       {"bad-file", 400},
+        {"no-session", 401},        {"not-permitted", 403},
+        {"foreign-origin", 403},    {"not-found", 404},
+        {"unknown-node", 404},      {"unknown-instance", 404},
+        {"unknown-operation", 404}, {"unknown-version", 404},
+        {"wrong-method", 405},      {"request-too-large", 413},
+        {"too-many-tries", 429},    {"internal", 500},
+        {"out-of-memory", 500},     {"busy", 503},
+        {"no-daemon", 503},         {"too-many-connections", 503},
         {"timed-out", 504},
     };
     const char *code = json_string_value(json_object_get(json_object_get(answer, "error"), "code"));

@@ -68,7 +68,21 @@ static void on_guards_changed(void)
     hf_web_after(source.timer, 0);
 }
 
-static void send_text(struct hf_visit *visit, const char *field, struct hf_line line)
+void hf_stream_open(struct hf_visit *visit)
+{
+    hf_reply_headers(visit, HF_WEB_EVENT_STREAM);
+    hf_reply_header(visit, "X-Accel-Buffering", "no"); /* for nginx in front */
+    evhttp_send_reply_start(visit->request, 200, NULL);
+}
+
+void hf_stream_close(struct hf_visit *visit)
+{
+    struct evhttp_request *request = visit->request;
+    hf_visit_answered(visit, hf_visit_behind(visit));
+    evhttp_send_reply_end(request);
+}
+
+void hf_stream_send(struct hf_visit *visit, const char *field, struct hf_line line)
 {
     struct evbuffer *chunk = visit->state == HF_VISIT_ENDS ? NULL : evbuffer_new();
     if (!chunk || hf_visit_behind(visit) > BEHIND_MAX) {
@@ -84,18 +98,16 @@ static void send_text(struct hf_visit *visit, const char *field, struct hf_line 
 /* why: a refusal. */
 static void end_stream(struct hf_visit *visit, struct hf_line why)
 {
-    struct evhttp_request *request = visit->request;
     json_t *last = json_loadb(why.text, why.length, 0, NULL);
     json_t *event =
         json_pack("{s:s, s:O?}", "event", "ended", "error", json_object_get(last, "error"));
     char *text = json_dumps(event, JSON_COMPACT);
     if (text)
-        send_text(visit, "data", (struct hf_line){text, strlen(text)});
+        hf_stream_send(visit, "data", (struct hf_line){text, strlen(text)});
     free(text);
     json_decref(event);
     json_decref(last);
-    hf_visit_answered(visit, hf_visit_behind(visit));
-    evhttp_send_reply_end(request); /* may close it, and free the visit */
+    hf_stream_close(visit);
 }
 
 static void begin_stream(struct hf_visit *visit)
@@ -105,9 +117,7 @@ static void begin_stream(struct hf_visit *visit)
         hf_reply_answer(visit, json_incref(source.failure));
         return;
     }
-    hf_reply_headers(visit, "text/event-stream");
-    hf_reply_header(visit, "X-Accel-Buffering", "no"); /* for nginx in front */
-    evhttp_send_reply_start(visit->request, 200, NULL);
+    hf_stream_open(visit);
     visit->streams = true;
     const char *agent = hf_visit_header(visit, "User-Agent");
     if (agent && strncmp(agent, GUARD_AGENT, strlen(GUARD_AGENT)) == 0) {
@@ -117,7 +127,7 @@ static void begin_stream(struct hf_visit *visit)
     }
     int length = snprintf(text, sizeof(text), "{\"event\":\"subscribed\",\"time_ms\":%llu}",
                           (unsigned long long)hf_wall_ms());
-    send_text(visit, "data", (struct hf_line){text, (size_t)length});
+    hf_stream_send(visit, "data", (struct hf_line){text, (size_t)length});
 }
 
 static void on_event(void *user, struct hf_line line)
@@ -130,7 +140,7 @@ static void on_event(void *user, struct hf_line line)
     }
     for (struct hf_visit *one = hf_visits_first(); one; one = one->next)
         if (one->streams)
-            send_text(one, "data", line);
+            hf_stream_send(one, "data", line);
 }
 
 static void on_end(void *user, struct hf_line line)
@@ -183,7 +193,7 @@ static void on_timer(evutil_socket_t fd, short what, void *user)
             hf_reply_answer(one, hf_web_error("timed-out", NULL, "holdfastd is not responding"));
         if (!one->streams)
             continue;
-        send_text(one, "", (struct hf_line){"alive", 5});
+        hf_stream_send(one, "", (struct hf_line){"alive", 5});
         if (turn % CHECK_EVERY == 0 && !one->ask)
             one->ask = hf_ask(one->web, &(struct hf_question){.lane = HF_LANE_SOCKET,
                                                               .session = one->route.session,

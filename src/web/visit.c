@@ -147,6 +147,8 @@ static void forget_request(struct hf_visit *visit)
     hf_ask_cancel(visit->ask);
     json_decref(visit->route.json);
     visit->route = (struct hf_web_route){0};
+    json_decref(visit->following.operation);
+    visit->following = (struct hf_web_following){0};
     visit->request = NULL;
     visit->ask = NULL;
     visit->waits_for = NULL;

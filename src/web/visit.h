@@ -30,6 +30,12 @@ enum hf_visit_state {
 
 struct hf_ask;
 
+/* The long operation that a request follows (follow.h). */
+struct hf_web_following {
+    bool requested, streams;
+    json_t *operation; /* as last read; NULL before the first answer */
+};
+
 struct hf_visit {
     struct hf_web *web;
     struct hf_visit *next;
@@ -47,6 +53,7 @@ struct hf_visit {
     struct evhttp_request *request;
     struct hf_web_route route;
     struct hf_ask *ask;
+    struct hf_web_following following;
     bool streams;
     void (*leaves)(void); /* set while a guard streams; called when that ends */
     const void *waits_for;

@@ -15,6 +15,7 @@ import ssl
 import subprocess
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import jsonschema
@@ -237,6 +238,101 @@ class Api(WebTest):
         self.start("metrics: login")
         self.assertEqual([self.health("/metrics"), self.ask("/metrics", session=None).status,
                           self.ask("/metrics").status], [403, 401, 200])
+
+
+class Operations(WebTest):
+    FOLLOW = "/api/v1/operations?operation=7&follow=true"
+    BACKUP = {"kind": "backup", "instance": "main"}
+
+    def becomes(self, state, progress=None):
+        operation = {"id": 7, "state": state, "progress": progress}
+        for verb in ("operations", "operation-start", "operation-abort"):
+            self.daemon.answers[verb] = [{"ok": True, "data": {"operation": operation}}]
+        return operation
+
+    def stream(self, path=FOLLOW, method="GET", body=None, **more):
+        response = self.send(path, method, body, Accept="text/event-stream", **more)
+        self.assertEqual((response.status, response.headers["Content-Type"]), (200, "text/event-stream"))
+        return (json.loads(line[6:]) for line in response if line.startswith(b"data: "))
+
+    def test_requests_arrive_in_the_name_of_the_session(self):
+        self.start()
+        for path, method, body, got in (
+                ("operations", "GET", None, {}), ("operations?operation=7", "GET", None, {"operation": 7}),
+                ("operation-start", "POST", self.BACKUP, self.BACKUP),
+                ("operation-abort", "POST", {"operation": 7, "follow": "x"}, {"operation": 7, "follow": "x"})):
+            self.assertEqual(self.ask("/api/v1/" + path, method, body).status, 200)
+            self.assertEqual(self.daemon.asked[-1], (SESSION, {"verb": path.split("?")[0], **got}))
+            self.assertEqual(self.ask("/api/v1/" + path, method, body, session=None).status, 401)
+
+    def test_refusals_are_not_streams(self):
+        self.start()
+        for code, status in (("not-permitted", 403), ("unknown-operation", 404), ("operation-busy", 409)):
+            self.daemon.answers["operation-abort"] = [refusal(code)]
+            answer = self.ask("/api/v1/operation-abort", "POST", {"operation": 7, "follow": True},
+                              Accept="text/event-stream")
+            self.assertEqual((answer.status, answer.json), (status, refusal(code)))
+
+    def test_changes_are_streamed_while_it_runs(self):
+        self.start()
+        first = self.becomes("running")
+        events = self.stream("/api/v1/operation-start", "POST", {**self.BACKUP, "follow": True})
+        self.assertEqual(next(events), {"event": "operation", "operation": first})
+        wait_until(lambda: self.daemon.count("operations") >= 2, "it is read without a change")
+        for state, progress in (("running", "a\nb"), ("undoing", None)):
+            operation = self.becomes(state, progress)
+            self.assertEqual(next(events)["operation"], operation)
+        last = self.becomes("undone")
+        self.assertEqual(list(events), [{"ok": True, "data": {"operation": last}}])
+        self.assertEqual(self.daemon.count("operation-start"), 1)
+        self.assertEqual([asked for asked in self.daemon.asked if asked[1].get("follow")],
+                         [(SESSION, {"verb": "operations", "operation": 7, "follow": True})], "the result is reported")
+
+    def test_without_a_stream_the_response_is_the_result(self):
+        self.start()
+        self.becomes("running")
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(self.ask, self.FOLLOW)
+            wait_until(lambda: self.daemon.count("operations") > 12, "it outlasts the deadline of a question")
+            last = self.becomes("failed")
+            self.assertEqual(answer.result().json, {"ok": True, "data": {"operation": last}})
+        self.assertEqual(list(self.stream()), [answer.result().json], "an operation that has ended")
+
+    def test_a_stream_ends_with_its_session_or_the_daemon(self):
+        self.start()
+        self.becomes("running")
+        self.daemon.sessions.add("other")
+        own, other = self.stream(), self.stream(session="other")
+        self.daemon.sessions.remove("other")
+        self.assertEqual(list(other)[-1], refusal("no-session"))
+        self.daemon.end()
+        self.assertEqual(list(own)[-1]["error"]["code"], "no-daemon")
+
+    def test_followers_are_limited_and_block_nobody(self):
+        self.start()
+        self.becomes("running")
+        peers = [self.connect() for _ in range(16)]
+        for peer in peers:
+            peer.sendall(f"GET {self.FOLLOW} HTTP/1.1\r\nAuthorization: Bearer {SESSION}\r\n"
+                         "Accept: text/event-stream\r\n\r\n".encode())
+            self.assertIn(b" 200 ", peer.recv(100))
+        self.assertEqual(self.ask("/api/v1/status").status, 200)
+        self.assertEqual(self.ask("/api/v1/operation-start", "POST", {**self.BACKUP, "follow": True}).status, 503)
+        self.assertEqual(self.daemon.count("operation-start"), 0)
+        for peer in peers:
+            peer.close()
+        wait_until(lambda: self.send(self.FOLLOW, Accept="text/event-stream").status == 200, "a place is free")
+
+    def test_the_description_omits_local_fields(self):
+        self.start()
+        described = self.ask("/api/v1/openapi.json").json
+        start = described["paths"]["/operation-start"]["post"]
+        schema = start["requestBody"]["content"]["application/json"]["schema"]
+        self.assertEqual(set(schema["required"]), {"kind", "instance"})
+        self.assertEqual(set(schema["properties"]),
+                         {"kind", "instance", "pending", "force", "anyway", "timeout_s", "follow"})
+        self.assertEqual(start["responses"]["200"], {"$ref": "#/components/responses/followed"})
+        self.assertIn("text/event-stream", described["components"]["responses"]["followed"]["content"])
 
 
 class Settings(WebTest):

@@ -67,6 +67,22 @@ def _events(world, node, session):
         client.wait()
 
 
+def _operations_follow_roles(ask, sessions):
+    restart = {"kind": "restart", "instance": "main", "pending": True, "follow": True}
+    for role, verb, body, status in (
+            ("view", "operation-start", restart, 403), ("view", "operation-abort", {"operation": 1}, 403),
+            ("operate", "recopy", {"instance": "main"}, 403), ("view", "operations", {"operation": 1 << 30}, 404),
+            ("administer", "operation-start", {"kind": "restore", "instance": "main", "text": "{}"}, 400)):
+        answer = ask("db1", f"/api/v1/{verb}", sessions[role], body)
+        expect(answer.status == status, f"{role}: {verb}: {answer}")
+    answer = ask("db1", "/api/v1/operation-start", sessions["operate"], restart, ["-H", "Accept: text/event-stream"])
+    last = [json.loads(line[6:]) for line in answer.text.splitlines() if line.startswith("data: ")][-1]
+    done = last["data"]["operation"]
+    expect((done["state"], done["by"]) == ("done", "otto"), f"an operator starts and follows a restart: {answer}")
+    seen = ask("db1", f"/api/v1/operations?operation={done['id']}&follow", sessions["view"]).json()["data"]["operation"]
+    expect("messages" in done and "messages" not in seen, f"a viewer gets no output of the jobs: {seen}")
+
+
 def test_web_roles_and_names(world):
     _people(world)
     with _web(world) as ask:
@@ -83,6 +99,7 @@ def test_web_roles_and_names(world):
         for rank, session in enumerate(sessions.values()):
             got = [ask("db1", f"/api/v1/{verb}", session, body).status for verb, body in asked]
             expect(got == [200] * (rank + 1) + [403] * (2 - rank), f"{list(PEOPLE)[rank + 1]}: {got}")
+        _operations_follow_roles(ask, sessions)
         wall = api_token(db1, "root", "--role", "view")
         expect(ask("db3", "/api/v1/status", wall).json()["data"]["you"] == {"name": "root", "role": "view"}, "less")
         expect(ask("db3", "/api/v1/token", wall, {}).status == 403, "and on any node no more")
