@@ -12,7 +12,7 @@ import { byLines, dataOf, Failure } from "./link.js";
 
 const SOCKET = "/run/holdfast/control.sock";
 /** These the socket answers alone; the others take the judgement of `holdfast api`. */
-const OF_THE_SOCKET = new Set(["status", "why", "history", "versions", "export", "demand", "patch"]);
+const OF_THE_SOCKET = new Set(["status", "why", "history", "versions", "export", "demand", "patch", "operations"]);
 
 export const inCockpit = /\/cockpit(\+[^/]*)?\//.test(location.pathname);
 

@@ -36,7 +36,7 @@
  *     reason?: Reason?}} Last
  * @typedef {{self: {name: string, state: string}, you?: {name: string, role: Role}, time_ms: number, cluster: Cluster,
  *     nodes: Node[], instances: Instance[], last: Last?, warnings: Warning[], health?: Health,
- *     shipping?: Shipping, patch?: Patch?}} Status
+ *     shipping?: Shipping, patch?: Patch?, operations?: Operation[]}} Status
  *
  * @typedef {{name: string, way: string, lag_ms: number?, shipped_ms: number?,
  *     verified_ms?: number?, damaged?: {file: string, problem: string}[]?, fault: string?,
@@ -45,6 +45,9 @@
  * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?,
  *     drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
  * @typedef {{state: string, paused: boolean, text: string, hint: string?, node: string?, detail: string?}} Patch
+ * @typedef {{id: number, kind: string, instance: string, state: string, text: string, by: string, begun_ms: number,
+ *     since_ms: number, committed: boolean, progress: string?, detail: string?, messages?: {text: string}[],
+ *     steps: {text: string, state: string, commits: boolean}[]}} Operation
  * @typedef {{name: string, step: string, rebooted: boolean, packages_left_out: number,
  *     packages: {name: string, before: string?, after: string?}[]?}} PatchNode
  * @typedef {Patch & {begun_ms: number, ended_ms: number?, by: string, nodes: PatchNode[],

@@ -1,6 +1,6 @@
 // Every action goes through this dialog: first what it would do to clients and to the verdict, then the command.
 
-import { draw, h } from "../lib/dom.js";
+import { draw, h, valueOf } from "../lib/dom.js";
 import { Failure, failureOf, within } from "../link/link.js";
 import { refresh } from "../model/follow.js";
 import { Question } from "../model/question.js";
@@ -20,6 +20,8 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  * @property {string[][]} [nodes] to choose `fields.node` from: name, text
  * @property {(fields: Action["fields"]) => import("../lib/dom.js").Content} [shows] below what it would do
  * @property {string} [effect] describes a command that has no dry run
+ * @property {boolean} [discards] it discards data; if its dry run reports a loss, the user must type that text
+ * @property {string} [continuesAt] the route that shows its progress; the dialog does not wait for the result
  * @property {() => void} [done]
  * @property {(failure: Failure) => Failure} [explain] a refusal in the words of the screen
  *
@@ -37,6 +39,7 @@ class Deed {
     /** @type {Question<Preview>} */
     preview;
     override = false;
+    typed = "";
     /** @type {"asks" | "runs" | "done" | "failed"} */
     stage = "asks";
     /** Counts how often the cluster turned out to have changed after the preview. */
@@ -102,20 +105,25 @@ function refused(action, failure) {
 }
 
 /** Sent once, and never again through another node. @param {Deed} now @param {Preview} seen */
-async function carryOut(now, { admission }) {
-    const { verb, fields, done } = now.action;
+async function carryOut(now, { admission, lose }) {
+    const { verb, fields, done, continuesAt } = now.action;
     const leave = { ...admission?.checked && admission.effect !== "none" && { yes: true },
-        ...now.override && { override_survive: true }, ...!UNFOLLOWED.test(verb) && { follow: true } };
+        ...now.override && { override_survive: true }, ...lose && { lose },
+        ...!continuesAt && !UNFOLLOWED.test(verb) && { follow: true } };
     change(now, { stage: "runs" });
     try {
         const data = await state.link?.ask(verb, { ...fields, ...leave }, within(COMMAND_MS, state.signal));
         done?.();
+        if (continuesAt && deed === now) {
+            closeAction();
+            location.hash = `#/${continuesAt}`;
+        }
         const outcome = [data?.text ?? "The change is active.", data?.notes].filter(Boolean).join("\n");
         change(now, { stage: "done", outcome: byLine(now.action, outcome) });
     } catch (error) {
         const failure = failureOf(error);
-        if (failure.code === "makes-worse" || failure.code === "breaks-rule")
-            change(now, { stage: "asks", override: false, round: now.round + 1 });
+        if (/^(makes-worse|breaks-rule|not-accepted)$/.test(failure.code))
+            change(now, { stage: "asks", override: false, typed: "", round: now.round + 1 });
         else
             change(now, { stage: "failed", failure });
     }
@@ -140,7 +148,7 @@ function verdictAt(when, verdict) {
 function foretold({ admission, clients, changes, notes, warnings = [], text, lose, caveats = [] }, action) {
     if (!admission) {
         return [h("p.lines", null, text), caveats.map(one => note("warn", one.text)),
-            lose && note("bad", "This could lose committed data. To accept the loss, run ",
+            lose && !action.discards && note("bad", "This could lose committed data. To accept the loss, run ",
                 h("code", null, `holdfast ${action.verb} ${action.fields.instance}`), " on a node.")];
     }
     const { checked, before, after, effect, worse = [] } = admission;
@@ -175,7 +183,8 @@ function asking(now) {
         : preview.get({ ...action.fields, dry_run: true }, `${now.round} ${state.shape}`);
     const seen = isSure() && fresh ? data : null, effect = seen?.admission?.effect;
     const harms = effect === "worse" || effect === "breaks-rule";
-    const ready = seen && !seen.lose && seen.changes?.length !== 0 && (effect !== "breaks-rule" || now.override);
+    const loss = action.discards && !failure && data?.lose, accepted = !seen?.lose || loss === now.typed.trim();
+    const ready = seen && accepted && seen.changes?.length !== 0 && (effect !== "breaks-rule" || now.override);
     const take = (/** @type {string} */ node) => change(action, { fields: { ...action.fields, node } });
     return [
         h("div.body", { tabindex: 0, role: "group", "aria-label": "Expected effect" },
@@ -185,12 +194,16 @@ function asking(now) {
                 !isSure() ? note("bad", "No node can accept commands.") : failure ? refused(action, failure)
                     : seen ? foretold(seen, action) : quiet("Calculating the effect…")),
             action.shows?.(action.fields),
+            loss && h("label.confirm", { key: "loss" }, h("span", null, "To confirm, type ", h("code", null, loss)),
+                h("input", { type: "text", value: now.typed, autocomplete: "off", spellcheck: "false",
+                    on: { input: event => change(now, { typed: valueOf(event) }) } })),
             effect === "breaks-rule" && h("label.check", null,
                 h("input", { type: "checkbox", checked: now.override,
                     on: { change: () => change(now, { override: !now.override }) } }),
                 "Override policy.survive; this is logged")),
         h("footer", null, cancel, button(harms ? `${action.word} anyway` : action.word,
-            () => seen && carryOut(now, seen), { key: "go", class: harms ? "danger" : "primary", disabled: !ready })),
+            () => seen && carryOut(now, seen),
+            { key: "go", class: harms || action.discards ? "danger" : "primary", disabled: !ready })),
     ];
 }
 

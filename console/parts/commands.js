@@ -66,6 +66,37 @@ export function instanceButtons(instance) {
         wanted && operate("Take offline", `Take ${name} offline`, "offline", { instance: name })];
 }
 
+/** @param {string} word @param {string} kind @param {string} instance @param {string} effect */
+function startButton(word, kind, instance, effect) {
+    const title = `${word} ${instance}`;
+    return actionButton(word, title, "operate", () => openAction({ title, word, effect, role: "operate",
+        verb: "operation-start", fields: { kind, instance }, continuesAt: "operations" }));
+}
+
+/** @param {string} name of an instance that has `ship` */
+export function backupButton(name) {
+    return startButton("Back up", "backup", name, "Holdfast takes a base backup and archives the current log file.");
+}
+
+/** @param {string} name of a replica @param {string} instance whose screen shows the progress */
+export function rebuildButton(name, instance) {
+    const word = "Rebuild", title = `${word} ${name}`;
+    return actionButton(word, title, "administer", () => openAction({ title, word, role: "administer", verb: "recopy",
+        fields: { instance: name }, discards: true, continuesAt: `why/${instance}` }));
+}
+
+/** The actions that take long, for an instance's own screen. @param {Instance} instance */
+export function operationButtons({ name, phase, copy, members }) {
+    const online = phase === "online";
+    const ships = state.status?.shipping?.instances.some(one => one.name === name || one.name === copy?.source);
+    return [online && ships && copy?.role !== "copy" && backupButton(name),
+        online && startButton("Restart", "restart", name, members || copy
+            ? "The primary and its replicas restart on their current nodes, one at a time. "
+                + "Clients of a server are disconnected while it restarts."
+            : `${name} restarts on its current node. Clients are disconnected while it restarts.`),
+        !members && (copy?.role === "copy" || copy?.role === "kept") && rebuildButton(name, name)];
+}
+
 /** @param {Node} node */
 export function nodeButton({ name, drained, quarantined }) {
     return drained || quarantined ? operate("Resume", `Resume ${name}`, "resume", { node: name })

@@ -14,6 +14,7 @@ import { history } from "../screens/history.js";
 import { load } from "../screens/load.js";
 import { maintenance, maintenanceNotices } from "../screens/maintenance.js";
 import { now } from "../screens/now.js";
+import { operationNotices, operations } from "../screens/operations.js";
 import { plan } from "../screens/plan.js";
 import { trouble, troubleCount } from "../screens/trouble.js";
 import { why } from "../screens/why.js";
@@ -30,6 +31,7 @@ const SCREENS = [
     { path: "load", name: "Load", show: load },
     { path: "availability", name: "Availability", show: availability },
     { path: "backups", name: "Backups", show: backups },
+    { path: "operations", name: "Operations", show: operations },
     { path: "maintenance", name: "Maintenance", show: maintenance },
     { path: "history", name: "History", show: history },
     { path: "configuration", name: "Configuration", show: configuration },
@@ -125,6 +127,7 @@ export function frame(status) {
             h("h1.unseen", null, screen.name),
             h("div.connection", { role: "alert" }, connection(status), detour(status), wayOut(status)),
             h("div.screen", { key: screen.path },
-                screen.show !== maintenance && maintenanceNotices(status), screen.show(status))),
+                screen.show !== maintenance && maintenanceNotices(status),
+                screen.show !== operations && operationNotices(status), screen.show(status))),
     ];
 }

@@ -38,10 +38,12 @@ export function memberDetail({ role, state, synchronized, lag, progress, synchro
     return `${standing} · ${sayLag(lag, state === "streaming")}`;
 }
 
-/** @param {Instance} instance */
-export function membersCard({ members, copy }) {
-    return members && card("Members", null, h("ul.reasons", null, members.map(member => h("li", { key: member.name },
-        h("b", null, member.node), h("span", null, memberBadge(member), " ", memberDetail(member),
+/** @param {Instance} instance @param {(member: Member) => import("../lib/dom.js").Content} actions */
+export function membersCard({ members, copy }, actions) {
+    return members && card("Members", null, h("ul.reasons.members", null, members.map(member => h("li",
+        { key: member.name }, h("b", null, member.node),
+        h("span", null, memberBadge(member), " ", memberDetail(member),
             member.state === "failed" && member.reason && quiet(member.reason.text),
-            member.role === "primary" && copy?.rule && quiet(copy.rule.text))))));
+            member.role === "primary" && copy?.rule && quiet(copy.rule.text)),
+        h("div.tools", null, actions(member))))));
 }

@@ -5,6 +5,7 @@ import { ago, duration, listed, matches, moment, size } from "../lib/words.js";
 import { Question } from "../model/question.js";
 import { change, isSure } from "../model/state.js";
 import { awaited, badge, card, dataTable, facts, more, note, quiet, searchField } from "../parts/bits.js";
+import { backupButton } from "../parts/commands.js";
 
 /** @import { Backup, Shipping, Status } from "../model/documents.js" */
 
@@ -52,8 +53,8 @@ function range(backup, keepMs, nowMs) {
 function backupCard(backup, { keep_ms }, nowMs) {
     const { name, verified_ms, damaged, fault, base_fault, base_ms, bases } = backup;
     const bytes = (/** @type {number?} */ value) => typeof value === "number" ? size(value) : "unknown";
-    return card(name, damaged?.length ? badge("bad", "Verification failed")
-        : verified_ms && bases ? badge("good", "Verified") : badge("none", "Not verified"),
+    return card(name, [damaged?.length ? badge("bad", "Verification failed")
+        : verified_ms && bases ? badge("good", "Verified") : badge("none", "Not verified"), backupButton(name)],
     range(backup, keep_ms ?? 0, nowMs),
     fault && note("warn", `Archiving is failing: ${fault}`),
     base_fault && note("warn", `The base backup or cleanup failed: ${base_fault}`),

@@ -7,7 +7,7 @@ import { Question } from "../model/question.js";
 import { isLive, state } from "../model/state.js";
 import { hindrance, toneOf } from "../model/verdict.js";
 import { awaited, badge, card, choice, note, passedOver, quiet, remedy, said, scroller } from "../parts/bits.js";
-import { instanceButtons } from "../parts/commands.js";
+import { instanceButtons, operationButtons, rebuildButton } from "../parts/commands.js";
 import { membersCard } from "../parts/members.js";
 
 /** @import { History, Instance, Status, Step, Why } from "../model/documents.js" */
@@ -88,7 +88,7 @@ function lead(why, instance, status) {
     const target = instance.recovery_target;
     return h("section.card.lead", { "aria-label": instance.name },
         h("header", null, h("h2", null, why.what), badge(toneOf(instance), instance.phase),
-            h("div.tools", null, instanceButtons(instance))),
+            h("div.tools", null, instanceButtons(instance), operationButtons(instance))),
         why.because && h("p", null, h("b", null, "Reason: "), why.because.text, "."),
         instance.since_ms > 0 && quiet(`Since ${moment(instance.since_ms)} (${ago(instance.since_ms, status.time_ms)})`
             + `, generation ${instance.generation}.`),
@@ -112,6 +112,7 @@ export function why(status) {
         return [picker, note("none", name ? `There is no instance ${name}.` : "There is no instance yet.")];
     const answer = explanation.get({ instance: name }), { data } = answer;
     return [picker, !data || answer.failure ? awaited(answer, isLive())
-        : [lead(data, instance, status), membersCard(instance), timeline(data), choices(data, instance),
-            failures(data), earlier(name)]];
+        : [lead(data, instance, status),
+            membersCard(instance, member => member.role !== "primary" && rebuildButton(member.name, name)),
+            timeline(data), choices(data, instance), failures(data), earlier(name)]];
 }

@@ -24,30 +24,35 @@ function yaml() {
         + `instances:\n${instances.join("")}`;
 }
 
-function daemon(documents) {
+function daemon(documents, answer) {
     const you = { name: "anna", role: "administer" };
     const data = { ...documents, login: { ...you, session: "large" }, session: you,
         versions: { version: 1, oldest: 1, versions: [] } };
     const lines = { ...Object.fromEntries(Object.entries(data).map(([verb, data]) => [verb, { ok: true, data }])),
         status: { ...documents.status, data: { ...documents.status.data, you } }, subscribe: { event: "subscribed" } };
     const refusal = { ok: false, error: { code: "bad-request", text: "this is no daemon" } };
+    const lineFor = request => {
+        const line = lines[request.verb], data = answer(request, line?.data);
+        return data ? { ...line, ok: true, data } : line ?? refusal;
+    };
     return createServer({ allowHalfOpen: false }, socket => {
         socket.on("error", () => {});
         createInterface({ input: socket }).on("error", () => {})
-            .on("line", line => socket.write(`${JSON.stringify(lines[JSON.parse(line).verb] ?? refusal)}\n`));
+            .on("line", line => socket.write(`${JSON.stringify(lineFor(JSON.parse(line)))}\n`));
     });
 }
 
-async function withLargeCluster(test) {
+/** `answer` can replace the data of a response. */
+export async function withStubCluster(text, test, answer = (request, data) => data) {
     const folder = mkdtempSync(`${tmpdir()}/holdfast-console-`), socket = `${folder}/control.sock`;
     let server, web;
     try {
         chmodSync(folder, 0o777);
         cpSync(process.env.HOLDFAST_INSTALL, `${folder}/usr`, { recursive: true });    // where nobody may read it
-        writeFileSync(`${folder}/cluster.yaml`, yaml());
+        writeFileSync(`${folder}/cluster.yaml`, text);
         writeFileSync(`${folder}/web.yaml`, "listen: 127.0.1.1\n");
         server = daemon(JSON.parse(execFileSync(await ask("program", "hf_large_cluster"), [`${folder}/cluster.yaml`],
-            { maxBuffer: 1 << 26 })));
+            { maxBuffer: 1 << 26 })), answer);
         await once(server.listen({ path: socket, writableAll: true }), "listening");
         web = spawn(`${folder}/usr/sbin/holdfast-web`, ["--settings", `${folder}/web.yaml`, "--state", folder,
             "--run", folder, "--socket", socket], { uid: NOBODY, gid: NOBODY, stdio: "ignore" });
@@ -62,7 +67,7 @@ async function withLargeCluster(test) {
 }
 
 export default {
-    large_cluster: browser => withLargeCluster(async link => {
+    large_cluster: browser => withStubCluster(yaml(), async link => {
         const page = await browser.open(link);
         await says(page, "Protected");
         await sees(page, "1000 of 1000");

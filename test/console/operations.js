@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { confirm, downloaded, go, LAPTOP, PHONE, press, runsOn, sees } from "./browser.js";
-import { api, apply, ask, asUser, instance, NODES, run, status, until, YAML } from "./lab.js";
+import { api, apply, ask, asUser, attempt, instance, NODES, run, status, until, YAML } from "./lab.js";
 
 const LAYOUTS = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
 const DAY_MS = 86_400_000;
@@ -113,6 +113,9 @@ export default {
             await card(page, title).waitFor();
         }
         assert.equal(await card(page, "Maintenance mode").getByRole("button").count(), 0);
+        await answerWith(page, "operations", () => null);
+        await go(page, "Operations");
+        await sees(page, "does not list operations");
         await go(page, "Configuration");
         await sees(page, "Show secrets");
         assert.doesNotMatch(await page.content(), /sesame/);
@@ -180,6 +183,23 @@ export default {
         await card(page, "orders").locator(".range").waitFor();
         await browser.examine(page, "backups-live");
 
+        await press(page, "Back up orders");
+        await press(page.getByRole("dialog"), "Back up");
+        await page.getByRole("region", { name: "backup of orders" }).locator("header .badge.good").waitFor();
+        await page.getByRole("link", { name: "Show orders" }).click();
+        await press(page, "Restart orders");
+        await press(page.getByRole("dialog"), "Restart");
+        await page.getByRole("region", { name: "restart of orders" }).locator("header .badge.good").waitFor();
+        await browser.examine(page, "operations-live");
+        await ready();
+        await run("db2", ["touch", `${DATA}/before-rebuild`]);
+        await page.getByRole("link", { name: "Show orders" }).first().click();
+        await press(page, "Rebuild orders@db2");
+        await press(page.getByRole("dialog"), "Rebuild");
+        await until("the data is discarded",
+            async () => (await attempt("db2", ["test", "-e", `${DATA}/before-rebuild`])).rc);
+        await ready();
+
         await go(page, "Overview");
         const onMember = (node, statement) => run(node, asUser("postgres", "psql", "-h", `/run/holdfast/orders@${node}`,
             "-p", "5440", "-c", statement));
@@ -200,11 +220,11 @@ export default {
         await ready();
         await page.locator("[data-instance=orders] + [data-member='orders@db1'] button").waitFor();
         await browser.examine(page, "members", LAYOUTS);
-        assert.deepEqual(await outages(page, "orders"), ["true"]);
+        assert.deepEqual(await outages(page, "orders"), ["true", "true"], "the restart and the switchover");
         await run("db3", `kill -KILL $(head -1 ${DATA}/postmaster.pid)`);
         await card(page, "orders").locator(".days .bad").waitFor();
         await ready();
-        assert.deepEqual(await outages(page, "orders"), ["true", "false"]);
+        assert.deepEqual(await outages(page, "orders"), ["true", "true", "false"]);
         await browser.examine(page, "availability-live");
 
         await api({ verb: "maintenance-on", instance: "orders" });
