@@ -172,8 +172,10 @@ static void expect_durable(const struct work *w, uint64_t index, const char *wha
 static void begin(const struct work *w, struct sim_job *job, const struct hf_job *due)
 {
     struct sim_world *world = w->world;
-    bool slow = w->operation->slow && (!strcmp(due->name, "build") || !strcmp(due->name, "prepare"));
-    uint64_t ends_us = world->now + (slow ? 40 * SIM_S : sim_between(&world->rng, 0, 2) * 60 * SIM_MS);
+    bool slow =
+        w->operation->slow && (!strcmp(due->name, "build") || !strcmp(due->name, "prepare"));
+    uint64_t ends_us =
+        world->now + (slow ? 40 * SIM_S : sim_between(&world->rng, 0, 2) * 60 * SIM_MS);
     *job = (struct sim_job){.name = due->name,
                             .order = due->order,
                             .incarnation = world->node[w->n].incarnation,
@@ -215,7 +217,8 @@ static void look(const struct work *w)
 static void check_server(const struct work *w)
 {
     const struct sim_family *family = w->world->family;
-    const struct hf_operation *recorded = w->world->node[w->n].daemon ? state_of(w)->operations : NULL;
+    const struct hf_operation *recorded =
+        w->world->node[w->n].daemon ? state_of(w)->operations : NULL;
     if (recorded && recorded->state == HF_OPERATION_UNDOING && recorded->done)
         expect_durable(w, recorded->order, "the old data's release");
     if (!sim_server_runs(w->world, w->n, w->i) || !w->operation->replaced ||

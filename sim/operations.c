@@ -2,8 +2,8 @@
  * operations.c - strikes every kind of operation at every one of its decisions (I12, I18).
  *
  * Each strike is tried against each node: a power cut that ends, one that lasts until the operation
- * is over, a killed daemon, a partition, a server whose writes hang, and a power cut of all nodes after which that node returns
- * late. An abort and a failing job are tried as well.
+ * is over, a killed daemon, a partition, a server whose writes hang, and a power cut of all nodes
+ * after which that node returns late. An abort and a failing job are tried as well.
  */
 #include "operations.h"
 
@@ -103,9 +103,12 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t stage)
         (stage ? sim_daemon_start : sim_daemon_kill)(world, blow->node);
     else
         (stage ? sim_power_on : sim_power_off)(world, blow->node);
-    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION || blow->strike == STALL))
-        sim_at(world, world->now + (blow->strike == STALL ? 2 * HF_STALL_MS * SIM_MS : 0) + sim_between(&world->rng, SIM_S / 2, 8 * SIM_S), SIM_EV_FAULT, 0,
-               0, index, 1);
+    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION ||
+                   blow->strike == STALL))
+        sim_at(world,
+               world->now + (blow->strike == STALL ? 2 * HF_STALL_MS * SIM_MS : 0) +
+                   sim_between(&world->rng, SIM_S / 2, 8 * SIM_S),
+               SIM_EV_FAULT, 0, 0, index, 1);
 }
 
 static void build(struct sim_world *world, unsigned layout)
@@ -229,7 +232,8 @@ static unsigned play(struct sim_world *world, const struct plan *plan)
     static struct run run;
     const struct variant *variant = &variants[plan->variant];
     build(world, plan->layout);
-    run = (struct run){.plan = *plan, .operation = {.kind = variant->kind, .slow = has_strike(plan, STALL)}};
+    run = (struct run){.plan = *plan,
+                       .operation = {.kind = variant->kind, .slow = has_strike(plan, STALL)}};
     world->user = &run;
     world->on_fault = on_fault;
     world->family->on_record = on_record;

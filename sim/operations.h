@@ -30,7 +30,7 @@ struct sim_operation {
     struct sim_log new_data; /* ends with a row that the old data never has */
     bool replaced;           /* on some member */
     bool verified, provisioned, configured, restarted;
-    bool slow; /* the first job outlasts a failover */
+    bool slow;            /* the first job outlasts a failover */
     unsigned failing_job; /* so many jobs finish, and the next one fails; 0 = none */
 };
 

@@ -123,7 +123,8 @@ static bool stays(const struct hf_replacement *job, const struct hf_location *at
         if (hf_path_within(job->locations[n].path.text,
                            hf_ship_path("%s/%s", at->path.text, name).text))
             return true;
-    return fnmatch("@(.|..|lost+found|.holdfast*|" HF_STAMP_FILE "|" HF_REPLACE_JOURNAL ")", name, FNM_EXTMATCH) == 0;
+    return fnmatch("@(.|..|lost+found|.holdfast*|" HF_STAMP_FILE "|" HF_REPLACE_JOURNAL ")", name,
+                   FNM_EXTMATCH) == 0;
 }
 
 static json_t *list(const struct hf_replacement *job, const struct hf_location *at,
@@ -300,7 +301,8 @@ static int run_phases(void *argument)
                 return -EIO;
         (void)json_object_del(moves->journal, *phase);
     }
-    return hf_ship_write(moves->journal, job->ship->data, HF_REPLACE_JOURNAL, true, &job->ship->error);
+    return hf_ship_write(moves->journal, job->ship->data, HF_REPLACE_JOURNAL, true,
+                         &job->ship->error);
 }
 
 int hf_replace_move(struct hf_replacement *job, json_t *journal)

@@ -17,7 +17,7 @@
 
 #define HF_REPLACE_OLD "holdfast-old"
 #define HF_REPLACE_RECORD "holdfast.operation" /* in the work directory, and then in the data */
-#define HF_REPLACE_ORIGIN "origin.json" /* beside the previous data */
+#define HF_REPLACE_ORIGIN "origin.json"        /* beside the previous data */
 #define HF_REPLACE_UNSUPPORTED                                                                     \
     "%s, which this command does not support. The manual's restore and upgrade guides have the "   \
     "steps for this case"
@@ -35,7 +35,7 @@ struct hf_replacement {
     const struct hf_shipper *shipper;
     const struct hf_data_layout *layout;
     json_t *request, *result, *described;
-    json_t *record; /* what the jobs of one operation pass on to each other */
+    json_t *record;           /* what the jobs of one operation pass on to each other */
     struct hf_ship_path work; /* the data directory's STEM.holdfast-new */
     bool check;
     struct hf_process_user user;
@@ -77,7 +77,8 @@ void hf_replace_prune(const struct hf_replacement *job, const char *suffix); /* 
 /* Lists the moves that install STEM.SOURCE and keep the current files in STEM.KEPT. */
 json_t *hf_replace_plan(struct hf_replacement *job, const char *source, const char *kept);
 
-/* Performs or continues them. The instance cannot start until the caller deletes HF_REPLACE_JOURNAL.
+/* Performs or continues them. The instance cannot start until the caller deletes
+ * HF_REPLACE_JOURNAL.
  */
 int hf_replace_move(struct hf_replacement *job, json_t *journal);
 
@@ -87,7 +88,8 @@ int hf_replace_sync(const struct hf_replacement *job);
 
 typedef int hf_replace_fn(struct hf_replacement *job);
 
-/* Runs a function as the engine's user in a child, which passes job->result and job->record back. */
+/* Runs a function as the engine's user in a child, which passes job->result and job->record back.
+ */
 int hf_replace_as_user(struct hf_replacement *job, hf_replace_fn *work);
 
 /* Adds the locations of the current data. With `other`, also those of the data that replaces it. */
@@ -118,8 +120,9 @@ int hf_replace_find_rollback(struct hf_replacement *job);
 
 /* ---- replace_links.c, as the engine's user ---- */
 
-/* Lists each role's files in the work directory: in ROLE.links those that the old data has under the
- * same name, and in ROLE.files the rest. Unless `shared`, the new data then gets its own copies. */
+/* Lists each role's files in the work directory: in ROLE.links those that the old data has under
+ * the same name, and in ROLE.files the rest. Unless `shared`, the new data then gets its own
+ * copies. */
 int hf_links_list(struct hf_replacement *job, bool shared);
 /* Links the files of a received list from this member's old data. */
 int hf_links_make(struct hf_replacement *job, const struct hf_location *at);

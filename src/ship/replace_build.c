@@ -1,4 +1,5 @@
-/* replace_build.c - builds restored or upgraded data next to the current data, or checks for that. */
+/* replace_build.c - builds restored or upgraded data next to the current data, or checks for that.
+ */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,7 +10,9 @@
 #include "driver/engines/server/copy.h"
 #include "ship/replace.h"
 
-#define CONVERTING "converting" /* exists while an upgrade has files in the locations themselves */
+#define CONVERTING                                                                                 \
+    "converting" /* exists while an upgrade has files in the locations themselves                  \
+                  */
 
 static struct hf_ship_path new_data(const struct hf_replacement *job)
 {
@@ -162,9 +165,9 @@ int hf_replace_collect(struct hf_replacement *job)
         if (!json_array_size(names))
             continue;
         if (access(marker.text, F_OK) < 0)
-            return hf_ship_fail(ship,
-                                "%s/%s already exists; if it remains from a failed upgrade, delete it",
-                                at->path.text, json_string_value(json_array_get(names, 0)));
+            return hf_ship_fail(
+                ship, "%s/%s already exists; if it remains from a failed upgrade, delete it",
+                at->path.text, json_string_value(json_array_get(names, 0)));
         (void)mkdir(to.text, 0700);
         json_t *argv = json_pack("[s, s, s]", "mv", "-t", to.text);
         (void)json_array_extend(argv, names);
@@ -180,7 +183,8 @@ static bool is_backed_up(struct hf_replacement *job)
 {
     json_auto_t *latest =
         json_pack("{s:s, s:I}", "mark", "latest", "target_ms", (json_int_t)HF_SHIP_LATEST);
-    json_auto_t *plan = hf_json_bool(job->request, "flushed") ? plan_restore(job, latest, false) : NULL;
+    json_auto_t *plan =
+        hf_json_bool(job->request, "flushed") ? plan_restore(job, latest, false) : NULL;
     return plan && !json_array_size(json_object_get(plan, "warnings"));
 }
 
@@ -213,7 +217,8 @@ static int prepare_upgrade(struct hf_replacement *job)
     json_t *facts = json_object();
     (void)json_object_set_new(job->record, "facts", facts);
     if (hf_replace_begin_work(job) < 0 ||
-        upgrader->prepare(job->ship, job->request, !hf_json_bool(job->ship->order, "stopped"), facts) < 0)
+        upgrader->prepare(job->ship, job->request, !hf_json_bool(job->ship->order, "stopped"),
+                          facts) < 0)
         return -EIO;
     if (!job->check)
         return hf_replace_save(job, "prepared");
@@ -254,14 +259,16 @@ static int convert_source(struct hf_replacement *job)
     hf_ship_set_number(job->record, "stopped_ms", hf_wall_ms());
     hf_ship_set_text(job->record, "previous_bindir", hf_json_text(ship->order, "bindir"));
     if (hf_json_is(job->request, "way_back", "backup") && job->shipper->archive_rest(ship) < 0)
-        return hf_ship_fail(ship, "the backup is incomplete, so it is no way back: %s", ship->error.text);
+        return hf_ship_fail(ship, "the backup is incomplete, so it is no way back: %s",
+                            ship->error.text);
     if (hf_json_bool(ship->order, "archives"))
         (void)archive_stopped(job);
     if (job->shipper->fingerprint(ship, ship->data, before) < 0 ||
         job->shipper->keep_settings(ship) < 0 ||
         hf_ship_write(job->request, ship->into, CONVERTING, true, &ship->error) < 0)
         return -EIO;
-    int r = job->shipper->upgrade->convert(ship, job->request, json_object_get(job->record, "facts"));
+    int r =
+        job->shipper->upgrade->convert(ship, job->request, json_object_get(job->record, "facts"));
     if (r < 0 || hf_replace_collect(job) < 0 || finish_build(job) < 0 ||
         hf_links_list(job, hf_json_is(job->request, "mode", "link")) < 0)
         return -EIO;
@@ -279,9 +286,11 @@ int hf_replace_convert(struct hf_replacement *job)
     if (hf_json_is(record, "state", "built"))
         return 0;
     if (!hf_json_is(record, "state", "prepared") ||
-        hf_theirs_access(ship->user, hf_ship_path("%s/" CONVERTING, job->work.text).text, F_OK) == 0)
+        hf_theirs_access(ship->user, hf_ship_path("%s/" CONVERTING, job->work.text).text, F_OK) ==
+            0)
         return hf_ship_fail(ship, "the conversion was interrupted");
-    return hf_replace_locate(job, job->request, NULL) < 0 || hf_replace_prepare(job, HF_REPLACE_NEW) < 0
+    return hf_replace_locate(job, job->request, NULL) < 0 ||
+                   hf_replace_prepare(job, HF_REPLACE_NEW) < 0
                ? -EIO
                : hf_replace_as_user(job, convert_source);
 }
@@ -296,9 +305,9 @@ int hf_replace_build(struct hf_replacement *job)
         return json_object_update(job->result, json_object_get(record, "result"));
     hf_ship_set_number(job->result, "previous_version", current);
     hf_ship_set_number(job->result, "version", current);
-    (void)json_object_update_new(job->record,
-                                 json_pack("{s:s, s:s, s:O}", "source", HF_REPLACE_NEW, "kind",
-                                           hf_json_text(job->request, "action"), "request", job->request));
+    (void)json_object_update_new(
+        job->record, json_pack("{s:s, s:s, s:O}", "source", HF_REPLACE_NEW, "kind",
+                               hf_json_text(job->request, "action"), "request", job->request));
     if (json_object_get(job->request, "mark"))
         return restore(job);
     if (!current || !job->shipper->upgrade)
@@ -315,7 +324,8 @@ static int discard(struct hf_replacement *job)
 /* After a failure, the work directory keeps the logs. */
 int hf_replace_check(struct hf_replacement *job)
 {
-    if (hf_theirs_access(job->ship->user, hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data).text, F_OK) == 0)
+    if (hf_theirs_access(job->ship->user,
+                         hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data).text, F_OK) == 0)
         return 0; /* the operation finishes these moves first */
     if (hf_replace_build(job) < 0)
         return -EIO;

@@ -1,4 +1,5 @@
-/* replace_install.c - exchanges a stopped member's data for the new data, and cleans up after it. */
+/* replace_install.c - exchanges a stopped member's data for the new data, and cleans up after it.
+ */
 #include <fcntl.h>
 #include <string.h>
 #include <time.h>
@@ -13,13 +14,15 @@ static struct hf_ship_path kept_at(const char *kind, uint64_t time_ms)
 {
     char text[32];
     struct tm utc;
-    (void)strftime(text, sizeof(text), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &utc));
+    (void)strftime(text, sizeof(text), "%Y%m%d-%H%M%SZ",
+                   gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &utc));
     return hf_ship_path("before-%s-%s", kind, text);
 }
 
 static struct hf_ship_path kept_suffix(const struct hf_replacement *job)
 {
-    return kept_at(hf_json_text(job->ship->order, "kind"), hf_json_uint(job->ship->order, "begun_ms"));
+    return kept_at(hf_json_text(job->ship->order, "kind"),
+                   hf_json_uint(job->ship->order, "begun_ms"));
 }
 
 static struct hf_ship_path journal_path(const struct hf_replacement *job)
@@ -32,7 +35,8 @@ static int move(struct hf_replacement *job, json_t *journal)
     if (hf_replace_move(job, journal) < 0)
         return -EIO;
     if (hf_theirs_unlink(job->ship->user, journal_path(job).text) < 0)
-        return hf_ship_fail(job->ship, "cannot delete %s: %s", journal_path(job).text, strerror(errno));
+        return hf_ship_fail(job->ship, "cannot delete %s: %s", journal_path(job).text,
+                            strerror(errno));
     return hf_replace_sync(job);
 }
 
@@ -41,7 +45,9 @@ int hf_replace_finish_moves(struct hf_replacement *job)
     json_auto_t *journal = hf_ship_read(job->ship->user, journal_path(job).text);
     if (journal)
         return move(job, journal);
-    return errno == ENOENT ? 0 : hf_ship_fail(job->ship, "cannot read %s: %s", journal_path(job).text, strerror(errno));
+    return errno == ENOENT ? 0
+                           : hf_ship_fail(job->ship, "cannot read %s: %s", journal_path(job).text,
+                                          strerror(errno));
 }
 
 static void report_previous(struct hf_replacement *job, const char *kept)
@@ -64,23 +70,30 @@ static int get_ready(struct hf_replacement *job)
     struct hf_ship *ship = job->ship;
     const char *kept = hf_json_text(job->record, "aside");
     const char *source = hf_json_text(job->record, "source");
-    json_auto_t *origin = json_pack("{s:s, s:O}", "bindir", hf_json_text(ship->order, "bindir"), "locations", job->described);
+    json_auto_t *origin = json_pack("{s:s, s:O}", "bindir", hf_json_text(ship->order, "bindir"),
+                                    "locations", job->described);
     if (hf_json_is(job->record, "state", "emptied")) {
         hf_ship_set_number(job->request, "bytes", 0);
         if (hf_replace_begin_work(job) < 0)
             return -EIO;
-    } else if (hf_json_bool(ship->order, "archives") && !hf_json_is(job->record, "kind", "upgrade") &&
+    } else if (hf_json_bool(ship->order, "archives") &&
+               !hf_json_is(job->record, "kind", "upgrade") &&
                job->shipper->archive_rest(ship) < 0) {
-        hf_ship_warn(ship, "log-unarchived", "the last changes of the previous data are only in that data, not in the archive: %s", ship->error.text);
+        hf_ship_warn(
+            ship, "log-unarchived",
+            "the last changes of the previous data are only in that data, not in the archive: %s",
+            ship->error.text);
     }
     if (strcmp(kept, HF_REPLACE_OLD) == 0)
         hf_replace_empty(job, HF_REPLACE_OLD);
-    else if (hf_ship_write(origin, hf_location_sibling(job->locations, kept).text, HF_REPLACE_ORIGIN, true, &ship->error) < 0)
+    else if (hf_ship_write(origin, hf_location_sibling(job->locations, kept).text,
+                           HF_REPLACE_ORIGIN, true, &ship->error) < 0)
         return -EIO;
     if (strcmp(source, HF_REPLACE_NEW) == 0 && job->shipper->keep_settings(ship) < 0)
         return -EIO;
     (void)json_object_set(job->record, "result", job->result);
-    return hf_ship_write(job->record, hf_location_files(job->locations, source).text, HF_REPLACE_RECORD, true, &ship->error);
+    return hf_ship_write(job->record, hf_location_files(job->locations, source).text,
+                         HF_REPLACE_RECORD, true, &ship->error);
 }
 
 static int exchange(struct hf_replacement *job, json_t *locations, const char *kept)
@@ -92,14 +105,18 @@ static int exchange(struct hf_replacement *job, json_t *locations, const char *k
         return -EIO;
     if (strcmp(kept, HF_REPLACE_OLD) != 0)
         report_previous(job, kept);
-    json_auto_t *journal = hf_replace_as_user(job, get_ready) < 0 ? NULL : hf_replace_plan(job, hf_json_text(job->record, "source"), kept);
+    json_auto_t *journal = hf_replace_as_user(job, get_ready) < 0
+                               ? NULL
+                               : hf_replace_plan(job, hf_json_text(job->record, "source"), kept);
     return journal ? move(job, journal) : -EIO;
 }
 
 static int set_aside(struct hf_replacement *job, const char *kept)
 {
-    (void)json_object_update_new(job->record, json_pack("{s:s, s:s, s:s}", "operation", hf_json_text(job->ship->order, "operation"),
-                                                        "state", "emptied", "source", HF_REPLACE_NEW));
+    (void)json_object_update_new(job->record,
+                                 json_pack("{s:s, s:s, s:s}", "operation",
+                                           hf_json_text(job->ship->order, "operation"), "state",
+                                           "emptied", "source", HF_REPLACE_NEW));
     return exchange(job, NULL, kept);
 }
 
@@ -120,16 +137,19 @@ int hf_replace_install(struct hf_replacement *job)
     (void)json_object_update(job->record, record);
     (void)json_object_update(job->result, json_object_get(record, "result"));
     hf_ship_set_text(job->record, "kept", kept.text);
-    bool linked = hf_json_is(record, "kind", "upgrade") &&
-                  (hf_json_is(job->request, "mode", "link") || !hf_json_is(order, "role", "source"));
-    return exchange(job, locations, hf_json_bool(order, "keeps") && !linked ? kept.text : HF_REPLACE_OLD);
+    bool linked =
+        hf_json_is(record, "kind", "upgrade") &&
+        (hf_json_is(job->request, "mode", "link") || !hf_json_is(order, "role", "source"));
+    return exchange(job, locations,
+                    hf_json_bool(order, "keeps") && !linked ? kept.text : HF_REPLACE_OLD);
 }
 
 /* After a failure the logs stay, in case the message was not enough. */
 static int remove_work(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
-    json_auto_t *installed = hf_ship_read(NULL, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
+    json_auto_t *installed =
+        hf_ship_read(NULL, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
     const char *source = hf_json_text(installed, "source");
     bool finished = hf_json_is(installed, "operation", hf_json_text(job->record, "operation"));
     if (hf_replace_collect(job) < 0)
@@ -138,13 +158,18 @@ static int remove_work(struct hf_replacement *job)
                  hf_ship_path("%s/pg_upgrade_output.d", ship->into).text);
     for (size_t n = 0; n < job->count; n++) {
         (void)hf_ship_remove(hf_location_files(&job->locations[n], HF_REPLACE_NEW).text);
-        (void)unlink(hf_ship_path("%s/" HF_STAMP_FILE, hf_location_files(&job->locations[n], source).text).text);
+        (void)unlink(
+            hf_ship_path("%s/" HF_STAMP_FILE, hf_location_files(&job->locations[n], source).text)
+                .text);
         if (rmdir(hf_location_files(&job->locations[n], source).text) == 0 && !n)
-            (void)unlink(hf_ship_path("%s/" HF_REPLACE_ORIGIN, hf_location_sibling(job->locations, source).text).text);
+            (void)unlink(hf_ship_path("%s/" HF_REPLACE_ORIGIN,
+                                      hf_location_sibling(job->locations, source).text)
+                             .text);
     }
     (void)unlink(hf_ship_path("%s/" HF_REPLACE_RECORD, ship->into).text);
     hf_replace_empty(job, HF_REPLACE_OLD);
-    if (finished || hf_json_is(installed, "state", "emptied") || access(hf_ship_path("%s/hba.conf", ship->into).text, F_OK) < 0)
+    if (finished || hf_json_is(installed, "state", "emptied") ||
+        access(hf_ship_path("%s/hba.conf", ship->into).text, F_OK) < 0)
         hf_replace_empty(job, HF_REPLACE_NEW);
     hf_ship_set_text(job->record, "source", source);
     return 0;
@@ -154,12 +179,18 @@ static int remove_work(struct hf_replacement *job)
 int hf_replace_clean(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
-    json_auto_t *record = hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, job->work.text).text);
-    json_auto_t *installed = hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
+    json_auto_t *record =
+        hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, job->work.text).text);
+    json_auto_t *installed =
+        hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
     json_auto_t *entries = hf_replace_entries(job, job->locations, "*");
     json_auto_t *locations = json_deep_copy(json_object_get(record, "locations"));
-    json_auto_t *request = json_pack("{s:s, s:i}", "action", hf_json_is(record, "kind", "upgrade") && hf_json_is(record, "state", "prepared") ? "upgrade" : "replace",
-                                     "version", (int)hf_json_int(json_object_get(record, "request"), "version"));
+    json_auto_t *request =
+        json_pack("{s:s, s:i}", "action",
+                  hf_json_is(record, "kind", "upgrade") && hf_json_is(record, "state", "prepared")
+                      ? "upgrade"
+                      : "replace",
+                  "version", (int)hf_json_int(json_object_get(record, "request"), "version"));
     bool has_data = json_array_size(entries) && !hf_json_is(installed, "state", "emptied");
     int r = hf_json_bool(ship->order, "outdated") && hf_json_bool(ship->order, "keeps") && has_data
                 ? set_aside(job, kept_at("rebuild", hf_wall_ms()).text)
@@ -169,7 +200,8 @@ int hf_replace_clean(struct hf_replacement *job)
         return -EIO;
     hf_replace_prune(job, HF_REPLACE_NEW);
     hf_replace_prune(job, HF_REPLACE_OLD);
-    if (strncmp(hf_json_text(job->record, "source"), "before-", strlen("before-")) == 0 && !strchr(hf_json_text(job->record, "source"), '/'))
+    if (strncmp(hf_json_text(job->record, "source"), "before-", strlen("before-")) == 0 &&
+        !strchr(hf_json_text(job->record, "source"), '/'))
         hf_replace_prune(job, hf_json_text(job->record, "source"));
     return 0;
 }

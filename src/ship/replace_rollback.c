@@ -46,19 +46,25 @@ static uint64_t end_of_backup(const struct hf_replacement *job, uint64_t stopped
 int hf_replace_find_rollback(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
-    json_auto_t *last = hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
-    const json_t *upgraded = hf_json_is(last, "kind", "upgrade") ? json_object_get(last, "result") : NULL;
+    json_auto_t *last =
+        hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data).text);
+    const json_t *upgraded =
+        hf_json_is(last, "kind", "upgrade") ? json_object_get(last, "result") : NULL;
     struct hf_ship_path kept = find_kept(job, "before-upgrade-");
     struct hf_ship_path undone = find_kept(job, "before-rollback-");
     unsigned current = hf_replace_version(job, ship->data);
     unsigned version = version_in(job, kept.text);
     if (hf_json_is(last, "kind", "rollback") ||
         (!upgraded && version_in(job, undone.text) > current &&
-         strcmp(undone.text + strcspn(undone.text, DIGITS), kept.text + strcspn(kept.text, DIGITS)) > 0))
+         strcmp(undone.text + strcspn(undone.text, DIGITS),
+                kept.text + strcspn(kept.text, DIGITS)) > 0))
         return json_object_set(job->result, "rolled_back", json_true());
-    json_auto_t *origin = hf_ship_read(
-        ship->user, hf_ship_path("%s/" HF_REPLACE_ORIGIN, hf_location_sibling(job->locations, kept.text).text).text);
-    if (origin && version && version < current && (!upgraded || hf_json_is(last, "kept", kept.text))) {
+    json_auto_t *origin =
+        hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_ORIGIN,
+                                              hf_location_sibling(job->locations, kept.text).text)
+                                     .text);
+    if (origin && version && version < current &&
+        (!upgraded || hf_json_is(last, "kept", kept.text))) {
         json_auto_t *earlier = json_deep_copy(json_object_get(origin, "locations"));
         hf_ship_set_text(job->result, "kept", kept.text);
         hf_ship_set_text(job->result, "bindir", hf_json_text(origin, "bindir"));
@@ -69,7 +75,8 @@ int hf_replace_find_rollback(struct hf_replacement *job)
     if (end_ms) {
         hf_ship_set_number(job->result, "target_ms", end_ms);
         hf_ship_set_text(job->result, "bindir", hf_json_text(last, "previous_bindir"));
-        (void)json_object_set(job->result, "version", json_object_get(upgraded, "previous_version"));
+        (void)json_object_set(job->result, "version",
+                              json_object_get(upgraded, "previous_version"));
     }
     return 0;
 }

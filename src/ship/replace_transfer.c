@@ -30,8 +30,8 @@ static const char *source_address(const struct hf_replacement *job)
 
 static int set_key(const struct hf_replacement *job)
 {
-    struct hf_ship_path label = hf_ship_path("holdfast operation %s %s",
-                                             hf_json_text(job->ship->order, "operation"), job->ship->name);
+    struct hf_ship_path label = hf_ship_path(
+        "holdfast operation %s %s", hf_json_text(job->ship->order, "operation"), job->ship->name);
     return hf_transfer_key(label.text) ? 0 : hf_ship_fail(job->ship, "cannot read the cluster key");
 }
 
@@ -46,7 +46,8 @@ static json_t *archiver(const struct hf_replacement *job, const struct hf_locati
 {
     struct hf_ship_path files = hf_location_files(at, hf_json_text(job->record, "source"));
     json_t *argv = json_pack("[s, s, s, s]", "tar", "-cf", "-", "--hard-dereference");
-    for (const char *const *name = HF_ARGV(HF_STAMP_FILE, "postmaster.pid", "pg_replslot/*"); *name; name++)
+    for (const char *const *name = HF_ARGV(HF_STAMP_FILE, "postmaster.pid", "pg_replslot/*"); *name;
+         name++)
         hf_ship_add(argv, "--exclude=%s", *name);
     if (is_upgrade(job)) {
         hf_ship_add(argv, "--directory=%s", job->work.text);
@@ -57,22 +58,27 @@ static json_t *archiver(const struct hf_replacement *job, const struct hf_locati
         hf_ship_add(argv, ".");
         return argv;
     }
-    for (const char *const *option = HF_ARGV("--no-recursion", "--null", "--verbatim-files-from"); *option; option++)
+    for (const char *const *option = HF_ARGV("--no-recursion", "--null", "--verbatim-files-from");
+         *option; option++)
         hf_ship_add(argv, "%s", *option);
     hf_ship_add(argv, "--files-from=%s/%s.files", job->work.text, at->role);
     return argv;
 }
 
-static bool send_files(struct hf_replacement *job, const struct hf_location *at, gnutls_session_t session)
+static bool send_files(struct hf_replacement *job, const struct hf_location *at,
+                       gnutls_session_t session)
 {
     char bytes[HF_TRANSFER_RECORD_BYTES];
     int ends[2];
     ssize_t length = 0;
     if (pipe2(ends, O_CLOEXEC) < 0)
         return false;
-    pid_t pid = hf_ship_start(job->ship, &(struct hf_ship_program){.argv = archiver(job, at), .out = ends[1], .errors = STDERR_FILENO});
+    pid_t pid = hf_ship_start(job->ship, &(struct hf_ship_program){.argv = archiver(job, at),
+                                                                   .out = ends[1],
+                                                                   .errors = STDERR_FILENO});
     (void)close(ends[1]);
-    while ((length = read(ends[0], bytes, sizeof(bytes))) > 0 && hf_transfer_send(session, bytes, length))
+    while ((length = read(ends[0], bytes, sizeof(bytes))) > 0 &&
+           hf_transfer_send(session, bytes, length))
         continue;
     return length == 0 && pid > 0 && hf_ship_wait(pid) == 0;
 }
@@ -99,10 +105,14 @@ static int serve(struct hf_replacement *job)
     int listener = (int)hf_json_int(job->request, "listener");
     (void)signal(SIGCHLD, SIG_IGN);
     for (;;) {
-        int fd = hf_child_poll(listener, HF_CHILD_FOREVER) < 0 ? -1 : accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-        const struct hf_child_spec spec = {.run = answer, .user = job, .fd = fd, .flags = HF_CHILD_INHERIT | HF_CHILD_TIED};
+        int fd = hf_child_poll(listener, HF_CHILD_FOREVER) < 0
+                     ? -1
+                     : accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+        const struct hf_child_spec spec = {
+            .run = answer, .user = job, .fd = fd, .flags = HF_CHILD_INHERIT | HF_CHILD_TIED};
         if (fd < 0 && errno != ECONNABORTED && errno != EAGAIN)
-            return hf_ship_fail(job->ship, "cannot accept a replica's connection: %s", strerror(errno));
+            return hf_ship_fail(job->ship, "cannot accept a replica's connection: %s",
+                                strerror(errno));
         if (fd >= 0) {
             (void)hf_child_spawn(&spec, &(struct hf_child){0});
             (void)close(fd);
@@ -122,7 +132,8 @@ int hf_replace_serve(struct hf_replacement *job)
         return -EIO;
     int listener = hf_transfer_socket(source_address(job), HF_TRANSFER_SHARES);
     if (listener < 0)
-        return hf_ship_fail(job->ship, "cannot listen on port %u: %s", HF_BACKUP_PORT, strerror(errno));
+        return hf_ship_fail(job->ship, "cannot listen on port %u: %s", HF_BACKUP_PORT,
+                            strerror(errno));
     hf_ship_set_number(job->request, "listener", (uint64_t)listener);
     return hf_replace_as_user(job, serve);
 }
@@ -141,10 +152,13 @@ static int fetch(const struct hf_replacement *job, const char *wanted, int out)
             (void)close(fd);
         if (session) {
             gnutls_deinit(session);
-            return received ? 0 : hf_ship_fail(job->ship, "the transfer from %s was incomplete", source_address(job));
+            return received ? 0
+                            : hf_ship_fail(job->ship, "the transfer from %s was incomplete",
+                                           source_address(job));
         }
         if (!hf_left_ms(until_ms))
-            return hf_ship_fail(job->ship, "cannot connect to port %u of %s: %s", HF_BACKUP_PORT, source_address(job), problem);
+            return hf_ship_fail(job->ship, "cannot connect to port %u of %s: %s", HF_BACKUP_PORT,
+                                source_address(job), problem);
         hf_process_sleep(hf_monotonic_ms() + RETRY_MS);
     }
 }
@@ -153,7 +167,8 @@ static int fetch_record(struct hf_replacement *job)
 {
     int fd = memfd_create(RECORD, MFD_CLOEXEC);
     int r = fetch(job, RECORD, fd);
-    if (r == 0 && (lseek(fd, 0, SEEK_SET) < 0 || json_object_update_new(job->record, json_loadfd(fd, 0, NULL)) < 0))
+    if (r == 0 && (lseek(fd, 0, SEEK_SET) < 0 ||
+                   json_object_update_new(job->record, json_loadfd(fd, 0, NULL)) < 0))
         r = hf_ship_fail(job->ship, "%s has sent an unreadable record", source_address(job));
     (void)close(fd);
     return r;
@@ -167,14 +182,19 @@ static int fetch_files(struct hf_replacement *job, const struct hf_location *at)
     if (pipe2(ends, O_CLOEXEC) < 0)
         return hf_ship_fail(job->ship, "cannot create a pipe: %s", strerror(errno));
     struct hf_ship_path to = hf_location_files(at, HF_REPLACE_NEW);
-    pid_t pid = hf_ship_start(job->ship, &(struct hf_ship_program){.argv = json_pack("[s, s, s, s]", "tar", "--ignore-zeros", "-xpf", "-"),
-                                        .folder = to.text, .in = ends[0], .errors = errors});
+    pid_t pid = hf_ship_start(
+        job->ship, &(struct hf_ship_program){
+                       .argv = json_pack("[s, s, s, s]", "tar", "--ignore-zeros", "-xpf", "-"),
+                       .folder = to.text,
+                       .in = ends[0],
+                       .errors = errors});
     (void)close(ends[0]);
     int r = pid < 0 ? pid : fetch(job, at->role, ends[1]);
     (void)close(ends[1]);
     if (pid > 0 && hf_ship_wait(pid) != 0) {
         hf_ship_last_words(errors, words, sizeof(words));
-        r = hf_ship_fail(job->ship, "cannot receive %s: %s", to.text, r < 0 && strstr(words, "EOF") ? job->ship->error.text : words);
+        r = hf_ship_fail(job->ship, "cannot receive %s: %s", to.text,
+                         r < 0 && strstr(words, "EOF") ? job->ship->error.text : words);
     }
     (void)close(errors);
     return r == 0 && is_upgrade(job) ? hf_links_make(job, at) : r;
@@ -198,7 +218,11 @@ static int compare_layouts(struct hf_replacement *job)
         else
             needed = SIZE_MAX;
     }
-    return common == needed ? 0 : hf_ship_fail(job->ship, "its directories differ from those of the member that built the new data");
+    return common == needed
+               ? 0
+               : hf_ship_fail(
+                     job->ship,
+                     "its directories differ from those of the member that built the new data");
 }
 
 static int check_caught_up(struct hf_replacement *job)
@@ -222,7 +246,8 @@ static int receive(struct hf_replacement *job)
     if (compare_layouts(job) < 0 || hf_replace_begin_work(job) < 0)
         return -EIO;
     for (size_t n = 0; built && n < job->count; n++)
-        if (!hf_json_bool(job->locations[n].about, "abandoned") && fetch_files(job, &job->locations[n]) < 0)
+        if (!hf_json_bool(job->locations[n].about, "abandoned") &&
+            fetch_files(job, &job->locations[n]) < 0)
             return -EIO;
     hf_ship_set_text(job->record, "source", HF_REPLACE_NEW);
     (void)json_object_update(job->result, json_object_get(job->record, "result"));
@@ -241,7 +266,8 @@ int hf_replace_receive(struct hf_replacement *job)
         (void)json_object_set(job->request, *key, json_object_get(theirs, *key));
     if (is_upgrade(job))
         hf_ship_set_number(job->request, "bytes", 0);
-    if (hf_replace_locate(job, job->request, NULL) < 0 || hf_replace_prepare(job, HF_REPLACE_NEW) < 0)
+    if (hf_replace_locate(job, job->request, NULL) < 0 ||
+        hf_replace_prepare(job, HF_REPLACE_NEW) < 0)
         return -EIO;
     return hf_replace_as_user(job, receive);
 }

@@ -45,7 +45,8 @@ int hf_replace_as_user(struct hf_replacement *job, hf_replace_fn *work)
                                          : 0;
 }
 
-/* The engine's user can edit the file from which `other` comes, so root trusts none of its paths. */
+/* The engine's user can edit the file from which `other` comes, so root trusts none of its paths.
+ */
 int hf_replace_locate(struct hf_replacement *job, const json_t *request, json_t *other)
 {
     json_t *all = job->described;
@@ -153,10 +154,10 @@ json_t *hf_replace_read(const struct hf_replacement *job, const char *directory)
 
 int hf_replace_save(struct hf_replacement *job, const char *state)
 {
-    (void)json_object_update_new(
-        job->record, json_pack("{s:s, s:s, s:O, s:O}", "operation",
-                               hf_json_text(job->ship->order, "operation"), "state", state,
-                               "locations", job->described, "result", job->result));
+    (void)json_object_update_new(job->record, json_pack("{s:s, s:s, s:O, s:O}", "operation",
+                                                        hf_json_text(job->ship->order, "operation"),
+                                                        "state", state, "locations", job->described,
+                                                        "result", job->result));
     return hf_replace_sync(job) < 0 ? -EIO
                                     : hf_ship_write(job->record, job->work.text, HF_REPLACE_RECORD,
                                                     true, &job->ship->error);

@@ -95,7 +95,8 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (!hf_store_has_bases(ship))
         return 0;
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
-    hf_verifier_init(&verifier, ship, hf_json_bool(ship->order, "quick") ? HF_VERIFY_QUICK : HF_VERIFY_RESTORE);
+    hf_verifier_init(&verifier, ship,
+                     hf_json_bool(ship->order, "quick") ? HF_VERIFY_QUICK : HF_VERIFY_RESTORE);
     lock_backups(ship, task);
     progress(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);

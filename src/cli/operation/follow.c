@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/json.h"
@@ -16,9 +15,10 @@
 
 #define RECONNECT_MS 60000U
 #define RETRY_MS 200U
+#define SIGNAL_MS 500     /* until Ctrl-C is noticed */
 #define REPEAT_MS 3600000 /* after which the same command is a new attempt */
 
-static char id_text[24];
+static volatile sig_atomic_t abort_wanted;
 static char leaving_text[200];
 static struct hf_progress progress;
 
@@ -27,6 +27,16 @@ static void keep(struct hf_following *following, json_t *operation)
     json_incref(operation);
     json_decref(following->operation);
     following->operation = operation;
+}
+
+/* A daemon that was not restarted since an upgrade does not know the verbs. */
+static bool daemon_has_operations(void)
+{
+    json_auto_t *request = json_pack("{s:s}", "verb", "operations");
+    json_auto_t *reply = NULL;
+    struct hf_error error;
+    (void)hf_control_call(request, &reply, &error);
+    return !hf_json_is(json_object_get(reply, "error"), "code", "bad-request");
 }
 
 int hf_operation_start(struct hf_following *following, json_t *request)
@@ -39,8 +49,7 @@ int hf_operation_start(struct hf_following *following, json_t *request)
     const json_t *refusal = json_object_get(reply, "error");
     if (r != 0)
         return hf_answer_failed(r, &error);
-    if (hf_json_is(refusal, "code", "upgrade-unfinished") ||
-        strstr(hf_json_text(refusal, "text"), "unknown verb"))
+    if (hf_json_is(refusal, "code", "upgrade-unfinished") || (refusal && !daemon_has_operations()))
         return HF_OPERATIONS_UNSUPPORTED;
     if (refusal)
         return hf_answer_refused(reply);
@@ -116,16 +125,10 @@ static void on_leave(int number)
     (void)raise(number);
 }
 
-/* This process goes on following, and reports the undo. */
 static void on_abort(int number)
 {
     (void)signal(number, SIG_DFL);
-    if (fork() != 0)
-        return;
-    (void)close(STDOUT_FILENO);
-    (void)execl("/proc/self/exe", "holdfast", "operation", "abort", id_text, "--no-wait",
-                (char *)NULL);
-    _exit(HF_EXIT_REFUSED);
+    abort_wanted = true;
 }
 
 static void handle_signals(void (*handler)(int))
@@ -159,6 +162,16 @@ static int report_failure(const struct hf_following *following)
     return HF_EXIT_REFUSED;
 }
 
+/* The command goes on following, and reports the undo or the result. */
+static void request_abort(const json_t *operation)
+{
+    json_auto_t *reply = NULL;
+    abort_wanted = false;
+    (void)hf_answer_get(json_pack("{s:s, s:O}", "verb", "operation-abort", "operation",
+                                  json_object_get(operation, "id")),
+                        &reply);
+}
+
 static int await_end(struct hf_following *following)
 {
     json_auto_t *request = json_pack("{s:s, s:O, s:b}", "verb", "operations", "operation",
@@ -166,7 +179,12 @@ static int await_end(struct hf_following *following)
     for (uint64_t until_ms = UINT64_MAX;;) {
         json_auto_t *reply = NULL;
         struct hf_error error = {0};
-        int r = hf_control_stream(request, -1, on_event, following, &reply, &error);
+        if (abort_wanted)
+            request_abort(following->operation);
+        int r = hf_control_stream(request, following->interrupted ? SIGNAL_MS : -1, on_event,
+                                  following, &reply, &error);
+        if (r == HF_CLIENT_TIMED_OUT)
+            continue;
         if (r == 0 && hf_json_bool(reply, "ok"))
             return on_event(following, json_object_get(reply, "data")) ? HF_EXIT_OK
                                                                        : HF_EXIT_REFUSED;
@@ -182,12 +200,11 @@ static int await_end(struct hf_following *following)
 
 int hf_operation_follow(struct hf_following *following)
 {
-    (void)snprintf(id_text, sizeof(id_text), "%lld",
-                   (long long)hf_json_int(following->operation, "id"));
+    int id = (int)hf_json_int(following->operation, "id");
     (void)snprintf(leaving_text, sizeof(leaving_text),
-                   "\nThe operation continues. On any node, run `holdfast operation follow %s` or "
-                   "`holdfast operation abort %s`.\n",
-                   id_text, id_text);
+                   "\nThe operation continues. On any node, run `holdfast operation follow %d` or "
+                   "`holdfast operation abort %d`.\n",
+                   id, id);
     progress = hf_progress_begin();
     handle_signals(following->interrupted ? on_abort : on_leave);
     int code = await_end(following);

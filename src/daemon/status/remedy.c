@@ -231,6 +231,12 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     struct hf_strbuf HF_STRBUF_CLEANUP command;
     hf_strbuf_init(&command);
     const char *purpose = choose(input, instance, &command);
+    if (hf_operation_locking(input->state, instance) &&
+        hf_is_held(input->state, hf_copy_leader(input->state, instance))) {
+        hf_strbuf_addf(hint, "%sAn operation has stopped it; run: holdfast operation follow",
+                       hint->length ? " " : "");
+        return;
+    }
     hf_strbuf_add(hint, hint->length ? " " : "");
     if (purpose)
         hf_strbuf_addf(hint, "%s, run: %s", purpose, command.data);
@@ -250,7 +256,7 @@ void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, js
 {
     struct hf_strbuf HF_STRBUF_CLEANUP command;
     hf_strbuf_init(&command);
-    if (choose(input, instance, &command))
+    if (!hf_operation_locking(input->state, instance) && choose(input, instance, &command))
         (void)json_object_set_new(warning, "command", json_string(command.data));
 }
 

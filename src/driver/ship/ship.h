@@ -51,13 +51,13 @@ struct hf_upgrader {
     int (*prepare)(struct hf_ship *ship, const json_t *request, bool runs, json_t *facts);
     /* Tries the upgrade of the running server without its data. Spoils into/data. */
     int (*try_out)(struct hf_ship *ship, const json_t *request, json_t *facts);
-    /* Converts the stopped data. The new files are hard links where possible, and the old data stays
-     * usable until a server has run on the new data. */
+    /* Converts the stopped data. The new files are hard links where possible, and the old data
+     * stays usable until a server has run on the new data. */
     int (*convert)(struct hf_ship *ship, const json_t *request, const json_t *facts);
     /* Checks that this node can load the request's "libraries", which come from the facts. */
     int (*installed)(struct hf_ship *ship, const json_t *request);
-    int (*catch_up)(struct hf_ship *ship); /* a connected replica replays all that it has */
-    bool (*replica_may_lack)(const char *path);                /* a file of its primary */
+    int (*catch_up)(struct hf_ship *ship);      /* a connected replica replays all that it has */
+    bool (*replica_may_lack)(const char *path); /* a file of its primary */
     int (*finish)(struct hf_ship *ship, const json_t *facts); /* connected to the new server */
     int (*analyze)(struct hf_ship *ship);
 };
@@ -139,8 +139,8 @@ struct hf_shipper {
     int (*keep_settings)(struct hf_ship *ship);
 
     /* `fingerprint` describes the stopped data in a directory; equal objects mean the same position
-     * in the same history. It may be NULL. `serves` needs a connection, and fails unless the server has continued
-     * from such data. */
+     * in the same history. It may be NULL. `serves` needs a connection, and fails unless the server
+     * has continued from such data. */
     int (*fingerprint)(struct hf_ship *ship, const char *data, json_t *ret);
     int (*serves)(struct hf_ship *ship, const json_t *fingerprint);
 

@@ -205,7 +205,7 @@ static void start(struct hf_host *host, uint64_t connection,
     bool by_command = request->text && hf_control_account(host->control, connection)[0];
     json_auto_t *arguments = read_arguments(request, wish);
     const char *problem = NULL;
-    if (!wish->kind || (!is_for_operators(wish->kind) && !by_command))
+    if (!wish->kind || ((request->text || !is_for_operators(wish->kind)) && !by_command))
         problem = "the field 'kind' must be backup or restart; to start other operations, use "
                   "their commands";
     else if (is_for_operators(wish->kind) && (!request->instance[0] || request->only))

@@ -90,8 +90,7 @@ static bool end_transfer(const struct hf_driver_request *request, struct hf_mari
     int result = hf_child_wait(&backup->receiver, hf_monotonic_ms() + EXIT_MS);
     hf_mariadb_backup_close(backup);
     if (result == HF_TRANSFER_UNREACHABLE)
-        hf_error_set(error, "cannot connect to %s port %d", request->copy.source,
-                     HF_BACKUP_PORT);
+        hf_error_set(error, "cannot connect to %s port %d", request->copy.source, HF_BACKUP_PORT);
     else if (result == HF_TRANSFER_DENIED)
         hf_error_set(error, "TLS handshake with the cluster key failed");
     else if (result == HF_TRANSFER_INCOMPLETE)

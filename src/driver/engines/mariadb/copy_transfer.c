@@ -2,8 +2,8 @@
  * copy_transfer.c - sends the output of mariadb-backup from the primary's node to the replica's.
  *
  * The replica takes a named lock on the primary. The primary's stream sees it and starts a sender,
- * which serves one backup (server/transfer.h). The sender outlives the stream, which restarts at every configuration change,
- * and exits when the server does.
+ * which serves one backup (server/transfer.h). The sender outlives the stream, which restarts at
+ * every configuration change, and exits when the server does.
  *
  * Commits that wait for the replica hold a lock that mariadb-backup needs. A *held* backup
  * therefore blocks only DDL, and includes the newest binary logs. The replica then recovers it like
@@ -233,11 +233,12 @@ static int run_sender(void *user, int fd)
 void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
 {
     struct sender sender = {.request = request, .held = held};
-    const struct hf_child_spec spec = {.run = run_sender,
-                                       .user = &sender,
-                                       .name = "hf:backup",
-                                       .fd = hf_transfer_socket(sender_address(request), HF_TRANSFER_LISTENS),
-                                       .flags = HF_CHILD_DETACH};
+    const struct hf_child_spec spec = {
+        .run = run_sender,
+        .user = &sender,
+        .name = "hf:backup",
+        .fd = hf_transfer_socket(sender_address(request), HF_TRANSFER_LISTENS),
+        .flags = HF_CHILD_DETACH};
     if (spec.fd < 0)
         return; /* a sender is already running */
     (void)hf_child_spawn(&spec, &(struct hf_child){0});
@@ -258,7 +259,8 @@ static enum hf_transfer_result receive(const char *address)
     gnutls_session_t session = hf_transfer_open(fd);
     if (!session)
         return HF_TRANSFER_DENIED;
-    return hf_transfer_receive(session, HF_CHILD_FD) ? HF_TRANSFER_COMPLETE : HF_TRANSFER_INCOMPLETE;
+    return hf_transfer_receive(session, HF_CHILD_FD) ? HF_TRANSFER_COMPLETE
+                                                     : HF_TRANSFER_INCOMPLETE;
 }
 
 static int run_receiver(void *user, int fd)

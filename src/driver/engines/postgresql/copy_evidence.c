@@ -16,7 +16,8 @@ static bool has_other_options(const struct hf_driver_request *request)
     hf_strbuf_init(&options);
     if (hf_copy_data_read(request, "postmaster.opts", &options) < 0 || !strchr(options.data, '\n'))
         return false;
-    if (strstr(options.data, "." HF_REPLACE_NEW "/")) /* for a restore or an upgrade, without clients */
+    if (strstr(options.data,
+               "." HF_REPLACE_NEW "/")) /* for a restore or an upgrade, without clients */
         return false;
     const char *sockets = strstr(options.data, "unix_socket_directories=" HF_SERVER_RUN "/");
     return !sockets || strcasestr(sockets + strcspn(sockets, "\""), "synchronous") ||

@@ -135,8 +135,8 @@ int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *
                                const char *wal, struct hf_error *error);
 #define HF_CLAIMED_FILE ".holdfast.directories" /* remove it when the copy is complete */
 
-/* Returns a non-empty HF_REPLACE_INSIDE in the WAL directory, a tablespace or (if with_data) the data
- * directory, or "". Removes the empty ones that it finds. */
+/* Returns a non-empty HF_REPLACE_INSIDE in the WAL directory, a tablespace or (if with_data) the
+ * data directory, or "". Removes the empty ones that it finds. */
 struct hf_ship_path hf_postgresql_find_kept(const struct hf_driver_engine *engine, bool with_data);
 
 #endif

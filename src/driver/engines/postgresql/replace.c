@@ -196,7 +196,8 @@ int hf_postgresql_keep_settings(struct hf_ship *ship)
 {
     bool same =
         system_in(ship, ship->data) == system_in(ship, hf_ship_path("%s/data", ship->into).text);
-    return same || hf_json_is(ship->order, "kind", "upgrade") ? hf_postgresql_copy_settings(ship) : 0;
+    return same || hf_json_is(ship->order, "kind", "upgrade") ? hf_postgresql_copy_settings(ship)
+                                                              : 0;
 }
 
 /* After a clean shutdown, the redo position is that of the last record. */
@@ -218,10 +219,12 @@ int hf_postgresql_fingerprint(struct hf_ship *ship, const char *data, json_t *re
 int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint)
 {
     json_auto_t *rows = json_array();
-    if (hf_postgresql_ship_ask(ship,
-                               "SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8), pg_current_wal_lsn() - '0/0' "
-                               "FROM pg_control_system()",
-                               rows) < 0)
+    if (hf_postgresql_ship_ask(
+            ship,
+            "SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8), "
+            "pg_current_wal_lsn() - '0/0' "
+            "FROM pg_control_system()",
+            rows) < 0)
         return -EIO;
     if (hf_json_is(fingerprint, "system", hf_ship_cell(rows, 0, 0)) &&
         strtoull(hf_ship_cell(rows, 0, 1), NULL, 16) >= hf_json_uint(fingerprint, "timeline") &&

@@ -152,7 +152,8 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
 {
     static const char *const always[] = {"archive_mode=off",
                                          "hot_standby=off",
-                                         "ssl=off", "wal_log_hints=on",
+                                         "ssl=off",
+                                         "wal_log_hints=on",
                                          "logging_collector=off",
                                          "log_destination=stderr",
                                          "lc_messages=C",

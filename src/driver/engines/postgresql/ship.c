@@ -218,8 +218,8 @@ static int base(struct hf_ship *ship, const char *folder)
                      (unsigned)PQserverVersion(ship->connection) / 10000, "pg_basebackup");
     json_t *argv =
         json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]", json_string(program.path), "-D", folder,
-                  "-h", hf_postgresql_ship_sockets(ship).text, "-U", ship->user, "--no-password", "--format=tar",
-                  "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
+                  "-h", hf_postgresql_ship_sockets(ship).text, "-U", ship->user, "--no-password",
+                  "--format=tar", "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
     hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
     return hf_ship_run(ship, NULL, argv);
 }

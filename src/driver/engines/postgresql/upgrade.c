@@ -81,13 +81,14 @@ static json_t *server_options(const struct hf_ship *ship, const json_t *facts, b
     for (char *rest = text; hf_postgresql_next_setting(&rest, &setting, &error) > 0;)
         hf_ship_add(options, "--%s=%s", setting.key, setting.value);
     (void)json_array_extend(options, json_object_get(facts, "limits"));
-    hf_ship_add(options, "--data_directory=%s%s", old ? ship->data : ship->into, old ? "" : "/data");
+    hf_ship_add(options, "--data_directory=%s%s", old ? ship->data : ship->into,
+                old ? "" : "/data");
     hf_ship_add(options, "--unix_socket_directories=%s", ship->into);
     hf_ship_add(options, old ? "--archive_command=" : "--archive_mode=off");
     hf_ship_add(options, "--hba_file=%s/hba.conf", ship->into);
-    for (const char *const *fixed =
-             HF_ARGV("ssl=off", "synchronous_standby_names=", "external_pid_file=", "shared_buffers=128MB",
-                     "huge_pages=off", "listen_addresses=", "logging_collector=off");
+    for (const char *const *fixed = HF_ARGV(
+             "ssl=off", "synchronous_standby_names=", "external_pid_file=", "shared_buffers=128MB",
+             "huge_pages=off", "listen_addresses=", "logging_collector=off");
          *fixed; fixed++)
         hf_ship_add(options, "--%s", *fixed);
     return options;
@@ -135,7 +136,8 @@ static int add_cause(struct hf_ship *ship)
 /* Starts a server in binary upgrade mode, in which it runs no workers. Consumes the options. */
 static int start_server(struct hf_ship *ship, const char *program, json_t *options, bool old)
 {
-    struct hf_ship_path data = old ? hf_ship_path("%s", ship->data) : hf_ship_path("%s/data", ship->into);
+    struct hf_ship_path data =
+        old ? hf_ship_path("%s", ship->data) : hf_ship_path("%s/data", ship->into);
     struct hf_ship_path where =
         hf_ship_path("host=%s port=%u dbname=postgres", ship->into, port_of(ship));
     json_t *argv = json_pack("[s, s, s, s]", program, "-b", "-D", data.text);
@@ -164,9 +166,11 @@ static int stop_server(struct hf_ship *ship, int signal, int result)
 
 static int learn_facts(struct hf_ship *ship, bool runs, json_t *facts)
 {
-    struct hf_ship_path sockets = runs ? hf_postgresql_ship_sockets(ship) : hf_ship_path("%s", ship->into);
-    json_auto_t *assumed = json_pack("{s:[s, s, s, s]}", "limits", "--wal_level=logical",
-                                     "--max_replication_slots=1000", "--wal_log_hints=on", "--archive_mode=on");
+    struct hf_ship_path sockets =
+        runs ? hf_postgresql_ship_sockets(ship) : hf_ship_path("%s", ship->into);
+    json_auto_t *assumed =
+        json_pack("{s:[s, s, s, s]}", "limits", "--wal_level=logical",
+                  "--max_replication_slots=1000", "--wal_log_hints=on", "--archive_mode=on");
     int r = runs ? 0
                  : start_server(ship, hf_postgresql_tool(ship, ship->data, "postgres").text,
                                 server_options(ship, assumed, true), true);
@@ -190,8 +194,8 @@ static json_t *pg_upgrade(struct hf_ship *ship, const json_t *request, const jso
     json_auto_t *old_options = server_options(ship, facts, true);
     json_auto_t *new_options = server_options(ship, facts, false);
     long jobs = sysconf(_SC_NPROCESSORS_ONLN);
-    json_t *argv = json_pack("[s, s, s, s, s, s, o, s, s, s]", new_tool(request, "pg_upgrade").path, "-b",
-                             dirname(old_server.text), "-d", ship->data, "-D",
+    json_t *argv = json_pack("[s, s, s, s, s, s, o, s, s, s]", new_tool(request, "pg_upgrade").path,
+                             "-b", dirname(old_server.text), "-d", ship->data, "-D",
                              json_sprintf("%s/data", ship->into), "-U",
                              hf_json_text(facts, "superuser"), "--link");
     hf_ship_add(argv, "--jobs=%ld", jobs < JOBS_MAX ? jobs : JOBS_MAX);
@@ -223,20 +227,21 @@ static int check_live(struct hf_ship *ship, const json_t *request, const json_t 
 
 static int load_schema(struct hf_ship *ship, const json_t *request, const json_t *facts)
 {
-    json_t *dump = json_pack("[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "pg_dumpall").path,
-                             "--binary-upgrade", "--schema-only", "--no-tablespaces",
-                             "--no-role-passwords", "--no-password", "--file=schema.sql", "--host",
-                             hf_postgresql_ship_sockets(ship).text, "--role",
-                             hf_json_text(facts, "superuser"));
+    json_t *dump = json_pack(
+        "[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "pg_dumpall").path,
+        "--binary-upgrade", "--schema-only", "--no-tablespaces", "--no-role-passwords",
+        "--no-password", "--file=schema.sql", "--host", hf_postgresql_ship_sockets(ship).text,
+        "--role", hf_json_text(facts, "superuser"));
     hf_ship_add(dump, "--port=%u", port_of(ship));
     hf_ship_add(dump, "--no-sync");
     if (hf_ship_run(ship, ship->into, dump) < 0 ||
-        start_server(ship, new_tool(request, NULL).path, server_options(ship, facts, false), false) < 0)
+        start_server(ship, new_tool(request, NULL).path, server_options(ship, facts, false),
+                     false) < 0)
         return -EIO;
-    json_t *load = json_pack("[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "psql").path, "-Xq",
-                             "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=default", "--output=/dev/null",
-                             "--file=schema.sql", "--dbname=postgres", "--host", ship->into, "--username",
-                             hf_json_text(facts, "superuser"));
+    json_t *load = json_pack("[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "psql").path,
+                             "-Xq", "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=default",
+                             "--output=/dev/null", "--file=schema.sql", "--dbname=postgres",
+                             "--host", ship->into, "--username", hf_json_text(facts, "superuser"));
     hf_ship_add(load, "--port=%u", port_of(ship));
     if (hf_ship_run(ship, ship->into, load) < 0)
         return hf_ship_fail(ship, "the new version rejects the schema: %s", ship->error.text);
@@ -309,7 +314,8 @@ static int finish(struct hf_ship *ship, const json_t *facts)
             hf_ship_path("SELECT pg_create_physical_replication_slot('%s') WHERE '%s' NOT IN "
                          "(SELECT slot_name FROM pg_replication_slots)",
                          slot, slot);
-        if (slot && hf_postgresql_is_slot_name(slot) && hf_postgresql_ship_ask(ship, create.text, NULL) < 0)
+        if (slot && hf_postgresql_is_slot_name(slot) &&
+            hf_postgresql_ship_ask(ship, create.text, NULL) < 0)
             hf_ship_warn(ship, "slot-lost", "cannot create the replication slot %s again: %s", slot,
                          ship->error.text);
     }
@@ -318,9 +324,9 @@ static int finish(struct hf_ship *ship, const json_t *facts)
 
 static int analyze(struct hf_ship *ship)
 {
-    json_t *argv =
-        json_pack("[s, s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text,
-                  "--all", "--analyze-in-stages", "--no-password", "-h", hf_postgresql_ship_sockets(ship).text);
+    json_t *argv = json_pack(
+        "[s, s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text, "--all",
+        "--analyze-in-stages", "--no-password", "-h", hf_postgresql_ship_sockets(ship).text);
     hf_ship_add(argv, "--port=%u", port_of(ship));
     /* Some replicas may still have to be rebuilt. */
     (void)setenv("PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0", 1);

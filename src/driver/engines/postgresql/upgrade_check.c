@@ -62,8 +62,9 @@ static int collect_everywhere(struct hf_ship *ship, const char *sockets, const c
                               json_t *list)
 {
     json_auto_t *databases = json_array();
-    int r = collect(ship, "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2",
-                    databases);
+    int r =
+        collect(ship, "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2",
+                databases);
     for (size_t n = 0; r == 0 && n < json_array_size(databases); n++) {
         r = hf_postgresql_ship_open(ship, sockets, (unsigned)hf_json_int(ship->order, "port"),
                                     json_string_value(json_array_get(databases, n)));
@@ -128,8 +129,10 @@ int hf_postgresql_libraries_load(struct hf_ship *ship, const json_t *request)
                                   path.text, sizeof(path.text));
         const char *problem = dlopen(path.text, RTLD_LAZY | RTLD_LOCAL) ? NULL : dlerror();
         if (problem && !strstr(problem, "undefined symbol"))
-            return hf_ship_fail(ship, "the new version cannot load a library that the database "
-                                      "uses: %s. Install it on every possible owner", problem);
+            return hf_ship_fail(ship,
+                                "the new version cannot load a library that the database "
+                                "uses: %s. Install it on every possible owner",
+                                problem);
     }
     return 0;
 }

@@ -1,4 +1,5 @@
-/* replacing.h - what a restore or an upgrade (ship/replace.h) keeps in and beside a data directory. */
+/* replacing.h - what a restore or an upgrade (ship/replace.h) keeps in and beside a data directory.
+ */
 #ifndef HF_DRIVER_SERVER_REPLACING_H
 #define HF_DRIVER_SERVER_REPLACING_H
 

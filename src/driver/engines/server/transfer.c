@@ -99,9 +99,9 @@ gnutls_session_t hf_transfer_open(int fd)
 {
     static gnutls_psk_client_credentials_t credentials;
     const gnutls_datum_t secret = {key, sizeof(key)};
-    if (!credentials &&
-        (gnutls_psk_allocate_client_credentials(&credentials) < 0 ||
-         gnutls_psk_set_client_credentials(credentials, "replica", &secret, GNUTLS_PSK_KEY_RAW) < 0))
+    if (!credentials && (gnutls_psk_allocate_client_credentials(&credentials) < 0 ||
+                         gnutls_psk_set_client_credentials(credentials, "replica", &secret,
+                                                           GNUTLS_PSK_KEY_RAW) < 0))
         return NULL;
     return handshake(fd, GNUTLS_CLIENT, credentials);
 }
