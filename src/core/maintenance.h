@@ -15,11 +15,16 @@ struct hf_case;
 struct hf_core;
 struct hf_head;
 
+/* Whether an administrator's command stops the server in place, to start it again there. */
+static inline bool hf_restart_is_requested(uint16_t code)
+{
+    return code == HF_REASON_REQUESTED_RESTART || code == HF_REASON_OPERATION;
+}
+
 /* Whether a restart with this reason stops the server cleanly and does not count as a failure. */
 static inline bool hf_restart_is_planned(uint16_t code)
 {
-    return code == HF_REASON_REQUESTED_RESTART || code == HF_REASON_MAINTENANCE_OFF ||
-           code == HF_REASON_OPERATION;
+    return hf_restart_is_requested(code) || code == HF_REASON_MAINTENANCE_OFF;
 }
 
 /* maintenance.c. True until every member of the instance's group is supervised again. */

@@ -168,8 +168,8 @@ static int remove_work(struct hf_replacement *job)
     }
     (void)unlink(hf_ship_path("%s/" HF_REPLACE_RECORD, ship->into).text);
     hf_replace_empty(job, HF_REPLACE_OLD);
-    if (finished || hf_json_is(installed, "state", "emptied") ||
-        access(hf_ship_path("%s/hba.conf", ship->into).text, F_OK) < 0)
+    if (finished || (access(hf_ship_path("%s/log", ship->into).text, F_OK) < 0 &&
+                     access(hf_ship_path("%s/pg_upgrade_output.d", ship->into).text, F_OK) < 0))
         hf_replace_empty(job, HF_REPLACE_NEW);
     hf_ship_set_text(job->record, "source", source);
     return 0;

@@ -59,6 +59,10 @@ int hf_operation_job(hf_job_fn *run)
     (void)umask(0022);
     json_t *output = json_pack("{s:b}", "done", true);
     int code = run(order, output);
+    if (code == HF_EXIT_NO_QUORUM) { /* without a result, the job is repeated */
+        json_decref(output);
+        return code;
+    }
     if (code != HF_EXIT_OK)
         (void)json_object_update_new(output, json_pack("{s:o, s:i, s:O*}", "fault",
                                                        printed_error(errors), "exit", code, "error",

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "config/config.h"
+#include "core/maintenance.h"
 #include "daemon/status/members.h"
 #include "daemon/status/verdict.h"
 
@@ -10,7 +11,7 @@ static bool takes_writes(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
     enum hf_copy_role role = hf_copy_acts_as(state, i);
-    bool restarts = now->phase == HF_RECOVERING && now->reason.code == HF_REASON_REQUESTED_RESTART;
+    bool restarts = now->phase == HF_RECOVERING && hf_restart_is_requested(now->reason.code);
     return now->owner < HF_NODES_MAX && (role == HF_COPY_NONE || role == HF_COPY_PRIMARY) &&
            now->copy.turn != HF_TURN_PROMOTED &&
            (now->phase == HF_ONLINE || now->phase == HF_STOPPING || restarts);

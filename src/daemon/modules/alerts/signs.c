@@ -255,7 +255,7 @@ static bool follows_switchover(const struct hf_state *state, const char *code, u
         return false;
     for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
         const struct hf_takeover *start = &state->instances[members[k]].takeover;
-        if (start->cause.code == HF_REASON_REQUESTED_RESTART &&
+        if (hf_restart_is_requested(start->cause.code) &&
             wall_ms - start->decided_ms < SWITCHOVER_MS)
             return true;
     }

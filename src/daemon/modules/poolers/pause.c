@@ -290,7 +290,7 @@ static bool is_planned(const struct hf_poolers *poolers, uint16_t i)
         now->target != HF_NODE_NONE || (now->copy.turn == HF_TURN_GIVES_WAY && now->copy.planned);
     bool moves = now->goal == HF_GOAL_STOP && goes_on && !hf_reason_is_failure(now->reason.code);
     bool restarts = now->goal == HF_GOAL_RUN && now->phase == HF_RECOVERING &&
-                    now->reason.code == HF_REASON_REQUESTED_RESTART && !hf_in_maintenance(state, i);
+                    hf_restart_is_requested(now->reason.code) && !hf_in_maintenance(state, i);
     return state->spec.cluster.pooler_count &&
            hf_poolers_address_owner(state, i) != HF_INSTANCE_NONE && !poolers->starts[i] &&
            (moves || restarts) && hf_core_condition(poolers->host->core) == HF_CORE_MEMBER;
