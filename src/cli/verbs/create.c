@@ -550,12 +550,16 @@ int hf_create_job(const json_t *order, json_t *output)
         (void)hf_provision_fail(&command.job, "cannot read %s; run the command again", path.text);
         return refuse(&command);
     }
+    /* A job that was killed can still be in the kernel, and use the disks. */
+    int lock = open(LOCK_FILE ".job", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    (void)flock(lock, LOCK_EX);
     int code = hf_spec_of_text(command.file.verb, command.file.name, command.file.text,
                                command.file.length, &command.spec);
     if (code == HF_EXIT_OK)
         code = run_job(&command, order, hf_json_int(stored, "edits"));
     if (hf_json_is(order, "job", HF_JOB_UNDO))
         (void)unlink(path.text);
+    (void)close(lock);
     free(command.spec);
     free(command.current);
     return code;

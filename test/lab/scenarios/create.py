@@ -166,6 +166,8 @@ def _interrupt_copy(world, original, signal):
         world.in_node("db1", f"fsfreeze --freeze {MOUNT} && kill -CONT {server}")
         wait_for(f"test -L {original.data}/global/pg_control")
         world.in_node("db1", f"kill -{signal} {pid}")
+        if signal == "TERM":
+            wait_for("holdfast operation list | grep -q undone")
     finally:
         world.in_node("db1", f"kill -CONT {server}; fsfreeze --unfreeze {MOUNT}", check=False)
     wait_for("flock -n /run/holdfast/provision.lock true")
@@ -174,12 +176,12 @@ def _interrupt_copy(world, original, signal):
 def test_adopt_after_interruptions(world):
     yaml = _describe(world)
     with _original(world, "postgresql") as original:
-        for name, locked in (("TERM", False), ("KILL", True)):
-            expect(original.try_start(), "the original server can run")
-            _interrupt_copy(world, original, name)
-            link = world.in_node("db1", ["readlink", f"{original.data}/global/pg_control"], check=False).out
-            expect(bool(link) == locked, f"only SIGKILL leaves the original locked: {name}")
-        expect(_steps(original.adopt(yaml)) == ["copy", "configure"], "the command resumes")
+        _interrupt_copy(world, original, "TERM")
+        expect(world.in_node("db1", ["mountpoint", MOUNT], check=False).rc, "the undo has unmounted the disk")
+        expect(original.try_start(), "the undo has unlocked the original")
+        _interrupt_copy(world, original, "KILL")
+        world.cluster.run("db2", "operation", "follow", timeout=DEADLINE_S)
+        expect(not original.adopt(yaml)["changed"] and not original.try_start(), "the cluster has finished the command")
         expect(database.sql(world.lab, ADDRESS, "TABLE kept") == "1", "the copy is complete")
 
 

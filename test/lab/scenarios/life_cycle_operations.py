@@ -12,6 +12,7 @@ from support.adoption import Original
 from support.cluster import YAML
 from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle, next_second
 from support.marks import FOLDER, SETTINGS, Instance, Shipped, refused
+from support.pooler import Load, Pooler, put_password, stated
 from support.replicated import DATA, TRUST, Replicated
 from support.world import expect, wait_until
 
@@ -226,6 +227,20 @@ def test_operations_restore_is_exact(world):
     _expect_everywhere(life, checksum)
     expect(life.sql("SELECT datconnlimit FROM pg_database WHERE datname = 'shop'") == "-1", "the database is usable")
     expect(not world.in_node("db2", f"ls -d {DATA}.holdfast-*", check=False).out, "no work directory is left")
+
+
+def test_operations_pause_the_pooler(world):
+    life = _begin(world)
+    put_password(world.lab)
+    with Pooler(world.lab, 6432, {"orders": f"host={life.instance.address} dbname=postgres"}) as pooler:
+        world.cluster.apply(world.cluster.run(NODE, "export") + stated([pooler]))
+        with Load(pooler, "orders", clients=4, rate=10) as load:
+            load.wait_work()
+            life.holdfast("restore", "orders", "--in-place", "--yes", "--to", next_second())
+            load.wait_work()
+            life.holdfast(*UPGRADE, "--yes")
+            load.wait_work()
+        expect(not load.errors, f"no transaction failed: {load.errors}")
 
 
 def test_operations_restore_on_the_last_member(world):
