@@ -24,12 +24,17 @@
 
 PG_MODULE_MAGIC;
 
+#define KEEPALIVE_MS 500
+#define FEEDBACK_BYTES 34 /* a type, three positions, a time and a flag */
+
 /* NOLINTNEXTLINE(bugprone-reserved-identifier): PostgreSQL chooses the name */
 PGDLLEXPORT void _PG_init(void);
 
 static emit_log_hook_type next_log_hook;
 static ProcessUtility_hook_type next_utility_hook;
 static walrcv_send_fn next_send;
+static bool in_feedback;
+static enum { NOT_CONTINUED, UNCONFIRMED, CONFIRMED } outcome; /* of continue_wait */
 static int configured_log_level; /* 0 unless log_min_messages is lowered */
 
 /* The log hook sees only messages that go to the server log, where LOG ranks above WARNING. */
@@ -52,19 +57,26 @@ static void end_wait(void)
         InterruptPending = true;
 }
 
-/* The process is still in the queue, so a WAL sender wakes it. Returns false if it must exit. */
+/* The process is still in the queue, so a WAL sender wakes it. Returns false if it must exit.
+ * A subscription's worker leaves the queue after KEEPALIVE_MS. */
 static bool continue_wait(void)
 {
     for (;;) {
+        int events;
         ResetLatch(MyLatch);
         QueryCancelPending = false;
-        if (MyProc->syncRepState == SYNC_REP_WAIT_COMPLETE)
+        outcome = MyProc->syncRepState == SYNC_REP_WAIT_COMPLETE ? CONFIRMED : UNCONFIRMED;
+        if (outcome == CONFIRMED)
             return true;
         if (ProcDiePending)
             return false;
-        if (WaitLatch(MyLatch, WL_LATCH_SET | WL_POSTMASTER_DEATH, -1, WAIT_EVENT_SYNC_REP) &
-            WL_POSTMASTER_DEATH)
+        events =
+            WaitLatch(MyLatch, WL_LATCH_SET | WL_POSTMASTER_DEATH | (in_feedback ? WL_TIMEOUT : 0),
+                      KEEPALIVE_MS, WAIT_EVENT_SYNC_REP);
+        if (events & WL_POSTMASTER_DEATH)
             ProcDiePending = true;
+        else if (events & WL_TIMEOUT)
+            return true;
     }
 }
 
@@ -100,23 +112,43 @@ static void set_synchronous_commit(const char *value)
     SetConfigOption("synchronous_commit", value, PGC_BACKEND, PGC_S_OVERRIDE);
 }
 
+/* Returns whether the replicas have that WAL. The cancel request passes the wait on to
+ * continue_wait, and stays pending if there was nothing to wait for. */
+static bool wait_briefly(XLogRecPtr position)
+{
+    const char *configured = GetConfigOption("synchronous_commit", false, false);
+    bool confirmed;
+    set_synchronous_commit("on");
+    HOLD_INTERRUPTS();
+    begin_wait();
+    outcome = NOT_CONTINUED;
+    in_feedback = true;
+    QueryCancelPending = true;
+    SyncRepWaitForLSN(position, false);
+    confirmed = outcome == NOT_CONTINUED ? QueryCancelPending : outcome == CONFIRMED;
+    in_feedback = false;
+    QueryCancelPending = false;
+    end_wait();
+    RESUME_INTERRUPTS();
+    set_synchronous_commit(configured);
+    return confirmed;
+}
+
 /* A worker reports what is flushed locally, and the publisher never sends that again. One wait
- * covers all transactions since the last report, so the commits themselves can be asynchronous. */
+ * covers all transactions since the last report, so the commits themselves can be asynchronous.
+ * Meanwhile, reports without positions keep the publisher's wal_sender_timeout from expiring. */
 static void send_feedback(WalReceiverConn *publisher, const char *buffer, int length)
 {
+    static const char keepalive[FEEDBACK_BYTES] = {'r'};
     static bool resumed;
-    const char *configured = GetConfigOption("synchronous_commit", false, false);
+    XLogRecPtr position;
     /* The first report includes the commits of the previous worker, which may not be flushed. */
     if (!resumed && replorigin_session_origin != InvalidRepOriginId)
         (void)replorigin_session_get_progress(true);
     resumed = true;
-    set_synchronous_commit("on");
-    HOLD_INTERRUPTS();
-    begin_wait();
-    SyncRepWaitForLSN(flushed_position(), false);
-    end_wait();
-    RESUME_INTERRUPTS();
-    set_synchronous_commit(configured);
+    position = flushed_position();
+    while (!wait_briefly(position) && !ProcDiePending)
+        next_send(publisher, keepalive, sizeof(keepalive));
     if (!ProcDiePending)
         next_send(publisher, buffer, length);
 }

@@ -203,6 +203,15 @@ class Subscriber(Case):
         self.primary.waiting()
         self.assertEqual(self.fail_over(), self.ROWS)
 
+    def test_the_publisher_does_not_time_out(self):
+        self.subscribe("off")
+        self.primary.waiting()
+        sender = self.publisher.sql("SELECT pid FROM pg_stat_replication")
+        self.publisher.sql("ALTER SYSTEM SET wal_sender_timeout = '3s'")
+        self.publisher.sql("SELECT pg_reload_conf(), pg_sleep(5)")
+        self.assertEqual(self.publisher.sql("SELECT pid FROM pg_stat_replication"), sender)
+        self.assertEqual(self.fail_over(), self.ROWS)
+
     def test_the_worker_continues_when_the_replica_returns(self):
         self.subscribe("off")
         self.primary.waiting()
