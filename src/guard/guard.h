@@ -29,6 +29,7 @@ struct hf_guard_routing {
     json_t *proxies;   /* the latest (proxies.h); NULL until the cluster has answered */
     int64_t due_ms;    /* when to compare HAProxy with them again */
     uint64_t reloaded; /* the stamp for which HAProxy was last reloaded */
+    bool applied;      /* HAProxy has confirmed them */
     struct hf_guard_probe probes[HF_GUARD_PROBES_MAX];
     struct hf_error problem;
 };

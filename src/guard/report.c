@@ -86,10 +86,10 @@ static json_t *routes_json(const struct hf_guard *g)
     json_t *routes = json_array();
     for (size_t p = 0; p < json_array_size(g->routing.proxies); p++) {
         const json_t *proxy = json_array_get(g->routing.proxies, p);
-        (void)json_array_append_new(routes, json_pack("{s:s, s:s, s:O}", "name",
-                                                      hf_json_text(proxy, "name"), "listen",
-                                                      hf_json_text(proxy, "listen"), "open",
-                                                      json_object_get(proxy, "open")));
+        (void)json_array_append_new(
+            routes, json_pack("{s:s, s:s, s:O, s:b}", "name", hf_json_text(proxy, "name"), "listen",
+                              hf_json_text(proxy, "listen"), "open", json_object_get(proxy, "open"),
+                              "applied", g->routing.applied));
     }
     return routes;
 }
@@ -184,7 +184,9 @@ static void show(const json_t *status)
         struct hf_strbuf HF_STRBUF_CLEANUP text;
         hf_strbuf_init(&text);
         hf_guard_proxy_describe(one, &text);
-        (void)printf("route %s: %s\n", hf_json_text(one, "name"), text.data);
+        (void)printf("route %s: %s%s\n", hf_json_text(one, "name"), text.data,
+                     json_is_false(json_object_get(one, "applied")) ? " (not confirmed by HAProxy)"
+                                                                    : "");
     }
     json_array_foreach(json_object_get(status, "units"), at, one)
     {

@@ -52,6 +52,7 @@ int64_t hf_guard_route(struct hf_guard *g)
     uint64_t stamp = hf_guard_proxies_stamp(proxies);
     (void)hf_guard_haproxy_steer(g->options->state, proxies, routing->probes, &running,
                                  &routing->problem);
+    routing->applied = running == stamp;
     int saved = hf_guard_haproxy_save(g->options->state, proxies);
     if (saved < 0)
         hf_error_set(&routing->problem, "cannot write %s/" HF_GUARD_HAPROXY_FILE ": %s",

@@ -112,7 +112,9 @@ class Routes(unittest.TestCase):
         self.node.set(primary="db1")
         self.leads_to("db1")
         self.assertIn("HAProxy is not responding", host.guard("status").stdout)
+        self.assertFalse(any(route["applied"] for route in host.status()["routes"]))
         host.systemctl("start", HAPROXY)
+        soon(lambda: all(route["applied"] for route in host.status()["routes"]), "HAProxy confirms the routes")
         self.assertEqual(reached(WRITE), "db1")
 
     def test_a_hung_old_process(self):
