@@ -114,6 +114,33 @@ def _daemon_crashes(lab, node):
         yield
 
 
+def _reset(lab, node):
+    """The replica's node resets the replication connection."""
+    return filtered(lab, _other(node), f"ip saddr {lab[node].address()} meta l4proto tcp reject with tcp reset")
+
+
+@contextmanager
+def _reset_and_hung(lab, node):
+    with hung(lab, node, "holdfastd"), _reset(lab, node), partitioned(lab, node):
+        yield
+
+
+@contextmanager
+def _reset_and_crash(lab, node):
+    with _reset(lab, node), _daemon_crashes(lab, node):
+        yield
+
+
+def _rebuild_if_retained(orders, node):
+    def settled():
+        member = orders.members()[node]
+        return (member["role"] == "kept" or member["phase"] == "online" and member["copy"]["safe"]) and member
+    retained = wait_until(settled, DEADLINE_S, "the former primary has rejoined or is retained")["role"] == "kept"
+    if retained:
+        orders.run("recopy", f"orders@{node}", "--yes")
+    return retained
+
+
 def _expect_no_loss(world, faults):
     orders = _begin(world)
     with Killers(world.lab).running() as clients:
@@ -125,6 +152,8 @@ def _expect_no_loss(world, faults):
                 wait_until(lambda: clients.timeouts > before, DEADLINE_S, "a client tries to kill its commit")
                 clients.wait_commits(_other(old))
             world.cluster.wait_members(3)
+            retained = _rebuild_if_retained(orders, old)
+            expect(not retained or fault not in (partitioned, _unheard, _only_pings), "the former primary is rewound")
         primary = orders.wait_healthy()
         acknowledged = {str(row) for _, row in clients.acknowledged[:]}
         lost = acknowledged - set(_sql(world, primary, "SELECT id FROM hf.written").out.split())
@@ -139,6 +168,24 @@ def test_mariadb_killed_commits_are_not_lost(world):
 
 def test_mariadb_killed_commits_without_the_daemon(world):
     _expect_no_loss(world, [_daemon_hung, _daemon_crashes])
+
+
+def test_mariadb_killed_commits_after_a_reset(world):
+    _expect_no_loss(world, [_reset_and_hung, _reset_and_crash])
+
+
+def test_mariadb_unrecorded_commits_are_retained(world):
+    """Without its daemon, a node cannot tell whether a commit that the replica lacks was killed."""
+    orders = _begin(world)
+    old = orders.wait_healthy()
+    with _session(world.lab, old) as writer, ThreadPoolExecutor(1) as pool:
+        with filtered(world.lab, _other(old), f"ip saddr {world.lab[old].address()} meta l4proto tcp drop"):
+            kill(world.lab, old, "holdfastd")
+            pool.submit(writer, "INSERT INTO written VALUES (1)")
+            with partitioned(world.lab, old):
+                orders.wait_healthy(0, but=old)
+    world.cluster.wait_members(3)
+    expect(_rebuild_if_retained(orders, old), "the former primary is retained")
 
 
 def test_mariadb_suspension_outlives_the_daemon(world):

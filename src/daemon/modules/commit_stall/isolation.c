@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "core/maintenance.h"
@@ -77,13 +78,13 @@ static bool attend(struct hf_isolation *isolation, uint16_t i)
         isolation->of[i].at_risk = isolation->unanswered = true;
         isolation->question++;
     }
-    if (!server->link.family || !is_member(host))
-        return server->link.family != 0;
+    if (!server->watched || !is_member(host))
+        return server->watched;
     if (!is_supervised(host, i) || !voter_of(hf_core_state(host->core), i))
-        server->link.family = 0;
+        server->watched = false;
     else if (isolation->of[i].observed)
         server->attended_ms = hf_monotonic_ms();
-    return server->link.family != 0;
+    return server->watched;
 }
 
 static void review(void *user)
@@ -121,15 +122,17 @@ bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
     if (!is_supervised(isolation->host, i))
         return false;
     unsigned k = voter_of(hf_core_state(isolation->host->core), i);
-    pid_t pid = hf_host_server_pid(isolation->host, i);
-    if (pid)
-        server->pid = pid;
-    if (k && copies->link.family) {
+    hf_sentry_identify(server, hf_host_server_pid(isolation->host, i),
+                       &hf_core_state(isolation->host->core)->spec.instances[i]);
+    if (k && copies->link.family)
         server->link = copies->link;
-        one->observed = true;
-    }
+    if (copies->said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
+        server->recorder = getpid();
+    if (k && (copies->link.family || is_member(isolation->host)))
+        server->watched = one->observed = true;
     bool delivered = copies->said & HF_SAID_ATTACHED(k) && !(copies->said & HF_SAID_UNDELIVERED);
-    if (!k || (delivered && server->suspended && delivers_now(copies))) {
+    if ((!k && (is_member(isolation->host) || !server->watched)) ||
+        (delivered && server->suspended && delivers_now(copies))) {
         resume(isolation, i);
     } else if (!server->suspended) {
         one->undelivered = copies->said & HF_SAID_UNDELIVERED;
@@ -167,8 +170,10 @@ void hf_isolation_message(struct hf_isolation *isolation, unsigned node, const j
         return;
     isolation->unanswered = false;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (isolation->of[i].at_risk && is_primary_here(isolation->host, i))
-            resume(isolation, i);
+        if (!isolation->of[i].at_risk || !is_primary_here(isolation->host, i))
+            continue;
+        isolation->sentry->of[i].attended_ms = hf_monotonic_ms();
+        resume(isolation, i);
     }
 }
 

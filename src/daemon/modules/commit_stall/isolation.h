@@ -13,7 +13,7 @@ struct hf_isolation {
     bool has_sentry; /* of its own, and not of an earlier daemon */
     struct hf_isolated {
         bool at_risk, undelivered;
-        bool observed; /* this daemon has had a report on the replication connection */
+        bool observed; /* this daemon has had a report on the server */
     } of[HF_INSTANCES_MAX];
 };
 

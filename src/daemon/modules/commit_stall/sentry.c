@@ -2,10 +2,12 @@
  * sentry.c - hf:sentry, a process that outlives holdfastd, and the record of suspended servers.
  *
  * While holdfastd is hung, gone or not a member, the sentry suspends a primary whose replication
- * connection retransmits. It resumes the server if that same connection recovers, because a
- * promotion would have closed it. Any other decision is left to holdfastd.
+ * connection retransmits, or has closed and was not replaced. It resumes the server if that same
+ * connection recovers, because a promotion would have closed it. Any other decision is left to
+ * holdfastd. If the server runs while no driver can notice a killed commit, the sentry records that
+ * in the data directory, so that a rejoin retains diverged data.
  *
- * The sentry exits when it has no connection to watch, or when another daemon has replaced it.
+ * The sentry exits when it has no server to watch, or when another daemon has replaced it.
  * Failure mode: the file cannot be created -> a later daemon treats a suspended server as hung.
  */
 #include "daemon/modules/commit_stall/sentry.h"
@@ -13,14 +15,22 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
+#include "base/file.h"
+#include "config/config.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/process/process.h"
 
 #define UNATTENDED_MS 400U
+#define RECONNECT_MS 500U    /* for a holdfastd without quorum to report a new connection */
+#define START_TIME_FIELD 22U /* of /proc/PID/stat */
 #define RESTART_MS 1000U
 
 struct watch {
@@ -57,6 +67,28 @@ void hf_sentry_close(struct hf_sentry *sentry)
     (void)munmap(sentry, sizeof(*sentry));
 }
 
+/* The start time of a process, or 0 if it is gone. */
+static uint64_t birth_of(pid_t pid)
+{
+    char path[32], text[1024];
+    hf_cut(path, sizeof(path), "/proc/%d/stat", (int)pid);
+    const char *at = hf_file_text(path, text, sizeof(text)) < 0 ? NULL : strrchr(text, ')');
+    for (unsigned field = 2; at && field < START_TIME_FIELD; field++)
+        at = strchr(at + 1, ' ');
+    return at ? strtoull(at, NULL, 10) : 0;
+}
+
+void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
+                        const struct hf_instance_spec *spec)
+{
+    if (!pid || (pid == server->pid && server->birth))
+        return;
+    hf_cut(server->user, sizeof(server->user), "%s", hf_config_engine_user(&spec->engine));
+    hf_cut(server->data, sizeof(server->data), "%s", spec->engine.data);
+    server->birth = birth_of(pid);
+    server->pid = pid;
+}
+
 /* The flag is set again after the signal, in case the other process has just cleared it. */
 bool hf_sentry_suspend(struct hf_sentry_server *server)
 {
@@ -74,23 +106,59 @@ bool hf_sentry_resume(struct hf_sentry_server *server)
     return atomic_exchange(&server->suspended, false) && pid > 0 && kill(pid, SIGCONT) == 0;
 }
 
-/* Returns whether the server still needs the sentry. An established connection also shows that its
- * process ID has not been reused. */
+static int write_record(void *user, int fd)
+{
+    const struct hf_sentry_server *server = user;
+    struct hf_driver_request request = {0};
+    struct hf_error error;
+    (void)fd;
+    memcpy(request.engine.user, server->user, sizeof(server->user));
+    memcpy(request.engine.data, server->data, sizeof(server->data));
+    if (!hf_unmanaged_read(&request).cause[0] &&
+        hf_unmanaged_record(&request, HF_UNMANAGED_UNWATCHED, &error) < 0)
+        hf_log_warning("%s", error.text);
+    return 0;
+}
+
+/* The driver dies with holdfastd, but continues while holdfastd hangs. A child writes the record,
+ * because the disk can block. */
+static void check_recorder(struct hf_sentry_server *server)
+{
+    const struct hf_child_spec spec = {
+        .run = write_record, .user = server, .name = "hf:record", .flags = HF_CHILD_DETACH};
+    struct hf_child child;
+    pid_t recorder = server->recorder;
+    if (recorder && !server->suspended && kill(recorder, 0) < 0 &&
+        hf_child_spawn(&spec, &child) == 0)
+        (void)atomic_compare_exchange_strong(&server->recorder, &recorder, 0);
+}
+
+/* Returns whether the server still needs the sentry. */
 static bool check(struct hf_sentry_server *server, bool *retransmits)
 {
     struct hf_socket link = server->link;
-    bool before = *retransmits;
+    uint64_t now_ms = hf_monotonic_ms();
+    bool retransmitted = *retransmits;
     *retransmits = false;
-    if (!link.family || hf_monotonic_ms() < server->attended_ms + UNATTENDED_MS)
-        return link.family != 0;
-    if (!hf_socket_refresh(&link))
+    if (!server->watched || !server->birth || birth_of(server->pid) != server->birth) {
+        server->closed_ms = 0;
         return false;
-    *retransmits = link.retransmits;
-    if (link.retransmits && hf_sentry_suspend(server))
+    }
+    check_recorder(server);
+    bool unattended = now_ms >= server->attended_ms + UNATTENDED_MS;
+    if (hf_socket_refresh(&link))
+        server->closed_ms = 0;
+    else if (!server->closed_ms)
+        server->closed_ms = now_ms;
+    *retransmits = unattended && link.retransmits;
+    if (!unattended)
+        return true;
+    bool lost = server->closed_ms ? now_ms >= server->closed_ms + RECONNECT_MS : link.retransmits;
+    if (lost && hf_sentry_suspend(server))
         hf_log_warning("neither the replica nor holdfastd responds; server process %d is "
                        "suspended, so that KILL cannot acknowledge waiting commits",
                        (int)server->pid);
-    else if (before && !link.retransmits && hf_sentry_resume(server))
+    else if (retransmitted && link.family && !lost && hf_sentry_resume(server))
         hf_log("the replica responds again; server process %d is resumed", (int)server->pid);
     return true;
 }

@@ -16,9 +16,15 @@ struct hf_sentry {
     _Atomic bool exited;         /* holdfastd has exited cleanly */
     struct hf_sentry_server {
         _Atomic pid_t pid;
+        _Atomic pid_t recorder; /* the holdfastd whose driver records killed commits; 0 = none */
+        _Atomic bool watched;   /* it has a synchronized replica */
         _Atomic bool suspended;
         _Atomic uint64_t attended_ms; /* when a member of the cluster last supervised the server */
-        struct hf_socket link;        /* to the synchronized replica; none = not watched */
+        struct hf_socket link;        /* the latest connection to that replica, if any */
+        uint64_t closed_ms;           /* when a sentry first found it closed; 0 = it is not */
+        uint64_t birth;               /* tells the server from a later process with its ID */
+        char user[sizeof(((struct hf_driver_engine *)0)->user)];
+        char data[sizeof(((struct hf_driver_engine *)0)->data)];
     } of[HF_INSTANCES_MAX];
 };
 
@@ -28,6 +34,9 @@ void hf_sentry_close(struct hf_sentry *sentry);
 
 /* Starts the process unless it is running, or in place of the running one. */
 void hf_sentry_keep(struct hf_sentry *sentry, const struct hf_host *host, bool replace);
+
+void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
+                        const struct hf_instance_spec *spec);
 
 /* Both return whether they have changed the server's state. */
 bool hf_sentry_suspend(struct hf_sentry_server *server);

@@ -31,7 +31,7 @@
 #define ANSWER_MS 100U
 #define TIMEOUT_MS 1500U /* a poll that fails sooner was rejected */
 #define LOGIN_MS 5000U
-#define PASSIVE_MS 500U
+#define PASSIVE_MS 200U
 #define FIRST_REPLY_MS 50U /* a primary's commit rule waits for that reply */
 #define SLOW_TEXT "commits are slow because the primary waits for its disk; check that disk's load"
 
