@@ -83,6 +83,7 @@ struct sim_family {
     uint32_t term, excused; /* servers of a term below excused were given up by a person */
     bool site_serves, site_cut;
     uint32_t primary_says, start_says; /* added to a primary's reports; fails a replica's start */
+    uint8_t has_slots;                 /* set of the members with the primary's failover slots */
     unsigned strike_in; /* steps of the family until the power goes; 0 = it does not */
 };
 

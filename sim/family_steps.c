@@ -332,7 +332,7 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_server *server = &world->family->server[n][i];
     uint64_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
     enforce(world, server, server->told, server->told_slack);
-    said |= family->primary_says;
+    said |= family->primary_says | (family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0);
     /* The replicas are not behind a log that does not get flushed. */
     bool stalled = family->replicated && (family->member[i].hung || !sim_disk_works(world, n, i));
     uint16_t members[HF_MEMBERS_MAX];
@@ -372,7 +372,9 @@ static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
         return copy->precious ? HF_SAID_AHEAD : HF_SAID_FORKED;
     if (copy->no_replay)
         return HF_SAID_NO_REPLAY;
-    return copy->log_gone ? HF_SAID_LOG_GONE : 0;
+    if (copy->log_gone)
+        return HF_SAID_LOG_GONE;
+    return world->family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0;
 }
 
 static uint64_t of_source(struct sim_world *world, uint8_t n, uint16_t i)

@@ -184,6 +184,22 @@ static void fails_back(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 30000) == 1, "the preferred node is the primary again");
 }
 
+static void switchovers_keep_slots(struct sim_world *world, unsigned variant)
+{
+    uint16_t target = variant % 2 ? 3 : 2;
+    world->family->has_slots = (uint8_t)(1U << 1 | (variant % 2 ? 1U << 3 : 0));
+    pass(world, 2000);
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    expect(world, serves_after(world, 10000) == target,
+           "a drain prefers a member with the slots, and does not wait for one");
+    world->family->has_slots = (uint8_t)(1U << target);
+    pass(world, 2000);
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 0);
+    expect(world, serves_after(world, 30000) != 1, "a failback waits for the slots");
+    world->family->has_slots |= 1U << 1;
+    expect(world, serves_after(world, 30000) == 1, "the failback follows the slots");
+}
+
 static void member_is_replaced(struct sim_world *world, unsigned variant)
 {
     const uint16_t i = 3;
@@ -230,6 +246,7 @@ static const struct sim_story stories[] = {
     {"planned changes with a spare", planned_changes, {TRIO, .preferred = 1}},
     {"a node is replaced", node_is_replaced, {TRIO, .preferred = 2}},
     {"failback", fails_back, {TRIO, .preferred = 2, .failback = true}},
+    {"failover slots", switchovers_keep_slots, {TRIO, .preferred = 2, .failback = true}},
     {"a member is replaced", member_is_replaced, {TRIO, .preferred = 2}},
     {"quorum: the primary fails", primary_fails, {TRIO, .preferred = 2, .quorum = true}},
     {"quorum: the furthest wins", furthest_wins, {TRIO, .preferred = 2, .quorum = true}},

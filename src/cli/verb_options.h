@@ -43,7 +43,7 @@
             "if the whole cluster stops)"                                                          \
     }
 #define CWD_ON_DISK "your working directory is on the instance's disk (your shell is killed); "
-#define REPLAY_PAUSED "WAL replay is paused on the target member; "
+#define TARGET_UNFIT "the target replica has paused WAL replay or lacks a failover slot; "
 #define POOLER_FAILS "a connection pooler cannot be paused; "
 #define APPLY_FAILS                                                                                \
     "a disk is missing or belongs to something else; the configuration fails a test on an "        \
@@ -81,7 +81,7 @@
     WAITING, FORCE(START_FAILS CWD_ON_DISK POOLER_FAILS more "or if "), ADMITTED, ANYWAY, PREVIEW, \
         JSON_DATA
 #define MOVE_OPTIONS                                                                               \
-    OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING(REPLAY_PAUSED))
+    OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING(TARGET_UNFIT))
 #define RECOPY_OPTIONS                                                                             \
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \

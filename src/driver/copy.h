@@ -113,6 +113,9 @@ struct hf_driver_copies {
     char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */
     char not_replicated[HF_COPY_LIST_MAX]; /* never reach a replica, by design: a note */
     char local_slots[HF_COPY_LIST_MAX];    /* logical slots that a switchover leaves behind */
+    /* Primary: its logical failover slots. Replica: those of them that it could not serve. */
+    char failover_slots[HF_COPY_LIST_MAX];
+    bool slots_ready;      /* the primary has such slots, and this server could serve them all */
     struct hf_socket link; /* primary: the replication connection of one replica, if any */
     char sync_error[256];  /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {

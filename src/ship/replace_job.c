@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/theirs.h"
 #include "driver/engines/kind.h"
 #include "driver/process/cgroup.h"
-#include "base/theirs.h"
 #include "ship/replace.h"
 
 #define KILL_MS 30000U
@@ -60,12 +60,15 @@ int hf_job_installed(struct hf_ship *ship, json_t *ret)
     if (!version)
         return 0;
     if (!server.installed)
-        return hf_ship_fail(ship, "version %u is not installed: %s does not exist. Install it on every possible owner",
-                            version, server.path);
+        return hf_ship_fail(
+            ship,
+            "version %u is not installed: %s does not exist. Install it on every possible owner",
+            version, server.path);
     if (!shipper || !shipper->upgrade || hf_ship_become(ship) < 0)
         return -EIO;
     if (hf_json_bool(request, "measure") && hf_file_room(ship->data, &room) == 0)
-        (void)json_object_set(ret, "fits", json_boolean(room.free / 5 * 4 > hf_ship_size(ship->data)));
+        (void)json_object_set(ret, "fits",
+                              json_boolean(room.free / 5 * 4 > hf_ship_size(ship->data)));
     return shipper->upgrade->installed(ship, request);
 }
 
@@ -103,7 +106,8 @@ static int analyze(struct hf_ship *ship, json_t *ret)
 static int back_up(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *ignored = json_object();
-    bool forced = hf_json_is(ship->order, "kind", "backup") || hf_json_is(ship->order, "kind", "rollback");
+    bool forced =
+        hf_json_is(ship->order, "kind", "backup") || hf_json_is(ship->order, "kind", "rollback");
     (void)ret;
     (void)json_object_set(json_object_get(ship->order, "request"), "now", json_boolean(forced));
     if (!hf_json_bool(ship->order, "backed_up"))
@@ -112,7 +116,9 @@ static int back_up(struct hf_ship *ship, json_t *ret)
         return hf_ship_fail(ship, "shipping.unpack is set, so use your backup tool");
     if (hf_job_tidy(ship, ignored) < 0)
         return -EIO;
-    return json_object_get(ignored, "fault") ? hf_ship_fail(ship, "%s", hf_json_text(ignored, "fault")) : 0;
+    return json_object_get(ignored, "fault")
+               ? hf_ship_fail(ship, "%s", hf_json_text(ignored, "fault"))
+               : 0;
 }
 
 static int archive(struct hf_ship *ship, json_t *ret)
@@ -143,6 +149,7 @@ int hf_job_operation(struct hf_ship *ship, json_t *ret)
     };
     for (size_t j = 0; j < sizeof(jobs) / sizeof(jobs[0]); j++)
         if (hf_json_is(ship->order, "job", jobs[j].name))
-            return jobs[j].on_files ? perform(ship, ret, jobs[j].on_files, false) : jobs[j].on_server(ship, ret);
+            return jobs[j].on_files ? perform(ship, ret, jobs[j].on_files, false)
+                                    : jobs[j].on_server(ship, ret);
     return hf_ship_fail(ship, "this version of Holdfast does not know the job");
 }

@@ -147,7 +147,7 @@ static json_t *refuse_unserved(const struct sight *sight, const json_t *instance
                              hf_json_text(instance, "phase"), hf_json_text(reason, "text"));
 }
 
-static json_t *refuse_paused(const struct sight *sight, const json_t *instance, const char *target)
+static json_t *refuse_member(const struct sight *sight, const json_t *instance, const char *target)
 {
     const json_t *members = json_object_get(instance, "members");
     for (size_t m = 0; m < json_array_size(members) && !sight->request->force; m++) {
@@ -156,7 +156,7 @@ static json_t *refuse_paused(const struct sight *sight, const json_t *instance, 
             hf_json_bool(json_object_get(member, "lag"), "apply_paused"))
             return hf_control_replay_paused(hf_json_text(member, "name"));
     }
-    return NULL;
+    return sight->request->force ? NULL : hf_control_refuse_slots(instance, target);
 }
 
 static json_t *refuse_drain(const struct sight *sight)
@@ -166,7 +166,7 @@ static json_t *refuse_drain(const struct sight *sight)
     for (size_t i = 0; i < json_array_size(instances) && !refusal; i++) {
         const json_t *instance = json_array_get(instances, i);
         if (hf_json_is(instance, "owner", sight->request->node))
-            refusal = refuse_paused(sight, instance, hf_json_text(instance, "next"));
+            refusal = refuse_member(sight, instance, hf_json_text(instance, "next"));
     }
     return refusal;
 }
@@ -188,7 +188,7 @@ static json_t *refuse_move(const struct sight *sight)
         return refuse(sight, HF_REASON_ALREADY_THERE, node);
     json_t *refusal = refuse_tied(sight, request->instance, hf_json_text(instance, "owner"));
     if (!refusal)
-        refusal = refuse_paused(sight, instance, target);
+        refusal = refuse_member(sight, instance, target);
     if (!refusal)
         refusal = refuse_target(sight, target);
     struct hf_reason reason = hf_api_no_place(sight->input, sight->instance, node);

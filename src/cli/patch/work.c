@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -15,11 +16,14 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/output/time_text.h"
 #include "cli/patch/patch.h"
 #include "daemon/patch/files.h"
 #include "daemon/words/reply.h"
+
+#define SLOTS_S 20U
 
 #define TOLD_BYTES 48000u /* of the changes: they go to the others in one message */
 
@@ -134,6 +138,38 @@ static enum hf_patch_outcome check(struct work *work)
     return work->text.length ? HF_PATCH_WENT_WRONG : HF_PATCH_WENT_WELL;
 }
 
+static json_t *refuse_slots(const char *node)
+{
+    struct hf_error error;
+    json_auto_t *request = json_pack("{s:s}", "verb", "status");
+    json_auto_t *status = NULL;
+    if (hf_control_call(request, &status, &error) != 0)
+        return NULL;
+    const json_t *instances = json_object_get(json_object_get(status, "data"), "instances");
+    json_t *refusal = NULL;
+    for (size_t i = 0; i < json_array_size(instances) && !refusal; i++) {
+        const json_t *instance = json_array_get(instances, i);
+        if (hf_json_is(instance, "owner", node))
+            refusal = hf_control_refuse_slots(instance, hf_json_text(instance, "next"));
+    }
+    return refusal;
+}
+
+/* A replica that was patched just before may still be synchronizing a failover slot. */
+static void await_slots(struct work *work)
+{
+    for (unsigned seconds = 0; !work->text.length; seconds++) {
+        json_auto_t *refusal = refuse_slots(hf_json_text(work->order, "node"));
+        if (!refusal)
+            return;
+        if (seconds < SLOTS_S)
+            (void)poll(NULL, 0, 1000);
+        else
+            hf_strbuf_addf(&work->text, "%s; start their consumers, or run holdfast move --force",
+                           hf_json_text(json_object_get(refusal, "error"), "text"));
+    }
+}
+
 /* What was found before an update of this run stays: a second turn must not excuse what the first
  * one broke. */
 static enum hf_patch_outcome judge(struct work *work)
@@ -149,6 +185,7 @@ static enum hf_patch_outcome judge(struct work *work)
     if (!verdict || hf_json_int(verdict, "code") != HF_EXIT_OK)
         hf_strbuf_add(&work->text, text);
     json_decref(verdicts);
+    await_slots(work);
     json_t *updated = kept(work, "before");
     json_t *now = work->text.length || updated ? NULL : failing(work);
     if (now)

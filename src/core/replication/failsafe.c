@@ -164,7 +164,7 @@ static bool replica_is_in_contact(const struct hf_replication *g, uint16_t i)
     const struct hf_report *primary = hf_member_report(g->core, g->leader);
     if (g->lead->phase != HF_ONLINE)
         return false;
-    for (unsigned k = 1; primary && primary->copy_said && k < g->count; k++) {
+    for (unsigned k = 1; primary && primary->copy_said & ~HF_SAID_HAS_SLOTS && k < g->count; k++) {
         if (g->members[k] == i)
             return primary->copy_said & HF_SAID_ATTACHED(k);
     }

@@ -95,7 +95,8 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.subject = subject(core, i, ret.role);
         local->copy.switchover = hf_copy_switchover(&core->state, i);
         local->copy.position = local->copy.answered_ms = 0;
-        say(local, 0);
+        /* A failback must not overlook the slots while a primary's stream restarts. */
+        say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS : 0);
     }
     bool begins =
         step == HF_STEP_ENGINE_START || (step == HF_STEP_PROMOTE && may_be_outdated(core, i));

@@ -80,31 +80,45 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
     return reason;
 }
 
-static bool is_paused(const struct hf_core *core, uint16_t i, uint8_t node)
+static uint64_t said_by(const struct hf_core *core, uint16_t member)
 {
-    uint16_t member = hf_copy_member_on(&core->state, i, node);
     const struct hf_report *report =
         member == HF_INSTANCE_NONE ? NULL : hf_member_report(core, member);
-    return report && report->copy_said & HF_SAID_REPLAY_PAUSED;
+    return report ? report->copy_said : 0;
+}
+
+static bool is_paused(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    return said_by(core, hf_copy_member_on(&core->state, i, node)) & HF_SAID_REPLAY_PAUSED;
+}
+
+static bool lacks_slots(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    return said_by(core, hf_copy_leader(&core->state, i)) & HF_SAID_HAS_SLOTS &
+           ~said_by(core, hf_copy_member_on(&core->state, i, node));
 }
 
 /* An asynchronous member becomes the primary only if an administrator names it. A member with
- * paused replay comes last, because its switchover is rolled back unless replay is resumed. */
+ * paused replay comes last, because its switchover is rolled back unless replay is resumed. Before
+ * it comes a member that lacks a failover slot. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint8_t nodes[HF_NODES_MAX], from = state->instances[hf_copy_leader(state, i)].owner;
-    uint8_t paused = HF_NODE_NONE;
+    uint8_t paused = HF_NODE_NONE, lacking = HF_NODE_NONE;
     for (unsigned k = 0, count = hf_owners_order(state, hf_copy_root(state, i), from, nodes);
          k < count; k++) {
         if (hf_switchover_obstacle(core, i, nodes[k]).code != HF_REASON_NONE ||
             !hf_copy_may_vote(state, hf_copy_member_on(state, i, nodes[k])))
             continue;
-        if (!is_paused(core, i, nodes[k]))
+        if (is_paused(core, i, nodes[k]))
+            paused = paused == HF_NODE_NONE ? nodes[k] : paused;
+        else if (lacks_slots(core, i, nodes[k]))
+            lacking = lacking == HF_NODE_NONE ? nodes[k] : lacking;
+        else
             return nodes[k];
-        paused = paused == HF_NODE_NONE ? nodes[k] : paused;
     }
-    return paused;
+    return lacking == HF_NODE_NONE ? paused : lacking;
 }
 
 struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t node,
@@ -125,9 +139,11 @@ static bool was_rolled_back(const struct hf_replication *g)
            !hf_replication_elapsed(g, last->decided_ms, AFTER_ROLLBACK_MS);
 }
 
+/* A drain cannot wait for failover slots, because a node's shutdown is one. */
 bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code)
 {
     if (node == HF_NODE_NONE || was_rolled_back(g) ||
+        (code != HF_REASON_DRAINED && lacks_slots(g->core, g->leader, node)) ||
         hf_switchover_obstacle(g->core, g->leader, node).code != HF_REASON_NONE ||
         !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
         return false;

@@ -251,6 +251,13 @@ static json_t *check_switchover(struct hf_copy_ask *ask)
                              ask->name, (unsigned long long)(lag_ms / 1000));
 }
 
+static json_t *check_slots(struct hf_copy_ask *ask)
+{
+    const char *slots = ask->request->force ? "" : hf_copies_missing_slots(ask->input, ask->i);
+    ask->settles |= slots[0] != '\0';
+    return hf_control_slots_missing(ask->name, slots);
+}
+
 static json_t *promote_crashed(struct hf_copy_ask *ask)
 {
     hf_strbuf_addf(
@@ -367,10 +374,10 @@ static json_t *switch_to_member(struct hf_copy_ask *ask)
         return hf_control_refusal(&never, &ask->state->spec, ask->i);
     if (ask->one->phase != HF_ONLINE)
         return hf_ask_refuse(ask, HF_REASON_NO_REPLICA_READY, hf_copy_root(ask->state, ask->i));
-    json_t *refusal = ask->request->force
-                          ? NULL
-                          : hf_status_refuse_move(ask->input, ask->leader, ask->one->owner);
-    return refusal ? refusal : check_switchover(ask);
+    if (!ask->request->force && hf_json_bool(hf_copies_now(ask->input, ask->i), "replay_paused"))
+        return hf_control_replay_paused(ask->name);
+    json_t *refusal = check_switchover(ask);
+    return refusal ? refusal : check_slots(ask);
 }
 
 static json_t *promote(struct hf_copy_ask *ask)
@@ -407,6 +414,8 @@ static json_t *promote(struct hf_copy_ask *ask)
     if (ask->loss.typed[0])
         return promote_crashed(ask);
     refusal = serves ? check_switchover(ask) : NULL;
+    if (serves && !refusal)
+        refusal = check_slots(ask);
     if (refusal || is_failover(ask))
         return refusal;
     json_auto_t *caveats = promotion_caveats(ask);

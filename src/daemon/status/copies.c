@@ -270,6 +270,21 @@ json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t i)
     return list;
 }
 
+/* Just after a promotion, the primary's latest figures are still those of a replica. */
+const char *hf_copies_missing_slots(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    const json_t *own = hf_copies_now(input, i);
+    const json_t *primary =
+        json_object_get(input->figures, state->spec.instances[hf_copy_leader(state, i)].name);
+    if (state->instances[i].copy.role != HF_COPY_FOLLOWS ||
+        state->instances[i].phase != HF_ONLINE || hf_json_bool(own, "slots_ready"))
+        return "";
+    const char *names =
+        hf_json_text(json_object_get(own, "failover_slots") ? own : primary, "failover_slots");
+    return names[0] || !hf_json_bool(primary, "slots_ready") ? names : "(names not reported yet)";
+}
+
 static struct hf_finding start_progress(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
@@ -369,6 +384,9 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
     (void)json_object_set_new(json, "history", history_json(&copy->history));
     (void)json_object_set_new(json, "start", start_json(input, i));
     (void)json_object_set_new(json, "caveats", hf_copies_caveats(input, i));
+    const char *slots = hf_copies_missing_slots(input, i);
+    if (slots[0])
+        (void)json_object_set_new(json, "missing_slots", hf_control_text(slots));
     return json;
 }
 

@@ -49,6 +49,9 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t instance
 /* What a promotion of this replica would lose or change: an array of {code, text}. */
 json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t instance);
 
+/* The primary's failover slots that this running replica is not known to have; "" = none. */
+const char *hf_copies_missing_slots(const struct hf_status_input *input, uint16_t instance);
+
 /* Whether the replica and its primary both report this checksum, with different values. */
 bool hf_copies_differ(const struct hf_status_input *input, uint16_t instance, const char *key);
 

@@ -107,16 +107,22 @@ static json_t *refuse(const struct hf_status_input *input, uint16_t i, uint8_t n
                              name, spec->nodes[node].name, text);
 }
 
-/* The switchover would stop the primary, wait for the replica, and then be rolled back. */
-static json_t *refuse_paused(const struct hf_status_input *input, uint16_t primary, uint8_t node)
+/* With paused replay, the switchover would stop the primary, wait, and then be rolled back. */
+static json_t *refuse_member(const struct hf_status_input *input, uint16_t primary, uint8_t node)
 {
     const struct hf_state *state = input->state;
     uint16_t members[HF_MEMBERS_MAX];
-    uint8_t target = node == HF_NODE_NONE ? hf_status_next(input, primary) : node;
-    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
-        if (state->instances[members[k]].owner == target &&
-            hf_json_bool(hf_copies_now(input, members[k]), "replay_paused"))
-            return hf_control_replay_paused(state->spec.instances[members[k]].name);
+    uint8_t target = node != HF_NODE_NONE ? node
+                     : input->next        ? input->next(input->local_user, primary)
+                                          : hf_status_next(input, primary);
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
+        const char *name = state->spec.instances[members[k]].name;
+        if (state->instances[members[k]].owner != target)
+            continue;
+        return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused")
+                   ? hf_control_replay_paused(name)
+                   : hf_control_slots_missing(name, hf_copies_missing_slots(input, members[k]));
+    }
     return NULL;
 }
 
@@ -131,7 +137,7 @@ json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t inst
                                  input->state->spec.instances[instance].name);
     uint16_t server = hf_group_server(input->state, instance);
     if (hf_status_current(input) && hf_is_member(input->state, server))
-        return refuse_paused(input, server, node);
+        return refuse_member(input, server, node);
     if (!hf_status_current(input) || now->phase != HF_ONLINE)
         return NULL;
     json_t *refusal = refuse(input, instance, now->owner);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "daemon/words/hint.h"
 
 json_t *hf_control_ok(json_t *data)
@@ -83,6 +84,31 @@ json_t *hf_control_text(const char *text)
     json_t *json = json_stringn(clean, used);
     free(clean);
     return json;
+}
+
+json_t *hf_control_slots_missing(const char *member, const char *slots)
+{
+    if (!slots[0])
+        return NULL;
+    return hf_control_errorf(
+        HF_CONTROL_SLOTS_MISSING,
+        "The primary was not stopped. A replica gets a slot only while its consumer is reading. "
+        "Start the consumer and try again, or choose another replica. With --force, the consumer "
+        "loses its position.",
+        "cannot switch over: %s has no usable copy of these failover slots: %s", member, slots);
+}
+
+json_t *hf_control_refuse_slots(const json_t *instance, const char *target)
+{
+    const json_t *members = json_object_get(instance, "members");
+    for (size_t m = 0; m < json_array_size(members); m++) {
+        const json_t *member = json_array_get(members, m);
+        if (hf_json_is(member, "node", target))
+            return hf_control_slots_missing(
+                hf_json_text(member, "name"),
+                hf_json_text(json_object_get(member, "copy"), "missing_slots"));
+    }
+    return NULL;
 }
 
 json_t *hf_control_replay_paused(const char *member)

@@ -29,6 +29,11 @@ json_t *hf_control_refusal(const struct hf_reason *reason, const struct hf_spec 
 
 /* The refusal of a switchover to a member whose WAL replay is paused. */
 json_t *hf_control_replay_paused(const char *member);
+/* The same if the replica lacks failover slots. NULL if that list is empty. */
+#define HF_CONTROL_SLOTS_MISSING "slot-not-synchronized"
+json_t *hf_control_slots_missing(const char *member, const char *slots);
+/* The same for an instance in the status, and the name of the target node. */
+json_t *hf_control_refuse_slots(const json_t *instance, const char *target);
 
 /* A text from outside as a JSON string: what is not UTF-8 or not printable becomes '?'. NULL gives
  * null. */

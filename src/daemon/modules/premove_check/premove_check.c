@@ -3,6 +3,8 @@
  * affected databases would start again. A configuration error does not affect a running server, but
  * prevents a start on any node.
  *
+ * A switchover also waits briefly for its target to get the primary's failover slots.
+ *
  * Older versions are not asked. If an owner does not answer in time, its last report is used.
  * Without quorum the command continues, and the core refuses it.
  */
@@ -13,10 +15,12 @@
 #include "base/finding_wire.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/status/status.h"
 #include "daemon/words/reply.h"
 
 #define WAITING_MAX 8u
 #define ANSWER_S 8u
+#define SLOTS_S 10u
 
 struct waiting {
     json_t *command; /* NULL = free */
@@ -105,12 +109,30 @@ static bool is_unchanged(const struct premove *premove, const struct waiting *wa
     return same || request->verb != HF_CONTROL_MOVE;
 }
 
+static bool lacks_slots(const struct premove *premove, const struct hf_control_request *request)
+{
+    const struct hf_spec *spec = &state_of(premove)->spec;
+    uint16_t i = hf_spec_find_instance(spec, request->instance);
+    uint8_t node = hf_spec_find_node(spec, request->node);
+    struct hf_status_input input;
+    json_auto_t *refusal = NULL;
+    hf_modules_describe(premove->host, &input);
+    if (request->verb == HF_CONTROL_MOVE && i != HF_INSTANCE_NONE)
+        refusal = hf_status_refuse_move(&input, i, node);
+    else if (request->verb == HF_CONTROL_DRAIN && node != HF_NODE_NONE)
+        refusal = hf_status_refuse_drain(&input, node);
+    return hf_json_is(json_object_get(refusal, "error"), "code", HF_CONTROL_SLOTS_MISSING);
+}
+
+/* Each tick calls this again if the command still waits. */
 static void resume_command(struct premove *premove, struct waiting *waiting)
 {
     struct hf_control_request request;
     struct hf_error error;
-    if (hf_control_parse(waiting->command, &request, &error) == 0 &&
-        !is_unchanged(premove, waiting, &request)) {
+    bool parsed = hf_control_parse(waiting->command, &request, &error) == 0;
+    if (parsed && waiting->seconds < SLOTS_S && lacks_slots(premove, &request))
+        return;
+    if (parsed && !is_unchanged(premove, waiting, &request)) {
         refuse(premove, waiting,
                hf_control_errorf(
                    "not-moved", "Run `holdfast status` to see where the instance is running.",
@@ -182,7 +204,7 @@ static void on_tick(struct hf_host *host)
         if (!waiting->command)
             continue;
         drop_unavailable(premove, waiting->left);
-        if (!json_object_size(waiting->left) || ++waiting->seconds >= ANSWER_S)
+        if (++waiting->seconds >= ANSWER_S || !json_object_size(waiting->left))
             end_unanswered(premove, waiting);
     }
 }

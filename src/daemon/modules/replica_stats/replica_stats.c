@@ -90,6 +90,10 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         (void)json_object_set_new(json, "unprotected", hf_control_text(sample->unprotected));
     if (sample->local_slots[0])
         (void)json_object_set_new(json, "local_slots", hf_control_text(sample->local_slots));
+    if (sample->failover_slots[0])
+        (void)json_object_set_new(json, "failover_slots", hf_control_text(sample->failover_slots));
+    if (sample->slots_ready)
+        (void)json_object_set_new(json, "slots_ready", json_true());
     if (sample->sync_error[0])
         (void)json_object_set_new(json, "sync_error", hf_control_text(sample->sync_error));
     if (sample->not_replicated[0])

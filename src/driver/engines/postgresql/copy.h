@@ -105,9 +105,14 @@ void hf_postgresql_config_undo(const struct hf_driver_request *request);
 /* SQL condition on pg_replication_slots s: a replica can keep a copy of the slot. */
 #define HF_SLOT_CARRIES_SQL "(slot_type = 'physical' OR to_jsonb(s) @> '{\"failover\": true}')"
 extern const char hf_postgresql_slots_sql[];
-/* slots: the primary's result of that query. Lists the slots that are not usable here yet. */
-void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct hf_connection *own,
-                                json_t *slots, char ret[HF_COPY_LIST_MAX]);
+/* slots: the primary's result of that query. Describes the slots that are not usable here yet, and
+ * names the logical ones among them. Returns whether there are logical ones, all usable. */
+bool hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct hf_connection *own,
+                                json_t *slots, char ret[HF_COPY_LIST_MAX],
+                                char ret_logical[HF_COPY_LIST_MAX]);
+/* On a primary: a message about failover slots that its promotion left behind, or "". */
+void hf_postgresql_find_lost_slots(const struct hf_driver_request *request,
+                                   struct hf_connection *own, char ret[HF_DRIVER_TEXT_MAX]);
 /* The same for the slots of the members of a replicated instance. */
 extern const char hf_postgresql_member_slots_sql[];
 void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
@@ -122,6 +127,9 @@ struct hf_sync {
     uint64_t next_ms, until_ms, next_full_ms;
     json_int_t files_sum; /* of the files received last */
     bool permitted;
+    bool compared;    /* the latest poll succeeded */
+    bool slots_ready; /* these two are as in hf_driver_copies */
+    char missing_slots[HF_COPY_LIST_MAX];
     char error[HF_DRIVER_TEXT_MAX];
 };
 /* Call at every poll of a replica. Never waits for the primary for more than a few milliseconds. */
@@ -184,11 +192,14 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
 
 /* copy_audit.c. Starts zeroed; the caller closes `scan` at the end. */
 struct hf_audit {
-    uint64_t next_ms, next_scan_ms;
+    uint64_t next_ms, next_scan_ms, next_slots_ms;
+    unsigned snapshots; /* logged for the synchronization of failover slots */
+    bool compared;      /* replica: hf_sync.compared */
+    bool none_lost;     /* a promotion has left no failover slot behind */
     struct hf_connection scan;
     char database[64]; /* being scanned; "" = none */
     char found[HF_COPY_LIST_MAX], slots[HF_COPY_LIST_MAX], pending[HF_COPY_LIST_MAX];
-    char stale[HF_DRIVER_TEXT_MAX]; /* a message about synchronized_standby_slots; "" = none */
+    char stale[HF_DRIVER_TEXT_MAX]; /* a message about logical slots; "" = none */
     char scanned[HF_COPY_LIST_MAX]; /* unlogged tables of a primary, missing libraries of a replica
                                      */
 };

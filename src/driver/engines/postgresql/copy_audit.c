@@ -18,6 +18,8 @@
 
 #define ASK_MS 2000u
 #define AUDIT_MS 5000u
+#define SLOTS_MS 1000u
+#define SNAPSHOTS 30u
 #define SCAN_MS 60000u
 #define SCAN_STEP_MS 5u
 #define STALE_TEXT                                                                                 \
@@ -69,6 +71,16 @@ static const char stale_slots[] =
 #define LOCAL_SLOTS                                                                                \
     "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "     \
     "slot_type = 'logical' AND NOT temporary AND NOT " HF_SLOT_CARRIES_SQL
+
+/* Once a replica has dropped the originals of its primary's slots, any other is stranded. */
+static const char stranded_slots[] =
+    "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "
+    "slot_type = 'logical' AND NOT temporary AND NOT active AND "
+    "NOT to_jsonb(s) @> '{\"synced\": true}'";
+
+static const char failover_slots[] =
+    "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "
+    "slot_type = 'logical' AND NOT temporary AND wal_status <> 'lost' AND " HF_SLOT_CARRIES_SQL;
 
 static const char prepared[] =
     "SELECT coalesce(max(greatest(1, extract(epoch FROM now() - prepared) * 1000))::bigint, 0) "
@@ -180,6 +192,27 @@ bool hf_postgresql_starts_unprotected(int version)
     return false;
 }
 
+/* A new copy of a failover slot is usable only when the original has passed a later snapshot, and
+ * PostgreSQL logs one every 15 s at most. Each change of a replica restarts the primary's stream.
+ */
+static void audit_primary_slots(const struct hf_driver_request *request, struct hf_connection *own,
+                                struct hf_audit *audit, struct hf_driver_copies *copies)
+{
+    if (ask(own, slots))
+        join(audit->slots, own->value, "");
+    if (ask(own, failover_slots))
+        join(copies->failover_slots, own->value, "");
+    copies->slots_ready = copies->failover_slots[0];
+    if (copies->slots_ready && audit->snapshots < SNAPSHOTS)
+        audit->snapshots += ask(own, "SELECT pg_log_standby_snapshot()");
+    if (!audit->none_lost && own->pg) {
+        hf_postgresql_find_lost_slots(request, own, audit->stale);
+        audit->none_lost = !audit->stale[0];
+    }
+    if (audit->none_lost && ask(own, stale_slots))
+        hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s", own->value);
+}
+
 void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_connection *own,
                          struct hf_audit *audit, struct hf_driver_copies *copies)
 {
@@ -202,18 +235,17 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
                      : "");
         if (!primary && ask(own, pending))
             join(audit->pending, own->value, "");
-        if (primary && ask(own, slots))
-            join(audit->slots, own->value, "");
         if (primary && ask(own, prepared) && hf_pace_numbers(own->value, numbers, 1))
             copies->prepared_ms = numbers[0];
-        if (primary && ask(own, stale_slots))
-            hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s",
-                   own->value);
         if (primary && ask(own, LOCAL_SLOTS))
             join(copies->local_slots, own->value, "");
-        if (!primary && ask(own, LOCAL_SLOTS " AND NOT active"))
+        if (!primary && ask(own, audit->compared ? stranded_slots : LOCAL_SLOTS " AND NOT active"))
             hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STRANDED_TEXT : "%s",
                    own->value);
+    }
+    if (primary && now_ms >= audit->next_slots_ms) {
+        audit_primary_slots(request, own, audit, copies);
+        audit->next_slots_ms = now_ms + (copies->slots_ready ? SLOTS_MS : AUDIT_MS);
     }
     join(copies->not_replicated, audit->slots, audit->scanned);
     join(copies->not_replicated, copies->not_replicated, audit->pending);

@@ -292,6 +292,9 @@ static void compare_with_primary(struct follow *f)
     else if (f->sync.primary.pg) /* a half-open connection would delay the primary's shutdown */
         hf_connection_close(&f->sync.primary);
     hf_cut(copies->sync_error, sizeof(copies->sync_error), "%s", f->sync.error);
+    hf_cut(copies->failover_slots, sizeof(copies->failover_slots), "%s", f->sync.missing_slots);
+    copies->slots_ready = f->sync.slots_ready;
+    f->audit.compared = f->sync.compared;
     if (!f->request->copy.switchover)
         hf_postgresql_audit(f->request, &f->main, &f->audit, copies);
 }

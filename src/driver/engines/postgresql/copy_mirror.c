@@ -4,6 +4,7 @@
  * A physical slot is created here and follows the primary's position. MIRRORED_FILE lists these
  * slots, so that one which an administrator created on the replica is never dropped. PostgreSQL 17
  * synchronizes logical failover slots itself; a marker file turns that on (copy_settings.c).
+ * After a promotion, MIRRORED_FILE shows which failover slots the new primary should have.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -17,6 +18,9 @@
 
 #define MIRRORED_FILE "holdfast.slots"
 #define ASK_MS 2000u
+#define LOST_TEXT                                                                                  \
+    "failover slots did not carry over to this primary: %.90s. Create them again and "             \
+    "resynchronize their consumers, or delete " MIRRORED_FILE " from the data directory"
 
 const char hf_postgresql_slots_sql[] =
     "SELECT coalesce(json_object_agg(slot_name, json_build_object('type', slot_type, 'lsn', "
@@ -90,12 +94,33 @@ static void enable_logical(const struct hf_driver_request *request, bool on)
         (void)hf_postgresql_signal(request, SIGHUP);
 }
 
-/* A slot stays listed until it is gone. Returns whether a logical one is listed. */
+static json_t *read_listed(const struct hf_driver_request *request)
+{
+    return hf_ship_read(request->engine.user,
+                        hf_ship_path("%s/" MIRRORED_FILE, request->engine.data).text);
+}
+
+static void write_listed(const struct hf_driver_request *request, const json_t *before,
+                         const json_t *types)
+{
+    char *text = json_equal(before, types) ? NULL : json_dumps(types, JSON_COMPACT);
+    if (text)
+        (void)hf_copy_data_write(request, MIRRORED_FILE, text);
+    free(text);
+}
+
+static void add_name(char list[HF_COPY_LIST_MAX], const char *name)
+{
+    size_t used = strlen(list);
+    hf_cut(list + used, HF_COPY_LIST_MAX - used, "%s%s", used ? ", " : "", name);
+}
+
+/* A slot stays listed until its copy is gone. A logical slot that is no copy may be the last one
+ * with its consumer's position, so it is kept. Returns whether a logical slot is listed. */
 static bool drop_removed(const struct hf_driver_request *request, struct hf_connection *own,
                          json_t *types)
 {
-    json_auto_t *before = hf_ship_read(
-        request->engine.user, hf_ship_path("%s/" MIRRORED_FILE, request->engine.data).text);
+    json_auto_t *before = read_listed(request);
     const char *name;
     json_t *type;
     bool logical = false;
@@ -104,44 +129,73 @@ static bool drop_removed(const struct hf_driver_request *request, struct hf_conn
         if (json_object_get(types, name) || !hf_postgresql_is_slot_name(name))
             continue;
         (void)on_slot(own, name, "pg_drop_replication_slot(slot_name)",
-                      "NOT active AND NOT to_jsonb(s) @> '{\"synced\": true}'");
-        if (on_slot(own, name, "1", "true") || !own->pg)
+                      "NOT active AND slot_type = 'physical'");
+        if (on_slot(own, name, "1",
+                    "NOT temporary AND (slot_type = 'physical' OR to_jsonb(s) @> '{\"synced\": "
+                    "true}')") ||
+            !own->pg)
             (void)json_object_set(types, name, type);
     }
     json_object_foreach(types, name, type)
     {
         logical |= hf_json_is(types, name, "logical");
     }
-    char *text = json_equal(before, types) ? NULL : json_dumps(types, JSON_COMPACT);
-    if (text)
-        (void)hf_copy_data_write(request, MIRRORED_FILE, text);
-    free(text);
+    write_listed(request, before, types);
     return logical;
 }
 
-void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct hf_connection *own,
-                                json_t *slots, char ret[HF_COPY_LIST_MAX])
+/* A slot that exists here leaves the list, because its consumer may drop it later. */
+void hf_postgresql_find_lost_slots(const struct hf_driver_request *request,
+                                   struct hf_connection *own, char ret[HF_DRIVER_TEXT_MAX])
+{
+    json_auto_t *before = read_listed(request);
+    json_auto_t *types = json_copy(before);
+    char lost[HF_COPY_LIST_MAX] = "";
+    const char *name;
+    json_t *type;
+    json_object_foreach(before, name, type)
+    {
+        if (!hf_json_is(before, name, "logical") || !hf_postgresql_is_slot_name(name))
+            continue;
+        if (on_slot(own, name, "1", "NOT temporary AND wal_status <> 'lost'"))
+            (void)json_object_del(types, name);
+        else
+            add_name(lost, name);
+    }
+    if (types)
+        write_listed(request, before, types);
+    hf_cut(ret, HF_DRIVER_TEXT_MAX, lost[0] ? LOST_TEXT : "%s", lost);
+}
+
+bool hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct hf_connection *own,
+                                json_t *slots, char ret[HF_COPY_LIST_MAX],
+                                char ret_logical[HF_COPY_LIST_MAX])
 {
     json_auto_t *types = json_object();
     const char *name;
     json_t *slot;
-    ret[0] = '\0';
+    bool any_logical = false;
+    ret[0] = ret_logical[0] = '\0';
     json_object_foreach(slots, name, slot)
     {
         if (!hf_postgresql_is_slot_name(name))
             continue;
         const char *type = hf_json_text(slot, "type");
-        bool ready = strcmp(type, "logical") == 0
-                         ? mirror_logical(own, name)
-                         : mirror_physical(own, name, hf_json_uint(slot, "lsn"));
-        size_t used = strlen(ret);
+        bool logical = strcmp(type, "logical") == 0;
+        bool ready = logical ? mirror_logical(own, name)
+                             : mirror_physical(own, name, hf_json_uint(slot, "lsn"));
         hf_ship_set_text(types, name, type);
         if (!ready)
-            hf_cut(ret + used, HF_COPY_LIST_MAX - used,
-                   "%sreplication slot %s (not synchronized yet)", used ? ", " : "", name);
+            add_name(ret, hf_ship_path("replication slot %s (not synchronized yet)", name).text);
+        if (!logical || !hf_json_uint(slot, "lsn"))
+            continue;
+        any_logical = true;
+        if (!ready)
+            add_name(ret_logical, name);
     }
     /* The feedback of a delayed replica would hold back VACUUM for the whole delay. */
     enable_logical(request, drop_removed(request, own, types) && !request->copy.delay_ms);
+    return any_logical && !ret_logical[0];
 }
 
 /* The replica's own slot follows the primary's own, and keeps the WAL that a rewind would read. A

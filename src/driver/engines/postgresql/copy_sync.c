@@ -94,7 +94,7 @@ static void fail(struct hf_sync *sync, bool late)
     if (state[0] && strncmp(state, "57", 2) != 0 && !sync->primary.pg)
         sync->next_ms = hf_monotonic_ms() + REFUSED_MS;
     hf_connection_close(&sync->primary);
-    sync->permitted = false;
+    sync->permitted = sync->compared = false;
     sync->files_sum = 0;
 }
 
@@ -146,7 +146,9 @@ void hf_postgresql_sync(const struct hf_driver_request *request, struct hf_conne
     take_files(request, own, sync, result);
     if (request->copy.replicated)
         hf_postgresql_mirror_member_slots(request, own, json_object_get(result, "members"));
-    hf_postgresql_mirror_slots(request, own, json_object_get(result, "slots"), ret_slots);
+    sync->slots_ready = hf_postgresql_mirror_slots(request, own, json_object_get(result, "slots"),
+                                                   ret_slots, sync->missing_slots);
+    sync->compared = true;
 }
 
 void hf_postgresql_sync_wait(const struct hf_driver_request *request)

@@ -75,6 +75,27 @@ static void a_drain_avoids_paused_replay(void **unused)
     assert_non_null(refusal);
 }
 
+static void a_switchover_needs_the_failover_slots(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB2, "position", 1);
+    report_figure(figures, DB3, "position", 1);
+    json_t *second = json_object_get(figures, "orders@db2");
+    json_object_set_new(second, "streams", json_true());
+    json_object_set_new(json_object_get(figures, "orders@db3"), "slots_ready", json_true());
+    assert_null(hf_status_refuse_move(&input, slot(DB1), DB2));
+    json_object_set_new(figures, "orders@db1", json_pack("{s:s}", "failover_slots", "cdc, feed"));
+    json_auto_t *unknown = hf_status_refuse_move(&input, slot(DB1), DB2);
+    assert_non_null(strstr(str(json_object_get(unknown, "error"), "text"), ": cdc, feed"));
+    assert_null(hf_status_refuse_move(&input, slot(DB1), DB3));
+    json_object_set_new(second, "failover_slots", json_string("feed"));
+    assert_string_equal(str(json_object_get(member("db2"), "copy"), "missing_slots"), "feed");
+    assert_string_equal(str(PROMOTE(slot(DB2), .dry_run = true), "code"), "slot-not-synchronized");
+    assert_null(PROMOTE(slot(DB2), .force = true));
+}
+
 static void no_recovery_time_is_shown_without_a_target(void **unused)
 {
     (void)unused;
@@ -360,6 +381,7 @@ int main(void)
         TEST(an_incomplete_member_is_not_promoted),
         TEST(a_member_with_a_full_disk_is_not_promoted),
         TEST(a_drain_avoids_paused_replay),
+        TEST(a_switchover_needs_the_failover_slots),
         TEST(no_recovery_time_is_shown_without_a_target),
         TEST(a_full_disk_recommends_a_failover),
         TEST(a_stall_is_not_blamed_on_the_replicas),

@@ -96,6 +96,29 @@ static void a_stale_setting_is_reported(void **unused)
     UNTIL(!strstr(next()->unprotected, "slot cdc") && !strstr(last.text, "old_standby"));
 }
 
+/* The slot has no consumer, so a later replica cannot synchronize it. */
+static void a_slot_that_stays_behind_is_reported(void **unused)
+{
+    (void)unused;
+    create_slot("cdc", true);
+    sql(&primary, "INSERT INTO t VALUES (1)");
+    start(&replica);
+    watch(&replica);
+    UNTIL(strcmp(next()->failover_slots, "cdc") == 0);
+    assert_false(last.copies.slots_ready);
+    assert_int_equal(fail_over(), HF_DRV_OK);
+    primary = replica;
+    watch(&primary);
+    UNTIL((next(), strstr(last.text, "did not carry over to this primary: cdc.")));
+    create_slot("cdc", true);
+    UNTIL(next()->slots_ready && !strstr(last.text, "cdc"));
+    sql(&primary, "SELECT pg_drop_replication_slot('cdc')");
+    watch(&primary);
+    UNTIL(next()->said & HF_SAID_IN_FORCE);
+    assert_null(strstr(last.text, "cdc"));
+    primary = member(0);
+}
+
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
@@ -105,6 +128,7 @@ static int tests(void)
     const struct CMUnitTest from_17[] = {
         TEST(a_consumer_waits_for_the_awaited_replica),
         TEST(a_stale_setting_is_reported),
+        TEST(a_slot_that_stays_behind_is_reported),
     };
     primary = member(0);
     bool is_17 = has_failover_slots();
