@@ -42,7 +42,7 @@ static bool is_new(const struct sim_operation *operation, const struct sim_log *
 
 static void expect_stopped(const struct work *w, const char *job)
 {
-    for (uint8_t n = 0; n < w->world->nodes; n++) {
+    for (uint8_t n = 0; n < (uint8_t)w->world->nodes; n++) {
         if (w->world->node[n].real[w->i].engine && sim_disk_may_write(&w->world->disk[w->i], n))
             sim_violation(w->world, "I1: %s runs on member %u beside its server", job, w->i);
     }
@@ -233,9 +233,9 @@ void sim_operation_pass(struct sim_world *world, struct sim_operation *operation
 {
     for (uint64_t until = world->now + us; world->now < until && !world->violation[0];) {
         sim_run(world, world->now + SLICE_US);
-        for (uint8_t n = 0; n < world->nodes; n++) {
+        for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
             look(&(struct work){world, operation, n, NODE_JOB});
-            for (uint16_t i = 0; i < world->family->count; i++) {
+            for (uint16_t i = 0; i < (uint16_t)world->family->count; i++) {
                 look(&(struct work){world, operation, n, i});
                 check_server(&(struct work){world, operation, n, i});
             }

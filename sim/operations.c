@@ -71,7 +71,7 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
 
 static void set_links(struct sim_world *world, uint8_t n, bool whole)
 {
-    for (uint8_t m = 0; m < world->nodes; m++)
+    for (uint8_t m = 0; m < (uint8_t)world->nodes; m++)
         world->link[n][m] = world->link[m][n] = whole || m == n;
     sim_group_changed(world);
 }

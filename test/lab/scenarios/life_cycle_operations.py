@@ -308,7 +308,8 @@ def test_operations_upgrade_of_a_subscriber(world):
             printf "listen_addresses = '*'\\\\nwal_level = logical\\\\n" >> {data}/postgresql.conf
             $as {old}/pg_ctl -D {data} -o '-p {port} -k /tmp' -l {data}/log start
             $as {old}/psql -h /tmp -p {port} -U admin postgres -c 'CREATE ROLE postgres SUPERUSER LOGIN' \\
-                -c 'CREATE TABLE feed (n int PRIMARY KEY)' -c 'CREATE PUBLICATION p FOR TABLE feed'""", timeout=COMMAND_S)
+                -c 'CREATE TABLE feed (n int PRIMARY KEY)' -c 'CREATE PUBLICATION p FOR TABLE feed'""",
+                      timeout=COMMAND_S)
     world.in_node("db1", f"cd /; runuser -u postgres -- {old}/pg_ctl -D {DATA} stop")
 
     def publish(row):

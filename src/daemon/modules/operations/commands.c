@@ -200,7 +200,7 @@ static void start(struct hf_host *host, uint64_t connection,
     struct hf_event_request out = {.operation = {.what = HF_OPERATION_START}};
     struct hf_operation_wish *wish = &out.operation;
     char words[HF_OPERATION_ARGUMENTS_MAX] = "";
-    for (uint8_t kind = HF_OPERATION_NONE + 1; kind < HF_OPERATION_KINDS; kind++)
+    for (uint8_t kind = HF_OPERATION_NONE + 1; kind < (uint8_t)HF_OPERATION_KINDS; kind++)
         wish->kind = strcmp(request->kind, hf_operation_types[kind].word) == 0 ? kind : wish->kind;
     bool by_command = request->text && hf_control_account(host->control, connection)[0];
     json_auto_t *arguments = read_arguments(request, wish);
