@@ -3,6 +3,7 @@
  * coincidences that seeds rarely draw. Member 1 on the first node starts as the primary.
  */
 #include "core/membership.h"
+#include "core/request.h"
 #include "replicated_story.h"
 
 #define VARIANTS 6U
@@ -127,6 +128,7 @@ static void only_outdated_left(struct sim_world *world, unsigned variant)
     pass(world, 6000 + 100 * variant);
     sim_power_off(world, 0);
     pass(world, 30000);
+    expect(world, !hf_is_unrecorded(world->node[1].core), "status blames no node's disk");
 }
 
 /* The survivor of a pair serves alone and fails. Then the outdated node gets the witness's vote. */

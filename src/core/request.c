@@ -239,12 +239,14 @@ bool hf_can_be_durable(const struct hf_core *core)
     return hf_count_bits(hf_up_nodes(core)) + hf_witness_takes_part(core) >= majority(core);
 }
 
+/* The nodes do not report other decisions as written. */
 bool hf_is_unrecorded(const struct hf_core *core)
 {
     const struct hf_state *state = &core->state;
     for (uint64_t n = state->history_count; n && state->history_count - n < HF_HISTORY_MAX; n--) {
         const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
-        if (record->wall_ms + RECORD_MS <= core->wall_ms)
+        bool acknowledged = record->type == HF_CHANGE_COPY || record->type == HF_CHANGE_REGIME;
+        if (acknowledged && record->wall_ms + RECORD_MS <= core->wall_ms)
             return hf_can_be_durable(core) && !hf_is_durable(core, record->index);
     }
     return false;

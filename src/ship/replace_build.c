@@ -123,6 +123,7 @@ static int restore(struct hf_replacement *job)
         (void)json_object_set(job->request, *key, json_object_get(plan, *key));
     if (!json_is_integer(json_object_get(job->request, "bytes")))
         hf_ship_set_number(job->request, "bytes", 0);
+    (void)json_object_set(job->record, "request", job->request); /* for the replicas */
     if (hf_replace_locate(job, job->request, NULL) < 0 ||
         hf_replace_prepare(job, HF_REPLACE_NEW) < 0)
         return -EIO;
@@ -279,7 +280,8 @@ int hf_replace_convert(struct hf_replacement *job)
 {
     struct hf_ship *ship = job->ship;
     if (!hf_json_is(ship->order, "role", "source"))
-        return job->shipper->connect(ship) < 0 ? -EIO : job->shipper->upgrade->catch_up(ship);
+        return job->shipper->connect(ship) < 0 ? -EIO
+                                               : job->shipper->upgrade->catch_up(ship, false);
     json_auto_t *record = hf_replace_read(job, job->work.text);
     (void)json_object_update(job->record, record);
     (void)json_object_update(job->result, json_object_get(record, "result"));

@@ -126,8 +126,10 @@ int hf_links_make(struct hf_replacement *job, const struct hf_location *at)
     int r = links ? 0 : hf_ship_fail(job->ship, "%s has no list of links", top.text);
     while (r == 0 && getdelim(&name, &room, '\0', links) > 0) {
         struct hf_ship_path old = old_path(at, root.text, name);
-        int cause = link(old.text, hf_ship_path("%s/%s", top.text, name).text) < 0 ? errno : 0;
-        if (cause && (cause != ENOENT || !job->shipper->upgrade->replica_may_lack(old.text)))
+        struct hf_ship_path to = hf_ship_path("%s/%s", top.text, name);
+        int cause = link(old.text, to.text) < 0 ? errno : 0;
+        if (cause &&
+            (cause != ENOENT || !job->shipper->upgrade->do_without(job->ship, old.text, to.text)))
             r = hf_ship_fail(job->ship, "cannot link %s: %s", old.text, strerror(cause));
     }
     free(name);

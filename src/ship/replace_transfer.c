@@ -241,6 +241,9 @@ static int receive(struct hf_replacement *job)
     bool built = hf_json_is(job->record, "state", "built");
     if (built && is_upgrade(job) && check_caught_up(job) < 0)
         return -EIO;
+    if (!built && (job->shipper->connect(job->ship) < 0 ||
+                   job->shipper->upgrade->catch_up(job->ship, true) < 0))
+        return -EIO;
     if (keeper)
         return 0;
     if (compare_layouts(job) < 0 || hf_replace_begin_work(job) < 0)

@@ -46,13 +46,23 @@ static bool was_skipped(const json_t *operation, const char *step)
     return hf_json_is(hf_json_named(json_object_get(operation, "steps"), step), "state", "skipped");
 }
 
+/* A step's error in parentheses, or "". */
+static struct hf_ship_path cause_of(const json_t *operation, const char *step)
+{
+    json_t *outputs = json_object_get(operation, "outputs");
+    for (void *at = json_object_iter(outputs); at; at = json_object_iter_next(outputs, at))
+        if (hf_json_is(json_object_iter_value(at), "failed_step", step))
+            return hf_ship_path(" (%s)", hf_json_text(json_object_iter_value(at), "fault"));
+    return (struct hf_ship_path){""};
+}
+
 static void take_output(json_t *plan, const json_t *output)
 {
     json_auto_t *rest = json_deep_copy(output);
     const json_t *warnings = json_object_get(output, "warnings");
     for (size_t n = 0; n < json_array_size(warnings); n++)
         add_warning(plan, json_incref(json_array_get(warnings, n)));
-    for (const char *const *key = HF_ARGV("name", "warnings", "fault"); *key; key++)
+    for (const char *const *key = HF_ARGV("name", "warnings", "fault", "failed_step"); *key; key++)
         (void)json_object_del(rest, *key);
     (void)json_object_update(plan, rest);
 }
@@ -66,7 +76,8 @@ static void take_result(const struct hf_backup_cluster *cluster, json_t *plan,
     for (size_t n = 0; n < json_array_size(replicas); n++) {
         const char *replica = text_at(replicas, n);
         const json_t *output = json_object_get(outputs, replica);
-        if (json_object_get(output, "fault") && !was_skipped(operation, "backup"))
+        if (json_object_get(output, "fault") &&
+            !was_skipped(operation, hf_json_text(output, "failed_step")))
             hf_backup_say(
                 cluster, replica,
                 hf_ship_path("needed a full copy: %s", hf_json_text(output, "fault")).text);
@@ -82,9 +93,13 @@ static void take_result(const struct hf_backup_cluster *cluster, json_t *plan,
                  json_sprintf("%s is not rebuilt yet; see `holdfast why %s`", member, member));
     }
     if (was_skipped(operation, "analyze"))
-        warn(plan, "not-analyzed", json_string("planner statistics are missing; run ANALYZE"));
+        warn(plan, "not-analyzed",
+             json_sprintf("planner statistics are missing; run ANALYZE%s",
+                          cause_of(operation, "analyze").text));
     if (was_skipped(operation, "backup") || was_skipped(operation, "archive"))
-        warn(plan, "backup-pending", json_string("the new data has no base backup; take one now"));
+        warn(plan, "backup-pending",
+             json_sprintf("the new data has no base backup; take one now%s",
+                          cause_of(operation, "backup").text));
     (void)json_object_set(plan, "operation", json_object_get(operation, "id"));
 }
 

@@ -228,7 +228,7 @@ static bool end(const struct update *u, uint64_t how)
     u->operation->state = (uint8_t)how;
     u->operation->since_ms = u->wall_ms;
     if (u->change->flags & HF_FLAG_ON)
-        u->operation->skipped |= 1U << u->operation->step;
+        u->operation->skipped |= UINT32_MAX << u->operation->step;
     if (how == HF_OPERATION_FAILED)
         u->operation->reason = u->change->reason;
     each_part(u, end_part);

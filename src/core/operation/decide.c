@@ -364,6 +364,10 @@ static bool rebuild(const struct hf_run *run)
 {
     uint16_t spare = HF_INSTANCE_NONE;
     bool all = true;
+    EACH_GROUP (run, root) {
+        if (leader_readiness(run, root) == GONE)
+            return advance(run, true);
+    }
     EACH_MEMBER (run, i) {
         uint8_t flags = state_of(run, i)->part.flags;
         if (flags & HF_PART_HELD && !(flags & HF_PART_CLEANS))

@@ -228,6 +228,13 @@ static struct hf_reason abort_run(const struct hf_run *run, const struct hf_head
     struct hf_reason reason = hf_reason_make(HF_REASON_OPERATION_ABORTED);
     if (operation->state != HF_OPERATION_RUNNING)
         return hf_reason_make(HF_REASON_UNCHANGED);
+    if (hf_operation_step(operation)->traits & HF_TRAIT_OPTIONAL) { /* as are all later steps */
+        struct hf_change change = hf_run_change(run, HF_OPERATION_END, HF_INSTANCE_NONE);
+        change.number = HF_OPERATION_DONE;
+        change.flags = HF_FLAG_ON;
+        hf_propose(run->proposal, &change);
+        return reason;
+    }
     if (hf_operation_is_committed(operation) && !(head->flags & HF_HEAD_FORCE)) {
         reason.code = HF_REASON_OPERATION_COMMITTED;
         reason.number = operation->id;

@@ -56,8 +56,11 @@ struct hf_upgrader {
     int (*convert)(struct hf_ship *ship, const json_t *request, const json_t *facts);
     /* Checks that this node can load the request's "libraries", which come from the facts. */
     int (*installed)(struct hf_ship *ship, const json_t *request);
-    int (*catch_up)(struct hf_ship *ship);      /* a connected replica replays all that it has */
-    bool (*replica_may_lack)(const char *path); /* a file of its primary */
+    /* A connected replica replays all that it has. If that stalls, only a `strict` call fails. */
+    int (*catch_up)(struct hf_ship *ship, bool strict);
+    /* For a file of the primary that a replica lacks: whether that is normal. It may create `to`.
+     */
+    bool (*do_without)(struct hf_ship *ship, const char *missing, const char *to);
     int (*finish)(struct hf_ship *ship, const json_t *facts); /* connected to the new server */
     int (*analyze)(struct hf_ship *ship);
 };

@@ -226,6 +226,9 @@ def test_operations_restore_is_exact(world):
     expect(done.rc == 0 and "full copy" not in done.err, f"the replicas receive the restored data: {done}")
     _expect_everywhere(life, checksum)
     expect(life.sql("SELECT datconnlimit FROM pg_database WHERE datname = 'shop'") == "-1", "the database is usable")
+    done = world.cluster.attempt(NODE, *command[:-1], "latest", timeout=COMMAND_S)
+    expect(done.rc == 0 and "full copy" not in done.err, f"they also do if the instance stops first: {done}")
+    _expect_everywhere(life, checksum)
     expect(not world.in_node("db2", f"ls -d {DATA}.holdfast-*", check=False).out, "no work directory is left")
 
 
@@ -281,6 +284,8 @@ def test_operations_upgrade_checks_first(world):
     life.holdfast("restart", "orders", "--pending")
     life.sql("SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 12) n")
     checksum = life.sql(CHECKSUM)
+    for replica in life.replicas():
+        _on_member(life, replica["owner"], "SELECT pg_wal_replay_pause()")
     with life.writing() as writers:
         report, = life.holdfast(*UPGRADE, "--yes")["instances"]
         writers.wait_more()
@@ -295,6 +300,22 @@ def test_operations_upgrade_checks_first(world):
     life.holdfast("upgrade", "orders", "--rollback", "--yes")
     _expect_everywhere(life, checksum)
     expect(life.version() == 15, "the rollback uses the data that the other replica has kept")
+
+
+def test_operations_upgrade_finishes_on_a_replica(world):
+    """The primary cannot move its files, so a replica starts as the primary without a recovery."""
+    life = _begin(world)
+    life.sql("ALTER TABLE scratch ADD PRIMARY KEY (n)")
+    checksum = life.sql(CHECKSUM)
+    world.in_node("db1", f"touch {DATA}.holdfast-old")
+    _launch(world, NODE, *UPGRADE, "--yes")
+    _await_step(world, "analyze")
+    world.in_node("db1", f"rm {DATA}.holdfast-old")
+    expect(_await_end(world)["state"] == "done" and life.version() == 17, "the upgrade finishes")
+    expect("orders@db1" in [one["name"] for one in life.replicas()], "db1 is no longer the primary")
+    life.sql("INSERT INTO scratch VALUES (2)")
+    expect(life.sql("SELECT n FROM scratch") == "2", "the unlogged table is empty and usable")
+    _expect_everywhere(life, checksum)
 
 
 def test_operations_upgrade_of_a_subscriber(world):

@@ -100,6 +100,8 @@ static void on_line(void *user, json_t *line)
     if (job->output ||
         !(done || json_object_get(line, "progress") || json_object_get(line, "text")))
         return;
+    if (json_object_get(line, "fault"))
+        (void)json_object_set_new(line, "failed_step", json_string(job->name));
     if (job->id && !(done && job->serves))
         (void)hf_message_send(job->host, &hf_operations_module,
                               json_pack("{s:I, s:s, s:O}", "id", (json_int_t)job->id, "member",

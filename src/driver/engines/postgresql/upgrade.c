@@ -276,33 +276,44 @@ static int convert(struct hf_ship *ship, const json_t *request, const json_t *fa
     return r == 0 ? 0 : add_cause(ship);
 }
 
-/* A replica that is still behind afterwards fails the comparison of the fingerprints. */
-static int catch_up(struct hf_ship *ship)
+/* A paused replay resumes, as for a switchover. The checkpoint shortens the replica's stop. */
+static int catch_up(struct hf_ship *ship, bool strict)
 {
     struct hf_ship_path last = {""};
+    json_auto_t *target = json_array();
+    if (hf_postgresql_ship_ask(
+            ship, "SELECT coalesce(pg_last_wal_receive_lsn(), '0/0'), pg_wal_replay_resume()",
+            target) < 0)
+        return -EIO;
+    struct hf_ship_path question = hf_ship_path(
+        "SELECT lsn < '%s', lsn FROM pg_last_wal_replay_lsn() lsn", hf_ship_cell(target, 0, 0));
     for (uint64_t until_ms = UINT64_MAX; hf_monotonic_ms() < until_ms;) {
         json_auto_t *rows = json_array();
-        if (hf_postgresql_ship_ask(ship,
-                                   "SELECT pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn(), "
-                                   "pg_last_wal_replay_lsn()",
-                                   rows) < 0)
+        if (hf_postgresql_ship_ask(ship, question.text, rows) < 0)
             return -EIO;
         if (hf_ship_cell(rows, 0, 0)[0] != 't')
-            break;
+            return hf_postgresql_ship_ask(ship, "CHECKPOINT", NULL);
         if (strcmp(last.text, hf_ship_cell(rows, 0, 1)) != 0)
             until_ms = hf_monotonic_ms() + CATCH_UP_MS;
         last = hf_ship_path("%s", hf_ship_cell(rows, 0, 1));
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);
     }
-    return hf_postgresql_ship_ask(ship, "CHECKPOINT", NULL); /* shortens its stop */
+    return strict
+               ? hf_ship_fail(
+                     ship, "the replica's replay makes no progress; end the queries that block it")
+               : 0;
 }
 
-/* The maps, the pages that nothing has written to yet, and unlogged tables are not replicated. */
-static bool replica_may_lack(const char *path)
+/* The maps, and the pages that nothing has written to yet, are not replicated. An unlogged relation
+ * is reset to its initial fork, because this member can become the primary without a recovery. */
+static bool do_without(struct hf_ship *ship, const char *missing, const char *to)
 {
-    const char *name = strrchr(path, '/') + 1;
-    return strstr(name, "_fsm") || strstr(name, "_vm") || strchr(name, '.') ||
-           access(hf_ship_path("%s_init", path).text, F_OK) == 0;
+    const char *name = strrchr(missing, '/') + 1;
+    struct hf_ship_path initial = hf_ship_path("%s_init", missing);
+    if (strstr(name, "_fsm") || strstr(name, "_vm") || strchr(name, '.'))
+        return true;
+    return access(initial.text, F_OK) == 0 &&
+           hf_ship_run(ship, NULL, json_pack("[s, s, s]", "cp", initial.text, to)) == 0;
 }
 
 static int finish(struct hf_ship *ship, const json_t *facts)
@@ -339,7 +350,7 @@ const struct hf_upgrader hf_postgresql_upgrader = {
     .convert = convert,
     .installed = hf_postgresql_libraries_load,
     .catch_up = catch_up,
-    .replica_may_lack = replica_may_lack,
+    .do_without = do_without,
     .finish = finish,
     .analyze = analyze,
 };

@@ -19,6 +19,8 @@ static const char losses[] =
     " UNION ALL SELECT format('the logical replication slot %s has no consumer, which must read it "
     "to the end when the server stops; start the consumer, or drop the slot', slot_name) "
     "FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT active"
+    " UNION ALL SELECT format('the transaction %L is prepared; commit it or roll it back', gid) "
+    "FROM pg_prepared_xacts"
     " UNION ALL SELECT format('pg_upgrade would lose the replication origin %s; note its position "
     "and drop it', roname) FROM pg_replication_origin WHERE roname !~ '^pg_[0-9_]+$'";
 
