@@ -43,7 +43,7 @@ class Daemon(test_admit.Daemon):
         os.unlink(self.path)
 
     def lines(self, request):
-        if request.get("edits") not in (None, self.status["cluster"]["config_version"]):
+        if "edits" in request and request["edits"] != self.status["cluster"]["config_version"]:
             self.asked.pop()
             return [{"ok": False, "error": {"code": "config-conflict", "text": "wrong"}}]
         if request["verb"] == "why":
