@@ -21,6 +21,7 @@
 #define WAITING_MAX 8u
 #define ANSWER_S 8u
 #define SLOTS_S 10u
+#define FRESH_S 4u /* until the replicas have reported on slots that changed just before */
 
 struct waiting {
     json_t *command; /* NULL = free */
@@ -109,7 +110,16 @@ static bool is_unchanged(const struct premove *premove, const struct waiting *wa
     return same || request->verb != HF_CONTROL_MOVE;
 }
 
-static bool lacks_slots(const struct premove *premove, const struct hf_control_request *request)
+static bool has_slots(const struct hf_status_input *input, json_t *instances)
+{
+    for (void *at = json_object_iter(instances); at; at = json_object_iter_next(instances, at))
+        if (hf_json_bool(json_object_get(input->figures, json_object_iter_key(at)), "slots_ready"))
+            return true;
+    return false;
+}
+
+static bool waits_for_slots(const struct premove *premove, const struct waiting *waiting,
+                            const struct hf_control_request *request)
 {
     const struct hf_spec *spec = &state_of(premove)->spec;
     uint16_t i = hf_spec_find_instance(spec, request->instance);
@@ -117,6 +127,9 @@ static bool lacks_slots(const struct premove *premove, const struct hf_control_r
     struct hf_status_input input;
     json_auto_t *refusal = NULL;
     hf_modules_describe(premove->host, &input);
+    if ((request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN) &&
+        !request->dry_run && waiting->seconds < FRESH_S && has_slots(&input, waiting->stopped))
+        return true;
     if (request->verb == HF_CONTROL_MOVE && i != HF_INSTANCE_NONE)
         refusal = hf_status_refuse_move(&input, i, node);
     else if (request->verb == HF_CONTROL_DRAIN && node != HF_NODE_NONE)
@@ -130,7 +143,7 @@ static void resume_command(struct premove *premove, struct waiting *waiting)
     struct hf_control_request request;
     struct hf_error error;
     bool parsed = hf_control_parse(waiting->command, &request, &error) == 0;
-    if (parsed && waiting->seconds < SLOTS_S && lacks_slots(premove, &request))
+    if (parsed && waiting->seconds < SLOTS_S && waits_for_slots(premove, waiting, &request))
         return;
     if (parsed && !is_unchanged(premove, waiting, &request)) {
         refuse(premove, waiting,

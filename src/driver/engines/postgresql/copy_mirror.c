@@ -14,10 +14,12 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/copy.h"
+#include "driver/process/process.h"
 #include "driver/ship/ship.h"
 
 #define MIRRORED_FILE "holdfast.slots"
 #define ASK_MS 2000u
+#define CATCH_UP_MS 200u
 #define LOST_TEXT                                                                                  \
     "failover slots did not carry over to this primary: %.90s. Create them again and "             \
     "resynchronize their consumers, or delete " MIRRORED_FILE " from the data directory"
@@ -73,12 +75,35 @@ static bool mirror_physical(struct hf_connection *own, const char *name, uint64_
             .text);
 }
 
+/* A copy that ends before its original begins would repeat changes, for example after the slot was
+ * dropped and created again. PostgreSQL's worker sleeps for up to 30 s, so a signal wakes it. */
+static bool is_current(struct hf_connection *own, const char *name, uint64_t position)
+{
+    struct hf_ship_path condition =
+        hf_ship_path("confirmed_flush_lsn - '0/0' >= %llu", (unsigned long long)position);
+    if (on_slot(own, name, "1", condition.text))
+        return true;
+    bool asked = hf_postgresql_own_ask(
+        own, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'slotsync worker'",
+        hf_monotonic_ms() + ASK_MS);
+    pid_t worker = asked ? (pid_t)strtol(own->value, NULL, 10) : 0;
+    if (worker <= 0 || kill(worker, SIGHUP) < 0)
+        return false;
+    for (uint64_t until_ms = hf_monotonic_ms() + CATCH_UP_MS; hf_left_ms(until_ms);) {
+        hf_process_sleep(hf_monotonic_ms() + CATCH_UP_MS / 10);
+        if (on_slot(own, name, "1", condition.text))
+            return true;
+    }
+    return false;
+}
+
 /* A former primary still has the original slot, which would block the synchronization. */
-static bool mirror_logical(struct hf_connection *own, const char *name)
+static bool mirror_logical(struct hf_connection *own, const char *name, uint64_t position)
 {
     (void)on_slot(own, name, "pg_drop_replication_slot(slot_name)",
                   "failover AND NOT synced AND NOT active");
-    return on_slot(own, name, "1", "synced AND NOT temporary AND invalidation_reason IS NULL");
+    return on_slot(own, name, "1", "synced AND NOT temporary AND invalidation_reason IS NULL") &&
+           is_current(own, name, position);
 }
 
 static void enable_logical(const struct hf_driver_request *request, bool on)
@@ -182,7 +207,7 @@ bool hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct 
             continue;
         const char *type = hf_json_text(slot, "type");
         bool logical = strcmp(type, "logical") == 0;
-        bool ready = logical ? mirror_logical(own, name)
+        bool ready = logical ? mirror_logical(own, name, hf_json_uint(slot, "lsn"))
                              : mirror_physical(own, name, hf_json_uint(slot, "lsn"));
         hf_ship_set_text(types, name, type);
         if (!ready)

@@ -119,6 +119,28 @@ static void a_slot_that_stays_behind_is_reported(void **unused)
     primary = member(0);
 }
 
+static void the_copy_of_a_replaced_slot_is_not_used(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    create_slot("cdc", true);
+    watch(&replica);
+    UNTIL(next()->slots_ready);
+    pid_t worker =
+        (pid_t)number(&replica, "pid FROM pg_stat_activity WHERE backend_type = 'slotsync worker'");
+    assert_int_equal(kill(worker, SIGSTOP), 0);
+    sql(&primary, "INSERT INTO t VALUES (1)");
+    sql(&primary, "SELECT pg_drop_replication_slot('cdc'), "
+                  "pg_create_logical_replication_slot('cdc', 'test_decoding', failover => true)");
+    UNTIL(strcmp(next()->failover_slots, "cdc") == 0);
+    assert_int_equal(kill(worker, SIGCONT), 0);
+    UNTIL(next()->slots_ready);
+    assert_int_equal(fail_over(), HF_DRV_OK);
+    assert_int_equal(number(&replica, "count(*) FROM pg_logical_slot_get_changes('cdc', NULL, "
+                                      "NULL) WHERE data ~ '^table public.t'"),
+                     0);
+}
+
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
@@ -129,6 +151,7 @@ static int tests(void)
         TEST(a_consumer_waits_for_the_awaited_replica),
         TEST(a_stale_setting_is_reported),
         TEST(a_slot_that_stays_behind_is_reported),
+        TEST(the_copy_of_a_replaced_slot_is_not_used),
     };
     primary = member(0);
     bool is_17 = has_failover_slots();
