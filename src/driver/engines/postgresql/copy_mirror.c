@@ -75,19 +75,25 @@ static bool mirror_physical(struct hf_connection *own, const char *name, uint64_
             .text);
 }
 
+/* PostgreSQL's worker sleeps for up to 30 s between synchronizations. */
+static bool wake_worker(struct hf_connection *own)
+{
+    bool asked = hf_postgresql_own_ask(
+        own, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'slotsync worker'",
+        hf_monotonic_ms() + ASK_MS);
+    pid_t worker = asked ? (pid_t)strtol(own->value, NULL, 10) : 0;
+    return worker > 0 && kill(worker, SIGHUP) == 0;
+}
+
 /* A copy that ends before its original begins would repeat changes, for example after the slot was
- * dropped and created again. PostgreSQL's worker sleeps for up to 30 s, so a signal wakes it. */
+ * dropped and created again. */
 static bool is_current(struct hf_connection *own, const char *name, uint64_t position)
 {
     struct hf_ship_path condition =
         hf_ship_path("confirmed_flush_lsn - '0/0' >= %llu", (unsigned long long)position);
     if (on_slot(own, name, "1", condition.text))
         return true;
-    bool asked = hf_postgresql_own_ask(
-        own, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'slotsync worker'",
-        hf_monotonic_ms() + ASK_MS);
-    pid_t worker = asked ? (pid_t)strtol(own->value, NULL, 10) : 0;
-    if (worker <= 0 || kill(worker, SIGHUP) < 0)
+    if (!wake_worker(own))
         return false;
     for (uint64_t until_ms = hf_monotonic_ms() + CATCH_UP_MS; hf_left_ms(until_ms);) {
         hf_process_sleep(hf_monotonic_ms() + CATCH_UP_MS / 10);
@@ -153,6 +159,8 @@ static bool drop_removed(const struct hf_driver_request *request, struct hf_conn
     {
         if (json_object_get(types, name) || !hf_postgresql_is_slot_name(name))
             continue;
+        if (hf_json_is(before, name, "logical"))
+            (void)wake_worker(own);
         (void)on_slot(own, name, "pg_drop_replication_slot(slot_name)",
                       "NOT active AND slot_type = 'physical'");
         if (on_slot(own, name, "1",
