@@ -172,10 +172,24 @@ static int ensure_online(const struct hf_backup_cluster *cluster, const json_t *
     return hf_json_bool(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);
 }
 
+/* The settings that an operation can change, for a comparison. */
+static json_t *programs_of(const struct hf_backup_cluster *cluster, const json_t *plans)
+{
+    json_t *all = json_array();
+    for (size_t p = 0; p < json_array_size(plans); p++) {
+        uint16_t i =
+            hf_spec_find_instance(cluster->spec, hf_json_text(json_array_get(plans, p), "name"));
+        if (i != HF_INSTANCE_NONE)
+            hf_ship_add(all, "%u %s", cluster->spec->instances[i].engine.version,
+                        cluster->spec->instances[i].engine.bindir);
+    }
+    return all;
+}
+
 static int await_result(struct hf_backup_cluster *cluster, struct hf_following *following,
                         const json_t *plans)
 {
-    json_int_t version = hf_json_int(json_object_get(cluster->status, "cluster"), "config_version");
+    json_auto_t *before = programs_of(cluster, plans);
     int code = hf_operation_follow(following);
     if (code == HF_EXIT_OK)
         code = hf_backup_open(cluster);
@@ -183,8 +197,8 @@ static int await_result(struct hf_backup_cluster *cluster, struct hf_following *
         take_result(cluster, json_array_get(plans, p), following->operation);
         code = ensure_online(cluster, json_array_get(plans, p));
     }
-    if (code == HF_EXIT_OK &&
-        version != hf_json_int(json_object_get(cluster->status, "cluster"), "config_version"))
+    json_auto_t *after = code == HF_EXIT_OK ? programs_of(cluster, plans) : NULL;
+    if (after && !json_equal(before, after))
         hf_backup_say(
             cluster, hf_json_text(json_array_get(plans, 0), "name"),
             "engine.version or engine.bindir has changed; update your own copy of cluster.yaml");

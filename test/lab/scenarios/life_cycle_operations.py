@@ -292,7 +292,8 @@ def test_operations_upgrade_checks_first(world):
     writers.expect_none_lost()
     _expect_everywhere(life, checksum)
     expect((report["mode"], report["way_back"]) == ("link", "replica"), f"a replica is the way back: {report}")
-    expect([one["code"] for one in report["warnings"]] == ["extension-outdated"], f"it lists the extension: {report}")
+    expect(sorted(one["code"] for one in report["warnings"]) == ["extension-outdated", "module-missing"],
+           f"it lists the extension, and the module that the lab has only for the old version: {report}")
     expect(life.sql("SELECT count(*) FROM pg_replication_slots WHERE slot_name ~ '^other'") == "12", "slots carry over")
     expect(life.sql("SELECT n FROM scratch") == "1", "the unlogged table has its row")
     life.switch_over()

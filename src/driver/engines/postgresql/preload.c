@@ -24,11 +24,9 @@
 
 const char *hf_postgresql_module_directory = "/usr/local/lib/holdfast";
 
-static bool find_module(const struct hf_driver_engine *engine, char ret[PATH_MAX])
+bool hf_postgresql_find_module(const struct hf_driver_engine *engine, unsigned version,
+                               char ret[PATH_MAX])
 {
-    unsigned version = 0;
-    if (hf_postgresql_read_version(engine, &version) < 0)
-        return false;
     hf_postgresql_library(engine, version, HF_MODULE ".so", ret, PATH_MAX);
     if (hf_theirs_access(engine->user, ret, R_OK) == 0)
         return true;
@@ -81,7 +79,10 @@ void hf_postgresql_preload(const struct hf_driver_request *request,
 {
     char module[PATH_MAX], text[TEXT_MAX];
     (void)hf_postgresql_unload(command);
-    if (request->copy.role == HF_COPY_NONE || !find_module(&request->engine, module))
+    unsigned version = 0;
+    if (request->copy.role == HF_COPY_NONE ||
+        hf_postgresql_read_version(&request->engine, &version) < 0 ||
+        !hf_postgresql_find_module(&request->engine, version, module))
         return;
     const char *libraries = ask_libraries(command, user->name, text);
     if (libraries &&

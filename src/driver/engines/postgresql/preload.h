@@ -3,6 +3,8 @@
 #ifndef HF_DRIVER_POSTGRESQL_PRELOAD_H
 #define HF_DRIVER_POSTGRESQL_PRELOAD_H
 
+#include <limits.h>
+
 #include "driver/engines/postgresql/postgresql.h"
 
 #define HF_MODULE "holdfast_commit"
@@ -26,6 +28,10 @@
 
 /* Searched after the server's $libdir, as DIRECTORY/postgresql-MAJOR. Tests change it. */
 extern const char *hf_postgresql_module_directory;
+
+/* Returns whether the module is installed for a major version, and its path. */
+bool hf_postgresql_find_module(const struct hf_driver_engine *engine, unsigned version,
+                               char ret[PATH_MAX]);
 
 /* Adds the module to the command of a server with replicas, if it is installed. Call it after the
  * configuration files are written. The command stays as it is if anything fails. */

@@ -326,6 +326,21 @@ static bool drop_bad_module(struct hf_server_start *start)
     return true;
 }
 
+/* Restored data can have more prepared transactions than the current settings allow. */
+static bool fit_prepared(struct hf_server_start *start)
+{
+    struct control *control = start->own;
+    const struct hf_driver_engine *engine = &start->request->engine;
+    json_auto_t *prepared =
+        hf_ship_names(engine->user, hf_ship_path("%s/pg_twophase", engine->data).text);
+    if (!json_array_size(prepared) ||
+        !hf_postgresql_limits_raise(engine, &start->command, &control->raised))
+        return false;
+    (void)snprintf(start->note, sizeof(start->note),
+                   "settings raised to recover prepared transactions: %s", control->raised.text);
+    return true;
+}
+
 static bool mend(struct hf_server_start *start)
 {
     struct control *control = start->own;
@@ -337,7 +352,7 @@ static bool mend(struct hf_server_start *start)
         hf_postgresql_read_ahead(start->request, &control->wal, &start->error) > 0)
         return true;
     if (start->request->copy.role != HF_COPY_FOLLOWS && !control->promote)
-        return false;
+        return fit_prepared(start);
     if (!hf_postgresql_limits_raise(&start->request->engine, &start->command, &control->raised))
         return try_primarys_files(start);
     (void)snprintf(start->note, sizeof(start->note), "settings raised to match the primary: %s",

@@ -10,14 +10,17 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/file.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
 
 #define CHECKSUMS_BY_DEFAULT 18
 #define NO_SYNC_SINCE 15
 #define OUTPUT_MAX 16384
 #define POLL_MS 20U
-#define CATCH_UP_MS 10000U /* without progress */
+#define FULL_BYTES (UINT64_C(16) << 20) /* less than one WAL segment is free */
+#define CATCH_UP_MS 10000U              /* without progress */
 #define JOBS_MAX 16
 
 static unsigned port_of(const struct hf_ship *ship)
@@ -129,7 +132,10 @@ static int add_cause(struct hf_ship *ship)
         .argv = HF_ARGV("grep", "-rhE", "-m1", "--include=pg_upgrade_dump_*.log",
                         "--include=loadable_libraries.txt", "error:|ERROR:", ship->into),
         .out = HF_CHILD_PIPE};
+    struct hf_file_room room;
     (void)hf_child_read(&spec, HF_CHILD_FOREVER, cause, sizeof(cause));
+    if (!cause[0] && hf_file_room(ship->into, &room) == 0 && room.free < FULL_BYTES)
+        hf_cut(cause, sizeof(cause), "the disk with %.160s is full: ", ship->into);
     return hf_ship_fail(ship, "%s%s", cause, ship->error.text);
 }
 
@@ -250,8 +256,24 @@ static int load_schema(struct hf_ship *ship, const json_t *request, const json_t
                : hf_postgresql_outdated_extensions(ship, ship->into);
 }
 
+static void check_module(struct hf_ship *ship, const json_t *request, const json_t *facts)
+{
+    static struct hf_driver_engine engine;
+    char path[PATH_MAX];
+    unsigned version = (unsigned)hf_json_int(request, "version");
+    hf_cut(engine.bindir, sizeof(engine.bindir), "%s", hf_json_text(request, "bindir"));
+    hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
+    if (json_array_size(json_object_get(facts, "module")) &&
+        !hf_postgresql_find_module(&engine, version, path))
+        hf_ship_warn(ship, "module-missing",
+                     "version %u lacks " HF_MODULE ", so a failover could lose cancelled commits; "
+                     "install holdfast-postgresql-%u on all nodes before the upgrade",
+                     version, version);
+}
+
 static int try_out(struct hf_ship *ship, const json_t *request, json_t *facts)
 {
+    check_module(ship, request, facts);
     return check_live(ship, request, facts) < 0
                ? -EIO
                : stop_server(ship, SIGQUIT, load_schema(ship, request, facts));

@@ -94,6 +94,7 @@ int hf_postgresql_upgrade_facts(struct hf_ship *ship, const char *sockets, json_
     if (collect(ship, "SELECT rolname FROM pg_roles WHERE oid = 10", superuser) < 0 ||
         collect(ship, locale, new_list(facts, "locale")) < 0 ||
         collect(ship, limits, new_list(facts, "limits")) < 0 ||
+        collect(ship, "SELECT 1 WHERE " HF_MODULE_LOADED_SQL, new_list(facts, "module")) < 0 ||
         collect(ship, physical_slots, new_list(facts, "slots")) < 0)
         return -EIO;
     (void)json_object_set(facts, "superuser", json_array_get(superuser, 0));

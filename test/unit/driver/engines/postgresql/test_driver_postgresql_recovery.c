@@ -65,6 +65,23 @@ static void test_recovery_that_advances(void **state)
     server_must_stop(&request);
 }
 
+static void test_prepared_transactions_above_the_limit(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    char value[16];
+    (void)state;
+    set_settings(&request, "max_prepared_transactions = 5");
+    (void)server_must_start(&request);
+    server_query(&request, "BEGIN; PREPARE TRANSACTION 'p'; SELECT 1", value, sizeof(value));
+    server_must_stop(&request);
+    set_settings(&request, "max_prepared_transactions = 0");
+    assert_int_equal(server_start(&request).last.status, HF_DRV_OK);
+    server_query(&request, "SELECT gid FROM pg_prepared_xacts", value, sizeof(value));
+    assert_string_equal(value, "p");
+    server_query(&request, "ROLLBACK PREPARED 'p'", value, sizeof(value));
+    server_must_stop(&request);
+}
+
 /* ---- In place: the postmaster lives on ---- */
 
 static pid_t wait_process(const struct hf_driver_request *request, const char *word)
@@ -193,6 +210,7 @@ static int tests(void)
         cmocka_unit_test(test_progress),
         SERVER(test_recovery_that_stands_still),
         SERVER(test_recovery_that_advances),
+        SERVER(test_prepared_transactions_above_the_limit),
         SERVER(assumption_16_recovery_in_place),
         cmocka_unit_test(assumption_16_recovery_that_begins_again_and_again),
         SERVER(test_read_only_file_system),
