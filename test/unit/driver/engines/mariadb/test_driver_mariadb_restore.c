@@ -289,7 +289,13 @@ static void damaged_logs_are_detected(void **state)
     json_decref(job(restore_fails, json_pack("{s:O, s:s}", "cut", cut, "query", "SELECT 1")));
     flip_byte(log.text, -500);
     run((const char *[]){"truncate", "-s", "-500", log.text, NULL});
+    /* The archiver also switches files by time, so it may have archived the next one already. */
+    struct hf_ship_path next =
+        hf_ship_path("%.*s.%06u", (int)(strrchr(log.text, '.') - log.text), log.text,
+                     (unsigned)strtoul(strrchr(log.text, '.') + 1, NULL, 10) + 1);
+    bool hidden = rename(next.text, at_home("hidden").text) == 0;
     assert_false(shipper->log_is_corrupt(&ship, log.text)); /* could be the result of a crash */
+    assert_true(!hidden || rename(at_home("hidden").text, next.text) == 0);
     json_decref(job(mark, json_object()));
     assert_true(shipper->log_is_corrupt(&ship, log.text));
 }
