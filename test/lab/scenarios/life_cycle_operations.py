@@ -280,6 +280,8 @@ def test_operations_upgrade_checks_first(world):
     world.in_node("db2", f"umount {library}")
     expect(life.sql("SELECT pg_postmaster_start_time()") == started, "no refusal has stopped the server")
 
+    life.sql("CREATE DATABASE reports")
+    life.sql("ALTER DATABASE reports SET default_transaction_read_only = on")
     life.edit("s/settings: {/&max_replication_slots: 20, /")
     life.holdfast("restart", "orders", "--pending")
     life.sql("SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 12) n")

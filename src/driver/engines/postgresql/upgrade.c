@@ -233,6 +233,9 @@ static int check_live(struct hf_ship *ship, const json_t *request, const json_t 
 
 static int load_schema(struct hf_ship *ship, const json_t *request, const json_t *facts)
 {
+    /* The dump restores each database's own settings before its objects. */
+    const char *database = "--dbname=dbname=postgres options='-c default_transaction_read_only=off "
+                           "-c statement_timeout=0'";
     json_t *dump = json_pack(
         "[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "pg_dumpall").path,
         "--binary-upgrade", "--schema-only", "--no-tablespaces", "--no-role-passwords",
@@ -246,8 +249,8 @@ static int load_schema(struct hf_ship *ship, const json_t *request, const json_t
         return -EIO;
     json_t *load = json_pack("[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "psql").path,
                              "-Xq", "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=default",
-                             "--output=/dev/null", "--file=schema.sql", "--dbname=postgres",
-                             "--host", ship->into, "--username", hf_json_text(facts, "superuser"));
+                             "--output=/dev/null", "--file=schema.sql", database, "--host",
+                             ship->into, "--username", hf_json_text(facts, "superuser"));
     hf_ship_add(load, "--port=%u", port_of(ship));
     if (hf_ship_run(ship, ship->into, load) < 0)
         return hf_ship_fail(ship, "the new version rejects the schema: %s", ship->error.text);
