@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include <event2/buffer.h>
+#include <event2/bufferevent.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -75,11 +76,33 @@ void hf_stream_open(struct hf_visit *visit)
     evhttp_send_reply_start(visit->request, 200, NULL);
 }
 
+static bufferevent_data_cb end_response; /* libevent's own write callback */
+
+static void on_written(struct bufferevent *buffers, void *user)
+{
+    if (evbuffer_get_length(bufferevent_get_output(buffers)) == 0)
+        end_response(buffers, user);
+}
+
+/* With TLS, libevent defers the write callback of an earlier chunk. It would take that callback for
+ * the end of the response, and stop writing before the last chunks are sent. */
 void hf_stream_close(struct hf_visit *visit)
 {
     struct evhttp_request *request = visit->request;
+    struct bufferevent *buffers = visit->buffers;
+    bufferevent_data_cb on_input = NULL;
+    bufferevent_data_cb on_output = NULL;
+    bufferevent_event_cb on_error = NULL;
+    void *connection = NULL;
+    bufferevent_incref(buffers);
     hf_visit_answered(visit, hf_visit_behind(visit));
     evhttp_send_reply_end(request);
+    bufferevent_getcb(buffers, &on_input, &on_output, &on_error, &connection);
+    if (on_output && on_output != on_written) {
+        end_response = on_output;
+        bufferevent_setcb(buffers, on_input, on_written, on_error, connection);
+    }
+    (void)bufferevent_decref(buffers);
 }
 
 void hf_stream_send(struct hf_visit *visit, const char *field, struct hf_line line)
