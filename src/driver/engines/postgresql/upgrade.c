@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
@@ -134,7 +135,7 @@ static int add_cause(struct hf_ship *ship)
         .out = HF_CHILD_PIPE};
     struct hf_file_room room;
     (void)hf_child_read(&spec, HF_CHILD_FOREVER, cause, sizeof(cause));
-    if (!cause[0] && hf_file_room(ship->into, &room) == 0 && room.free < FULL_BYTES)
+    if (!cause[0] && hf_theirs_room(ship->user, ship->into, &room) == 0 && room.free < FULL_BYTES)
         hf_cut(cause, sizeof(cause), "the disk with %.160s is full: ", ship->into);
     return hf_ship_fail(ship, "%s%s", cause, ship->error.text);
 }
