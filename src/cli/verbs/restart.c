@@ -353,7 +353,7 @@ static int run_in_cluster(struct restart *restart, json_t **ret_order)
     return code;
 }
 
-/* The cluster completes the restart of a single server by itself. */
+/* The cluster completes the restart of a single server without the CLI. */
 static int run(struct restart *restart)
 {
     const struct hf_options *options = &restart->options;
