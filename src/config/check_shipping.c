@@ -122,6 +122,42 @@ static void check_copy(struct hf_reader *r, unsigned i)
         check_settings(r, copy, hf_check_at(hf_check_at(r->instances[i], "engine"), "settings"));
 }
 
+static bool is_endpoint(const char *text)
+{
+    const char *host = strstr(text, "://");
+    return (!host || strncmp(text, "https://", strlen("https://")) == 0 ||
+            strncmp(text, "http://", strlen("http://")) == 0) &&
+           !strpbrk(text, "@?# ") && (!host || host[3]);
+}
+
+static void check_repository(struct hf_reader *r)
+{
+    struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
+    shipping->remote = shipping->folder[0] && shipping->folder[0] != '/';
+    if (shipping->endpoint[0] && strncmp(shipping->folder, "s3://", strlen("s3://")) != 0)
+        hf_fault(r, at(r, "shipping", "endpoint"),
+                 "shipping.endpoint requires an s3:// URL in shipping.folder.\n"
+                 "  An rclone remote has its endpoint in the rclone configuration.");
+    else if (!is_endpoint(shipping->endpoint))
+        hf_fault(r, at(r, "shipping", "endpoint"),
+                 "shipping.endpoint is not the URL of a server.\n"
+                 "  Use a URL such as https://s3.example.com:9000, and put the access key in the "
+                 "file shipping.credentials.");
+    if (shipping->credentials[0] && !shipping->remote)
+        hf_fault(r, at(r, "shipping", "credentials"),
+                 "shipping.credentials requires object storage in shipping.folder.\n"
+                 "  Use s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote.");
+    if (shipping->key[0] && !shipping->folder[0])
+        hf_fault(r, at(r, "shipping", "encryption_key"),
+                 "shipping.encryption_key applies only to shipping.folder, which is not set.\n"
+                 "  Configure encryption in your own backup tool.");
+    if (shipping->compression == HF_COMPRESSION_NONE &&
+        (shipping->remote || shipping->key[0] || shipping->rate_mbit))
+        hf_fault(r, at(r, "shipping", "compression"),
+                 "object storage, shipping.encryption_key and shipping.rate require compression.\n"
+                 "  Remove shipping.compression.");
+}
+
 void hf_check_shipping(struct hf_reader *r)
 {
     const struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
@@ -137,6 +173,7 @@ void hf_check_shipping(struct hf_reader *r)
         check_instance(r, i, by_commands);
     }
     hf_reader_enter(r, "", "");
+    check_repository(r);
     check_place(r, "shipping", "folder", shipping->folder);
     check_place(r, "marks", "scratch", shipping->scratch);
     check_command(r, "archive", shipping->archive, "%ipf", "p");

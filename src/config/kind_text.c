@@ -1,5 +1,7 @@
 /* Texts: names, paths, host names, addresses; each with its own alphabet. */
 #include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/name.h"
@@ -50,6 +52,20 @@ static bool is_volume(const char *text)
 {
     const char *path = hf_volume_export_path(text);
     return path ? !path[1] || is_path(path) : is_device(text);
+}
+
+/* An rclone remote has no options in it, because they could be secrets. */
+static bool is_store(const char *text)
+{
+    char path[HF_PATH_MAX + 1];
+    const char *colon = strchr(text, ':');
+    if (text[0] == '/' || !colon)
+        return is_path(text);
+    bool s3 = strncmp(text, "s3://", strlen("s3://")) == 0;
+    const char *rest = s3 ? text + strlen("s3://") : colon + 1;
+    (void)snprintf(path, sizeof(path), "%s%s", rest[0] == '/' && !s3 ? "" : "/", rest);
+    return isalnum((unsigned char)text[0]) && all_of(text, "/_.-+:=") && !strchr(colon + 1, ':') &&
+           is_path(path);
 }
 
 static bool is_options(const char *text)
@@ -129,6 +145,10 @@ static const struct alphabet {
     {HF_KIND_PATH, is_path,
      "not an absolute path.\n"
      "  The path must start with / and must not contain .. or spaces."},
+    {HF_KIND_STORE, is_store,
+     "not a backup location.\n"
+     "  Use an absolute path, s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote. For NFS, "
+     "mount the export and use its path."},
     {HF_KIND_DEVICE, is_device,
      "not a device path.\n"
      "  Use a path in /dev/disk/by-id; `holdfast disks` lists the shared disks."},
@@ -224,9 +244,19 @@ static void read_text(struct hf_reader *r, const struct hf_key *key, const struc
         tidy_options(text, path);
         text = path;
     }
-    if ((key->kind == HF_KIND_PATH || key->kind == HF_KIND_DEVICE || key->kind == HF_KIND_VOLUME) &&
+    if ((key->kind == HF_KIND_PATH || key->kind == HF_KIND_DEVICE || key->kind == HF_KIND_VOLUME ||
+         key->kind == HF_KIND_STORE) &&
         text[0] == '/' && strlen(text) < sizeof(path)) {
         tidy_path(text, path);
+        text = path;
+    }
+    if (key->kind == HF_KIND_STORE && text[0] != '/' && strlen(text) < sizeof(path)) {
+        size_t length = strlen(text);
+        while (length && text[length - 1] == '/')
+            length--;
+        (void)snprintf(path, sizeof(path), "%.*s", (int)length, text);
+        if (strncmp(path, "S3://", strlen("S3://")) == 0)
+            path[0] = 's';
         text = path;
     }
     const char *export = key->kind == HF_KIND_VOLUME ? hf_volume_export_path(text) : NULL;
@@ -295,6 +325,7 @@ const struct hf_kind_row hf_kind_texts[] = {
     {HF_KIND_WORD, read_text, hf_format_text, "word"},
     {HF_KIND_TEXT, read_text, hf_format_text, "text"},
     {HF_KIND_PATH, read_text, hf_format_text, "absolute path"},
+    {HF_KIND_STORE, read_text, hf_format_text, "path, URL or rclone remote"},
     {HF_KIND_DEVICE, read_text, hf_format_text, "device path"},
     {HF_KIND_VOLUME, read_text, hf_format_text, "device path or NFS export"},
     {HF_KIND_OPTIONS, read_text, hf_format_text, "mount options"},

@@ -25,6 +25,7 @@ enum hf_kind {
     HF_KIND_PATH,    /* absolute, without . and .. */
     HF_KIND_DEVICE,  /* a path below /dev */
     HF_KIND_VOLUME,  /* the same, or an NFS export */
+    HF_KIND_STORE,   /* a path, an S3 URL or an rclone remote */
     HF_KIND_OPTIONS, /* mount options */
     HF_KIND_HOST,    /* a host name */
     HF_KIND_SERVER,  /* a host name, or an address of either family */

@@ -6,15 +6,51 @@
 #define DAY (86400 * SECOND)
 #define SCRIPT "Put the command in a script, and install the script on every node."
 
+static const char *const compressions[] = {"zstd", "none", NULL};
+
 const struct hf_key hf_shipping_keys[] = {
     {.name = "folder",
-     .kind = HF_KIND_PATH,
+     .kind = HF_KIND_STORE,
      SHIPPING(folder),
      .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
      .example = "/mnt/backup",
-     .doc = "backup directory for archived logs, base backups and restore points. It must be "
-            "mounted on every node"},
+     .doc = "repository for archived logs, base backups and restore points: a directory that "
+            "every node mounts, s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote"},
+    {.name = "endpoint",
+     .kind = HF_KIND_TEXT,
+     SHIPPING(endpoint),
+     .unset = "Amazon S3",
+     .example = "https://s3.example.com:9000",
+     .doc = "URL of the server for an s3:// repository"},
+    {.name = "credentials",
+     .kind = HF_KIND_PATH,
+     SHIPPING(credentials),
+     .unset = "the host's IAM role, or root's rclone.conf",
+     .example = "/etc/holdfast/backup.credentials",
+     .doc = "file on every node: AWS credentials for an s3:// repository, or the rclone "
+            "configuration that defines the remote"},
+    {.name = "encryption_key",
+     .kind = HF_KIND_PATH,
+     SHIPPING(key),
+     .unset = "no encryption",
+     .example = "/etc/holdfast/backup.key",
+     .doc = "file on every node with keys from age-keygen. The last key encrypts new backups, and "
+            "all keys decrypt"},
+    {.name = "compression",
+     .kind = HF_KIND_CHOICE,
+     SHIPPING(compression),
+     .choices = compressions,
+     .doc = "compression of base backups and logs. `none` writes plain files, which needs a "
+            "directory and excludes encryption_key, rate and backups from a replica"},
+    {.name = "rate",
+     .kind = HF_KIND_NETWORK,
+     SHIPPING(rate_mbit),
+     .min = 1,
+     .max = 1000000,
+     .unset = "no limit",
+     .example = "400Mbit/s",
+     .doc = "highest rate at which a base backup reads the database"},
     {.name = "archive",
      .kind = HF_KIND_TEXT,
      SHIPPING(archive),

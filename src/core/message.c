@@ -62,12 +62,19 @@ HF_TABLE(hf_table_report, R, report_rows);
 
 #define M struct hf_meta
 static const struct hf_field meta_rows[] = {
-    HF_U64(M, 1, epoch),          HF_U64(M, 2, index),
-    HF_U64(M, 3, config_version), HF_U64(M, 4, nodes_version),
-    HF_U64(M, 5, members),        HF_U64(M, 6, wall_ms),
-    HF_U64(M, 7, hash),           HF_U64(M, 8, history_count),
-    HF_NODE(M, 9, coordinator),   HF_ROW(M, 10, HF_FIELD_U16, format, 2, HF_FORMAT_FIRST),
-    HF_U64(M, 11, witness),       HF_U16_SINCE(2, M, 140, forced),
+    HF_U64(M, 1, epoch),
+    HF_U64(M, 2, index),
+    HF_U64(M, 3, config_version),
+    HF_U64(M, 4, nodes_version),
+    HF_U64(M, 5, members),
+    HF_U64(M, 6, wall_ms),
+    HF_U64(M, 7, hash),
+    HF_U64(M, 8, history_count),
+    HF_NODE(M, 9, coordinator),
+    HF_ROW(M, 10, HF_FIELD_U16, format, 2, HF_FORMAT_FIRST),
+    HF_U64(M, 11, witness),
+    HF_U16_SINCE(2, M, 140, forced),
+    HF_U64_SINCE(4, M, 141, identity),
 };
 HF_TABLE(hf_table_meta, M, meta_rows);
 #undef M

@@ -136,7 +136,7 @@ struct hf_report {
 /* The first record of a snapshot. */
 struct hf_meta {
     uint64_t epoch, index, config_version, nodes_version, members, wall_ms, hash, history_count;
-    uint64_t witness;
+    uint64_t witness, identity;
     uint8_t coordinator;
     uint16_t format, forced;
 };

@@ -55,6 +55,7 @@ static void write_meta(struct hf_writer_buf *out, const struct hf_state *state)
         .coordinator = state->coordinator,
         .format = state->format,
         .witness = state->witness,
+        .identity = state->identity,
         .forced = HF_PLANTED(FORCE_FORGOTTEN) ? 0 : state->forced,
     };
     hf_message_record(out, HF_RECORD_META, 0, &hf_table_meta, &meta);
@@ -209,6 +210,7 @@ static bool install_meta(struct hf_core *core, struct hf_reader_buf *item)
     to->coordinator = meta.coordinator;
     to->format = meta.format;
     to->witness = meta.witness;
+    to->identity = meta.identity;
     to->forced = meta.forced;
     core->incoming_hash = meta.hash;
     core->receiving = true;

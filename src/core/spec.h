@@ -215,6 +215,8 @@ struct hf_alerts_spec {
 
 #define HF_SHIP_COMMAND_MAX 256u
 
+enum hf_compression { HF_COMPRESSION_ZSTD, HF_COMPRESSION_NONE };
+
 /* Where logs go, and what is done with them; "" and 0 = not stated. The core only carries it. */
 struct hf_shipping_spec {
     char folder[HF_PATH_MAX];
@@ -222,6 +224,11 @@ struct hf_shipping_spec {
     uint64_t keep_ms, base_ms;
     uint64_t mark_ms, drill_ms;
     char scratch[HF_PATH_MAX];
+    /* Since format 4. */
+    bool remote; /* folder is a location for rclone */
+    char endpoint[HF_PATH_MAX], credentials[HF_PATH_MAX], key[HF_PATH_MAX];
+    uint8_t compression; /* enum hf_compression */
+    uint32_t rate_mbit;
 };
 
 /* libpq's sslmode; its default first. */

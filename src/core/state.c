@@ -378,6 +378,8 @@ static bool apply_format(struct hf_state *state, const struct hf_change *change,
         return false;
     if (!HF_PLANTED(NEWER_FIELDS_COUNT))
         hf_state_limit(state, state->format);
+    if (state->format < HF_FORMAT_FOURTH && change->number >= HF_FORMAT_FOURTH)
+        state->identity = wall_ms;
     state->format = (uint16_t)change->number;
     state->hash = hf_state_hash(state);
     hf_state_remember(state, change, wall_ms, HF_NODE_NONE, change->number);

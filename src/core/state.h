@@ -213,6 +213,7 @@ struct hf_state {
     uint64_t nodes_version;  /* raised when the list of nodes, the token or the witness changes */
     uint64_t members;        /* set of nodes of the regime */
     uint64_t witness;        /* names the use of the witness disk: another one whenever it is set */
+    uint64_t identity;       /* tells clusters apart: the time at which format 4 came into use */
     uint8_t coordinator;
     uint16_t format; /* in use: what newer fields there are is empty (format.h) */
     uint16_t

@@ -73,6 +73,12 @@ static const struct hf_field cluster_rows[] = {
     HF_STRUCTS_SINCE(2, C, 110, poolers, pooler_count, &pooler_table),
     HF_BOOL_SINCE(3, C, 130, networks_omitted),
     HF_BOOL_SINCE(3, C, 131, private_added),
+    HF_BOOL_SINCE(4, C, 132, shipping.remote),
+    HF_TEXT_SINCE(4, C, 133, shipping.endpoint),
+    HF_TEXT_SINCE(4, C, 134, shipping.credentials),
+    HF_TEXT_SINCE(4, C, 135, shipping.key),
+    HF_U8_SINCE(4, C, 136, shipping.compression),
+    HF_U32_SINCE(4, C, 137, shipping.rate_mbit),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C

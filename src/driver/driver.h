@@ -105,9 +105,8 @@ struct hf_driver_engine {
     bool port_shared;              /* another instance may use the same port on this node */
 
     char bindir[HF_DRIVER_PATH_MAX]; /* "" = search the package layouts */
-    /* shipping.folder ("" = no backups), and the instance's directory in it */
-    char backup_folder[HF_DRIVER_PATH_MAX];
-    char backup_home[HF_DRIVER_PATH_MAX + 2 * HF_DRIVER_NAME_MAX];
+    /* JSON for hf_ship_check_unused: the backup repository, and the instance's directory in it */
+    char backups[6 * HF_DRIVER_PATH_MAX + 2 * HF_DRIVER_NAME_MAX];
 };
 
 /* Bytes of the engine's log. */

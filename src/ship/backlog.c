@@ -19,12 +19,12 @@ json_t *hf_backlog_notes(const struct hf_ship *ship)
 {
     struct hf_ship_path directory = hf_ship_path("%s/backlog", ship->home);
     json_auto_t *names =
-        ship->by_commands && ship->folder[0] ? hf_ship_names(ship->user, directory.text) : NULL;
+        ship->by_commands && ship->folder[0] ? hf_repo_names(ship->user, directory.text) : NULL;
     json_t *notes = json_array();
     for (size_t n = 0; n < json_array_size(names); n++) {
         struct hf_ship_path path =
             hf_ship_path("%s/%s", directory.text, json_string_value(json_array_get(names, n)));
-        json_t *note = hf_ship_read(ship->user, path.text);
+        json_t *note = hf_repo_read(ship->user, path.text);
         hf_ship_set_text(note, "path", path.text);
         (void)json_array_append_new(notes, note);
     }
@@ -54,13 +54,15 @@ static void write_note(struct hf_ship *ship, const json_t *names)
     json_auto_t *note = json_pack("{s:O, s:O}", "first", json_array_get(names, 0), "last",
                                   json_array_get(names, json_array_size(names) - 1));
     if (ship->by_commands && ship->folder[0] && hf_store_make(ship, directory.text, 0700) == 0)
-        (void)hf_ship_write(note, directory.text, hf_json_text(ship->order, "serves"), true, NULL);
+        (void)hf_repo_write(note, directory.text, hf_json_text(ship->order, "serves"), true, NULL);
 }
 
 static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret)
 {
     struct hf_ship_path spool = hf_ship_path("%s/%s", ship->data, shipper->spool);
     int r = hf_ship_become(ship);
+    if (r == 0)
+        hf_archiver_publish(ship);
     if (r < 0 || (r = shipper->fill_spool(ship)) < 0)
         return r;
     json_auto_t *names = hf_ship_names(NULL, spool.text);
@@ -84,8 +86,8 @@ static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shippe
     }
     struct hf_ship_path note =
         hf_ship_path("%s/backlog/%s", ship->home, hf_json_text(ship->order, "serves"));
-    if (ship->folder[0] && unlink(note.text) < 0 && errno != ENOENT)
-        return hf_ship_fail(ship, "%s: %s", note.text, strerror(errno));
+    if (ship->by_commands && ship->folder[0] && (r = hf_repo_unlink(note.text)) < 0)
+        return hf_ship_fail(ship, "%s: %s", note.text, hf_repo_strerror(-r));
     (void)rmdir(spool.text);
     return 0;
 }

@@ -50,12 +50,12 @@ uint64_t hf_retention_now(struct hf_ship *ship)
     char boot[37];
     uint64_t wall_ms = hf_wall_ms();
     json_auto_t *clock =
-        hf_ship_read(ship->user, hf_ship_path("%s/" HF_SHIP_CLOCK, ship->home).text);
+        hf_repo_read(ship->user, hf_ship_path("%s/" HF_SHIP_CLOCK, ship->home).text);
     if (!clock)
         clock = new_clock(ship, wall_ms);
     (void)hf_file_text("/proc/sys/kernel/random/boot_id", boot, sizeof(boot));
     uint64_t now_ms = hf_retention_advance(clock, boot, hf_boottime_ms(), wall_ms);
     /* Retention must also run when the file system is full. */
-    (void)hf_ship_write(clock, ship->home, HF_SHIP_CLOCK, true, NULL);
+    (void)hf_repo_write(clock, ship->home, HF_SHIP_CLOCK, true, NULL);
     return now_ms;
 }

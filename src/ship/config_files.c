@@ -6,6 +6,7 @@
  */
 #include <glob.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,11 +16,23 @@
 #include "base/durable_file.h"
 #include "ship/jobs.h"
 
-#define VERSION "%s/config/%015" PRIu64 ".json"
+#define DIRECTORY "config"
+#define VERSION "%015" PRIu64 ".json"
 
 static json_t *list_versions(const struct hf_ship *ship)
 {
-    return hf_ship_names(NULL, hf_ship_path("%s/config", ship->home).text);
+    hf_archive_forget();
+    return hf_archive_names(ship, DIRECTORY);
+}
+
+static json_t *read_version(struct hf_ship *ship, uint64_t time_ms)
+{
+    int fd = hf_archive_open(ship, DIRECTORY, hf_ship_path(VERSION, time_ms).text);
+    FILE *file = fd < 0 || lseek(fd, 0, SEEK_SET) < 0 ? NULL : fdopen(fd, "r");
+    json_t *version = file ? json_loadf(file, 0, NULL) : NULL;
+    if (file)
+        (void)fclose(file);
+    return version;
 }
 
 /* 0 if there is no such entry. */
@@ -35,39 +48,65 @@ static uint64_t began_ms(const json_t *base)
     return hf_json_uint(base, json_object_get(base, "began_ms") ? "began_ms" : "time_ms");
 }
 
-int hf_config_files_archive(struct hf_ship *ship)
+/* An encoded version is compared by the checksum in its name. */
+static bool is_stored(struct hf_ship *ship, uint64_t time_ms, const json_t *version,
+                      const char *text)
+{
+    struct hf_stored stored;
+    if (hf_archive_find(ship, DIRECTORY, hf_ship_path(VERSION, time_ms).text, &stored))
+        return strncmp(hf_ship_digest_of(text, strlen(text)).hex, stored.content,
+                       HF_ARCHIVE_SUM_LENGTH) == 0;
+    json_auto_t *last = time_ms ? read_version(ship, time_ms) : NULL;
+    return json_equal(version, last);
+}
+
+static int store(struct hf_ship *ship, uint64_t time_ms, const char *text)
+{
+    int fd = hf_access_descriptor(text, strlen(text));
+    json_auto_t *files =
+        json_pack("[[o, o]]", json_sprintf("/proc/self/fd/%d", fd), json_sprintf(VERSION, time_ms));
+    int r = hf_store_make(ship, hf_ship_path("%s/" DIRECTORY, ship->home).text, 0700);
+    if (r == 0)
+        r = hf_archive_put(ship, DIRECTORY, files, NULL);
+    hf_ship_close(&fd);
+    return r;
+}
+
+/* With the recipient in it, the checksum of a version does not help to guess a password. */
+int hf_config_files_archive(struct hf_ship *ship, uint64_t since_ms)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *point = json_object();
     json_auto_t *files = json_object();
     if (!ship->folder[0] || !hf_store_has_bases(ship) ||
-        access(hf_ship_path("%s/base", ship->home).text, F_OK) < 0)
+        (!hf_ship_is_remote(ship->home) &&
+         access(hf_ship_path("%s/base", ship->home).text, F_OK) < 0))
         return 0;
     if (shipper->point(ship, point) < 0 || shipper->config_files(ship, files) < 0)
         return hf_ship_fail(ship, "cannot archive the configuration files: %s", ship->error.text);
     json_auto_t *names = list_versions(ship);
+    if (!names && errno == EREMOTEIO)
+        return hf_store_fail(ship, ship->home);
     uint64_t last_ms = time_of(names, json_array_size(names) - 1);
-    json_auto_t *last = hf_ship_read(NULL, hf_ship_path(VERSION, ship->home, last_ms).text);
-    json_auto_t *version =
-        json_pack("{s:s, s:O}", "database", hf_store_identity(point).text, "files", files);
-    if (json_equal(version, last) || (!last_ms && !json_object_size(files)))
-        return 0;
-    if (hf_store_make(ship, hf_ship_path("%s/config", ship->home).text, 0700) < 0)
-        return -EIO;
     uint64_t now_ms = hf_wall_ms();
-    struct hf_ship_path path =
-        hf_ship_path(VERSION, ship->home, now_ms > last_ms ? now_ms : last_ms + 1);
-    char *text = json_dumps(version, JSON_COMPACT);
-    int r = text ? hf_durable_file_write(path.text, text, strlen(text), 0600) : -ENOMEM;
+    json_auto_t *version = json_pack("{s:s, s:O, s:s*}", "database", hf_store_identity(point).text,
+                                     "files", files, "recipient", hf_access_recipient(NULL));
+    char *text = json_dumps(version, JSON_COMPACT | JSON_SORT_KEYS);
+    int r = text ? 0 : hf_ship_fail(ship, "cannot archive the configuration files");
+    if (text && (last_ms || json_object_size(files)) &&
+        (last_ms < since_ms || !is_stored(ship, last_ms, version, text)))
+        r = store(ship, now_ms > last_ms ? now_ms : last_ms + 1, text);
     free(text);
-    return r < 0 ? hf_ship_fail(ship, "%s: %s", path.text, strerror(-r)) : 0;
+    return r;
 }
 
 void hf_config_files_expire(const struct hf_ship *ship, const json_t *oldest_base)
 {
-    json_auto_t *names = list_versions(ship);
-    for (size_t n = 0; n < json_array_size(names) && time_of(names, n) < began_ms(oldest_base); n++)
-        (void)unlink(hf_ship_path(VERSION, ship->home, time_of(names, n)).text);
+    struct hf_ship_path directory = hf_ship_path("%s/" DIRECTORY, ship->home);
+    json_auto_t *files = hf_repo_names(NULL, directory.text), *expired = json_array();
+    for (size_t n = 0; n < json_array_size(files) && time_of(files, n) < began_ms(oldest_base); n++)
+        (void)json_array_append(expired, json_array_get(files, n));
+    (void)hf_repo_remove(directory.text, expired);
 }
 
 /* include_dir would read a file that was deleted after the base backup. */
@@ -102,8 +141,9 @@ static json_t *find_version(struct hf_ship *ship, const json_t *base, uint64_t u
     for (size_t n = json_array_size(names); n-- > 0 && time_of(names, n) >= began_ms(base);) {
         if (time_of(names, n) > until_ms)
             continue;
-        struct hf_ship_path path = hf_ship_path(VERSION, ship->home, time_of(names, n));
-        json_auto_t *version = hf_ship_read(NULL, path.text);
+        struct hf_ship_path path =
+            hf_ship_path("%s/" DIRECTORY "/" VERSION, ship->home, time_of(names, n));
+        json_auto_t *version = read_version(ship, time_of(names, n));
         if (hf_json_is(version, "database", hf_store_identity(base).text))
             return json_incref(version);
         if (!version)
@@ -116,7 +156,7 @@ static json_t *find_version(struct hf_ship *ship, const json_t *base, uint64_t u
 
 int hf_config_files_restore(struct hf_ship *ship, const char *base_path, uint64_t until_ms)
 {
-    json_auto_t *base = hf_ship_read(NULL, hf_ship_path("%s/" HF_SHIP_BASE, base_path).text);
+    json_auto_t *base = hf_base_manifest(ship, base_path);
     json_auto_t *version = find_version(ship, base, until_ms);
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
     json_t *files = json_object_get(version, "files");

@@ -89,15 +89,17 @@ int hf_job_drill(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *unread = json_array(), *marks = NULL, *last = NULL;
     int r = hf_ship_mounted(ship->folder, &ship->error);
-    if (r == 0 && (last = hf_ship_read(NULL, hf_ship_path("%s/" RESULT, ship->home).text)))
+    if (r == 0 && (last = hf_repo_read(NULL, hf_ship_path("%s/" RESULT, ship->home).text)))
         (void)json_object_update(ret, last);
+    else if (r == 0 && errno == EREMOTEIO)
+        r = hf_store_fail(ship, ship->home);
     if (r == 0 && due_in(ship, ret) == 0 && !(marks = hf_store_marks(ship, ship->home, unread)))
         r = -EIO;
     const char *mark = choose(marks);
     if (mark) {
         hf_job_say(ret);
         drill(ship, mark, ret);
-        r = hf_ship_write(ret, ship->home, RESULT, true, &ship->error);
+        r = hf_repo_write(ret, ship->home, RESULT, true, &ship->error);
     }
     if (r < 0)
         hf_ship_set_text(ret, "node", hf_json_text(ship->order, "node"));

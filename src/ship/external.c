@@ -51,7 +51,7 @@ static int record_gap(struct hf_ship *ship, json_t *missing)
                                   name_at(missing, count - 1), "missing", missing);
     int r = hf_store_make(ship, directory.text, 0700);
     if (r == 0)
-        r = hf_ship_write(note, directory.text, hf_ship_path("gap.%s", name_at(missing, 0)).text,
+        r = hf_repo_write(note, directory.text, hf_ship_path("gap.%s", name_at(missing, 0)).text,
                           true, &ship->error);
     (void)json_array_clear(missing);
     return r;
@@ -72,7 +72,7 @@ static bool recheck_gaps(struct hf_ship *ship)
             found++;
         if (found == json_array_size(missing) ||
             sequence(ship, note, "last") < sequence(ship, json_array_get(bases, 0), "first"))
-            (void)unlink(hf_json_text(note, "path"));
+            (void)hf_repo_unlink(hf_json_text(note, "path"));
         else
             remains = true;
     }
@@ -98,7 +98,7 @@ static int check_new(struct hf_ship *ship, const json_t *names, json_t *progress
     }
     hf_ship_set_number(progress, "time_ms", hf_wall_ms());
     if (record_gap(ship, missing) < 0 ||
-        hf_ship_write(progress, ship->home, PROGRESS_FILE, true, &ship->error) < 0)
+        hf_repo_write(progress, ship->home, PROGRESS_FILE, true, &ship->error) < 0)
         return -EIO;
     return n < count;
 }
@@ -106,7 +106,7 @@ static int check_new(struct hf_ship *ship, const json_t *names, json_t *progress
 /* Another archive, another database, or a restore to an earlier point starts from the present. */
 static json_t *load_progress(struct hf_ship *ship, const json_t *last)
 {
-    json_auto_t *saved = hf_ship_read(NULL, hf_ship_path("%s/" PROGRESS_FILE, ship->home).text);
+    json_auto_t *saved = hf_repo_read(NULL, hf_ship_path("%s/" PROGRESS_FILE, ship->home).text);
     struct hf_ship_path identity = hf_store_identity(last);
     if (hf_json_is(saved, "identity", identity.text) && sequence(ship, saved, "file") &&
         sequence(ship, saved, "file") <= sequence(ship, last, "file"))

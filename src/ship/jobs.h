@@ -5,11 +5,12 @@
 #ifndef HF_SHIP_JOBS_H
 #define HF_SHIP_JOBS_H
 
-#include "driver/ship/ship.h"
+#include "driver/ship/archive.h"
+#include "driver/ship/base.h"
 
 #define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's part of the folder, NAME.json each */
-#define HF_SHIP_BASE "holdfast.json"   /* in a base backup */
 #define HF_SHIP_CLOCK "retention.json" /* in an instance's directory */
+#define HF_SHIP_RESTORE_MS 86400000U   /* for which a restore's marker suspends retention */
 #define HF_SHIP_SKEW_MS 300000         /* tolerated between the clocks of nodes */
 
 /* Of an instance that runs here. */
@@ -17,7 +18,8 @@ int hf_job_look(struct hf_ship *ship, json_t *ret);
 int hf_job_tidy(struct hf_ship *ship, json_t *ret);
 int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
-int hf_job_flush(struct hf_ship *ship, json_t *ret);   /* archives the current log file */
+int hf_job_base(struct hf_ship *ship, json_t *ret);  /* of a replica, for the primary's tidy job */
+int hf_job_flush(struct hf_ship *ship, json_t *ret); /* archives the current log file */
 
 /* replace_job.c. The order also has "cluster" and "request", whose "action" is "restore", "upgrade"
  * or "rollback". The first two come before an operation, and change nothing. */
@@ -40,6 +42,32 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret);
 
 /* Restores the only instance of the order into an existing directory, as the engine's user. */
 int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
+
+/* ---- archiver.c ---- */
+
+/* As the engine's user: passes the order's settings to the server's archiver. */
+void hf_archiver_publish(const struct hf_ship *ship);
+
+/* The archiver itself. It adds those settings to `order`, which is the ship's. */
+int hf_archiver_put(struct hf_ship *ship, json_t *order, const char *file);
+
+/* ---- delegate.c ---- */
+
+struct hf_delegate {
+    struct hf_child child; /* not started if the order has no "replica" */
+};
+
+void hf_delegate_start(struct hf_ship *ship, struct hf_delegate *ret); /* as root */
+/* Runs hf_job_base on the replica, at most once. Returns its output, or NULL with an error. */
+json_t *hf_delegate_run(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *request);
+void hf_delegate_end(struct hf_delegate *delegate);
+
+/* ---- base_backup.c, as the engine's user ---- */
+
+/* now: the primary's current point. */
+int hf_base_backup_take(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *now);
+int hf_base_backup_remove(struct hf_ship *ship, const char *path);
+void hf_base_backup_remove_unfinished(const struct hf_ship *ship, const json_t *bases);
 
 /* ---- range.c ---- */
 
@@ -94,6 +122,11 @@ bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *
  * Returns the descriptor that holds the lock, -EWOULDBLOCK, or another negative errno. */
 int hf_store_lock(const struct hf_ship *ship, bool exclusive);
 
+/* A remote repository has no locks. A restore leaves a marker instead, which suspends retention for
+ * a day or until it is removed. Returns the marker's path, or "". */
+struct hf_ship_path hf_store_mark_restore(const struct hf_ship *ship);
+bool hf_store_is_restoring(const struct hf_ship *ship);
+
 /* ---- backlog.c ---- */
 
 /* For each former primary with unarchived log files: "first", "last", and the note's "path". */
@@ -116,6 +149,7 @@ enum hf_log_state { HF_LOG_COMPLETE, HF_LOG_PENDING, HF_LOG_DAMAGED };
 struct hf_verifier {
     struct hf_ship *ship;
     enum hf_verify_mode mode;
+    bool lazy;                /* a restore checks the checksums later, while it downloads */
     json_t *last;             /* the result of the last pass, with "full_ms"; may be NULL */
     json_t *damaged;          /* every problem found, by the file's path relative to ship->home */
     struct hf_ship_path file; /* the damaged file found last */
@@ -140,6 +174,10 @@ bool hf_verify_base(struct hf_verifier *v, json_t *base);
 /* The newest intact base backup for a point, or else the newest damaged one, or NULL. Borrowed. */
 json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const json_t *point);
 
+/* Fails unless this node has the keys of a base backup and of its log up to the point. Sets
+ * v->file and v->problem. base or point may be NULL, to check all logs or none. */
+int hf_verify_keys(struct hf_verifier *v, const json_t *base, const json_t *point);
+
 /* Runs the engine's check on a base backup and stores its checksums. As the engine's user. */
 int hf_verify_new_base(struct hf_ship *ship, const char *path, const json_t *base,
                        struct hf_ship_path *ret_corrupt);
@@ -152,8 +190,9 @@ void hf_verify_save_report(struct hf_verifier *v);
 
 /* ---- config_files.c, as the engine's user ---- */
 
-/* Stores the server's configuration files if they have changed. Needs a connection to it. */
-int hf_config_files_archive(struct hf_ship *ship);
+/* Stores the server's configuration files if they have changed, or were last stored before
+ * since_ms. Needs a connection to the server. */
+int hf_config_files_archive(struct hf_ship *ship, uint64_t since_ms);
 void hf_config_files_expire(const struct hf_ship *ship, const json_t *oldest_base);
 
 /* Updates the files in into/data from those of the base backup to those of until_ms. */

@@ -14,10 +14,12 @@ static int look_at_folder(struct hf_ship *ship, json_t *ret)
     if (!ship->folder[0])
         return 0;
     int r = hf_ship_mounted(ship->folder, &ship->error);
-    if (r == 0 && hf_file_room(ship->folder, &room) == 0) {
+    if (r == 0 && !hf_ship_is_remote(ship->folder) && hf_file_room(ship->folder, &room) == 0) {
         hf_ship_set_number(ret, "free_bytes", room.free);
         hf_ship_set_number(ret, "size_bytes", room.size);
     }
+    if (r == 0)
+        r = hf_owner_renew(ship);
     json_auto_t *notes = hf_backlog_notes(ship);
     (void)json_object_set(ret, "backlog", json_array_get(notes, 0));
     return ship->by_commands ? 0 : r; /* then it is the base backups' trouble */
@@ -28,6 +30,8 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     struct hf_file_room room;
     json_auto_t *point = json_object();
     int r = shipper->connect(ship);
+    if (r == 0 && shipper->put)
+        hf_archiver_publish(ship);
     if (r < 0 || (r = shipper->look(ship, ret)) < 0 || (r = shipper->check(ship)) < 0 ||
         (r = shipper->point(ship, point)) < 0)
         return r;
@@ -38,7 +42,8 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     if ((r = look_at_folder(ship, ret)) < 0 || !shipper->push)
         return r;
     /* The job tidy makes the instance's folders, and says when it cannot. */
-    if (!ship->by_commands && access(hf_ship_path("%s/log", ship->home).text, F_OK) < 0)
+    if (!ship->by_commands && !hf_ship_is_remote(ship->home) &&
+        access(hf_ship_path("%s/log", ship->home).text, F_OK) < 0)
         return 0;
     r = shipper->push(ship);
     return r < 0 ? r : shipper->look(ship, ret);
@@ -47,9 +52,10 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
 int hf_job_look(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
+    hf_repo_use_cache(NULL);
     int r = shipper ? look(ship, shipper, ret) : -ENOTSUP;
     /* With an external archive, the tidy job reports the faults of the backup directory. */
-    if (r == 0 && hf_config_files_archive(ship) < 0 && !ship->by_commands)
+    if (r == 0 && hf_config_files_archive(ship, 0) < 0 && !ship->by_commands)
         r = -EIO;
     hf_ship_set_number(ret, "next_ms", NEXT_MS);
     return r;

@@ -10,35 +10,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "cli/exits.h"
 #include "driver/process/process.h"
 #include "ship/jobs.h"
 
-#define NEW_ARCHIVE_MS 15000U
-#define POLL_MS 100U
-
 static const struct {
     const char *word;
     int (*run)(struct hf_ship *ship, json_t *ret);
-} jobs[] = {{"look", hf_job_look},           {"tidy", hf_job_tidy},
-            {"part", hf_job_part},           {"record", hf_job_record},
-            {"list", hf_job_list},           {"drill", hf_job_drill},
-            {"backlog", hf_job_backlog},     {"flush", hf_job_flush},
-            {"check", hf_job_check},         {"operation", hf_job_operation},
-            {"installed", hf_job_installed}, {"configuration", hf_job_configuration}};
-
-/* The tidy job creates a new archive's directories shortly after the server has started. */
-static void wait_for_archive(struct hf_ship *ship)
-{
-    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
-    if (access(log.text, F_OK) == 0 || errno != ENOENT ||
-        hf_ship_mounted(ship->folder, &ship->error) < 0)
-        return;
-    uint64_t until_ms = hf_monotonic_ms() + NEW_ARCHIVE_MS;
-    while (access(log.text, F_OK) < 0 && hf_left_ms(until_ms))
-        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
-}
+} jobs[] = {{"look", hf_job_look},
+            {"tidy", hf_job_tidy},
+            {"part", hf_job_part},
+            {"record", hf_job_record},
+            {"list", hf_job_list},
+            {"drill", hf_job_drill},
+            {"backlog", hf_job_backlog},
+            {"flush", hf_job_flush},
+            {"check", hf_job_check},
+            {"operation", hf_job_operation},
+            {"installed", hf_job_installed},
+            {"configuration", hf_job_configuration},
+            {"base", hf_job_base}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)
@@ -47,9 +38,8 @@ static int put(const char *folder, const char *home, const char *file)
     json_auto_t *order = json_pack("{s:s, s:s, s:s, s:s}", "type", "postgresql", "data", ".",
                                    "folder", folder, "home", home);
     hf_ship_init(&ship, order);
-    wait_for_archive(&ship);
-    const struct hf_shipper *shipper = hf_store_shipper(&ship);
-    if (shipper && shipper->put(&ship, file) == 0)
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (hf_archiver_put(&ship, order, file) == 0)
         return HF_EXIT_OK;
     (void)fprintf(stderr, "holdfast-ship: %s\n", ship.error.text);
     return HF_EXIT_REFUSED;
@@ -68,6 +58,7 @@ static int run(int (*job)(struct hf_ship *ship, json_t *ret))
     (void)umask(0022);
     if (job != hf_job_part) /* that one has clients waiting */
         hf_process_be_ordinary(0);
+    hf_access_load(order);
     hf_ship_init(&ship, order);
     int r =
         order ? job(&ship, last) : hf_ship_fail(&ship, "cannot read the request from holdfastd");

@@ -1,8 +1,11 @@
 ship_lib_sources = files(
+  'archiver.c',
   'backlog.c',
+  'base_backup.c',
   'clock.c',
   'config_files.c',
   'configuration.c',
+  'delegate.c',
   'drill.c',
   'external.c',
   'lineage.c',
@@ -29,6 +32,7 @@ ship_lib = static_library('holdfast-ship', ship_lib_sources, include_directories
 ship = declare_dependency(link_with: ship_lib, dependencies: ship_dependencies)
 
 ship_sources = files('main.c')
-holdfast_ship = executable('holdfast-ship', ship_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: ship,
+ship_client = files('../cli/control_client.c', '../cli/result.c') # for delegate.c
+holdfast_ship = executable('holdfast-ship', ship_sources, ship_client, include_directories: includes,
+  implicit_include_directories: false, dependencies: [ship, control],
   install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

@@ -64,11 +64,12 @@ int hf_job_flush(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *cut = json_object();
+    hf_repo_use_cache(NULL);
     if (!shipper || shipper->connect(ship) < 0 || shipper->check(ship) < 0 ||
         shipper->point(ship, cut) < 0 || shipper->seal(ship, cut) < 0)
         return -EIO;
     hf_ship_set_text(ret, "file", hf_json_text(cut, "file"));
-    (void)hf_config_files_archive(ship); /* the look job reports a failure */
+    (void)hf_config_files_archive(ship, 0); /* the look job reports a failure */
     return wait_shipped(ship, shipper, cut)
                ? 0
                : hf_ship_fail(ship, "log file %s is not archived yet; check `holdfast status`",
@@ -80,12 +81,14 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     if (!shipper)
         return -ENOTSUP;
+    hf_repo_use_cache(NULL);
     int guard = hf_freeze_guard(hf_json_text(ship->order, "serves"), HF_FREEZE_MS), r;
     if (guard < 0)
         return hf_ship_fail(
             ship, "cannot start the process that pauses the instance for the restore point: %s",
             strerror(-guard));
     if ((r = shipper->connect(ship)) < 0 || (r = shipper->check(ship)) < 0 ||
+        (r = ship->folder[0] && !ship->by_commands ? hf_owner_renew(ship) : 0) < 0 ||
         (r = shipper->aim(ship)) < 0 || (r = step(ship)) < 0 ||
         (r = freeze_and_cut(ship, shipper, guard, ret)) < 0)
         return r;
@@ -101,6 +104,11 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
         continue;
     bool shipped = wait_shipped(ship, shipper, cut);
     (void)json_object_set_new(cut, "shipped", json_boolean(shipped));
+    hf_archive_forget();
+    if (shipped && !ship->by_commands && !hf_verify_fingerprint(ship, cut).text[0]) {
+        hf_repo_refresh();
+        hf_archive_forget();
+    }
     if (shipped && !ship->by_commands)
         hf_ship_set_text(cut, "fingerprint", hf_verify_fingerprint(ship, cut).text);
     return json_object_set(ret, "cut", cut);

@@ -6,13 +6,12 @@
  * at the next base backup, or earlier if its log ends, has a gap or cannot be replayed.
  *
  * Copying a directory changes file times, so all times come from file contents: "closed_ms" in a
- * log file's checksum record, or the last commit if version 0.1 archived the file.
+ * log file's name or checksum record, or the last commit if version 0.1 archived the file.
  */
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/theirs.h"
 #include "daemon/words/orders.h"
 #include "ship/jobs.h"
 
@@ -46,6 +45,10 @@ static uint64_t later(uint64_t a, uint64_t b)
 /* When the server finished a log file; 0 = not recorded. */
 static uint64_t closed_ms(const struct archive *archive, const char *name)
 {
+    struct hf_stored stored;
+    if (hf_archive_find(&archive->ship, HF_ARCHIVE_LOG, name, &stored) ||
+        hf_ship_is_remote(archive->ship.home))
+        return stored.closed_ms;
     json_auto_t *record = hf_ship_read(
         archive->ship.user,
         hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", archive->ship.home, name).text);
@@ -93,12 +96,14 @@ static int find_usable(void *argument)
     const json_t *damaged = json_object_get(verifier.last, "damaged");
     for (size_t n = 0; n < json_array_size(archive->names); n++) {
         const char *name = json_string_value(json_array_get(archive->names, n));
-        struct hf_ship_path path = hf_ship_path("%s/log/%s", archive->ship.home, name);
-        if (json_object_get(damaged, hf_ship_path("log/%s", name).text))
+        struct hf_stored stored;
+        bool encoded = hf_archive_find(&archive->ship, HF_ARCHIVE_LOG, name, &stored);
+        struct hf_ship_path path = hf_ship_path("%s/log/%s", archive->ship.home, stored.file);
+        if (json_object_get(damaged, hf_ship_path("log/%s", stored.file).text))
             continue;
-        if (access(path.text, R_OK) == 0)
+        if (hf_ship_is_remote(path.text) ? encoded : access(path.text, R_OK) == 0)
             (void)json_object_set(intact, name, json_true());
-        else if (errno == EACCES)
+        else if (!hf_ship_is_remote(path.text) && errno == EACCES)
             return hf_store_fail(&archive->ship, path.text);
     }
     for (size_t b = 0; b < json_array_size(archive->bases); b++) {
@@ -113,7 +118,8 @@ static int read_archive(struct archive *archive)
 {
     struct hf_ship *ship = &archive->ship;
     struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
-    archive->scanned = hf_ship_read(ship->user, hf_ship_path("%s/" SCANNED, ship->home).text);
+    hf_archive_forget();
+    archive->scanned = hf_repo_read(ship->user, hf_ship_path("%s/" SCANNED, ship->home).text);
     archive->shipper = hf_store_shipper(ship);
     archive->bases = hf_store_bases(ship);
     if (!archive->shipper || !archive->bases)
@@ -122,8 +128,9 @@ static int read_archive(struct archive *archive)
         return hf_ship_mounted(ship->folder, &ship->error);
     if (ship->by_commands)
         return 0;
-    archive->names = hf_ship_names(ship->user, log.text);
-    if ((archive->names || errno == ENOENT) && hf_theirs_do(ship->user, find_usable, archive) == 0)
+    archive->names = hf_archive_names(ship, HF_ARCHIVE_LOG);
+    if ((archive->names || errno == ENOENT) &&
+        hf_repo_as(ship->user, ship->home, find_usable, archive) == 0)
         return 0;
     return ship->error.text[0] ? -EIO : hf_store_fail(ship, log.text);
 }
@@ -143,15 +150,42 @@ static int open_archive(struct hf_ship *cluster, const char *name, struct archiv
     return r;
 }
 
+/* Whether the encoded files that the last scan has not covered can block no recovery to until_ms.
+ * Sets *ret_through to the last file that such a recovery reads. */
+static bool needs_no_scan(const struct archive *archive, const json_t *base, const json_t *saved,
+                          uint64_t until_ms, const char **ret_through)
+{
+    const json_t *chain = json_object_get(base, "chain");
+    struct hf_stored stored = {0};
+    bool ordinary = true;
+    for (size_t n = 0; n < json_array_size(chain) && stored.closed_ms < until_ms; n++) {
+        *ret_through = json_string_value(json_array_get(chain, n));
+        bool encoded = hf_archive_find(&archive->ship, HF_ARCHIVE_LOG, *ret_through, &stored);
+        if (encoded && hf_json_is(saved, "through", *ret_through))
+            ordinary = true;
+        else if (!encoded || strcmp(stored.note, HF_NOTE_SPECIAL) == 0)
+            ordinary = false;
+    }
+    return ordinary || (stored.closed_ms && hf_json_bool(saved, "blocked"));
+}
+
 /* Reads the log as a restore to until_ms would, resuming the last scan. Sets "scan" and "blocked".
  */
 static bool scan_log(struct archive *archive, json_t *base, uint64_t until_ms)
 {
     json_auto_t *point = json_copy(base);
     json_t *saved = json_object_get(archive->scanned, basename(hf_json_text(base, "path")));
-    if (saved && hf_json_uint(saved, "commit_ms") < until_ms &&
-        reaches(archive, base, base, hf_json_text(saved, "file")))
-        (void)json_object_update(point, saved);
+    const char *through = "";
+    if (hf_json_uint(saved, "commit_ms") >= until_ms ||
+        !reaches(archive, base, base, hf_json_text(saved, "file")))
+        saved = NULL;
+    if (needs_no_scan(archive, base, saved, until_ms, &through)) {
+        (void)json_object_set(base, "blocked", json_boolean(hf_json_bool(saved, "blocked")));
+        (void)json_object_set(base, "scan", saved);
+        return true;
+    }
+    for (const char *const *key = HF_ARGV("position", "commit_ms"); *key; key++)
+        (void)json_object_set(point, *key, json_object_get(saved, *key));
     hf_ship_set_text(point, "file", hf_json_text(base, "last"));
     if (archive->shipper->locate(&archive->ship, until_ms, point) < 0 &&
         !hf_json_bool(point, "blocked"))
@@ -161,6 +195,9 @@ static bool scan_log(struct archive *archive, json_t *base, uint64_t until_ms)
                                                  json_object_get(point, "file"), "position",
                                                  json_object_get(point, "resume"), "commit_ms",
                                                  json_object_get(point, "commit_ms")));
+    (void)json_object_update_new(
+        json_object_get(base, "scan"),
+        json_pack("{s:s, s:b}", "through", through, "blocked", hf_json_bool(point, "blocked")));
     return true;
 }
 
@@ -249,7 +286,8 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret)
         (void)json_object_set(scanned, basename(hf_json_text(base, "path")),
                               json_object_get(base, "scan"));
     }
-    (void)hf_ship_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
+    if (json_object_size(scanned) && !json_equal(scanned, archive.scanned))
+        (void)hf_repo_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
     return hf_json_bool(base, "blocked");
 }
 
@@ -265,7 +303,10 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
     const json_t *reported = json_object_get(verifier.last, "reported");
     bool intact =
         !json_object_size(reported ? reported : json_object_get(verifier.last, "damaged"));
-    return json_pack("{s:s, s:O?, s:O?, s:O?, s:O?, s:I, s:s, s:o}", "name", name, "from_ms",
+    const json_t *newest = json_array_get(archive.bases, json_array_size(archive.bases) - 1);
+    return json_pack("{s:O?, s:O?, s:s, s:O?, s:O?, s:O?, s:O?, s:I, s:s, s:o}", "replica",
+                     json_object_get(newest, "replica"), "replica_fault",
+                     json_object_get(newest, "replica_fault"), "name", name, "from_ms",
                      json_object_get(json_array_get(ranges, 0), "from_ms"), "to_ms",
                      json_object_get(last, "to_ms"), "verified_ms",
                      json_object_get(verifier.last, "full_ms"), "verified_ok",

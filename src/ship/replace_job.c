@@ -2,12 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/kind.h"
 #include "driver/process/cgroup.h"
 #include "ship/replace.h"
 
 #define KILL_MS 30000U
+#define LEASE_POLL_MS 3000U
 
 /* A stop or a fence of the instance empties its cgroup, which also ends detached servers. */
 static int perform(struct hf_ship *ship, json_t *ret, hf_replace_fn *work, bool check)
@@ -140,6 +142,10 @@ static int back_up(struct hf_ship *ship, json_t *ret)
         return 0;
     if (!hf_store_has_bases(ship))
         return hf_ship_fail(ship, "shipping.unpack is set, so use your backup tool");
+    while (hf_owner_check(ship) == -EAGAIN) { /* the lease of a lost cluster is running out */
+        hf_process_sleep(hf_monotonic_ms() + LEASE_POLL_MS);
+        hf_repo_refresh();
+    }
     if (hf_job_tidy(ship, ignored) < 0)
         return -EIO;
     return json_object_get(ignored, "fault")

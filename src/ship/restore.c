@@ -30,6 +30,8 @@
 #define SPARE_BYTES (UINT64_C(128) << 20) /* of each: what a server makes at its start */
 #define LOCK_WAIT_MS 60000u
 #define LOCK_POLL_MS 100u
+#define NOT_LOCKED                                                                                 \
+    "warning: cannot lock the backups, so expired backups may be deleted during this restore"
 
 /* ---- Before anything is written. A task has "order", "cut", "base", "into", "port", "bytes". ----
  */
@@ -55,8 +57,18 @@ static void lock_backups(const struct hf_ship *ship, json_t *task)
     if (lock >= 0)
         hf_ship_set_number(task, "lock", (uint64_t)lock);
     else
-        progress(ship, "warning: cannot lock the backups, so expired backups may be deleted during "
-                       "this restore");
+        progress(ship, NOT_LOCKED);
+}
+
+/* The newest base backup stays for at least shipping.keep. */
+static void mark_restore(const struct hf_ship *ship, bool newest, json_t *task)
+{
+    if (hf_json_bool(ship->order, "dry_run") ||
+        (newest && hf_json_uint(ship->order, "keep_ms") >= HF_SHIP_RESTORE_MS))
+        return;
+    hf_ship_set_text(task, "marker", hf_store_mark_restore(ship).text);
+    if (!hf_json_text(task, "marker")[0])
+        progress(ship, NOT_LOCKED);
 }
 
 static void free_tasks(json_t **tasks)
@@ -64,6 +76,8 @@ static void free_tasks(json_t **tasks)
     for (size_t t = 0; t < json_array_size(*tasks); t++)
         if (json_object_get(json_array_get(*tasks, t), "lock"))
             (void)close((int)hf_json_int(json_array_get(*tasks, t), "lock"));
+        else if (hf_json_text(json_array_get(*tasks, t), "marker")[0])
+            (void)hf_repo_unlink(hf_json_text(json_array_get(*tasks, t), "marker"));
     json_decref(*tasks);
 }
 
@@ -97,7 +111,11 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
     hf_verifier_init(&verifier, ship,
                      hf_json_bool(ship->order, "quick") ? HF_VERIFY_QUICK : HF_VERIFY_RESTORE);
-    lock_backups(ship, task);
+    bool remote = hf_ship_is_remote(ship->home);
+    bool again = json_object_get(task, "base");
+    verifier.lazy = remote && !again && !hf_json_bool(ship->order, "dry_run");
+    if (!remote)
+        lock_backups(ship, task);
     progress(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
     const json_t *base = hf_verify_base_for(&verifier, bases, cut);
@@ -111,6 +129,10 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (hf_verify_log(&verifier, base, cut) != HF_LOG_COMPLETE)
         return hf_ship_fail(ship, "the archived log file %s %s", verifier.file.text,
                             verifier.problem);
+    if (hf_verify_keys(&verifier, base, cut) < 0)
+        return -EIO;
+    if (remote && !again)
+        mark_restore(ship, base == json_array_get(bases, json_array_size(bases) - 1), task);
     if (hf_json_bool(ship->order, "scan_log") && scan_log(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
@@ -343,6 +365,8 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
     int r = unpack(ship, shipper, task);
+    if (r == -EBADMSG)
+        (void)json_object_set(ret, "damaged_base", json_true());
     if (r < 0 || (r = finish_verification(ship, cut, ret)) < 0)
         return r;
     progress(ship, "replaying the archived log");
@@ -369,17 +393,37 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     return 0;
 }
 
+/* A restore from a remote repository finds damage only while it unpacks. It then starts again with
+ * a full verification, which chooses an older base backup if there is one. */
+static int restore_or_fall_back(struct hf_ship *ship, json_t *task, const json_t *mark, json_t *ret)
+{
+    int r = restore_one(ship, task, mark, ret);
+    if (json_object_del(ret, "damaged_base") < 0 || !hf_ship_is_remote(ship->home))
+        return r;
+    json_auto_t *names = hf_ship_names(NULL, ship->into);
+    progress(ship, ship->error.text);
+    if (plan_one(ship, task) < 0)
+        return -EIO;
+    for (size_t n = 0; n < json_array_size(names); n++)
+        (void)hf_ship_remove(
+            hf_ship_path("%s/%s", ship->into, json_string_value(json_array_get(names, n))).text);
+    (void)mkdir(hf_ship_path("%s/data", ship->into).text, 0700);
+    (void)json_object_set(ret, "base", json_object_get(task, "base"));
+    return restore_one(ship, task, mark, ret);
+}
+
 static int work(void *user, int report)
 {
-    const json_t *const *inputs = user, *task = inputs[0], *mark = inputs[1];
+    json_t *const *inputs = user, *task = inputs[0], *mark = inputs[1];
     struct hf_ship ship;
     json_t *result = json_object();
     uint64_t began_ms = hf_monotonic_ms();
     hf_ship_init(&ship, json_object_get(task, "order"));
     ship.into = hf_json_text(task, "into");
-    if (move_in(&ship) < 0 || restore_one(&ship, task, mark, result) < 0)
+    if (move_in(&ship) < 0 || restore_or_fall_back(&ship, task, mark, result) < 0)
         hf_ship_set_text(result, "fault", ship.error.text);
     hf_ship_set_number(result, "took_ms", hf_monotonic_ms() - began_ms);
+    hf_repo_drop_prefetched();
     char *text = json_dumps(result, JSON_COMPACT);
     return text && dprintf(report, "%s", text) > 0 ? 0 : 1;
 }
@@ -408,7 +452,7 @@ static json_t *describe(const json_t *task, json_t *result)
         json_pack("{s:O?, s:O?, s:O*, s:O*}", "last_commit_ms", json_object_get(cut, "commit_ms"),
                   "bytes", json_object_get(task, "bytes"), "layout", json_object_get(cut, "layout"),
                   "warnings", json_object_get(cut, "warnings")));
-    (void)json_object_update_new(
+    (void)json_object_update_missing_new(
         result, json_pack("{s:s, s:s, s:s, s:o, s:s}", "name",
                           hf_json_text(json_object_get(task, "order"), "name"), "user",
                           hf_json_text(json_object_get(task, "order"), "user"), "folder",
@@ -431,7 +475,10 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret)
     ship.into = into;
     if (restore_one(&ship, task, mark, ret) < 0)
         return hf_ship_fail(cluster, "%s", ship.error.text);
+    for (const char *const *key = HF_ARGV("name", "user", "at", "base"); *key; key++)
+        (void)json_object_del(ret, *key);
     (void)json_object_set(describe(task, ret), "bindir", json_object_get(ship.order, "bindir"));
+    hf_repo_drop_prefetched();
     (void)json_object_del(ret, "folder");
     (void)unlink(hf_ship_path("%s/start", into).text);
     return 0;
@@ -456,7 +503,7 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
         json_t *task = json_array_get(tasks, t);
         (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
         const struct hf_child_spec spec = {.run = work,
-                                           .user = (const json_t *[]){task, mark},
+                                           .user = (json_t *[]){task, mark},
                                            .fd = HF_CHILD_MEMORY,
                                            .flags = HF_CHILD_INHERIT | HF_CHILD_TIED |
                                                     HF_CHILD_NO_SIGPIPE};

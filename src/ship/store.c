@@ -3,11 +3,12 @@
  *
  *   FOLDER/CLUSTER/holdfast.marks/NAME.json      root's; everybody may read
  *   FOLDER/CLUSTER/holdfast.drill                the last drill
- *   FOLDER/CLUSTER/INSTANCE/log/FILE             the engine's user's
- *   FOLDER/CLUSTER/INSTANCE/base/TIME/           with holdfast.json
+ *   FOLDER/CLUSTER/INSTANCE/log/FILE             the engine's user's; see driver/ship/archive.h
+ *   FOLDER/CLUSTER/INSTANCE/base/TIME/           with holdfast.json; see driver/ship/base.h
  *   FOLDER/CLUSTER/INSTANCE/config/TIME.json     the server's configuration files
  */
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,12 +16,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/durable_file.h"
 #include "base/name.h"
 #include "base/theirs.h"
 #include "daemon/words/orders.h"
 #include "driver/engines/kind.h"
 #include "ship/jobs.h"
+
+#define RESTORING "restoring"
+#define FAULT "." /* among the instances' names: why the repository could not be read */
 
 void hf_job_say(const json_t *line)
 {
@@ -65,11 +70,13 @@ int hf_store_fail(struct hf_ship *ship, const char *path)
             ship->user, path, strerror(errno), ship->user, ship->home);
     return hf_ship_fail(ship, "%s: %s", path,
                         errno == ESRCH ? "the account in engine.user does not exist on this node"
-                                       : strerror(errno));
+                                       : hf_repo_strerror(errno));
 }
 
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
 {
+    if (hf_ship_is_remote(path))
+        return 0;
     if (mkdir(path, mode) < 0)
         return errno == EEXIST ? 0
                                : hf_ship_fail(ship, "%s: %s%s", path, strerror(errno),
@@ -82,7 +89,7 @@ int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
 
 static json_t *read_mark(const char *home, const char *file)
 {
-    json_t *mark = hf_ship_read(NULL, hf_ship_path("%s/" HF_SHIP_MARKS "/%s", home, file).text);
+    json_t *mark = hf_repo_read(NULL, hf_ship_path("%s/" HF_SHIP_MARKS "/%s", home, file).text);
     bool sound = json_object_size(json_object_get(mark, "instances")) > 0 &&
                  hf_mark_name_is(hf_json_text(mark, "name")) &&
                  strcmp(hf_ship_path("%s.json", hf_json_text(mark, "name")).text, file) == 0;
@@ -106,7 +113,8 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
                                          : (errno = ENOENT, NULL);
     if (!mark && errno != ENOENT)
         (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json cannot be read: %s", ship->home,
-                           name, errno == EBADMSG ? "the file is damaged" : strerror(errno));
+                           name,
+                           errno == EBADMSG ? "the file is damaged" : hf_repo_strerror(errno));
     else if (!mark && hf_ship_mounted(ship->folder, &ship->error) == 0)
         (void)hf_ship_fail(ship,
                            "restore point %s does not exist in %s; list restore points with "
@@ -133,9 +141,9 @@ static void insert_by_time(json_t *list, json_t *one)
 json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)
 {
     struct hf_ship_path folder = hf_ship_path("%s/" HF_SHIP_MARKS, home);
-    json_auto_t *names = hf_ship_names(NULL, folder.text), *marks = NULL;
+    json_auto_t *names = hf_repo_names(NULL, folder.text), *marks = NULL;
     if (!names && errno != ENOENT) {
-        (void)hf_ship_fail(ship, "%s: %s", folder.text, strerror(errno));
+        (void)hf_ship_fail(ship, "%s: %s", folder.text, hf_repo_strerror(errno));
         return NULL;
     }
     marks = json_array();
@@ -144,6 +152,9 @@ json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)
         json_t *mark = read_mark(home, file);
         if (mark) {
             insert_by_time(marks, mark);
+        } else if (errno == EREMOTEIO) {
+            (void)hf_ship_fail(ship, "%s: %s", folder.text, hf_repo_strerror(errno));
+            return NULL;
         } else if (errno != ENOENT && unread) {
             hf_ship_add(unread, "%s/%s", folder.text, file);
         } else if (errno != ENOENT) {
@@ -158,7 +169,7 @@ json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)
 json_t *hf_store_bases(struct hf_ship *ship)
 {
     struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
-    json_auto_t *names = hf_ship_names(ship->user, folder.text);
+    json_auto_t *names = hf_repo_names(ship->user, folder.text);
     if (!names && errno != ENOENT) {
         (void)hf_store_fail(ship, folder.text);
         return NULL;
@@ -167,9 +178,8 @@ json_t *hf_store_bases(struct hf_ship *ship)
     for (size_t n = 0; n < json_array_size(names); n++) {
         struct hf_ship_path path =
             hf_ship_path("%s/%s", folder.text, json_string_value(json_array_get(names, n)));
-        json_t *base = hf_ship_read(ship->user, hf_ship_path("%s/" HF_SHIP_BASE, path.text).text);
+        json_t *base = hf_base_manifest(ship, path.text);
         if (base) {
-            hf_ship_set_text(base, "path", path.text);
             insert_by_time(bases, base);
         } else if (errno != ENOENT && errno != ENOTDIR && errno != EBADMSG) {
             (void)hf_store_fail(ship, path.text);
@@ -193,15 +203,40 @@ int hf_store_lock(const struct hf_ship *ship, bool exclusive)
     return r;
 }
 
+struct hf_ship_path hf_store_mark_restore(const struct hf_ship *ship)
+{
+    struct hf_ship_path directory = hf_ship_path("%s/" RESTORING, ship->home);
+    struct hf_ship_path name = hf_ship_path("%" PRIu64 "-%d", hf_wall_ms(), (int)getpid());
+    json_auto_t *empty = json_object();
+    return hf_repo_write(empty, directory.text, name.text, true, NULL) == 0
+               ? hf_ship_path("%s/%s", directory.text, name.text)
+               : (struct hf_ship_path){""};
+}
+
+bool hf_store_is_restoring(const struct hf_ship *ship)
+{
+    struct hf_ship_path directory = hf_ship_path("%s/" RESTORING, ship->home);
+    json_auto_t *names = hf_repo_names(NULL, directory.text);
+    for (size_t n = 0; n < json_array_size(names); n++)
+        if (strtoull(json_string_value(json_array_get(names, n)), NULL, 10) + HF_SHIP_RESTORE_MS >
+            hf_wall_ms())
+            return true;
+    (void)hf_repo_remove(directory.text, names);
+    return false;
+}
+
 /* ---- A mark, for people ---- */
 
 /* What is known of each instance while marks are described, the newest first. */
 static json_t *known_of(struct hf_ship *ship, json_t *known)
 {
     json_t *one = json_object_get(known, ship->name);
-    if (!one && json_object_set_new(known, ship->name, json_object()) == 0)
-        (void)json_object_set_new(one = json_object_get(known, ship->name), "bases",
-                                  hf_store_bases(ship));
+    if (one || json_object_set_new(known, ship->name, json_object()) < 0)
+        return one;
+    one = json_object_get(known, ship->name);
+    if (json_object_set_new(one, "bases", hf_store_bases(ship)) < 0 &&
+        hf_ship_is_remote(ship->home))
+        hf_ship_set_text(known, FAULT, ship->error.text);
     return one;
 }
 
@@ -242,14 +277,15 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     const char *damaged = log == HF_LOG_DAMAGED
                               ? verifier.file.text
                               : json_string_value(json_object_get(base, "damaged"));
-    bool missing = damaged && hf_theirs_access(ship.user, damaged, F_OK) < 0 && errno == ENOENT;
+    bool missing =
+        damaged && hf_repo_stat(ship.user, damaged, &(struct stat){0}) < 0 && errno == ENOENT;
     json_t *shipped =
         hf_backlog_blocks(&ship, base, cut) ? json_false() : is_shipped(&ship, log, cut, known);
     if (shipper && !own)
         hf_ship_add(lines, "# restore a base backup taken before the restore point: %s",
                     hf_json_text(order, "unpack"));
     if (shipper && (base || !own))
-        shipper->by_hand(&ship, cut, hf_json_text(base, "path"), lines);
+        shipper->by_hand(&ship, cut, base, lines);
     return json_pack("{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O}", "name", name,
                      "type", hf_ship_string(hf_json_text(cut, "type")), "at",
                      hf_ship_string(hf_json_text(cut, "at")), "file",
@@ -295,6 +331,8 @@ int hf_job_list(struct hf_ship *ship, json_t *ret)
     for (size_t m = json_array_size(marks);
          m-- > 0 && (json_int_t)json_array_size(list) < hf_json_int(ship->order, "count");)
         (void)json_array_append_new(list, describe(ship->order, json_array_get(marks, m), known));
+    if (json_object_get(known, FAULT))
+        return hf_ship_fail(ship, "%s", hf_json_text(known, FAULT));
     return json_object_update_new(ret,
                                   json_pack("{s:O, s:I, s:O}", "marks", list, "total",
                                             (json_int_t)json_array_size(marks), "unread", unread));
@@ -333,9 +371,12 @@ int hf_job_record(struct hf_ship *ship, json_t *ret)
         (r = hf_store_make(ship, folder.text, 0755)) < 0)
         return r;
     json_auto_t *known = json_object(), *described = describe(ship->order, mark, known);
+    if (json_object_get(known, FAULT))
+        return hf_ship_fail(ship, "%s", hf_json_text(known, FAULT));
     if ((r = check_restorable(ship, described)) < 0)
         return r;
-    r = hf_ship_write(mark, folder.text, hf_ship_path("%s.json", name).text, false, &ship->error);
+    (void)json_object_set(mark, "cluster_id", json_object_get(ship->order, "cluster_id"));
+    r = hf_repo_write(mark, folder.text, hf_ship_path("%s.json", name).text, false, &ship->error);
     if (r == -EEXIST)
         return hf_ship_fail(ship, "restore point %s already exists; choose another name", name);
     return r < 0 ? r : json_object_update(ret, described);

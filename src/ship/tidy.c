@@ -2,10 +2,8 @@
  * tidy.c - the job tidy: an instance's folders, its base backups, and retention.
  *
  * As root it makes the folders and removes marks that are too old; all else as the engine's user.
- * What cannot be read stops all deleting. A base backup has its name only when it is whole, and
- * loses it before it is removed.
+ * What cannot be read stops all deleting.
  */
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,14 +13,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/durable_file.h"
-#include "base/file.h"
-#include "base/size.h"
 #include "driver/engines/server/server.h"
 #include "driver/process/process.h"
 #include "ship/jobs.h"
 
 #define NEXT_MS 300000u
+#define REMOTE_NEXT_MS 900000U /* each run lists the whole archive */
 #define AGAIN_MS 10000u
 #define DAY_MS UINT64_C(86400000)
 #define FULL_PASS_MAX_MS (7 * DAY_MS)
@@ -33,6 +29,8 @@ static int make_home(struct hf_ship *ship)
 {
     struct hf_process_user user;
     struct stat found;
+    if (hf_ship_is_remote(ship->home))
+        return 0;
     int r = hf_ship_mounted(ship->folder, &ship->error);
     if (r < 0 || (r = hf_store_make(ship, hf_json_text(ship->order, "cluster_home"), 0755)) < 0 ||
         (r = hf_store_make(ship, ship->home, 0700)) < 0)
@@ -49,9 +47,17 @@ static int make_home(struct hf_ship *ship)
 static int make_writable(struct hf_ship *ship, const char *name)
 {
     struct hf_ship_path path = hf_ship_path("%s/%s", ship->home, name);
-    if (access(path.text, W_OK) < 0 && errno == EACCES)
+    if (!hf_ship_is_remote(path.text) && access(path.text, W_OK) < 0 && errno == EACCES)
         return hf_store_fail(ship, path.text);
     return hf_store_make(ship, path.text, 0700);
+}
+
+/* Another cluster of the same name may keep other instances in this repository. */
+static bool is_ours(const struct hf_ship *ship, const json_t *mark)
+{
+    return !json_object_get(mark, "cluster_id") ||
+           hf_json_is(mark, "cluster_id", hf_json_text(ship->order, "cluster_id")) ||
+           json_object_get(json_object_get(mark, "instances"), ship->name);
 }
 
 /* Removes the restore points from before since_ms, except each instance's newest archived and
@@ -63,6 +69,7 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
     json_auto_t *marks = hf_store_marks(ship, home, NULL), *seen = json_object();
     json_auto_t *good = json_object(), *known = json_object(),
                 *cluster = json_pack("{s:s}", "home", home);
+    json_auto_t *expired = json_array();
     json_t *cuts = marks ? json_array() : NULL, *cut;
     for (size_t m = json_array_size(marks); m-- > 0;) {
         json_t *mark = json_array_get(marks, m), *instances = json_object_get(mark, "instances");
@@ -74,12 +81,11 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
             if (!json_object_get(good, name) && hf_store_restorable(cluster, name, cut, known))
                 (void)json_object_set(good, name, cut);
         }
-        struct hf_ship_path file =
-            hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", home, hf_json_text(mark, "name"));
         if (hf_json_uint(mark, "time_ms") < since_ms &&
-            json_object_size(seen) + json_object_size(good) == before &&
-            (unlink(file.text) == 0 || errno == ENOENT))
+            json_object_size(seen) + json_object_size(good) == before && is_ours(ship, mark)) {
+            hf_ship_add(expired, "%s.json", hf_json_text(mark, "name"));
             continue;
+        }
         (void)json_array_append(cuts, json_object_get(instances, ship->name));
         if (!json_object_get(ret, "mark"))
             (void)json_object_set_new(ret, "mark",
@@ -87,36 +93,33 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
                                                 "time_ms",
                                                 (json_int_t)hf_json_int(mark, "time_ms")));
     }
-    return cuts;
-}
-
-static void remove_drafts(const char *folder, time_t age_s)
-{
-    DIR *dir = opendir(folder);
-    struct stat found;
-    for (const struct dirent *entry; dir && (entry = readdir(dir)) != NULL;)
-        if (entry->d_name[0] == '.' && entry->d_name[1] >= '0' && entry->d_name[1] <= '9' &&
-            fstatat(dirfd(dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0 &&
-            (!age_s || found.st_mtime + age_s < time(NULL)))
-            (void)hf_ship_remove(hf_ship_path("%s/%s", folder, entry->d_name).text);
-    if (dir)
-        (void)closedir(dir);
+    struct hf_ship_path directory = hf_ship_path("%s/" HF_SHIP_MARKS, home);
+    int r = hf_repo_remove(directory.text, expired);
+    if (r == 0)
+        return cuts;
+    json_decref(cuts);
+    (void)hf_ship_fail(ship, "cannot remove restore points from %s: %s", directory.text,
+                       hf_repo_strerror(-r));
+    return NULL;
 }
 
 static int remove_logs(struct hf_ship *ship, const json_t *bases, const json_t *spans,
                        const char *directory)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
-    json_auto_t *files = hf_ship_names(NULL, directory);
-    remove_drafts(directory, DRAFT_S);
+    json_auto_t *files = hf_repo_names(NULL, directory), *expired = json_array();
+    hf_repo_remove_drafts(directory, DRAFT_S);
     for (size_t f = 0; f < json_array_size(files); f++) {
         const char *file = json_string_value(json_array_get(files, f));
-        if ((!hf_retention_keeps(shipper, spans, file) ||
-             (shipper->is_orphan && shipper->is_orphan(ship, bases, file))) &&
-            unlink(hf_ship_path("%s/%s", directory, file).text) < 0 && errno != ENOENT)
-            return hf_ship_fail(ship, "cannot remove %s/%s: %s", directory, file, strerror(errno));
+        if (file && (!hf_retention_keeps(shipper, spans, file) ||
+                     (shipper->is_orphan && shipper->is_orphan(ship, bases, file))))
+            hf_ship_add(expired, "%s", file);
     }
-    return 0;
+    int r = hf_repo_remove(directory, expired);
+    hf_archive_forget();
+    return r < 0 ? hf_ship_fail(ship, "cannot remove files from %s: %s", directory,
+                                hf_repo_strerror(-r))
+                 : 0;
 }
 
 /* The backups of this database do not replace those of another database. */
@@ -127,7 +130,7 @@ static int pin_others(struct hf_ship *ship, json_t *bases)
     json_auto_t *others = hf_lineage_others(shipper, bases);
     for (size_t n = 0; n < json_array_size(others); n++) {
         json_auto_t *end = json_deep_copy(json_array_get(others, n));
-        json_auto_t *names = hf_ship_names(NULL, log.text);
+        json_auto_t *names = hf_archive_names(ship, HF_ARCHIVE_LOG);
         if (!names)
             return hf_store_fail(ship, log.text);
         shipper->extend(ship, names, end);
@@ -139,7 +142,6 @@ static int pin_others(struct hf_ship *ship, json_t *bases)
 static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
     struct hf_ship *ship = verifier->ship;
-    struct hf_ship_path gone = hf_ship_path("%s/base/.0", ship->home);
     json_auto_t *bases = hf_store_bases(ship);
     if (!bases)
         return -EIO;
@@ -152,13 +154,11 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
         return -EIO;
     hf_retention_correct_dates(bases, hf_wall_ms());
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
-    remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
-    for (size_t b = 0; b < json_array_size(bases); b++) {
-        const char *path = hf_json_text(json_array_get(bases, b), "path");
+    hf_base_backup_remove_unfinished(ship, bases);
+    for (size_t b = 0; b < json_array_size(bases); b++)
         if (!json_object_get(json_array_get(bases, b), "kept") &&
-            (rename(path, gone.text) < 0 || hf_ship_remove(gone.text) < 0))
-            return hf_ship_fail(ship, "cannot remove %s: %s", path, strerror(errno));
-    }
+            hf_base_backup_remove(ship, hf_json_text(json_array_get(bases, b), "path")) < 0)
+            return -EIO;
     size_t oldest = 0;
     while (oldest < json_array_size(bases) &&
            !json_object_get(json_array_get(bases, oldest), "kept"))
@@ -172,78 +172,13 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
 /* Removes nothing while a restore is running. */
 static int prune(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
+    if (hf_ship_is_remote(verifier->ship->home))
+        return hf_store_is_restoring(verifier->ship) ? 0 : remove_expired(verifier, cuts, since_ms);
     int lock = hf_store_lock(verifier->ship, true);
     int r = lock == -EWOULDBLOCK ? 0 : remove_expired(verifier, cuts, since_ms);
     if (lock >= 0)
         (void)close(lock);
     return r;
-}
-
-static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *before,
-                     const char *draft)
-{
-    json_auto_t *base = json_object();
-    hf_ship_set_number(base, "began_ms", hf_wall_ms());
-    int r = hf_store_make(ship, draft, 0700);
-    if (r < 0 || (r = shipper->base(ship, draft)) < 0)
-        return r;
-    /* A connection that was idle for hours may be gone; then all of this is done again. */
-    if ((r = shipper->point(ship, base)) < 0 || (r = shipper->describe(ship, base)) < 0)
-        return r;
-    json_auto_t *was = hf_store_history(before), *is = hf_store_history(base);
-    if (!json_equal(was, is))
-        return hf_ship_fail(ship, "the timeline or the tablespaces changed during the base backup");
-    hf_ship_set_text(base, "bindir", hf_json_text(ship->order, "bindir"));
-    hf_ship_set_text(base, "first", hf_json_text(before, "file"));
-    hf_ship_set_number(base, "time_ms", hf_wall_ms());
-    hf_ship_set_number(base, "bytes", hf_ship_size(draft));
-    if ((r = hf_ship_sync(draft)) < 0)
-        return hf_ship_fail(ship, "%s: %s", draft, strerror(-r));
-    struct hf_ship_path corrupt;
-    json_auto_t *bases = hf_store_bases(ship);
-    if (!bases || hf_verify_new_base(ship, draft, base, &corrupt) < 0)
-        return -EIO;
-    const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
-    hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
-    hf_ship_set_text(base, "path", draft);
-    (void)json_array_append(bases, base);
-    hf_lineage_assign(shipper, bases);
-    (void)json_object_del(base, "path");
-    return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
-}
-
-/* One that fills the folder would stop the log from being shipped. */
-static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *now,
-                     uint64_t bytes)
-{
-    char name[32];
-    struct tm at;
-    struct hf_file_room room;
-    if (hf_file_room(ship->home, &room) == 0 && room.free < bytes + bytes / 4)
-        return hf_ship_fail(ship,
-                            "not enough space for a base backup: %s has %s left, and the "
-                            "last one took %s",
-                            ship->folder, hf_size((double)room.free).text,
-                            hf_size((double)bytes).text);
-    struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
-    time_t named = time(NULL);
-    do
-        (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){named++}, &at));
-    while (access(hf_ship_path("%s/%s", folder.text, name).text, F_OK) == 0);
-    struct hf_ship_path draft = hf_ship_path("%s/.%s", folder.text, name);
-    int r = fill_base(ship, shipper, now, draft.text);
-    if (r == 0 && rename(draft.text, hf_ship_path("%s/%s", folder.text, name).text) < 0)
-        r = hf_ship_fail(ship, "%s/%s: %s", folder.text, name, strerror(errno));
-    if (r < 0) {
-        (void)hf_ship_remove(draft.text);
-        return r;
-    }
-    r = hf_durable_file_sync(AT_FDCWD, folder.text);
-    /* The backup is unusable until its log is archived. The look job reports a failure. */
-    json_auto_t *cut = json_object();
-    if (shipper->push && shipper->seal(ship, cut) == 0)
-        (void)shipper->push(ship);
-    return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
 }
 
 /* Point-in-time recovery can need any log file that follows a base backup. */
@@ -259,7 +194,8 @@ static void add_damaged_logs(struct hf_verifier *verifier, const json_t *bases)
     {
         if (strncmp(file, "log/", 4) == 0 &&
             hf_retention_keeps(hf_store_shipper(verifier->ship), spans, file + 4) &&
-            access(hf_ship_path("%s/%s", verifier->ship->home, file).text, F_OK) == 0)
+            hf_repo_stat(NULL, hf_ship_path("%s/%s", verifier->ship->home, file).text,
+                         &(struct stat){0}) == 0)
             (void)json_object_set(verifier->damaged, file, problem);
     }
 }
@@ -271,9 +207,11 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     const json_t *checked = NULL;
     json_object_clear(verifier->damaged);
     add_damaged_logs(verifier, bases);
+    (void)hf_verify_keys(verifier, NULL, NULL);
     for (size_t b = 0; b < json_array_size(bases); b++) {
         json_t *base = json_array_get(bases, b);
         (void)hf_verify_base(verifier, base);
+        (void)hf_verify_keys(verifier, base, NULL);
         if (base == hf_base_for(bases, now))
             (void)hf_verify_log(verifier, base, now);
     }
@@ -298,25 +236,31 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
 }
 
-/* Returns when the next base backup is due, from now; *ret_bytes: of the newest. */
+/* After encryption was turned on, or the key was replaced instead of added to. */
+static bool has_wrong_key(const json_t *base)
+{
+    const char *key = hf_json_text(base, "key");
+    return hf_access_key_id().text[0] && (!key[0] || hf_access_check_key(key, NULL) < 0);
+}
+
+/* Returns when the next base backup is due, from now. */
 static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, const json_t *now,
-                           json_t *ret, uint64_t *ret_bytes)
+                           json_t *ret)
 {
     struct hf_ship *ship = verifier->ship;
     json_auto_t *bases = hf_store_bases(ship);
     const json_t *newest = hf_base_for(bases, now);
     uint64_t made_ms = hf_json_uint(newest, "time_ms"), now_ms = hf_wall_ms();
     uint64_t due_ms = made_ms + hf_json_uint(ship->order, "base_ms");
-    *ret_bytes = hf_json_uint(json_array_get(bases, json_array_size(bases) - 1), "bytes");
     hf_ship_set_number(ret, "bases", json_array_size(bases));
     hf_ship_set_number(ret, "base_ms", made_ms);
     hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
-    hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
+    hf_ship_set_number(ret, "used_bytes", hf_repo_size(ship->home));
     report_damage(verifier, bases, cuts, now, ret);
     json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);
     hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
-    if (json_object_get(newest, "damaged") || made_ms > now_ms + HF_SHIP_SKEW_MS ||
-        hf_backlog_blocks(ship, newest, now) ||
+    if (json_object_get(newest, "damaged") || has_wrong_key(newest) ||
+        made_ms > now_ms + HF_SHIP_SKEW_MS || hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
         return 0;
     return due_ms > now_ms ? due_ms - now_ms : 0;
@@ -344,8 +288,8 @@ static uint64_t cutoff(struct hf_ship *ship, struct hf_error *fault)
 }
 
 /* Failures of verification and retention go to *fault: they must not prevent a base backup. */
-static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms, json_t *ret,
-                    uint64_t *next_ms, struct hf_error *fault)
+static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *cuts,
+                    uint64_t since_ms, json_t *ret, uint64_t *next_ms, struct hf_error *fault)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *now = json_object();
@@ -361,45 +305,64 @@ static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms,
     if (r < 0)
         return r;
     (void)json_object_set_new(ret, "history", hf_store_history(now));
-    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+    uint64_t due_ms = tell_bases(&verifier, cuts, now, ret);
     if (due_ms && hf_range_update(ship, ret))
         due_ms = 0;
     uint64_t began_ms = hf_monotonic_ms();
     if (due_ms == 0 || hf_json_bool(json_object_get(ship->order, "request"), "now")) {
         hf_job_say(ret);
-        if ((r = take_base(ship, shipper, now, bytes)) < 0 || (r = shipper->point(ship, now)) < 0)
+        if ((r = hf_base_backup_take(ship, delegate, now)) < 0 ||
+            (r = shipper->point(ship, now)) < 0)
             *fault = ship->error;
         else
-            due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+            due_ms = tell_bases(&verifier, cuts, now, ret);
         (void)hf_range_update(ship, ret);
     }
     uint64_t again_ms = AGAIN_MS + 4 * (hf_monotonic_ms() - began_ms);
     if (full_pass_is_due(&verifier)) {
         hf_job_say(ret);
+        if (verifier.last)
+            hf_repo_abort_uploads(ship->home);
         if (hf_verify_pass(&verifier, HF_VERIFY_ALL) < 0 && r == 0)
             *fault = ship->error;
-        due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+        due_ms = tell_bases(&verifier, cuts, now, ret);
     }
     due_ms = due_ms ? due_ms : again_ms;
     *next_ms = due_ms < *next_ms || r < 0 ? due_ms : *next_ms;
     return 0;
 }
 
-static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret,
-                uint64_t *next_ms)
+/* Leaves this process as the engine's user. */
+static int connect_as_writer(struct hf_ship *ship, const struct hf_shipper *shipper)
 {
+    if (shipper->connect(ship) < 0)
+        return -EIO;
+    if (shipper->put)
+        hf_archiver_publish(ship);
+    hf_repo_save_listing(ship->home);
+    return make_writable(ship, "log") < 0 || make_writable(ship, "base") < 0 ||
+                   hf_owner_renew(ship) < 0
+               ? -EIO
+               : shipper->check(ship);
+}
+
+static int tidy(struct hf_ship *ship, struct hf_delegate *delegate, json_t *ret, uint64_t *next_ms)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
     struct hf_error fault = {""};
     int r = make_home(ship);
-    if (r < 0)
+    if (r < 0 || (r = hf_owner_check(ship)) < 0)
         return r;
     uint64_t since_ms = cutoff(ship, &fault);
+    hf_repo_refresh_listings(); /* a restore point must not be newer than the listing */
+    hf_repo_use_cache(ship->home);
     json_auto_t *cuts = expire_marks(ship, since_ms, ret);
     if (!cuts)
         fault = ship->error;
+    json_decref(hf_repo_names(ship->user, ship->home)); /* lists it, after the restore points */
     if (hf_store_has_bases(ship) &&
-        ((r = shipper->connect(ship)) < 0 || (r = make_writable(ship, "log")) < 0 ||
-         (r = make_writable(ship, "base")) < 0 || (r = shipper->check(ship)) < 0 ||
-         (r = maintain(ship, cuts, since_ms, ret, next_ms, &fault)) < 0))
+        ((r = connect_as_writer(ship, shipper)) < 0 ||
+         (r = maintain(ship, delegate, cuts, since_ms, ret, next_ms, &fault)) < 0))
         return r;
     if (ship->by_commands && shipper->archived) {
         if (!ship->connection && (shipper->connect(ship) < 0 || shipper->check(ship) < 0))
@@ -414,13 +377,17 @@ int hf_job_tidy(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
-    uint64_t usual_ms = keep_ms < NEXT_MS ? keep_ms : NEXT_MS, next_ms = usual_ms;
+    uint64_t longest_ms = hf_ship_is_remote(ship->home) ? REMOTE_NEXT_MS : NEXT_MS;
+    uint64_t usual_ms = keep_ms < longest_ms ? keep_ms : longest_ms, next_ms = usual_ms;
+    struct hf_delegate delegate;
+    hf_delegate_start(ship, &delegate);
     /* A requested backup and the scheduled job take turns. */
     int lock = open(hf_ship_path(HF_SERVER_RUN "/%s.backup", ship->name).text,
                     O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (lock >= 0)
         (void)flock(lock, LOCK_EX);
-    int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, shipper, ret, &next_ms) : 0;
+    int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, &delegate, ret, &next_ms) : 0;
+    hf_delegate_end(&delegate);
     if (lock >= 0)
         (void)close(lock);
     hf_ship_set_number(ret, "next_ms", r < 0 && next_ms == usual_ms ? AGAIN_MS : next_ms);

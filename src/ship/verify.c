@@ -1,19 +1,20 @@
 /*
  * verify.c - checks archived log files and base backups against their checksums.
  *
- *   INSTANCE/log/.checksums/FILE         written when FILE is archived
- *   INSTANCE/base/TIME/.checksums.json   written with the base backup
+ *   INSTANCE/log/.checksums/FILE         for a plain log file; an encoded one has it in its name
+ *   INSTANCE/base/TIME/.checksums.json   for a plain base backup; otherwise in its manifest
  *   INSTANCE/verified.json               the result of the last verification pass
  *
  * A pass reads the files whose inodes have changed since the last pass; a full pass reads all. A
  * file that version 0.1 wrote has no checksum, and gets one after passing the engine's own check.
+ * A pass over a remote repository downloads only files that were written again after an earlier
+ * pass had seen them.
  */
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
-#include "base/theirs.h"
 #include "ship/jobs.h"
 
 #define MANIFEST ".checksums.json"
@@ -25,6 +26,11 @@
 #define WRONG_CHECKSUM "does not match its checksum"
 #define REPLACED "was replaced by a different log after the restore point was created"
 #define INVALID "is truncated or corrupt"
+#define TWICE "has a second version with different contents"
+#define NO_KEY "is encrypted with a key that shipping.encryption_key does not have"
+#define NOT_ENCODED "is uncompressed, and can be restored only from a directory"
+#define UPLOAD_S 60  /* for which a remote file may be unfinished, or overtaken by a later one */
+#define EXPANSION 4U /* estimates the size of a decoded log file */
 
 /* Files are named relative to the instance's directory, which may be mounted elsewhere later. */
 static struct hf_ship_path path_of(const struct hf_verifier *v, const char *file)
@@ -35,13 +41,19 @@ static struct hf_ship_path path_of(const struct hf_verifier *v, const char *file
 void hf_verifier_init(struct hf_verifier *v, struct hf_ship *ship, enum hf_verify_mode mode)
 {
     *v = (struct hf_verifier){.ship = ship, .mode = mode, .damaged = json_object()};
-    v->last = hf_ship_read(ship->user, path_of(v, RESULT).text);
+    hf_archive_forget();
+    v->last = hf_repo_read(ship->user, path_of(v, RESULT).text);
 }
 
 void hf_verifier_free(struct hf_verifier *v)
 {
     json_decref(v->last);
     json_decref(v->damaged);
+}
+
+static bool is_remote(const struct hf_verifier *v)
+{
+    return hf_ship_is_remote(v->ship->home);
 }
 
 static bool is_pass(const struct hf_verifier *v)
@@ -62,8 +74,8 @@ static const char *last_problem(const struct hf_verifier *v, const char *file)
 static bool must_read(const struct hf_verifier *v, const char *file, const struct stat *found)
 {
     const char *last = last_problem(v, file);
-    if (v->mode != HF_VERIFY_CHANGED)
-        return v->mode != HF_VERIFY_QUICK;
+    if (v->mode != HF_VERIFY_CHANGED && !(is_pass(v) && is_remote(v)))
+        return v->mode != HF_VERIFY_QUICK && !v->lazy;
     return has_changed(v, found) ||
            (last && (strcmp(last, UNREADABLE) == 0 || strcmp(last, MISSING) == 0));
 }
@@ -88,24 +100,38 @@ static const char *compare(const struct hf_verifier *v, const char *file, const 
         return last_problem(v, file);
     if (!expected)
         return is_pass(v) || has_changed(v, found) ? NULL : last_problem(v, file);
-    json_auto_t *actual = hf_ship_checksum(path_of(v, file).text);
-    if (actual && hf_json_is(actual, "sha256", hf_json_text(expected, "sha256")))
+    const char *sum = hf_json_text(expected, "sha256");
+    json_auto_t *actual = hf_repo_checksum(path_of(v, file).text);
+    if (actual && sum[0] && strncmp(hf_json_text(actual, "sha256"), sum, strlen(sum)) == 0)
         return NULL;
-    if (v->mode == HF_VERIFY_RESTORE) /* so that the next pass reads and reports the file */
+    const char *problem = actual ? WRONG_CHECKSUM : UNREADABLE;
+    if (v->mode != HF_VERIFY_RESTORE)
+        return problem;
+    if (!is_remote(v)) /* so that the next pass reads and reports the file */
         (void)utimensat(AT_FDCWD, path_of(v, file).text, NULL, 0);
-    return actual ? WRONG_CHECKSUM : UNREADABLE;
+    else if (actual && json_object_set_new(json_object_get(v->last, "damaged"), file,
+                                           json_string(problem)) == 0)
+        (void)hf_repo_write(v->last, v->ship->home, RESULT, true, NULL);
+    return problem;
 }
 
 static const char *find(const struct hf_verifier *v, const char *file, struct stat *ret)
 {
-    if (stat(path_of(v, file).text, ret) == 0)
+    if (hf_repo_stat(NULL, path_of(v, file).text, ret) == 0)
         return NULL;
     return errno == ENOENT ? MISSING : UNREADABLE;
 }
 
+static bool is_recent(const struct hf_verifier *v, const struct stat *found)
+{
+    return is_remote(v) &&
+           (!found->st_ctime || (uint64_t)found->st_ctime + UPLOAD_S > hf_wall_ms() / 1000);
+}
+
 /* ---- Log files ---- */
 
-static const char *check_log_file(struct hf_verifier *v, const char *name, const struct stat *found)
+static const char *check_plain_log(struct hf_verifier *v, const char *name,
+                                   const struct stat *found)
 {
     struct hf_ship_path file = hf_ship_path("log/%s", name), log = path_of(v, "log");
     bool reads = must_read(v, file.text, found);
@@ -125,16 +151,51 @@ static const char *check_log_file(struct hf_verifier *v, const char *name, const
     return NULL;
 }
 
+static const char *check_encoded_log(struct hf_verifier *v, const struct hf_stored *stored,
+                                     struct stat found)
+{
+    json_auto_t *expected =
+        json_pack("{s:I, s:s}", "bytes", (json_int_t)stored->bytes, "sha256", stored->checksum);
+    if (is_remote(v) && stored->closed_ms > hf_json_uint(v->last, "closed_ms"))
+        found.st_ctime = 0; /* new, and not written again */
+    if (stored->twice)
+        return TWICE;
+    if (strcmp(stored->note, HF_NOTE_CORRUPT) == 0)
+        return INVALID;
+    return compare(v, hf_ship_path("log/%s", stored->file).text, &found, expected);
+}
+
+/* Returns MISSING without a report if the file is not there yet; otherwise it reports a problem. */
+static const char *check_log(struct hf_verifier *v, const char *name, struct stat *ret)
+{
+    struct hf_stored stored;
+    bool encoded = hf_archive_find(v->ship, HF_ARCHIVE_LOG, name, &stored);
+    struct hf_ship_path file = hf_ship_path("log/%s", stored.file);
+    if (find(v, file.text, ret) ||
+        (encoded && is_recent(v, ret) && (uint64_t)ret->st_size < stored.bytes))
+        return MISSING;
+    const char *problem = NOT_ENCODED;
+    if (encoded)
+        problem = check_encoded_log(v, &stored, *ret);
+    else if (!is_remote(v))
+        problem = check_plain_log(v, name, ret);
+    v->log_bytes += encoded ? stored.bytes * EXPANSION : (uint64_t)ret->st_blocks * 512;
+    (void)report(v, file.text, problem);
+    return problem;
+}
+
 struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *point)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *names = json_pack("[s]", hf_json_text(point, "file"));
+    struct hf_stored stored;
     if (shipper->stored_names)
         shipper->stored_names(ship, point, names);
+    const char *name = json_string_value(json_array_get(names, 0));
+    if (hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored) || hf_ship_is_remote(ship->home))
+        return hf_ship_path("%s", stored.content);
     json_auto_t *checksum =
-        hf_ship_read(NULL, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", ship->home,
-                                        json_string_value(json_array_get(names, 0)))
-                               .text);
+        hf_ship_read(NULL, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", ship->home, name).text);
     return hf_ship_path("%.16s", hf_json_text(checksum, "sha256"));
 }
 
@@ -178,16 +239,16 @@ static int check_chain(void *argument)
         shipper->stored_names(v->ship, chain->point, chain->names);
     for (size_t n = 0; n < json_array_size(chain->names) && !(absent && gap); n++) {
         const char *name = json_string_value(json_array_get(chain->names, n));
-        struct hf_ship_path file = hf_ship_path("log/%s", name);
         struct stat found;
-        if (find(v, file.text, &found))
+        if (v->mode == HF_VERIFY_RESTORE && !v->lazy)
+            hf_archive_prefetch(v->ship, chain->names, n);
+        const char *problem = check_log(v, name, &found);
+        if (problem && strcmp(problem, MISSING) == 0)
             absent = absent ? absent : name;
-        else if (absent)
-            gap = true;
-        else if (report(v, file.text, check_log_file(v, name, &found)))
-            v->log_bytes += (uint64_t)found.st_blocks * 512;
-        else
+        else if (problem)
             return HF_LOG_DAMAGED;
+        else if (absent && !is_recent(v, &found))
+            gap = true;
     }
     if (!absent)
         return is_replaced(v, chain->base, chain->point) ? HF_LOG_DAMAGED : HF_LOG_COMPLETE;
@@ -206,7 +267,7 @@ enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const
     shipper->needs(point, base ? hf_json_text(base, "first") : hf_json_text(point, "file"), names);
     struct chain chain = {v, base, point, names,
                           v->mode == HF_VERIFY_RESTORE || hf_json_bool(point, "shipped")};
-    int state = hf_theirs_do(v->ship->user, check_chain, &chain);
+    int state = hf_repo_as(v->ship->user, v->ship->home, check_chain, &chain);
     return report(v, "log", state < 0 ? UNREADABLE : NULL) ? (enum hf_log_state)state
                                                            : HF_LOG_DAMAGED;
 }
@@ -263,7 +324,12 @@ static int check_base(void *argument)
     struct hf_verifier *v = backup->verifier;
     const char *path = hf_json_text(backup->base, "path"), *name;
     struct hf_ship_path prefix = hf_ship_path("%s/", path + strlen(v->ship->home) + 1);
-    json_auto_t *manifest = hf_ship_read(NULL, hf_ship_path("%s/" MANIFEST, path).text);
+    json_auto_t *manifest = json_incref(json_object_get(backup->base, "checksums"));
+    bool is_new = hf_json_uint(backup->base, "number") > hf_json_uint(v->last, "base");
+    if (!manifest && is_remote(v))
+        return report(v, prefix.text, NOT_ENCODED);
+    if (!manifest)
+        manifest = hf_ship_read(NULL, hf_ship_path("%s/" MANIFEST, path).text);
     json_t *expected;
     bool intact = manifest || check_without_manifest(v, backup->base, prefix.text);
     json_object_foreach(manifest, name, expected)
@@ -271,6 +337,8 @@ static int check_base(void *argument)
         struct hf_ship_path file = hf_ship_path("%s%s", prefix.text, name);
         struct stat found;
         const char *problem = find(v, file.text, &found);
+        if (is_remote(v) && is_new)
+            found.st_ctime = 0;
         intact &= report(v, file.text, problem ? problem : compare(v, file.text, &found, expected));
     }
     return intact;
@@ -279,7 +347,7 @@ static int check_base(void *argument)
 bool hf_verify_base(struct hf_verifier *v, json_t *base)
 {
     if (!json_object_get(base, "checked") &&
-        hf_theirs_do(v->ship->user, check_base, &(struct backup){v, base}) != 1) {
+        hf_repo_as(v->ship->user, v->ship->home, check_base, &(struct backup){v, base}) != 1) {
         hf_ship_set_text(base, "damaged", v->problem ? v->file.text : hf_json_text(base, "path"));
         hf_ship_set_text(base, "problem", v->problem ? v->problem : UNREADABLE);
     }
@@ -297,6 +365,38 @@ json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const jso
     return hf_base_for(bases, point);
 }
 
+/* ---- Keys ---- */
+
+static int check_key(struct hf_verifier *v, const char *file, const char *key)
+{
+    struct hf_error cause;
+    if (hf_access_check_key(key, &cause) == 0)
+        return 0;
+    (void)report(v, file, NO_KEY);
+    return hf_ship_fail(v->ship, "%s %s", v->file.text, cause.text);
+}
+
+int hf_verify_keys(struct hf_verifier *v, const json_t *base, const json_t *point)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    json_auto_t *names = base ? json_array() : hf_archive_names(v->ship, HF_ARCHIVE_LOG);
+    int r = base ? check_key(v, hf_json_text(base, "path") + strlen(v->ship->home) + 1,
+                             hf_json_text(base, "key"))
+                 : 0;
+    if (point && !v->ship->by_commands)
+        shipper->needs(point, hf_json_text(base, "first"), names);
+    if (point && shipper->stored_names)
+        shipper->stored_names(v->ship, point, names);
+    for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        struct hf_stored stored;
+        if (shipper->sequence(name, &(json_int_t){0}) &&
+            hf_archive_find(v->ship, HF_ARCHIVE_LOG, name, &stored))
+            r = check_key(v, hf_ship_path("log/%s", stored.file).text, stored.key);
+    }
+    return r;
+}
+
 /* ---- A pass ---- */
 
 /* The file server's clock, which sets the change times of files. */
@@ -308,39 +408,56 @@ static json_int_t file_system_time_s(const struct hf_verifier *v)
                : hf_json_int(v->last, "began_s");
 }
 
+/* What a pass over a remote repository has seen, by the store's clock and by the server's. */
+static void note_seen(const struct hf_verifier *v, const json_t *bases, json_t *result)
+{
+    json_auto_t *files = hf_repo_names(NULL, path_of(v, "log").text);
+    const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
+    struct stat found = {0};
+    uint64_t closed_ms = 0;
+    for (size_t n = 0; n < json_array_size(files); n++) {
+        struct hf_stored stored;
+        if (hf_archive_parse(json_string_value(json_array_get(files, n)), &stored) &&
+            !find(v, hf_ship_path("log/%s", stored.file).text, &found) && found.st_ctime &&
+            stored.closed_ms > closed_ms)
+            closed_ms = stored.closed_ms;
+    }
+    hf_ship_set_number(result, "began_s", (uint64_t)hf_repo_latest_change(v->ship->home) + 1);
+    hf_ship_set_number(result, "closed_ms", closed_ms);
+    hf_ship_set_number(result, "base", hf_json_uint(newest, "number"));
+}
+
 int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
 {
-    json_int_t began_s = file_system_time_s(v);
+    json_int_t began_s = is_remote(v) ? 0 : file_system_time_s(v);
+    hf_archive_forget();
     json_auto_t *bases = hf_store_bases(v->ship);
-    json_auto_t *names = hf_ship_names(NULL, path_of(v, "log").text);
+    json_auto_t *names = bases ? hf_archive_names(v->ship, HF_ARCHIVE_LOG) : NULL;
     if (!bases || !names)
-        return bases ? hf_ship_fail(v->ship, "%s/log: %s", v->ship->home, strerror(errno)) : -EIO;
+        return bases ? hf_store_fail(v->ship, path_of(v, "log").text) : -EIO;
     v->mode = mode;
     json_object_clear(v->damaged);
     for (size_t b = 0; b < json_array_size(bases); b++)
         (void)hf_verify_base(v, json_array_get(bases, b));
-    for (size_t n = 0; n < json_array_size(names); n++) {
-        const char *name = json_string_value(json_array_get(names, n));
-        struct hf_ship_path file = hf_ship_path("log/%s", name);
-        struct stat found;
-        const char *problem = find(v, file.text, &found);
-        (void)report(v, file.text, problem ? problem : check_log_file(v, name, &found));
-    }
+    for (size_t n = 0; n < json_array_size(names); n++)
+        (void)check_log(v, json_string_value(json_array_get(names, n)), &(struct stat){0});
     json_t *result = json_pack("{s:I, s:I, s:o}", "began_s", began_s, "full_ms",
                                mode == HF_VERIFY_ALL ? (json_int_t)hf_wall_ms()
                                                      : (json_int_t)hf_json_int(v->last, "full_ms"),
                                "damaged", json_copy(v->damaged));
+    if (is_remote(v))
+        note_seen(v, bases, result);
     (void)json_object_set(result, "reported", json_object_get(v->last, "reported"));
     json_decref(v->last);
     v->last = result;
     v->mode = HF_VERIFY_QUICK;
     v->problem = NULL;
-    return hf_ship_write(result, v->ship->home, RESULT, true, &v->ship->error);
+    return hf_repo_write(result, v->ship->home, RESULT, true, &v->ship->error);
 }
 
 void hf_verify_save_report(struct hf_verifier *v)
 {
     if (!json_equal(v->damaged, json_object_get(v->last, "reported")) &&
         json_object_set_new(v->last, "reported", json_copy(v->damaged)) == 0)
-        (void)hf_ship_write(v->last, v->ship->home, RESULT, true, NULL);
+        (void)hf_repo_write(v->last, v->ship->home, RESULT, true, NULL);
 }

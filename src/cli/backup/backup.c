@@ -56,6 +56,12 @@ static void show(const json_t *instance, struct hf_strbuf *out)
     const json_t *ranges = json_object_get(instance, "ranges");
     hf_strbuf_addf(out, "%s\n  base backups: %d\n", hf_json_text(instance, "name"),
                    (int)hf_json_int(instance, "bases"));
+    if (hf_json_text(instance, "replica")[0])
+        hf_strbuf_addf(out, "  newest:       taken on the replica %s\n",
+                       hf_json_text(instance, "replica"));
+    else if (hf_json_text(instance, "replica_fault")[0])
+        hf_strbuf_addf(out, "  newest:       taken on the primary instead of %s\n",
+                       hf_json_text(instance, "replica_fault"));
     for (size_t n = 0; n < json_array_size(ranges); n++)
         hf_strbuf_addf(out, "  recoverable:  %s to %s\n",
                        hf_time_zoned(hf_json_int(json_array_get(ranges, n), "from_ms")).text,
@@ -115,6 +121,7 @@ int verb_backup(int argc, char **argv)
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
         int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, &out);
+        hf_repo_refresh();
         if (own == HF_EXIT_OK)
             own = list(argv[0], order, name, json_object_get(report, "instances"), &out);
         code = code == HF_EXIT_OK ? own : code;

@@ -34,8 +34,10 @@ int hf_backup_cluster_order(const char *verb, const char *file, json_t **ret)
                       verb);
         code = HF_EXIT_REFUSED;
     }
-    if (code == HF_EXIT_OK)
+    if (code == HF_EXIT_OK) {
         *ret = hf_order_cluster(spec);
+        hf_access_load(*ret);
+    }
     free(spec);
     free(text);
     return code;

@@ -30,6 +30,7 @@
 #include "config/config.h"
 #include "core/operation/operation.h"
 #include "daemon/words/disks.h"
+#include "daemon/words/orders.h"
 #include "driver/engines/kind.h"
 
 #define LOCK_FILE HF_SERVER_RUN "/provision.lock"
@@ -215,14 +216,15 @@ static int admit(struct command *command)
 
 static bool check_backups(struct command *command)
 {
-    const struct hf_cluster_spec *cluster = &command->spec->cluster;
     struct hf_provision *job = &command->job;
     if (job->mode != HF_PROVISION_CREATE ||
         command->spec->instances[command->slot].ship == HF_SHIP_NO)
         return true;
-    struct hf_ship_path home =
-        hf_ship_path("%s/%s/%s", cluster->shipping.folder, cluster->name, job->target.instance);
-    int r = hf_ship_check_unused(cluster->shipping.folder, home.text, &job->error);
+    json_auto_t *cluster = hf_order_cluster(command->spec);
+    json_auto_t *order = hf_order_marked(cluster, job->target.instance, NULL);
+    char *text = json_dumps(order, JSON_COMPACT);
+    int r = hf_ship_check_unused(text ? text : "", &job->error);
+    free(text);
     if (r == -EEXIST)
         return hf_provision_fail(job,
                                  "%s\n  Before a restore, apply the instance with `online: false`.",

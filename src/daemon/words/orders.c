@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
+#include "core/format.h"
 
 #define DAY_MS UINT64_C(86400000)
 
@@ -32,12 +33,16 @@ bool hf_order_follows(const struct hf_state *state, uint16_t instance)
 static json_t *shared(const struct hf_cluster_spec *cluster)
 {
     const struct hf_shipping_spec *s = &cluster->shipping;
-    return json_pack("{s:s, s:o, s:s, s:s, s:s, s:I, s:I, s:I, s:s}", "folder", s->folder, "home",
-                     json_sprintf("%s/%s", s->folder, cluster->name), "archive", s->archive,
-                     "fetch", s->fetch, "unpack", s->unpack, "keep_ms",
-                     (json_int_t)(s->keep_ms ? s->keep_ms : 7 * DAY_MS), "base_ms",
-                     (json_int_t)(s->base_ms ? s->base_ms : DAY_MS), "drill_ms",
-                     (json_int_t)s->drill_ms, "scratch", s->scratch);
+    json_t *order = json_pack("{s:s, s:o, s:s, s:s, s:s, s:I, s:I, s:I, s:s}", "folder", s->folder,
+                              "home", json_sprintf("%s/%s", s->folder, cluster->name), "archive",
+                              s->archive, "fetch", s->fetch, "unpack", s->unpack, "keep_ms",
+                              (json_int_t)(s->keep_ms ? s->keep_ms : 7 * DAY_MS), "base_ms",
+                              (json_int_t)(s->base_ms ? s->base_ms : DAY_MS), "drill_ms",
+                              (json_int_t)s->drill_ms, "scratch", s->scratch);
+    (void)json_object_update_new(order, json_pack("{s:s, s:s, s:s, s:I}", "endpoint", s->endpoint,
+                                                  "credentials", s->credentials, "key", s->key,
+                                                  "rate_mbit", (json_int_t)s->rate_mbit));
+    return order;
 }
 
 /* engine.settings by instance, without secrets, for restore points that do not record settings. */
@@ -146,6 +151,38 @@ static void add_word(const char *text, struct hf_strbuf *out)
     hf_strbuf_add(out, "' ");
 }
 
+void hf_order_add_writer(const struct hf_state *state, uint16_t instance, json_t *order)
+{
+    if (state->format < HF_FORMAT_FOURTH)
+        return;
+    bool sites = instance != HF_INSTANCE_NONE && state->spec.instances[instance].copies.site[0];
+    (void)json_object_update_new(
+        order,
+        json_pack("{s:b, s:o}", "encoded",
+                  state->spec.cluster.shipping.compression == HF_COMPRESSION_ZSTD, "cluster_id",
+                  sites ? json_string("sites")
+                        : json_sprintf("%llu", (unsigned long long)state->identity)));
+}
+
+/* The replica that takes base backups. A synchronized one is not far behind. */
+static json_t *backup_replica(const struct hf_state *state, uint16_t instance, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    uint16_t best = HF_INSTANCE_NONE;
+    for (unsigned n = hf_copy_members(state, instance, members); n-- > 0;) {
+        const struct hf_instance_state *member = &state->instances[members[n]];
+        if (members[n] != primary && member->phase == HF_ONLINE && member->copy.made &&
+            !state->spec.instances[members[n]].copies.delay_ms &&
+            !state->nodes[member->owner].drained &&
+            (best == HF_INSTANCE_NONE || state->instances[best].copy.stand != HF_STAND_SAFE))
+            best = members[n];
+    }
+    return best == HF_INSTANCE_NONE
+               ? NULL
+               : json_pack("{s:s, s:s}", "member", state->spec.instances[best].name, "node",
+                           state->spec.nodes[state->instances[best].owner].name);
+}
+
 json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint16_t member,
                           const char *program)
 {
@@ -172,6 +209,13 @@ json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint1
         json_pack("{s:s, s:s, s:i, s:s}", "serves", serving->name, "data", serving->engine.data,
                   "port", serving->engine.port ? serving->engine.port : engine->port, "command",
                   spec->ship == HF_SHIP_COMMANDS ? hf_json_text(order, "archive") : put.data));
+    hf_order_add_writer(state, instance, order);
+    uint8_t node = state->instances[member].owner;
+    if (node != HF_NODE_NONE)
+        (void)json_object_set_new(order, "address",
+                                  json_string(state->spec.nodes[node].public_address));
+    if (hf_json_bool(order, "encoded"))
+        (void)json_object_set_new(order, "replica", backup_replica(state, instance, member));
     return order;
 }
 

@@ -2,9 +2,11 @@
  * orders.h - what holdfast-ship is told of the configuration, as JSON; the caller owns it.
  *
  * Of the cluster: "folder" as stated, "home" (the cluster's part of it), the commands "archive",
- * "fetch" and "unpack", "keep_ms", "base_ms", "drill_ms", "scratch", and "mounts" of all instances.
+ * "fetch" and "unpack", "keep_ms", "base_ms", "drill_ms", "scratch", "endpoint", "credentials",
+ * "key", "rate_mbit", and "mounts" of all instances.
  * Of an instance the same with its own "home" and its name in the commands, and "name", "type",
- * "user", "way"; where it runs also "serves", "data", "port", "command".
+ * "user", "way"; where it runs also "serves", "data", "port", "command", "address" (of its node),
+ * and the "replica" that should take its base backups.
  */
 #ifndef HF_DAEMON_WORDS_ORDERS_H
 #define HF_DAEMON_WORDS_ORDERS_H
@@ -29,6 +31,10 @@ json_t *hf_order_cluster(const struct hf_spec *spec);
 
 /* For an instance that a mark names: part has "type", "user" and "way". */
 json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *part);
+
+/* Once every node can read them, adds "encoded" (the layout to write) and "cluster_id". instance
+ * may be HF_INSTANCE_NONE. */
+void hf_order_add_writer(const struct hf_state *state, uint16_t instance, json_t *order);
 
 /* program: the path of holdfast-ship. member: whose server and data are meant. */
 json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint16_t member,

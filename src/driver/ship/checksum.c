@@ -13,24 +13,48 @@
 #define DIGEST_BYTES 32u
 #define OPEN_DIRECTORIES 16
 
-static json_t *checksum_of(int fd)
+struct hf_ship_hash *hf_ship_hash_new(void)
+{
+    gnutls_hash_hd_t hash;
+    return gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) < 0 ? NULL : (struct hf_ship_hash *)hash;
+}
+
+void hf_ship_hash_add(struct hf_ship_hash *hash, const void *data, size_t size)
+{
+    if (hash)
+        (void)gnutls_hash((gnutls_hash_hd_t)hash, data, size);
+}
+
+struct hf_ship_digest hf_ship_hash_end(struct hf_ship_hash *hash)
+{
+    uint8_t bytes[DIGEST_BYTES];
+    struct hf_ship_digest digest = {""};
+    if (hash)
+        gnutls_hash_deinit((gnutls_hash_hd_t)hash, bytes);
+    for (size_t b = 0; hash && b < DIGEST_BYTES; b++)
+        (void)snprintf(digest.hex + 2 * b, 3, "%02x", bytes[b]);
+    return digest;
+}
+
+struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size)
+{
+    struct hf_ship_hash *hash = hf_ship_hash_new();
+    hf_ship_hash_add(hash, data, size);
+    return hf_ship_hash_end(hash);
+}
+
+json_t *hf_ship_checksum_of(int fd)
 {
     static char block[1u << 18];
-    uint8_t digest[DIGEST_BYTES];
-    char hex[2 * DIGEST_BYTES + 1];
-    gnutls_hash_hd_t hash;
+    struct hf_ship_hash *hash = hf_ship_hash_new();
     json_int_t bytes = 0;
-    ssize_t n;
-    if (gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) < 0)
-        return NULL;
-    for (; (n = read(fd, block, sizeof(block))) > 0; bytes += n) {
-        (void)gnutls_hash(hash, block, (size_t)n);
+    ssize_t n = -1;
+    for (; hash && (n = read(fd, block, sizeof(block))) > 0; bytes += n) {
+        hf_ship_hash_add(hash, block, (size_t)n);
         (void)posix_fadvise(fd, bytes, n, POSIX_FADV_DONTNEED); /* spare the database's cache */
     }
-    gnutls_hash_deinit(hash, digest);
-    for (size_t b = 0; b < DIGEST_BYTES; b++)
-        (void)snprintf(hex + 2 * b, 3, "%02x", digest[b]);
-    return n < 0 ? NULL : json_pack("{s:I, s:s}", "bytes", bytes, "sha256", hex);
+    struct hf_ship_digest digest = hf_ship_hash_end(hash);
+    return n < 0 ? NULL : json_pack("{s:I, s:s}", "bytes", bytes, "sha256", digest.hex);
 }
 
 json_t *hf_ship_checksum(const char *path)
@@ -39,7 +63,7 @@ json_t *hf_ship_checksum(const char *path)
     if (fd < 0)
         return NULL;
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the storage, not the cache */
-    json_t *checksum = checksum_of(fd);
+    json_t *checksum = hf_ship_checksum_of(fd);
     (void)close(fd);
     return checksum;
 }

@@ -19,7 +19,8 @@
 #include "base/durable_file.h"
 #include "base/match.h"
 #include "base/theirs.h"
-#include "driver/ship/ship.h"
+#include "driver/ship/access.h"
+#include "driver/ship/repository.h"
 
 #define BLOCK 65536u
 #define OPEN_FOLDERS 16
@@ -46,6 +47,8 @@ int hf_ship_mounted(const char *folder, struct hf_error *error)
 {
     char real[PATH_MAX];
     struct stat found, root;
+    if (hf_ship_is_remote(folder))
+        return 0;
     if (stat(hf_ship_path("%s/.", folder).text, &found) < 0 || !realpath(folder, real)) {
         int r = -errno;
         hf_error_set(error, "cannot access %s: %s; mount it on every node", folder, strerror(-r));
@@ -61,15 +64,20 @@ int hf_ship_mounted(const char *folder, struct hf_error *error)
     return 0;
 }
 
-int hf_ship_check_unused(const char *folder, const char *home, struct hf_error *error)
+int hf_ship_check_unused(const char *order, struct hf_error *error)
 {
+    json_auto_t *json = json_loads(order, 0, NULL);
+    const char *folder = hf_json_text(json, "folder");
+    const char *home = hf_json_text(json, "home");
     int r = folder[0] ? hf_ship_mounted(folder, error) : 0;
     if (r < 0 || !folder[0])
         return r;
-    json_auto_t *bases = hf_ship_names(NULL, hf_ship_path("%s/base", home).text);
+    hf_access_load(json);
+    hf_repo_refresh();
+    json_auto_t *bases = hf_repo_names(NULL, hf_ship_path("%s/base", home).text);
     if (!bases && errno != ENOENT) {
         r = -errno;
-        hf_error_set(error, "cannot check %s for existing backups: %s", home, strerror(-r));
+        hf_error_set(error, "cannot check %s for existing backups: %s", home, hf_repo_strerror(-r));
     } else if (json_array_size(bases)) {
         r = -EEXIST;
         hf_error_set(error,
@@ -175,10 +183,7 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
     if (r == 0)
         r = hf_durable_file_sync(AT_FDCWD, folder);
     if (r == -EEXIST)
-        hf_error_set(error,
-                     "%s already exists with different contents. If the database was re-created or "
-                     "restored, rename the instance's backup directory",
-                     path.text);
+        hf_error_set(error, "%s " HF_SHIP_EXISTS, path.text);
     else if (r < 0)
         hf_error_set(error, "%s: %s", path.text, strerror(-r));
     return r < 0 ? r : hf_ship_record_checksum(path.text, folder, name, closed_ms, error);
@@ -220,35 +225,37 @@ json_t *hf_ship_read(const char *user, const char *path)
     return NULL;
 }
 
-json_t *hf_ship_names(const char *user, const char *folder)
+json_t *hf_ship_sorted_keys(json_t *object)
 {
-    DIR *dir = user ? hf_theirs_opendir(user, folder) : opendir(folder);
-    if (!dir)
-        return NULL;
-    struct hf_strbuf HF_STRBUF_CLEANUP all;
     size_t count = 0;
-    hf_strbuf_init(&all);
-    const struct dirent *entry;
-    while (errno = 0, (entry = readdir(dir)) != NULL)
-        if (entry->d_name[0] != '.') {
-            hf_strbuf_add_bytes(&all, entry->d_name, strlen(entry->d_name) + 1);
-            count++;
-        }
-    int failed = errno;
-    (void)closedir(dir);
-    char **names = failed || !hf_strbuf_ok(&all) ? NULL : calloc(count + 1, sizeof(*names));
-    if (!names) {
-        errno = failed ? failed : ENOMEM;
+    const char **names = calloc(json_object_size(object) + 1, sizeof(*names));
+    if (!names)
         return NULL;
-    }
-    for (size_t n = 0; n < count; n++)
-        names[n] = n ? names[n - 1] + strlen(names[n - 1]) + 1 : all.data;
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
+        names[count++] = json_object_iter_key(at);
     qsort(names, count, sizeof(*names), hf_compare_strings);
     json_t *list = json_array();
     for (size_t n = 0; n < count; n++)
         (void)json_array_append_new(list, json_string(names[n]));
     free(names);
     return list;
+}
+
+json_t *hf_ship_names(const char *user, const char *folder)
+{
+    DIR *dir = user ? hf_theirs_opendir(user, folder) : opendir(folder);
+    if (!dir)
+        return NULL;
+    json_auto_t *set = json_object();
+    const struct dirent *entry;
+    int failed = 0;
+    while (errno = 0, !failed && (entry = readdir(dir)) != NULL)
+        if (entry->d_name[0] != '.' && json_object_set_nocheck(set, entry->d_name, json_true()) < 0)
+            failed = ENOMEM;
+    failed = failed ? failed : errno;
+    (void)closedir(dir);
+    errno = failed;
+    return failed ? NULL : hf_ship_sorted_keys(set);
 }
 
 static uint64_t counted;

@@ -1,7 +1,18 @@
 driver_sources += files(
+  'access.c',
+  'archive_index.c',
+  'archive_read.c',
+  'archive_write.c',
+  'base.c',
   'checksum.c',
   'files.c',
   'freeze.c',
+  'listing.c',
+  'owner.c',
+  'rclone.c',
+  'repository.c',
   'run.c',
+  'scratch.c',
   'ship.c',
+  'stream.c',
 )

@@ -9,6 +9,7 @@
 
 #include "base/cut.h"
 #include "driver/process/process.h"
+#include "driver/ship/repository.h"
 
 void hf_ship_init(struct hf_ship *ship, const json_t *order)
 {
@@ -50,6 +51,8 @@ int hf_ship_become(struct hf_ship *ship)
     if (r < 0)
         return hf_ship_fail(
             ship, "user %s does not exist on this node; install the database server", ship->user);
+    if (ship->folder && ship->folder[0])
+        hf_scratch_prepare(ship->user);
     if (geteuid() != user.uid && (r = hf_process_become(&user)) < 0)
         return hf_ship_fail(ship, "cannot switch to user %s: %s", ship->user, strerror(-r));
     if (clearenv() != 0 || chdir("/") < 0 || setenv("PATH", HF_PROCESS_PATH, 1) < 0 ||
@@ -141,4 +144,13 @@ struct hf_ship_path hf_ship_path(const char *format, ...)
     if (length < 0 || (size_t)length >= sizeof(path.text))
         path.text[0] = '\0';
     return path;
+}
+
+void hf_ship_close(int *fd)
+{
+    int kept = errno;
+    if (*fd >= 0)
+        (void)close(*fd);
+    *fd = -1;
+    errno = kept;
 }

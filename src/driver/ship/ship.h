@@ -27,6 +27,13 @@
 
 #define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
 
+#define HF_SHIP_ENVIRONMENT                                                                        \
+    ((const char *const[]){"PATH=/usr/local/bin:/usr/bin:/bin", "TZ=UTC", "HOME=/nonexistent",     \
+                           NULL})
+#define HF_SHIP_EXISTS                                                                             \
+    "already exists with different contents. If the database was re-created or restored, rename "  \
+    "the instance's backup directory"
+
 struct hf_ship_path {
     char text[PATH_MAX];
 };
@@ -76,7 +83,15 @@ struct hf_shipper {
     /* Ships what is finished. NULL: the server does. */
     int (*push)(struct hf_ship *ship);
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
-    int (*base)(struct hf_ship *ship, const char *folder);
+    /* Writes the streams of a base backup (base.h), also on a replica. */
+    int (*base)(struct hf_ship *ship, const char *directory, json_t *manifest);
+
+    /* A base backup from a replica. `base_request` runs on the primary after `point`, and adds to
+     * that point what the replica must have replayed. `has_replayed` returns 1 or 0 there.
+     * `adopt_base` then checks on the primary that its own log continues the backup. */
+    int (*base_request)(struct hf_ship *ship, json_t *point);
+    int (*has_replayed)(struct hf_ship *ship, const json_t *request);
+    int (*adopt_base)(struct hf_ship *ship, const json_t *request, json_t *manifest);
     /* Adds the configuration files of the data directory: relative paths, hex-encoded contents. */
     int (*config_files)(struct hf_ship *ship, json_t *ret);
 
@@ -121,8 +136,9 @@ struct hf_shipper {
     uint64_t (*sequence)(const char *file, json_int_t *ret_line);
     /* Appends the names of the log files from first up to the cut. */
     void (*needs)(const json_t *cut, const char *first, json_t *files);
-    /* Appends lines for a person who restores it from that base backup ("" = one of his own). */
-    void (*by_hand)(const struct hf_ship *ship, const json_t *cut, const char *base, json_t *lines);
+    /* Appends the steps of a manual restore. base: a manifest; NULL for the user's own backup. */
+    void (*by_hand)(const struct hf_ship *ship, const json_t *cut, const json_t *base,
+                    json_t *lines);
 
     /* Point-in-time recovery. `describe` adds to a base backup's point what a cut has for a
      * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
@@ -194,14 +210,24 @@ void hf_ship_from_hex(const char *hex, struct hf_strbuf *out);
 /* One that is too long is "", which no call takes. */
 __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const char *format, ...);
 
+/* Closes a descriptor unless it is -1, which it is afterwards. Keeps errno. */
+void hf_ship_close(int *fd);
+
 /* ---- files.c ---- */
 
-/* Fails unless the folder is there, on a file system that is not this node's own, and mounted. */
+/* Whether a path in the backup repository is one for rclone (repository.h). */
+static inline bool hf_ship_is_remote(const char *path)
+{
+    return path[0] && path[0] != '/';
+}
+
+/* Fails unless the folder is remote, or is there on a mounted file system other than the root. */
 int hf_ship_mounted(const char *folder, struct hf_error *error);
 
 /* Fails if `home` has base backups or cannot be checked, because the backups of a new, empty
- * database would supersede them. Succeeds if folder is "". */
-int hf_ship_check_unused(const char *folder, const char *home, struct hf_error *error);
+ * database would supersede them. As root. order: a JSON text with "folder", which may be "",
+ * "home", "endpoint" and "credentials". */
+int hf_ship_check_unused(const char *order, struct hf_error *error);
 
 /* Copies a file into a folder, whole and synced or not at all. One of that name that is there
  * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. The copy
@@ -217,6 +243,7 @@ json_t *hf_ship_read(const char *user, const char *path);
 
 /* The names in a folder that begin with no dot, sorted; NULL with errno. */
 json_t *hf_ship_names(const char *user, const char *folder);
+json_t *hf_ship_sorted_keys(json_t *object);
 
 /* Of all below path, without following links: bytes on the disk; gone; on the disk. */
 uint64_t hf_ship_size(const char *path);
@@ -227,8 +254,19 @@ int hf_ship_sync(const char *path);
 
 #define HF_SHIP_CHECKSUMS ".checksums"
 
+struct hf_ship_digest {
+    char hex[65];
+};
+
+/* SHA-256 in steps. The last function frees the hash. All take NULL, whose digest is "". */
+struct hf_ship_hash *hf_ship_hash_new(void);
+void hf_ship_hash_add(struct hf_ship_hash *hash, const void *data, size_t size);
+struct hf_ship_digest hf_ship_hash_end(struct hf_ship_hash *hash);
+struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size);
+
 /* Returns "bytes" and "sha256" of a file, or NULL with errno. */
 json_t *hf_ship_checksum(const char *path);
+json_t *hf_ship_checksum_of(int fd);
 
 /* The same for every file below a directory, by relative path. */
 json_t *hf_ship_checksums(const char *directory);

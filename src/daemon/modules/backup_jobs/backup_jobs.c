@@ -39,6 +39,16 @@ static struct job *find(struct hf_host *host, int64_t id)
     return NULL;
 }
 
+/* Base backups run for hours, so they leave slots for the administrator's commands. */
+static unsigned free_slots(struct hf_host *host)
+{
+    const struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    unsigned count = 0;
+    for (unsigned j = 0; j < JOBS; j++)
+        count += !all->jobs[j].start;
+    return count;
+}
+
 static void release(struct job *job)
 {
     hf_task_cancel(&job->task);
@@ -78,7 +88,8 @@ static void run(struct job *job)
     const struct hf_state *state = hf_core_state(job->host->core);
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
-    json_auto_t *known = json_pack("[s, s, s, s]", "tidy", "flush", "installed", "check");
+    json_auto_t *known =
+        json_pack("[s, s, s, s, s]", "tidy", "flush", "installed", "check", "base");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);
@@ -152,7 +163,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
     json_t *answer = NULL;
     if (!hf_json_int(message, "id"))
         answer = hf_control_error("bad-request", "text must be a JSON object with an id", NULL);
-    else if (json_object_get(message, "job") && !find(host, 0))
+    else if (json_object_get(message, "job") &&
+             free_slots(host) <= (hf_json_is(message, "job", "base") ? JOBS / 2 : 0))
         answer = hf_control_error("busy", "too many backup jobs are running", "Try again later.");
     else if (!hf_message_send(host, &hf_backup_jobs_module, json_incref(message)))
         answer = hf_control_error("no-quorum", "this node is not connected to the cluster", NULL);
@@ -161,12 +173,25 @@ static void on_command(struct hf_host *host, uint64_t connection,
     hf_host_answer(host, connection, answer);
 }
 
+/* A base backup would keep the disk of a stopping replica busy. */
+static void end_if_stopped(struct job *job)
+{
+    const struct hf_state *state = hf_core_state(job->host->core);
+    uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
+    if (member != HF_INSTANCE_NONE && state->instances[member].phase == HF_ONLINE)
+        return;
+    hf_task_cancel(&job->task);
+    fail(job, "the replica was stopped", false);
+}
+
 static void on_tick(struct hf_host *host)
 {
     struct backup_jobs *all = HF_STATE(host, backup_jobs);
     for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
         if (job->start && hf_host_now_ms(host) > job->renewed_ms + LEASE_MS)
             release(job);
+        else if (job->task && hf_json_is(job->start, "job", "base"))
+            end_if_stopped(job);
     hf_saved_configuration_tick(host, &all->configuration);
 }
 

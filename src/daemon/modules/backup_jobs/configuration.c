@@ -7,17 +7,17 @@
 
 #define RETRY_MS 30000U
 
-/* The owner of the first archived instance that is online. An empty cluster overwrites nothing. */
-static uint8_t writer(const struct hf_state *state)
+/* The first archived instance that is online. An empty cluster overwrites nothing. */
+static uint16_t first_archived(const struct hf_state *state)
 {
     for (uint16_t i = 0; i < state->instance_end; i++) {
         if (!state->spec.instances[i].name[0] || state->spec.instances[i].ship == HF_SHIP_NO)
             continue;
         const struct hf_instance_state *primary = &state->instances[hf_order_serving(state, i)];
         if (primary->phase == HF_ONLINE && !hf_order_follows(state, i))
-            return primary->owner;
+            return i;
     }
-    return HF_NODE_NONE;
+    return HF_INSTANCE_NONE;
 }
 
 /* With `online: false`, a rebuilt cluster does not create and archive an empty database. */
@@ -52,10 +52,13 @@ void hf_saved_configuration_tick(struct hf_host *host, struct hf_saved_configura
     bool due = saved->version != state->config_version ||
                (saved->failed && hf_host_now_ms(host) >= saved->due_ms);
     if (!due || saved->task || !state->spec.cluster.shipping.folder[0] ||
-        hf_core_condition(host->core) != HF_CORE_MEMBER ||
-        writer(state) != hf_core_self(host->core))
+        hf_core_condition(host->core) != HF_CORE_MEMBER)
         return;
-    json_auto_t *input = hf_order_cluster(&state->spec);
+    uint16_t i = first_archived(state);
+    if (i == HF_INSTANCE_NONE ||
+        state->instances[hf_order_serving(state, i)].owner != hf_core_self(host->core))
+        return;
+    json_auto_t *input = hf_order_instance(state, i, hf_order_serving(state, i), "");
     if (json_object_set_new(input, "text", text_of(state)) < 0)
         return;
     saved->version = state->config_version;

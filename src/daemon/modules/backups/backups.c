@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cut.h"
+#include "base/child.h"
 #include "daemon/modules/backups/internal.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
@@ -90,10 +90,12 @@ static void set_archive_command(struct hf_host *host, const struct hf_action *ac
     uint16_t root = hf_copy_root(state, action->instance);
     bool ships = state->spec.instances[root].ship != HF_SHIP_NO;
     json_auto_t *input = ships ? hf_backups_input(host, root) : NULL;
-    hf_cut(request->engine.backup_folder, sizeof(request->engine.backup_folder), "%s",
-           hf_json_text(input, "folder"));
-    hf_cut(request->engine.backup_home, sizeof(request->engine.backup_home), "%s",
-           hf_json_text(input, "home"));
+    json_auto_t *repository = json_object();
+    for (const char *const *key = HF_ARGV("folder", "home", "endpoint", "credentials"); *key; key++)
+        (void)json_object_set(repository, *key, json_object_get(input, *key));
+    (void)json_dumpb(repository,
+                     memset(request->engine.backups, 0, sizeof(request->engine.backups)),
+                     sizeof(request->engine.backups) - 1, JSON_COMPACT);
     /* Never run a truncated command. With "false", the server retains its log. */
     if ((size_t)snprintf(ret, size, "%s", hf_json_text(input, "command")) >= size ||
         (ships && !ret[0]))
@@ -317,6 +319,8 @@ static void update_backlog(struct hf_host *host, uint16_t i)
                              .periodic = {.host = host, .name = backlog->name, .word = "backlog"}};
         memcpy(backlog->name, state->spec.instances[i].name, HF_NAME_MAX);
     }
+    if (backups->config_version != state->config_version)
+        backlog->periodic.due_ms = 0; /* the job also updates the archiver's settings */
     if (is_due(&backlog->periodic))
         begin(&backlog->periodic, hf_order_instance(state, root, i, hf_host_program(PROGRAM)),
               LOOK_TIMEOUT_MS);

@@ -105,6 +105,7 @@ static void recorded(void *user, json_t *line)
 static void record(struct hf_restore_points *points)
 {
     json_t *input = hf_order_cluster(&state_of(points)->spec);
+    hf_order_add_writer(state_of(points), HF_INSTANCE_NONE, input);
     (void)json_object_set(input, "mark", points->own.mark);
     hf_backups_run(points->host, &points->own.record, "record", input, RECORD_MS, recorded, points);
 }

@@ -477,8 +477,7 @@ static bool prepare(struct start *start)
         return false;
     if (request->copy.role == HF_COPY_PRIMARY) {
         if (request->copy.data == HF_DATA_CREATE && !has_data)
-            return hf_ship_check_unused(request->engine.backup_folder, request->engine.backup_home,
-                                        &start->error) == 0 &&
+            return hf_ship_check_unused(request->engine.backups, &start->error) == 0 &&
                    create(start);
         start->promotes = is_copy;
         return found != HF_FOUND_HALF ||

@@ -50,6 +50,7 @@ driver_sources += files(
   'restore_settings.c',
   'restore_split.c',
   'ship.c',
+  'ship_base.c',
   'slips.c',
   'start.c',
   'stop.c',

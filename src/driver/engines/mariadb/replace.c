@@ -73,7 +73,14 @@ static int locations(struct hf_ship *ship, const json_t *request, json_t *ret)
 {
     const char *base = hf_json_text(request, "base");
     bool own = hf_theirs_access(ship->user, hf_ship_path("%s/my.cnf", ship->data).text, F_OK) == 0;
-    return describe(ship, own || !base[0] ? ship->data : base, ret);
+    json_auto_t *manifest = own || !base[0] ? NULL : hf_base_manifest(ship, base);
+    const json_t *streams = json_object_get(manifest, "streams");
+    if (!json_object_get(streams, "my.cnf"))
+        return describe(ship, manifest && !streams ? base : ship->data, ret);
+    struct hf_ship_path copy = hf_base_copy_out(ship, manifest, "my.cnf");
+    int r = copy.text[0] ? describe(ship, copy.text, ret) : -EIO;
+    (void)hf_ship_remove(copy.text);
+    return r;
 }
 
 static int distribute(struct hf_ship *ship)
@@ -114,8 +121,8 @@ int hf_mariadb_archive_rest(struct hf_ship *ship)
         struct hf_ship_path path = hf_ship_path("%s.%06u", stem, next);
         if (hf_theirs_access(ship->user, path.text, F_OK) < 0 && errno == ENOENT)
             return 0;
-        if (hf_ship_put(path.text, hf_ship_path("%s/log", ship->home).text,
-                        hf_ship_path(HF_MARIADB_SHIPPED, line, next).text, &ship->error) < 0)
+        if (hf_mariadb_archive(ship, path.text, hf_ship_path(HF_MARIADB_SHIPPED, line, next).text) <
+            0)
             return -EIO;
     }
 }

@@ -18,6 +18,7 @@
 #include "driver/engines/mariadb/shipper.h"
 
 #define LOOK_MS 50u
+#define BINLOG_INFO "mariadb_backup_binlog_info"
 
 struct span {
     unsigned line, first, last;
@@ -37,20 +38,50 @@ void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files)
         hf_ship_add(files, HF_MARIADB_SHIPPED, (unsigned)hf_json_int(cut, "line"), n);
 }
 
-void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+static void explain_logs(const struct hf_ship *ship, const json_t *cut, const char *home,
+                         json_t *lines)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP decoder;
+    hf_strbuf_init(&decoder);
+    hf_base_add_decoder(&decoder);
+    if (ship->by_commands || !hf_archive_has_encoded(ship)) {
+        hf_ship_add(lines, "# get the binary logs from: %s%s",
+                    ship->by_commands ? hf_json_text(ship->order, "fetch") : ship->home,
+                    ship->by_commands ? "" : "/log");
+        return;
+    }
+    hf_ship_add(lines, "# in an empty directory:");
+    hf_ship_add(lines,
+                "for f in %s/log/%u.*; do n=${f##*/}; case $n in *.zst*) %s;; *) cat \"$f\";; esac "
+                "> ${n%%%%-*}; done",
+                home, (unsigned)hf_json_int(cut, "line"), decoder.data);
+}
+
+void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const json_t *base,
                         json_t *lines)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP quoted;
     hf_strbuf_init(&quoted);
-    hf_ship_quote(base, &quoted);
-    if (base[0])
+    hf_ship_quote(hf_json_text(base, "path"), &quoted);
+    struct hf_ship_path home =
+        base ? hf_base_explain_download(ship, base, lines) : hf_ship_path(".");
+    if (json_object_get(base, "streams"))
+        hf_ship_add(lines, "%s | mbstream -x -C DATA",
+                    hf_base_command(base, HF_MARIADB_STREAM).text);
+    else if (base)
         hf_ship_add(lines, "cp -a %s DATA", quoted.data);
     hf_ship_add(lines, "mariadb-backup --prepare --target-dir=DATA");
-    hf_ship_add(lines, "# start the server with the instance's settings; take the log file number "
-                       "FIRST and the position START from DATA/*_binlog_info");
-    hf_ship_add(lines, "# get the binary logs from: %s%s",
-                ship->by_commands ? hf_json_text(ship->order, "fetch") : ship->home,
-                ship->by_commands ? "" : "/log");
+    if (json_object_get(base, "start_file"))
+        hf_ship_add(
+            lines,
+            "# start the server with the instance's settings and skip-slave-start; FIRST is "
+            "%u and START is %lld",
+            (unsigned)hf_json_int(base, "start_file"),
+            (long long)hf_json_int(base, "start_position"));
+    else
+        hf_ship_add(lines, "# start the server with the instance's settings; take the log file "
+                           "number FIRST and the position START from DATA/*_binlog_info");
+    explain_logs(ship, cut, home.text, lines);
     hf_ship_add(lines,
                 "mariadb-binlog --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
                 "FIRST %u) | mariadb --binary-mode",
@@ -58,10 +89,35 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const cha
                 hf_mariadb_file_number(hf_json_text(cut, "file")));
 }
 
+/* A backup from a replica names a position in the replica's own log, which is not archived. */
+static int write_position(struct hf_ship *ship, const json_t *manifest, const char *data)
+{
+    struct hf_ship_path text =
+        hf_ship_path(HF_MARIADB_SHIPPED "\t%lld\n", (unsigned)hf_json_int(manifest, "line"),
+                     (unsigned)hf_json_int(manifest, "start_file"),
+                     (long long)hf_json_int(manifest, "start_position"));
+    int r = hf_mariadb_write_file(ship->user, data, BINLOG_INFO, text.text);
+    return r < 0 ? hf_ship_fail(ship, "cannot write to %s: %s", data, strerror(-r)) : 0;
+}
+
 int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
 {
-    return hf_ship_run(ship, ship->into,
-                       json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    json_auto_t *manifest = hf_base_manifest(ship, base);
+    const json_t *streams = json_object_get(manifest, "streams");
+    if (!streams)
+        return hf_ship_run(
+            ship, ship->into,
+            json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
+    int r = hf_base_extract(
+        ship, manifest, HF_MARIADB_STREAM, data.text,
+        json_pack("[s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mbstream").path, "-x"));
+    if (r == 0 && json_object_get(streams, "my.cnf"))
+        r = hf_base_extract(ship, manifest, "my.cnf", data.text,
+                            json_pack("[s, s]", "dd", "of=my.cnf"));
+    return r == 0 && json_object_get(manifest, "start_file")
+               ? write_position(ship, manifest, data.text)
+               : r;
 }
 
 json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsigned port)
@@ -112,7 +168,7 @@ int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows)
 bool hf_mariadb_backup_position(const char *user, const char *directory, unsigned *ret_number,
                                 unsigned long long *ret_offset)
 {
-    static const char *const names[] = {"mariadb_backup_binlog_info", "xtrabackup_binlog_info"};
+    static const char *const names[] = {BINLOG_INFO, "xtrabackup_binlog_info"};
     char text[1024] = "", file[512];
     for (size_t n = 0; n < 2 && !text[0]; n++)
         (void)hf_theirs_text(user, hf_ship_path("%s/%s", directory, names[n]).text, text,
@@ -144,8 +200,7 @@ static int fetch(struct hf_ship *ship, const struct span *span, unsigned number,
     int r = ship->by_commands
                 ? hf_ship_shell(ship, "fetch", folder.text,
                                 (const char *[]){"p", path.text, "f", name.text, NULL})
-                : hf_ship_put(hf_ship_path("%s/log/%s", ship->home, name.text).text, folder.text,
-                              name.text, &ship->error);
+                : hf_archive_get(ship, HF_ARCHIVE_LOG, name.text, path.text);
     int fd = r < 0 ? -1 : hf_theirs_open(ship->user, path.text, O_RDWR, 0);
     if (fd < 0)
         return hf_ship_fail(ship, "cannot fetch binary log %s: %s", name.text,
@@ -213,8 +268,13 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
     bool closed = true;
     int r = find_span(ship, cut, &span);
     (void)hf_theirs_mkdir(ship->user, folder.text, 0700);
-    for (unsigned n = span.first; r == 0 && n <= span.last; n++)
+    json_auto_t *names = json_array();
+    hf_mariadb_needs(cut, hf_ship_path(".%u", span.first).text, names);
+    for (unsigned n = span.first; r == 0 && n <= span.last; n++) {
+        if (!ship->by_commands)
+            hf_archive_prefetch(ship, names, n - span.first);
         r = fetch(ship, &span, n, &closed);
+    }
     for (unsigned n = span.first; r == 0 && n <= span.last; n++)
         r = split(ship, &span, n);
     if (r == 0)

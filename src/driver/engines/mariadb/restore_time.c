@@ -70,19 +70,64 @@ static bool scan_file(int fd, uint64_t time_ms, off_t *offset, json_t *point)
     return found;
 }
 
+off_t hf_mariadb_find_after(int fd, off_t offset, const char *gtids)
+{
+    struct __attribute__((packed)) {
+        struct event event;
+        uint64_t sequence;
+        uint32_t domain;
+    } head;
+    for (; pread(fd, &head, sizeof(head), offset) == (ssize_t)sizeof(head) &&
+           head.event.length >= sizeof(head.event);
+         offset += head.event.length) {
+        uint64_t last = 0;
+        for (const char *at = gtids; at && head.event.type == GTID_EVENT; at = strchr(at, ',')) {
+            at += *at == ',';
+            const char *server = strchr(at, '-');
+            const char *sequence = server ? strchr(server + 1, '-') : NULL;
+            if (sequence && strtoul(at, NULL, 10) == head.domain)
+                last = strtoull(sequence + 1, NULL, 10);
+        }
+        if (head.event.type == GTID_EVENT && head.sequence > last)
+            return offset;
+    }
+    return -1;
+}
+
+static struct hf_archive_summary summarize(struct hf_ship *ship, const char *path)
+{
+    int fd = hf_theirs_open(ship->user, path, O_RDONLY, 0);
+    bool commits = fd < 0 || hf_mariadb_find_after(fd, FIRST_EVENT, "") >= 0;
+    hf_ship_close(&fd);
+    if (hf_mariadb_log_is_corrupt(ship, path))
+        return (struct hf_archive_summary){HF_NOTE_CORRUPT, 0};
+    return commits ? (struct hf_archive_summary){HF_NOTE_COMMITS, 0}
+                   : (struct hf_archive_summary){HF_NOTE_ORDINARY, 0};
+}
+
+int hf_mariadb_archive(struct hf_ship *ship, const char *path, const char *name)
+{
+    json_auto_t *files = json_pack("[[s, s]]", path, name);
+    return hf_archive_put(ship, HF_ARCHIVE_LOG, files, summarize);
+}
+
 int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
 {
     uint64_t start = hf_json_uint(point, "position");
+    unsigned first = (unsigned)(start >> HF_MARIADB_OFFSET_BITS);
     unsigned last = hf_mariadb_file_number(hf_json_text(point, "file"));
     off_t offset = (off_t)(start & ((UINT64_C(1) << HF_MARIADB_OFFSET_BITS) - 1));
+    json_auto_t *names = json_array();
+    hf_mariadb_needs(point, hf_ship_path(".%u", first).text, names);
+    size_t skipped = hf_archive_skip(ship, names, 0, time_ms / 1000 * 1000);
+    offset = skipped ? FIRST_EVENT : offset;
     bool found = false;
-    for (unsigned n = (unsigned)(start >> HF_MARIADB_OFFSET_BITS); !found && n <= last; n++) {
+    for (unsigned n = first + (unsigned)skipped; !found && n <= last; n++) {
         struct hf_ship_path name =
             hf_ship_path(HF_MARIADB_SHIPPED, (unsigned)hf_json_int(point, "line"), n);
-        struct hf_ship_path path = hf_ship_path("%s/log/%s", ship->home, name.text);
-        int fd = hf_theirs_open(ship->user, path.text, O_RDONLY, 0);
+        int fd = hf_archive_open(ship, HF_ARCHIVE_LOG, name.text);
         if (fd < 0)
-            return hf_ship_fail(ship, "cannot open binary log %s: %s", path.text, strerror(errno));
+            return fd;
         found = scan_file(fd, time_ms, &offset, point);
         (void)close(fd);
         hf_ship_set_text(point, "file", name.text);

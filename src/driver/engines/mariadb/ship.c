@@ -86,7 +86,7 @@ unsigned hf_mariadb_file_number(const char *name)
                                                           : 0;
 }
 
-static struct hf_ship_path directory_of(const struct hf_ship *ship)
+struct hf_ship_path hf_mariadb_ship_directory(const struct hf_ship *ship)
 {
     struct hf_ship_path directory = {""};
     (void)hf_server_directory(hf_json_text(ship->order, "serves"), directory.text,
@@ -96,7 +96,7 @@ static struct hf_ship_path directory_of(const struct hf_ship *ship)
 
 static int connect_to(struct hf_ship *ship)
 {
-    int r = hf_mariadb_ship_open(ship, directory_of(ship).text, NULL);
+    int r = hf_mariadb_ship_open(ship, hf_mariadb_ship_directory(ship).text, NULL);
     return r < 0 ? r : hf_ship_become(ship);
 }
 
@@ -231,14 +231,10 @@ static int look(struct hf_ship *ship, json_t *ret)
 static int push_one(struct hf_ship *ship, unsigned number)
 {
     struct hf_ship_path path = path_of(number), name = shipped_name(number);
-    if (!ship->by_commands) {
-        int r = hf_ship_mounted(ship->folder, &ship->error);
-        return r < 0 ? r
-                     : hf_ship_put(path.text, hf_ship_path("%s/log", ship->home).text, name.text,
-                                   &ship->error);
-    }
+    if (!ship->by_commands)
+        return hf_mariadb_archive(ship, path.text, name.text);
     /* Tools store a file by the name that it has. */
-    struct hf_ship_path folder = directory_of(ship);
+    struct hf_ship_path folder = hf_mariadb_ship_directory(ship);
     struct hf_ship_path named = hf_ship_path("%s/%s", folder.text, name.text);
     (void)hf_theirs_unlink(ship->user, named.text);
     int r = hf_ship_run(ship, NULL, json_pack("[s, s, s, s]", "ln", "-s", path.text, named.text));
@@ -303,12 +299,10 @@ static int start_new_line(struct hf_ship *ship)
 static bool number_is_reused(const struct hf_ship *ship)
 {
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
-    struct hf_ship_path archived =
-        hf_ship_path("%s/log/%s", ship->home, shipped_name(log_now.number).text);
     return (hf_json_int(record, "line") == log_now.line &&
             (hf_json_int(record, "next") > log_now.number ||
              hf_mariadb_log_was_replaced(ship, record, log_now.stem.text))) ||
-           (!ship->by_commands && hf_theirs_access(ship->user, archived.text, F_OK) == 0);
+           (!ship->by_commands && hf_archive_has(ship, shipped_name(log_now.number).text));
 }
 
 static int check_line(struct hf_ship *ship)
@@ -349,7 +343,7 @@ static int push_all(struct hf_ship *ship)
 static int locked(struct hf_ship *ship, int (*work)(struct hf_ship *ship))
 {
     struct hf_ship_path lock =
-        hf_ship_path("%s/" HF_MARIADB_SOCKET ".ship", directory_of(ship).text);
+        hf_ship_path("%s/" HF_MARIADB_SOCKET ".ship", hf_mariadb_ship_directory(ship).text);
     int fd = hf_theirs_open(ship->user, lock.text, O_RDWR | O_CREAT, 0600);
     if (fd < 0)
         return hf_ship_fail(ship, "%s: %s", lock.text, strerror(errno));
@@ -391,19 +385,6 @@ static int point(struct hf_ship *ship, json_t *ret)
     return r;
 }
 
-static int base(struct hf_ship *ship, const char *folder)
-{
-    struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
-    json_t *argv =
-        json_pack("[s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
-                  hf_mariadb_client_options(ship->user, directory_of(ship).text).text, "--backup");
-    hf_ship_add(argv, "--target-dir=%s", folder);
-    int r = hf_ship_run(ship, NULL, argv);
-    return r < 0 || hf_theirs_access(ship->user, settings.text, F_OK) < 0
-               ? r
-               : hf_ship_put(settings.text, folder, "my.cnf", &ship->error);
-}
-
 static int cut(struct hf_ship *ship)
 {
     struct stat found;
@@ -424,15 +405,6 @@ static int describe(struct hf_ship *ship, json_t *ret)
     (void)json_object_set_new(ret, "was_replica", json_boolean(hf_ship_cell(rows, 0, 1)[0] == '1'));
     hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
     return r < 0 ? r : hf_mariadb_record_settings(ship, ret);
-}
-
-/* MariaDB has no system identifier, but each table definition contains a UUID. mariadb-install-db
- * creates this table, and mariadb-upgrade does not alter it. */
-static struct hf_ship_path identify(const json_t *backup)
-{
-    json_auto_t *checksum = hf_ship_checksum(
-        hf_ship_path("%s/mysql/transaction_registry.frm", hf_json_text(backup, "path")).text);
-    return hf_ship_path("%.16s", hf_json_text(checksum, "sha256"));
 }
 
 /* A replica that was built from a dump has its own system tables. Backups from Holdfast 0.1 do not
@@ -475,7 +447,7 @@ static bool is_shipped(struct hf_ship *ship, const json_t *at)
 static uint64_t sequence(const char *file, json_int_t *ret_line)
 {
     *ret_line = (json_int_t)strtoul(file, NULL, 10);
-    return hf_mariadb_file_number(file);
+    return hf_mariadb_file_number(hf_archive_name_of(file).text);
 }
 
 const struct hf_shipper hf_mariadb_shipper = {
@@ -484,9 +456,12 @@ const struct hf_shipper hf_mariadb_shipper = {
     .look = look,
     .push = push,
     .point = point,
-    .base = base,
+    .base = hf_mariadb_base,
+    .base_request = hf_mariadb_base_request,
+    .has_replayed = hf_mariadb_has_replayed,
+    .adopt_base = hf_mariadb_adopt_base,
     .config_files = hf_mariadb_config_files,
-    .identify = identify,
+    .identify = hf_mariadb_identify,
     .continues = continues,
     .log_is_corrupt = hf_mariadb_log_is_corrupt,
     .base_is_corrupt = hf_mariadb_base_is_corrupt,

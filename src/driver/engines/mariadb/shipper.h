@@ -8,6 +8,8 @@
 #ifndef HF_DRIVER_MARIADB_SHIPPER_H
 #define HF_DRIVER_MARIADB_SHIPPER_H
 
+#include "driver/ship/archive.h"
+#include "driver/ship/base.h"
 #include "driver/ship/layout.h"
 
 #define HF_MARIADB_RECORD "holdfast-shipped.json" /* in the data directory */
@@ -15,6 +17,9 @@
 #define HF_MARIADB_OFFSET_BITS 40
 
 extern const struct hf_shipper hf_mariadb_shipper;
+
+/* The directory with the socket of the instance's server. */
+struct hf_ship_path hf_mariadb_ship_directory(const struct hf_ship *ship);
 
 /* `directory` has the server's socket. Returns -ENOTCONN if no server answers there. */
 int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database);
@@ -54,7 +59,7 @@ struct hf_ship_path hf_mariadb_base_is_corrupt(struct hf_ship *ship, const char 
 int hf_mariadb_verify_external(struct hf_ship *ship, const char **ret_limit);
 
 void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files);
-void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const json_t *base,
                         json_t *lines);
 int hf_mariadb_unpack(struct hf_ship *ship, const char *base);
 int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut);
@@ -62,7 +67,23 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
 int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows);
 
+/* ---- ship_base.c ---- */
+
+#define HF_MARIADB_STREAM "base.xb"
+
+int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifest);
+int hf_mariadb_base_request(struct hf_ship *ship, json_t *point);
+int hf_mariadb_has_replayed(struct hf_ship *ship, const json_t *request);
+int hf_mariadb_adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest);
+struct hf_ship_path hf_mariadb_identify(const json_t *manifest);
+
 /* ---- restore_time.c ---- */
+
+/* Archives a binary log file under that name. */
+int hf_mariadb_archive(struct hf_ship *ship, const char *path, const char *name);
+
+/* The offset of the first transaction from `offset` on that a GTID position lacks; -1 if none. */
+off_t hf_mariadb_find_after(int fd, off_t offset, const char *gtids);
 
 void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point);
 int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);

@@ -394,8 +394,7 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     struct hf_postgresql_control control;
     if (request->copy.data == HF_DATA_CREATE &&
         (found == HF_FOUND_NOTHING || found == HF_FOUND_HALF))
-        return (hf_ship_check_unused(request->engine.backup_folder, request->engine.backup_home,
-                                     &start->error) == 0 &&
+        return (hf_ship_check_unused(request->engine.backups, &start->error) == 0 &&
                 hf_postgresql_create(request, "", start->send, start->user, &start->error) == 0) ||
                fail(start, 0, start->error.text);
     *ret_promote =

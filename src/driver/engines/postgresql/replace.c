@@ -8,6 +8,7 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/postgresql/shipper.h"
@@ -49,9 +50,13 @@ static int add_tablespace(struct hf_ship *ship, const json_t *request, const cha
         (void)json_object_set_new(about, "converted",
                                   json_sprintf("PG_%d_*", (int)hf_json_int(request, "version")));
     if (hf_json_is(request, "action", "restore")) {
-        (void)hf_theirs_stat(
-            ship->user, hf_ship_path("%s/%s.tar", hf_json_text(request, "base"), oid).text, &tar);
-        hf_ship_set_number(about, "bytes", (uint64_t)tar.st_size);
+        const char *base = hf_json_text(request, "base");
+        json_auto_t *manifest = hf_base_manifest(ship, base);
+        const json_t *stream =
+            json_object_get(json_object_get(manifest, "streams"), hf_ship_path("%s.tar", oid).text);
+        (void)hf_repo_stat(ship->user, hf_ship_path("%s/%s.tar", base, oid).text, &tar);
+        hf_ship_set_number(about, "bytes",
+                           stream ? hf_json_uint(stream, "bytes") : (uint64_t)tar.st_size);
     }
     return json_object_set_new(ret, hf_ship_path("tablespace-%s", oid).text, about) < 0
                ? hf_ship_fail(ship, "the path of tablespace %s is not UTF-8", oid)
@@ -68,20 +73,34 @@ static bool is_available(const struct hf_ship *ship, const json_t *request, cons
             hf_ship_on_disks(request, path));
 }
 
-/* Adds the backup's tablespaces that have been dropped or lost. */
-static int add_missing(struct hf_ship *ship, const json_t *request, json_t *ret)
+/* The backup's tablespace_map in a static buffer, or NULL. */
+static char *read_map(struct hf_ship *ship, const char *base)
 {
     static char map[1U << 18];
     struct hf_server_command tar = {0};
-    const char *base = hf_json_text(request, "base");
-    bool whole = hf_json_contains(json_object_get(request, "mounts"), ship->data);
+    json_auto_t *manifest = hf_base_manifest(ship, base);
+    if (json_object_get(manifest, "tablespace_map")) {
+        hf_cut(map, sizeof(map), "%s", hf_json_text(manifest, "tablespace_map"));
+        return map;
+    }
     for (const char *const *word = HF_ARGV("/bin/tar", "-xO", "--occurrence", "tablespace_map");
          *word; word++)
         (void)hf_server_add(&tar, "%s", *word);
-    if (!hf_server_add(&tar, "--file=%s/base.tar", base) ||
-        hf_server_ask_program(&tar, ship->user, hf_monotonic_ms() + READ_MAP_MS, map,
-                              sizeof(map)) != 0)
-        return hf_ship_fail(ship, "%s/base.tar has no readable tablespace_map", base);
+    return hf_server_add(&tar, "--file=%s/base.tar", base) &&
+                   hf_server_ask_program(&tar, ship->user, hf_monotonic_ms() + READ_MAP_MS, map,
+                                         sizeof(map)) == 0
+               ? map
+               : NULL;
+}
+
+/* Adds the backup's tablespaces that have been dropped or lost. */
+static int add_missing(struct hf_ship *ship, const json_t *request, json_t *ret)
+{
+    const char *base = hf_json_text(request, "base");
+    bool whole = hf_json_contains(json_object_get(request, "mounts"), ship->data);
+    char *map = read_map(ship, base);
+    if (!map)
+        return hf_ship_fail(ship, "%s has no readable tablespace_map", base);
     for (char *rest = map; rest;) {
         char *path = strsep(&rest, "\n");
         const char *oid = strsep(&path, " ");
@@ -179,7 +198,7 @@ int hf_postgresql_copy_settings(struct hf_ship *ship)
 }
 
 /* pg_control begins with the system identifier in every version. */
-static uint64_t system_in(const struct hf_ship *ship, const char *data)
+uint64_t hf_postgresql_system_in(const struct hf_ship *ship, const char *data)
 {
     uint64_t identifier = 0;
     int fd =
@@ -194,8 +213,8 @@ static uint64_t system_in(const struct hf_ship *ship, const char *data)
 /* The settings of another database or major version might not fit the restored data. */
 int hf_postgresql_keep_settings(struct hf_ship *ship)
 {
-    bool same =
-        system_in(ship, ship->data) == system_in(ship, hf_ship_path("%s/data", ship->into).text);
+    bool same = hf_postgresql_system_in(ship, ship->data) ==
+                hf_postgresql_system_in(ship, hf_ship_path("%s/data", ship->into).text);
     return same || hf_json_is(ship->order, "kind", "upgrade") ? hf_postgresql_copy_settings(ship)
                                                               : 0;
 }

@@ -20,7 +20,7 @@
 #include "driver/engines/server/server.h"
 
 #define OWN_PORT 5432u /* names its socket */
-#define LOOK_MS 50u
+#define LOOK_MS 20u
 #define ORIGINS_MAX 65535u /* an origin's identifier has 16 bits */
 #define NOT_FETCHED "holdfast: not fetched: "
 
@@ -57,47 +57,59 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
     }
 }
 
-static void add_copy(const struct hf_ship *ship, const char *suffix, struct hf_strbuf *out)
+static void add_file(const char *home, const char *suffix, struct hf_strbuf *out)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP folder;
-    hf_strbuf_init(&folder);
-    hf_ship_quote(ship->home, &folder);
-    hf_strbuf_add(out, "cp ");
-    for (const char *c = folder.data; *c; c++)
+    for (const char *c = home; *c; c++)
         hf_strbuf_addf(out, "%s%c", *c == '%' ? "%" : "", *c);
-    hf_strbuf_addf(out, "/log/%%f%s %%p", suffix);
+    hf_strbuf_addf(out, "/log/%%f%s", suffix);
 }
 
-/* As restore_command takes it. */
-static void add_fetch(const struct hf_ship *ship, const json_t *cut, struct hf_strbuf *out)
+/* A restore_command that needs only standard tools. home: quoted for the shell. */
+static void add_fetch(const struct hf_ship *ship, const json_t *cut, const char *home,
+                      struct hf_strbuf *out)
 {
-    if (ship->by_commands) {
-        hf_strbuf_add(out, hf_json_text(ship->order, "fetch"));
-        return;
-    }
     struct hf_ship_path suffix = hf_postgresql_name_suffix(ship, cut);
-    if (suffix.text[0]) {
-        add_copy(ship, suffix.text, out);
-        hf_strbuf_add(out, " 2>/dev/null || ");
+    if (hf_archive_has_encoded(ship)) {
+        hf_strbuf_add(out, "for f in ");
+        add_file(home, hf_ship_path(".%s-*", hf_postgresql_identify(cut).text).text, out);
+        hf_strbuf_add(out, "; do [ -f \"$f\" ] && ");
+        hf_base_add_decoder(out);
+        hf_strbuf_add(out, " > %p && exit; done; ");
     }
-    add_copy(ship, "", out);
+    if (suffix.text[0]) {
+        hf_strbuf_add(out, "cp ");
+        add_file(home, suffix.text, out);
+        hf_strbuf_add(out, " %p 2>/dev/null || ");
+    }
+    hf_strbuf_add(out, "cp ");
+    add_file(home, "", out);
+    hf_strbuf_add(out, " %p");
 }
 
-void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const json_t *base,
                            json_t *lines)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP quoted;
     hf_strbuf_init(&text);
     hf_strbuf_init(&quoted);
-    hf_ship_quote(base, &text);
-    if (base[0])
+    struct hf_ship_path home =
+        base ? hf_base_explain_download(ship, base, lines) : hf_ship_path(".");
+    hf_ship_quote(hf_json_text(base, "path"), &text);
+    if (json_object_get(base, "streams"))
+        hf_ship_add(lines, "%s | tar -x -C DATA", hf_base_command(base, "base.tar").text);
+    else if (base)
         hf_ship_add(lines, "tar -xf %s/base.tar -C DATA", text.data);
-    if (base[0] && strchr(hf_json_text(cut, "layout"), ' '))
+    if (base && strchr(hf_json_text(cut, "layout"), ' '))
         hf_ship_add(
             lines,
             "# extract each OID.tar into a new directory, and list it in DATA/tablespace_map");
+    if (json_object_get(base, "replica"))
+        hf_ship_add(lines, "rm -f DATA/standby.signal");
     hf_strbuf_clear(&text);
-    add_fetch(ship, cut, &text);
+    if (ship->by_commands)
+        hf_strbuf_add(&text, hf_json_text(ship->order, "fetch"));
+    else
+        add_fetch(ship, cut, home.text, &text);
     for (const char *c = text.data; *c; c++)
         hf_strbuf_addf(&quoted, "%.*s%c", *c == '\'' || *c == '\\', c, *c);
     hf_ship_add(lines, "touch DATA/recovery.signal");
@@ -121,20 +133,29 @@ static int write_text(struct hf_ship *ship, const char *name, const char *text)
     return r;
 }
 
-static int untar(struct hf_ship *ship, const char *base, const char *name, const char *to)
+static int untar(struct hf_ship *ship, const json_t *manifest, const char *name, const char *to)
 {
     (void)hf_theirs_mkdir(ship->user, to, 0700);
+    if (json_object_get(manifest, "streams")) /* tar must read to the end, for the checksums */
+        return hf_base_extract(
+            ship, manifest, name, to,
+            json_pack("[s, s, s, s]", "tar", "-xB", "--ignore-zeros", "--record-size=128K"));
     return hf_ship_run(ship, to,
-                       json_pack("[s, s, o]", "tar", "-xf", json_sprintf("%s/%s", base, name)));
+                       json_pack("[s, s, o]", "tar", "-xf",
+                                 json_sprintf("%s/%s", hf_json_text(manifest, "path"), name)));
 }
 
 int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP map;
-    json_auto_t *names = hf_ship_names(NULL, base);
+    json_auto_t *manifest = hf_base_manifest(ship, base);
+    json_t *streams = json_object_get(manifest, "streams");
+    json_auto_t *names = streams ? hf_ship_sorted_keys(streams) : hf_ship_names(NULL, base);
     hf_strbuf_init(&map);
-    int r = untar(ship, base, "base.tar", hf_ship_path("%s/data", ship->into).text);
-    if (r == 0)
+    if (!manifest)
+        return hf_ship_fail(ship, "cannot read %s: %s", base, hf_repo_strerror(errno));
+    int r = untar(ship, manifest, "base.tar", hf_ship_path("%s/data", ship->into).text);
+    if (r == 0 && !streams)
         r = hf_postgresql_verify_unpacked(ship, base);
     for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
@@ -143,7 +164,7 @@ int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
             continue;
         struct hf_ship_path to = hf_ship_path("%s/tablespace-%.*s", ship->into, digits, name);
         hf_strbuf_addf(&map, "%.*s %s\n", digits, name, to.text);
-        r = untar(ship, base, name, to.text);
+        r = untar(ship, manifest, name, to.text);
     }
     return r == 0 && map.length ? write_text(ship, "data/tablespace_map", map.data) : r;
 }
@@ -258,7 +279,8 @@ static int why_not(struct hf_ship *ship)
                         file, ship->into);
 }
 
-int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database)
+/* feed may be NULL. */
+static int await_server(struct hf_ship *ship, unsigned port, struct hf_postgresql_feed *feed)
 {
     struct hf_ship_path where =
         hf_ship_path("host=%s port=%u dbname=postgres", ship->into, port ? port : OWN_PORT);
@@ -269,27 +291,30 @@ int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *databas
            !strstr(said, "\nready") || PQping(where.text) != PQPING_OK) {
         if (hf_ship_server_ended(ship))
             return why_not(ship);
-        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+        if (!feed)
+            hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+        else if (hf_postgresql_feed_serve(ship, feed, hf_monotonic_ms() + LOOK_MS) < 0)
+            return -EIO;
     }
-    return hf_postgresql_ship_open(ship, ship->into, port ? port : OWN_PORT, database);
+    return 0;
 }
 
-int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
+int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database)
+{
+    int r = await_server(ship, port, NULL);
+    return r < 0 ? r : hf_postgresql_ship_open(ship, ship->into, port ? port : OWN_PORT, database);
+}
+
+static json_t *recovery_command(const struct hf_ship *ship, const json_t *cut, const char *fetch)
 {
     static const char *const others[] = {"", "_name", "_time", "_xid"}; /* before the one that is */
-    struct hf_strbuf HF_STRBUF_CLEANUP fetch;
-    hf_strbuf_init(&fetch);
-    int r = lay_out(ship);
-    if (r < 0 || (r = write_history(ship, cut)) < 0)
-        return r;
     json_t *argv = hf_postgresql_restored(ship, cut, 0);
-    add_fetch(ship, cut, &fetch);
     /* Recovery reads ahead, and would fail on a truncated segment that it does not need. */
     const char *last = hf_json_text(cut, "file");
     hf_ship_add(argv,
                 "--restore_command=case %%f in *.history) ;; *) [ %%f '>' '%.*s' ] && exit 1;; "
                 "esac; (%s) || { s=$?; echo " NOT_FETCHED "%%f >&2; exit $s; }",
-                (int)strspn(last, "0123456789ABCDEF"), last, fetch.data);
+                (int)strspn(last, "0123456789ABCDEF"), last, fetch);
     for (size_t o = 0; o < sizeof(others) / sizeof(others[0]); o++)
         hf_ship_add(argv, "--recovery_target%s=", others[o]);
     bool immediate = hf_json_bool(cut, "immediate");
@@ -300,9 +325,28 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
                 hf_json_bool(cut, "inclusive") ? "on" : "off");
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
+    return argv;
+}
+
+int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
+{
+    struct hf_postgresql_feed feed = {.cut = cut, .requests = -1, .answers = -1};
+    struct hf_strbuf HF_STRBUF_CLEANUP fetch;
+    hf_strbuf_init(&fetch);
+    int r = lay_out(ship);
+    if (r < 0 || (r = write_history(ship, cut)) < 0)
+        return r;
     json_auto_t *invalid = hf_postgresql_invalid_in_backup(ship);
-    if ((r = hf_ship_start_server(ship, argv, false)) < 0 ||
-        (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
+    if (ship->by_commands)
+        hf_strbuf_add(&fetch, hf_json_text(ship->order, "fetch"));
+    else
+        r = hf_postgresql_feed_open(ship, &feed, &fetch);
+    if (r == 0)
+        r = hf_ship_start_server(ship, recovery_command(ship, cut, fetch.data), false);
+    if (r == 0)
+        r = await_server(ship, 0, ship->by_commands ? NULL : &feed);
+    hf_postgresql_feed_close(ship, &feed);
+    if (r < 0 || (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
         return r;
     return hf_postgresql_check_recovery(ship, cut, invalid);
 }

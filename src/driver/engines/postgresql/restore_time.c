@@ -11,12 +11,14 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/theirs.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define TIMELINE_DIGITS 8
+#define DEFAULT_PAGE_BYTES 8192U
 #define PROMOTION "\tno recovery target specified" /* never translated */
 
 static struct hf_ship_path segment_name(const json_t *point, uint64_t position)
@@ -28,14 +30,6 @@ static struct hf_ship_path segment_name(const json_t *point, uint64_t position)
     return name;
 }
 
-static struct hf_ship_path stored_path(const struct hf_ship *ship, const json_t *point,
-                                       const char *name)
-{
-    json_auto_t *names = json_pack("[s]", name);
-    hf_postgresql_stored_names(ship, point, names);
-    return hf_ship_path("%s/log/%s", ship->home, json_string_value(json_array_get(names, 0)));
-}
-
 /* Sets "file" to the last segment of a timeline of this database, if there is one. */
 static bool find_last(const struct hf_ship *ship, const json_t *names, unsigned line, json_t *point)
 {
@@ -45,7 +39,7 @@ static bool find_last(const struct hf_ship *ship, const json_t *names, unsigned 
             hf_ship_path("%.24s", json_string_value(json_array_get(names, n)));
         if (strncmp(name.text, prefix.text, TIMELINE_DIGITS) == 0 &&
             hf_postgresql_is_segment(name.text) &&
-            hf_theirs_access(ship->user, stored_path(ship, point, name.text).text, F_OK) == 0) {
+            hf_archive_has(ship, hf_postgresql_stored_name(ship, point, name.text).text)) {
             hf_ship_set_text(point, "file", name.text);
             return true;
         }
@@ -83,10 +77,12 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
         const char *name = json_string_value(json_array_get(names, n));
         char *suffix = NULL;
         unsigned line = (unsigned)strtoul(name, &suffix, 16);
-        if (strcmp(suffix, ".history") != 0)
+        if (strncmp(suffix, ".history", strlen(".history")) != 0)
             continue;
-        uint64_t fork = hf_postgresql_promoted_at(ship, stored_path(ship, point, name).text,
-                                                  hf_json_uint(point, "line"));
+        struct hf_ship_path history =
+            hf_postgresql_stored_name(ship, point, hf_ship_path("%08X.history", line).text);
+        uint64_t fork =
+            hf_postgresql_archived_promotion(ship, history.text, hf_json_uint(point, "line"));
         if (fork < hf_json_uint(point, "position") || !find_last(ship, names, line, point))
             continue;
         hf_ship_set_number(json_object_get(point, "forks"),
@@ -96,25 +92,41 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
 }
 
 struct scan {
-    const struct hf_ship *ship;
+    struct hf_ship *ship;
     json_t *point;
+    json_t *names; /* of the stored segments from `origin` on */
     struct hf_wal wal;
+    uint64_t origin;
+    uint64_t segment, skip_to; /* that is being read; that the scan should continue with, or 0 */
     uint64_t target_ms, commit_ms;
     uint64_t start, end; /* of the record at the cut */
     uint64_t resume;     /* where a later scan continues */
     bool inclusive, found, tablespace, blocked;
+    int failure;
 };
 
 static int open_segment(void *context, uint64_t position)
 {
-    const struct scan *scan = context;
-    struct hf_ship_path name = segment_name(scan->point, position);
-    if (strcmp(name.text, hf_json_text(scan->point, "file")) > 0) { /* archived during the scan */
-        errno = ENOENT;
-        return -1;
-    }
-    return hf_theirs_open(scan->ship->user, stored_path(scan->ship, scan->point, name.text).text,
-                          O_RDONLY, 0);
+    struct scan *scan = context;
+    size_t n = (position - scan->origin) / scan->wal.file_bytes;
+    const char *name = json_string_value(json_array_get(scan->names, n));
+    int fd = name && hf_archive_has(scan->ship, name)
+                 ? hf_archive_open(scan->ship, HF_ARCHIVE_LOG, name)
+                 : -ENOENT;
+    if (fd < 0 && fd != -ENOENT)
+        scan->failure = fd;
+    errno = ENOENT;
+    return fd < 0 ? -1 : fd;
+}
+
+/* The notes in the names of encoded segments spare most of the reading. */
+static void plan_skip(struct scan *scan, uint64_t position)
+{
+    size_t n = (position - scan->origin) / scan->wal.file_bytes;
+    size_t next =
+        scan->tablespace ? n : hf_archive_skip(scan->ship, scan->names, n, scan->target_ms);
+    scan->segment = scan->origin + n * scan->wal.file_bytes;
+    scan->skip_to = next > n ? scan->origin + next * scan->wal.file_bytes : 0;
 }
 
 static void on_tablespace(void *context, const char *location)
@@ -138,6 +150,10 @@ static void raise_limit(json_t *point, const char *name, uint32_t value)
 static bool on_record(void *context, const struct hf_wal_record *record)
 {
     struct scan *scan = context;
+    if (scan->wal.next >= scan->segment + scan->wal.file_bytes)
+        plan_skip(scan, scan->wal.next);
+    if (scan->skip_to)
+        return false;
     scan->found = record->time_us && record->time_us / 1000 >= scan->target_ms;
     bool included = (record->time_us || record->follows_commit) && !scan->found && !scan->blocked;
     if (included || !scan->start) {
@@ -158,23 +174,54 @@ static bool on_record(void *context, const struct hf_wal_record *record)
     return !scan->found && !(scan->blocked && (record->commit || record->changes_prepared));
 }
 
+/* A segment's header has the page size. */
+static int begin_scan(struct scan *scan)
+{
+    struct hf_segment_header header = {0};
+    plan_skip(scan, scan->wal.next);
+    int fd = open_segment(scan, scan->skip_to ? scan->skip_to : scan->segment);
+    bool read = fd >= 0 && pread(fd, &header, sizeof(header), 0) == (ssize_t)sizeof(header);
+    hf_ship_close(&fd);
+    scan->wal.page_bytes = read ? header.page_bytes : DEFAULT_PAGE_BYTES;
+    return scan->failure;
+}
+
+static int run_scan(struct scan *scan)
+{
+    int r = begin_scan(scan);
+    for (bool more = r == 0; more; more = r == 0 && !scan->failure && scan->skip_to) {
+        if (scan->skip_to) {
+            scan->segment = scan->skip_to;
+            scan->skip_to = 0;
+            scan->wal.next = hf_wal_first_record(&scan->wal, scan->segment);
+        }
+        r = scan->wal.next ? hf_wal_advance(&scan->wal) : -EBADMSG;
+    }
+    if (scan->failure)
+        return scan->failure;
+    return r < 0 ? hf_ship_fail(scan->ship, "cannot read the WAL in %s/log: %s", scan->ship->home,
+                                strerror(-r))
+                 : 0;
+}
+
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
 {
-    struct hf_segment_header header;
-    struct scan scan = {.ship = ship, .point = point, .target_ms = time_ms};
-    struct hf_ship_path first = stored_path(ship, point, hf_json_text(point, "first"));
-    if (!hf_postgresql_read_segment(ship->user, first.text, &header))
-        return hf_ship_fail(ship, "WAL segment %s is missing or truncated", first.text);
-    scan.wal = (struct hf_wal){.file_bytes = header.segment_bytes,
-                               .page_bytes = header.page_bytes,
+    json_auto_t *names = json_array();
+    struct scan scan = {.ship = ship, .point = point, .names = names, .target_ms = time_ms};
+    scan.wal = (struct hf_wal){.file_bytes = hf_json_uint(point, "file_bytes"),
                                .next = hf_json_uint(point, "position"),
                                .open_segment = open_segment,
                                .on_record = on_record,
                                .on_tablespace = on_tablespace,
                                .context = &scan};
-    int r = hf_wal_advance(&scan.wal);
+    if (!scan.wal.file_bytes)
+        return hf_ship_fail(ship, "the base backup does not record its WAL segment size");
+    scan.origin = scan.wal.next - scan.wal.next % scan.wal.file_bytes;
+    hf_postgresql_needs(point, segment_name(point, scan.origin).text, names);
+    hf_postgresql_stored_names(ship, point, names);
+    int r = run_scan(&scan);
     if (r < 0)
-        return hf_ship_fail(ship, "cannot read the WAL in %s/log: %s", ship->home, strerror(-r));
+        return r;
     uint64_t position = scan.start ? scan.start : scan.wal.next;
     if (scan.found)
         hf_ship_set_text(point, "file", segment_name(point, scan.end - 1).text);

@@ -211,19 +211,6 @@ static int point(struct hf_ship *ship, json_t *ret)
     return 0;
 }
 
-static int base(struct hf_ship *ship, const char *folder)
-{
-    struct hf_program program =
-        hf_ship_tool(ship, HF_ENGINE_POSTGRESQL,
-                     (unsigned)PQserverVersion(ship->connection) / 10000, "pg_basebackup");
-    json_t *argv =
-        json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]", json_string(program.path), "-D", folder,
-                  "-h", hf_postgresql_ship_sockets(ship).text, "-U", ship->user, "--no-password",
-                  "--format=tar", "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
-    hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
-    return hf_ship_run(ship, NULL, argv);
-}
-
 static int config_files(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
@@ -360,7 +347,10 @@ const struct hf_shipper hf_postgresql_shipper = {
     .check = check,
     .look = look,
     .point = point,
-    .base = base,
+    .base = hf_postgresql_base,
+    .base_request = hf_postgresql_base_request,
+    .has_replayed = hf_postgresql_has_replayed,
+    .adopt_base = hf_postgresql_adopt_base,
     .config_files = config_files,
     .put = hf_postgresql_put,
     .fill_spool = hf_postgresql_fill_spool,

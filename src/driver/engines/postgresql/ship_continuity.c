@@ -39,18 +39,26 @@ static bool has_timeline(const struct hf_ship *ship, const char *log, const char
     return !names;
 }
 
-static bool is_stored(const struct hf_ship *ship, const char *name)
+static bool is_plain(const struct hf_ship *ship, const char *name)
 {
-    return hf_theirs_access(ship->user, hf_ship_path("%s/log/%s", ship->home, name).text, F_OK) ==
-           0;
+    return !hf_ship_is_remote(ship->home) &&
+           hf_theirs_access(ship->user, hf_ship_path("%s/log/%s", ship->home, name).text, F_OK) ==
+               0;
 }
 
 /* The system identifier of an archived segment; 0 for any other file. */
 static uint64_t system_of_file(const struct hf_ship *ship, const char *name)
 {
     struct hf_segment_header header;
-    return hf_postgresql_read_segment(ship->user, hf_ship_path("%s/log/%s", ship->home, name).text,
-                                      &header)
+    struct hf_stored stored;
+    const char *suffix = name + strspn(name, "0123456789ABCDEF");
+    if (hf_archive_parse(name, &stored))
+        return suffix[0] == '.' && suffix[1 + strspn(suffix + 1, "0123456789")] == '-'
+                   ? strtoull(suffix + 1, NULL, 10)
+                   : 0;
+    return !hf_ship_is_remote(ship->home) &&
+                   hf_postgresql_read_segment(
+                       ship->user, hf_ship_path("%s/log/%s", ship->home, name).text, &header)
                ? header.system
                : 0;
 }
@@ -81,30 +89,65 @@ bool hf_postgresql_continues(const json_t *base, const json_t *preceding)
            hf_json_uint(base, "position") > hf_json_uint(preceding, "position");
 }
 
-/* initdb and pg_upgrade start again at timeline 1, with a new system identifier. If an earlier
- * system has taken the name of a file, the new file is stored as NAME.IDENTIFIER. */
-int hf_postgresql_put(struct hf_ship *ship, const char *path)
+/* Whether a plain file of this name, with other contents, is from another system. */
+static bool may_share_name(struct hf_ship *ship, const char *name, uint64_t system)
 {
     struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
-    struct hf_postgresql_control control;
+    json_auto_t *empty = json_object();
+    if (strstr(name, ".history"))
+        return hf_archive_has(ship, hf_ship_path("%s.%" PRIu64, name, system).text) ||
+               !has_timeline(ship, log.text, name, system);
+    return strstr(name, ".backup") ||
+           (is_foreign(ship, name, system) &&
+            (is_plain(ship, SHARED_FILE) ||
+             hf_ship_write(empty, log.text, SHARED_FILE, true, &ship->error) == 0));
+}
+
+static void add_file(json_t *files, const char *path, uint64_t system)
+{
+    (void)json_array_append_new(
+        files, json_pack("[s, o]", path, json_sprintf("%s.%" PRIu64, basename(path), system)));
+}
+
+/* The files that the archiver will ask for next. */
+static void add_ready(const char *path, uint64_t system, json_t *files)
+{
+    int length = (int)(basename(path) - path);
+    json_auto_t *names = hf_ship_names(NULL, hf_ship_path("%.*sarchive_status", length, path).text);
+    for (size_t n = 0; n < json_array_size(names) && json_array_size(files) < HF_ARCHIVE_BATCH;
+         n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        const char *suffix = strstr(name, ".ready");
+        struct hf_ship_path next =
+            hf_ship_path("%.*s%.*s", length, path, suffix ? (int)(suffix - name) : 0, name);
+        if (suffix && strcmp(next.text, path) > 0)
+            add_file(files, next.text, system);
+    }
+}
+
+/* initdb and pg_upgrade start again at timeline 1, with a new system identifier. An encoded file is
+ * therefore named NAME.IDENTIFIER, and so is a plain file whose name an earlier system has taken.
+ */
+int hf_postgresql_put(struct hf_ship *ship, const char *path)
+{
     const char *name = basename(path);
-    int r = hf_ship_mounted(ship->folder, &ship->error);
-    if (r == 0)
-        r = hf_ship_put(path, log.text, name, &ship->error);
-    if (r != -EEXIST || hf_postgresql_ship_control(ship, &control) < 0)
+    uint64_t system = hf_postgresql_system_in(ship, ship->data);
+    json_auto_t *files = json_array();
+    int r = hf_owner_renew(ship);
+    if (r < 0)
         return r;
-    struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name, control.system);
-    if (strstr(name, ".history")) {
-        if (!is_stored(ship, own.text) && has_timeline(ship, log.text, name, control.system))
-            return r;
-    } else if (!strstr(name, ".backup")) {
-        json_auto_t *empty = json_object();
-        if (!is_foreign(ship, name, control.system) ||
-            (!is_stored(ship, SHARED_FILE) &&
-             hf_ship_write(empty, log.text, SHARED_FILE, true, &ship->error) < 0))
+    if (!hf_archive_encodes(ship) || is_plain(ship, name)) {
+        r = hf_ship_put(path, hf_ship_path("%s/log", ship->home).text, name, &ship->error);
+        hf_archive_forget();
+        if (r != -EEXIST || !system || !may_share_name(ship, name, system))
             return r;
     }
-    return hf_ship_put(path, log.text, own.text, &ship->error);
+    if (!system)
+        return hf_ship_fail(ship, "cannot read %s/global/pg_control", ship->data);
+    add_file(files, path, system);
+    if (hf_ship_is_remote(ship->home))
+        add_ready(path, system, files);
+    return hf_archive_put(ship, HF_ARCHIVE_LOG, files, hf_postgresql_summarize);
 }
 
 struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const json_t *cut)
@@ -112,24 +155,35 @@ struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const 
     struct hf_ship_path suffix = hf_ship_path(".%" PRIu64, system_of_point(cut));
     struct hf_ship_path history =
         hf_ship_path("%08X.history%s", (unsigned)hf_json_int(cut, "line"), suffix.text);
-    return is_stored(ship, SHARED_FILE) || is_stored(ship, history.text)
-               ? suffix
-               : (struct hf_ship_path){""};
+    return is_plain(ship, SHARED_FILE) || is_plain(ship, history.text) ? suffix
+                                                                       : (struct hf_ship_path){""};
 }
 
-/* Without a collision so far, only the last file is checked: it may be about to cause the first. */
+/* Without a collision so far, only the last file can be foreign: it may be about to cause the
+ * first.
+ */
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names)
 {
     uint64_t system = system_of_point(point);
-    bool shared = is_stored(ship, SHARED_FILE);
+    bool may_collide = true;
+    bool shared = is_plain(ship, SHARED_FILE);
     for (size_t n = json_array_size(names); system && n-- > 0;) {
         const char *name = json_string_value(json_array_get(names, n));
         struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name, system);
-        if (is_stored(ship, own.text) || is_foreign(ship, name, system))
+        if (hf_archive_has(ship, own.text) ||
+            (may_collide && hf_archive_has(ship, name) && is_foreign(ship, name, system)))
             (void)json_string_set(json_array_get(names, n), own.text);
-        else if (!shared)
-            break;
+        else
+            may_collide = shared;
     }
+}
+
+struct hf_ship_path hf_postgresql_stored_name(const struct hf_ship *ship, const json_t *point,
+                                              const char *name)
+{
+    json_auto_t *names = json_pack("[s]", name);
+    hf_postgresql_stored_names(ship, point, names);
+    return hf_ship_path("%s", names ? json_string_value(json_array_get(names, 0)) : "");
 }
 
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name)

@@ -3,6 +3,8 @@
 #define HF_DRIVER_POSTGRESQL_SHIPPER_H
 
 #include "driver/driver.h"
+#include "driver/ship/archive.h"
+#include "driver/ship/base.h"
 #include "driver/ship/layout.h"
 
 extern const struct hf_shipper hf_postgresql_shipper;
@@ -13,7 +15,7 @@ int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned 
 int hf_postgresql_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
 
 void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files);
-void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const json_t *base,
                            json_t *lines);
 int hf_postgresql_unpack(struct hf_ship *ship, const char *base);
 int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut);
@@ -22,6 +24,39 @@ int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *databas
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
 uint64_t hf_postgresql_position_of(const char *file, uint64_t file_bytes); /* 0 = no segment */
 uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
+
+/* ---- ship_base.c ---- */
+
+int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *manifest);
+int hf_postgresql_base_request(struct hf_ship *ship, json_t *point);
+int hf_postgresql_has_replayed(struct hf_ship *ship, const json_t *request);
+int hf_postgresql_adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest);
+
+/* ---- ship_summary.c ---- */
+
+struct hf_archive_summary hf_postgresql_summarize(struct hf_ship *ship, const char *path);
+
+/* hf_postgresql_promoted_at for an archived history file. */
+uint64_t hf_postgresql_archived_promotion(const struct hf_ship *ship, const char *name,
+                                          uint64_t timeline);
+
+/* ---- restore_feed.c ---- */
+
+/* Serves the restore_command of a recovering server from the archive. */
+struct hf_postgresql_feed {
+    const json_t *cut;
+    int requests, answers;
+    json_t *chain;             /* the stored names of the segments, from the first one requested */
+    struct hf_ship_path ready; /* the file that was fetched ahead */
+};
+
+/* Appends the restore_command to `command`. Close the feed also after a failure. */
+int hf_postgresql_feed_open(struct hf_ship *ship, struct hf_postgresql_feed *feed,
+                            struct hf_strbuf *command);
+/* Answers a request, if one arrives in time. After a failure, the recovery must not continue. */
+int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *feed,
+                             uint64_t until_ms);
+void hf_postgresql_feed_close(const struct hf_ship *ship, struct hf_postgresql_feed *feed);
 
 /* ---- restore_check.c ---- */
 
@@ -45,6 +80,7 @@ extern const struct hf_data_layout hf_postgresql_layout;
 int hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
+uint64_t hf_postgresql_system_in(const struct hf_ship *ship, const char *data); /* 0 = unknown */
 int hf_postgresql_fingerprint(struct hf_ship *ship, const char *data, json_t *ret);
 int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint);
 
@@ -79,7 +115,11 @@ void hf_postgresql_save_unarchived(const struct hf_driver_engine *engine);
  * recovery would choose the same timeline. This queues the newest history file for the archiver. */
 void hf_postgresql_queue_history(const char *user, const char *data);
 
-/* What hf_postgresql_put may have appended to the names of this cut's files, or "". */
+/* The name under which a file of a point's database is archived. */
+struct hf_ship_path hf_postgresql_stored_name(const struct hf_ship *ship, const json_t *point,
+                                              const char *name);
+
+/* What hf_postgresql_put may have appended to the names of this cut's plain files, or "". */
 struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const json_t *cut);
 
 /* ---- ship_verify.c ---- */

@@ -45,17 +45,23 @@ void hf_wal_name(uint32_t timeline, uint64_t position, uint64_t file_bytes,
                    (uint32_t)((position & UINT32_MAX) / file_bytes));
 }
 
+/* CRC-32C, eight bytes at a time: table[k] is for a byte that k more bytes follow. */
 static uint32_t sum_up(uint32_t sum, const uint8_t *bytes, size_t count)
 {
-    static uint32_t table[256];
-    for (uint32_t n = table[255] ? 256 : 0; n < 256; n++) {
+    static uint32_t table[8][256];
+    for (uint32_t n = table[7][255] ? 256 : 0; n < 256; n++) {
         uint32_t value = n;
-        for (int bit = 0; bit < 8; bit++)
+        for (int bit = 1; bit <= 64; bit++) {
             value = value >> 1 ^ (value & 1 ? 0x82f63b78u : 0);
-        table[n] = value;
+            table[(bit - 1) / 8][n] = value;
+        }
     }
+    for (; count >= 8; count -= 8, bytes += 8)
+        sum = table[7][(sum ^ bytes[0]) & 0xff] ^ table[6][(sum >> 8 ^ bytes[1]) & 0xff] ^
+              table[5][(sum >> 16 ^ bytes[2]) & 0xff] ^ table[4][sum >> 24 ^ bytes[3]] ^
+              table[3][bytes[4]] ^ table[2][bytes[5]] ^ table[1][bytes[6]] ^ table[0][bytes[7]];
     while (count--)
-        sum = sum >> 8 ^ table[(sum ^ *bytes++) & 0xff];
+        sum = sum >> 8 ^ table[0][(sum ^ *bytes++) & 0xff];
     return sum;
 }
 
@@ -273,10 +279,15 @@ static uint64_t first_record(const struct hf_wal *wal, uint64_t page, uint64_t e
     return at < page ? at : page < end ? 0 : end;
 }
 
+uint64_t hf_wal_first_record(const struct hf_wal *wal, uint64_t segment)
+{
+    return has_valid_sizes(wal) ? first_record(wal, segment, segment + wal->file_bytes) : 0;
+}
+
 uint64_t hf_wal_valid_until(struct hf_wal *wal, uint64_t segment)
 {
     uint64_t end = segment + wal->file_bytes;
-    uint64_t first = has_valid_sizes(wal) ? first_record(wal, segment, end) : 0;
+    uint64_t first = hf_wal_first_record(wal, segment);
     wal->next = first;
     if (!first || first == end || hf_wal_advance(wal) < 0)
         return first;

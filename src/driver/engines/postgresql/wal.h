@@ -42,6 +42,10 @@ struct hf_wal {
 /* Moves next behind all records that are whole. 0, or a negative errno: a file cannot be read. */
 int hf_wal_advance(struct hf_wal *wal);
 
+/* Where the first record of a segment begins: the segment's end if none does, 0 if it is invalid.
+ */
+uint64_t hf_wal_first_record(const struct hf_wal *wal, uint64_t segment);
+
 /* Checks the records of one segment, and returns the position up to which it is valid. The
  * checksum of a record that spans segments cannot be checked. Changes `next`. */
 uint64_t hf_wal_valid_until(struct hf_wal *wal, uint64_t segment);

@@ -1,0 +1,105 @@
+/*
+ * restore_feed.c - gives a recovering server its WAL.
+ *
+ * restore_command writes the file's name to one FIFO and reads the answer from another. The server
+ * therefore gets no credentials or keys, downloads come in batches, and a failed download cannot be
+ * mistaken for the end of the WAL.
+ */
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/theirs.h"
+#include "driver/engines/postgresql/shipper.h"
+
+#define DIRECTORY "%s/feed"
+#define REQUEST_MAX 128
+
+static int open_fifo(const struct hf_ship *ship, const char *name)
+{
+    struct hf_ship_path path = hf_ship_path(DIRECTORY "/%s", ship->into, name);
+    return mkfifo(path.text, 0600) == 0 ? hf_theirs_open(ship->user, path.text, O_RDWR, 0) : -1;
+}
+
+int hf_postgresql_feed_open(struct hf_ship *ship, struct hf_postgresql_feed *feed,
+                            struct hf_strbuf *command)
+{
+    struct hf_ship_path directory = hf_ship_path(DIRECTORY, ship->into);
+    (void)hf_ship_remove(directory.text);
+    (void)hf_theirs_mkdir(ship->user, directory.text, 0700);
+    feed->requests = open_fifo(ship, "requests");
+    feed->answers = feed->requests < 0 ? -1 : open_fifo(ship, "answers");
+    if (feed->answers < 0)
+        return hf_ship_fail(ship, "cannot write to %s: %s", directory.text, strerror(errno));
+    hf_strbuf_add(command, "d=../feed; echo %f >$d/requests && read a <$d/answers && [ $a = yes ] "
+                           "&& mv $d/file %p");
+    return 0;
+}
+
+static int fetch(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name,
+                 const char *as)
+{
+    for (size_t n = 0; n < json_array_size(feed->chain); n++)
+        if (strcmp(json_string_value(json_array_get(feed->chain, n)), name) == 0)
+            hf_archive_prefetch(ship, feed->chain, n);
+    return hf_archive_get(ship, HF_ARCHIVE_LOG, name,
+                          hf_ship_path(DIRECTORY "/%s", ship->into, as).text);
+}
+
+/* Runs while the server replays. A failure repeats itself when the server asks for the file. */
+static void fetch_ahead(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name)
+{
+    for (size_t n = 1; n < json_array_size(feed->chain); n++) {
+        const char *next = json_string_value(json_array_get(feed->chain, n));
+        if (strcmp(json_string_value(json_array_get(feed->chain, n - 1)), name) == 0 &&
+            strcmp(feed->ready.text, next) != 0)
+            feed->ready = hf_ship_path("%s", fetch(ship, feed, next, "next") == 0 ? next : "");
+    }
+}
+
+static int provide(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name)
+{
+    if (strcmp(feed->ready.text, name) != 0)
+        return fetch(ship, feed, name, "file");
+    feed->ready.text[0] = '\0';
+    if (rename(hf_ship_path(DIRECTORY "/next", ship->into).text,
+               hf_ship_path(DIRECTORY "/file", ship->into).text) < 0)
+        return hf_ship_fail(ship, "cannot write to " DIRECTORY ": %s", ship->into, strerror(errno));
+    return 0;
+}
+
+int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *feed,
+                             uint64_t until_ms)
+{
+    char request[REQUEST_MAX] = "";
+    if (hf_file_wait(feed->requests, POLLIN, until_ms) <= 0 ||
+        read(feed->requests, request, sizeof(request) - 1) <= 0)
+        return 0;
+    request[strcspn(request, "\n")] = '\0';
+    if (!feed->chain && hf_postgresql_is_segment(request)) {
+        feed->chain = json_array();
+        hf_postgresql_needs(feed->cut, request, feed->chain);
+        hf_postgresql_stored_names(ship, feed->cut, feed->chain);
+    }
+    struct hf_ship_path name = hf_postgresql_stored_name(ship, feed->cut, request);
+    bool stored = hf_archive_has(ship, name.text);
+    if (stored && provide(ship, feed, name.text) < 0) {
+        (void)kill(ship->server, SIGQUIT);
+        return -EIO;
+    }
+    (void)dprintf(feed->answers, "%s\n", stored ? "yes" : "no");
+    if (stored)
+        fetch_ahead(ship, feed, name.text);
+    return 0;
+}
+
+void hf_postgresql_feed_close(const struct hf_ship *ship, struct hf_postgresql_feed *feed)
+{
+    hf_ship_close(&feed->requests);
+    hf_ship_close(&feed->answers);
+    json_decref(feed->chain);
+    (void)hf_ship_remove(hf_ship_path(DIRECTORY, ship->into).text);
+}

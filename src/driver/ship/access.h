@@ -1,0 +1,51 @@
+/*
+ * access.h - the credentials and encryption keys of the backup repository.
+ *
+ * A process works on one repository. It reads the files while it is root and keeps their contents
+ * in memory. Programs get secrets through a descriptor, never as arguments or in the environment.
+ */
+#ifndef HF_DRIVER_SHIP_ACCESS_H
+#define HF_DRIVER_SHIP_ACCESS_H
+
+#include "driver/ship/ship.h"
+
+#define HF_ACCESS_S3 "s3://"
+#define HF_ACCESS_S3_REMOTE "holdfast" /* the section of the rclone configuration for such a URL   \
+                                        */
+#define HF_ACCESS_PATH "/proc/self/fd/3"
+#define HF_KEY_ID_LENGTH 8
+
+/* Reads the files "credentials" and "key" of an order. A failure is reported when the file is
+ * needed, so that backups can be listed without the key. */
+void hf_access_load(const json_t *order);
+
+/* What the server's archiver needs, without the private keys; and its import in that process. */
+json_t *hf_access_export(void);
+void hf_access_import(const json_t *exported);
+
+const char *hf_access_folder(void);
+bool hf_access_encrypts(void);
+
+/* These return NULL with an error. The last key in the file encrypts, and all keys decrypt. */
+const char *hf_access_rclone_config(struct hf_error *error);
+const char *hf_access_identities(struct hf_error *error);
+const char *hf_access_recipient(struct hf_error *error);
+
+/* The start of the encrypting public key, after "age1"; "" without encryption or after an error. */
+struct hf_ship_path hf_access_key_id(void);
+
+/* The identifiers of all keys, the encrypting one last. */
+json_t *hf_access_key_ids(struct hf_error *error);
+
+/* Fails with -ENOKEY unless the identifier is "" or that of a key in the file. */
+int hf_access_check_key(const char *id, struct hf_error *error);
+
+/* A file in memory with these contents, or -1. */
+int hf_access_descriptor(const void *data, size_t length);
+
+/* The rclone configuration for an S3 URL. credentials: a file's text, or NULL for the host's role.
+ */
+int hf_access_s3_config(const char *endpoint, const char *credentials, struct hf_strbuf *out,
+                        struct hf_error *error);
+
+#endif

@@ -1,0 +1,115 @@
+/*
+ * archive.h - the files in an instance's log/ and config/ directories, in both layouts.
+ *
+ * A *plain* file has its own name. An *encoded* file is compressed, possibly encrypted, and named
+ *
+ *   NAME-CLOSED_MS-CONTENT-BYTES-CHECKSUM-NOTE[-KEY].zst[.age]
+ *
+ * CONTENT and CHECKSUM begin the SHA-256 of the original and of the stored file, and BYTES is the
+ * stored size. No writer can therefore replace a file with other data, and a listing answers most
+ * questions. The functions take NAME unless they say otherwise.
+ */
+#ifndef HF_DRIVER_SHIP_ARCHIVE_H
+#define HF_DRIVER_SHIP_ARCHIVE_H
+
+#include "driver/ship/access.h"
+#include "driver/ship/repository.h"
+
+#define HF_ARCHIVE_LOG "log"
+#define HF_ARCHIVE_SUM_LENGTH 16
+#define HF_ARCHIVE_NOTE_MAX 32
+#define HF_ARCHIVE_BATCH 16U                /* files for one rclone process, */
+#define HF_ARCHIVE_BATCH_BYTES (32LL << 20) /* and their stored size */
+
+/* The notes of log files. An engine may have more, of letters, digits and _. */
+#define HF_NOTE_COMMITS "c"  /* has a commit, and no record that recovery must prepare for */
+#define HF_NOTE_ORDINARY "n" /* the same without a commit */
+#define HF_NOTE_SPECIAL "x"  /* must be read before a recovery */
+#define HF_NOTE_CORRUPT "d"  /* failed the engine's check on the server */
+
+struct hf_stored {
+    char file[NAME_MAX + 1]; /* the name in the directory */
+    char content[HF_ARCHIVE_SUM_LENGTH + 1], checksum[HF_ARCHIVE_SUM_LENGTH + 1];
+    char note[HF_ARCHIVE_NOTE_MAX], key[HF_KEY_ID_LENGTH + 1];
+    uint64_t closed_ms, bytes;
+    bool twice; /* a later file has the same NAME and other content */
+};
+
+/* ---- archive_index.c ---- */
+
+/* Parses a name in the directory. Returns false for a plain file. */
+bool hf_archive_parse(const char *file, struct hf_stored *ret);
+struct hf_ship_path hf_archive_name_of(const char *file);
+
+/* The directory is read once. This makes the next call read it again. */
+void hf_archive_forget(void);
+
+/* Finds an encoded file. Otherwise ret->file is NAME, and the other fields are empty. */
+bool hf_archive_find(const struct hf_ship *ship, const char *directory, const char *name,
+                     struct hf_stored *ret);
+
+/* Each NAME once, sorted; NULL with errno. */
+json_t *hf_archive_names(const struct hf_ship *ship, const char *directory);
+
+bool hf_archive_has(const struct hf_ship *ship, const char *name); /* a log file */
+bool hf_archive_has_encoded(const struct hf_ship *ship);
+
+/* Where a scan of these consecutive log files for a time can continue instead of at `first`: the
+ * last file with a commit, of the ordinary ones that were finished before that time. */
+size_t hf_archive_skip(const struct hf_ship *ship, const json_t *names, size_t first,
+                       uint64_t time_ms);
+
+/* ---- archive_write.c, as the engine's user ---- */
+
+bool hf_archive_encodes(const struct hf_ship *ship);
+
+struct hf_archive_summary {
+    char note[HF_ARCHIVE_NOTE_MAX];
+    uint64_t latest_ms; /* of the times in the file; 0 = none */
+};
+
+typedef struct hf_archive_summary hf_archive_summarizer(struct hf_ship *ship, const char *path);
+
+/* Stores the first of the [path, NAME] pairs, and to save requests possibly some of the others. A
+ * file that is stored already must have the same content; otherwise the result is -EEXIST.
+ * summarize may be NULL. */
+int hf_archive_put(struct hf_ship *ship, const char *directory, const json_t *files,
+                   hf_archive_summarizer *summarize);
+
+/* ---- archive_read.c ---- */
+
+/* Writes the original to a new file. Returns -ENOENT if it is not in the archive, and -EBADMSG if
+ * it is damaged. */
+int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path);
+
+/* Returns a descriptor for pread, or one of those errors. */
+int hf_archive_open(struct hf_ship *ship, const char *directory, const char *name);
+
+/* Announces that the log files from names[first] on will be read in order. */
+void hf_archive_prefetch(const struct hf_ship *ship, const json_t *names, size_t first);
+
+/* Decodes stored files that together form a stream. `parts` has "path", "bytes" and "sha256", which
+ * may be a prefix, for each. fd may be a pipe. Sets *ret_part to the file that has failed. */
+int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key, int fd,
+                      struct hf_ship_path *ret_part);
+
+/* ---- owner.c ---- */
+
+#define HF_OWNER_FILE "owner.json"
+#define HF_OWNER_SITES "sites" /* the "cluster_id" of an instance that two clusters share */
+
+/* Fails with -EPERM if the instance's directory belongs to another cluster, and with -EAGAIN while
+ * this cluster waits to take it over. Changes nothing. */
+int hf_owner_check(struct hf_ship *ship);
+
+/* The same as the engine's user, before it writes. It also records this cluster as the owner. */
+int hf_owner_renew(struct hf_ship *ship);
+
+/* After a restore: takes the directory over, unless its owner turns out to be running. */
+int hf_owner_claim(struct hf_ship *ship);
+
+/* The pure part: 0, -EPERM or -EAGAIN. */
+int hf_owner_judge(const json_t *owner, const json_t *claim, const char *cluster_id,
+                   uint64_t now_ms);
+
+#endif

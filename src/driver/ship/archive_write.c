@@ -1,0 +1,200 @@
+/*
+ * archive_write.c - adds files to the archive.
+ *
+ * A file is encoded into a draft, and gets its name when its checksums are known. For a remote
+ * repository the drafts are in memory, and one rclone process uploads them. A large file streams
+ * to a draft in the repository instead.
+ */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "driver/ship/archive.h"
+#include "driver/ship/rclone.h"
+#include "driver/ship/stream.h"
+
+struct side {
+    int fd;
+    struct hf_ship_hash *hash;
+    uint64_t bytes;
+};
+
+static ssize_t read_side(void *user, void *data, size_t size)
+{
+    struct side *side = user;
+    ssize_t n = hf_stream_read_fd(&side->fd, data, size);
+    if (n > 0)
+        hf_ship_hash_add(side->hash, data, (size_t)n);
+    return n;
+}
+
+static int write_side(void *user, const void *data, size_t size)
+{
+    struct side *side = user;
+    side->bytes += size;
+    hf_ship_hash_add(side->hash, data, size);
+    return hf_stream_write_fd(&side->fd, data, size);
+}
+
+bool hf_archive_encodes(const struct hf_ship *ship)
+{
+    return hf_json_bool(ship->order, "encoded");
+}
+
+struct entry {
+    const char *path, *name;
+    struct stat found;
+    struct hf_archive_summary summary;
+    struct hf_ship_path file; /* the results of encode */
+    uint64_t bytes;
+};
+
+static int encode(struct hf_ship *ship, struct entry *entry, const char *draft)
+{
+    struct hf_transfer_file target;
+    struct side in = {open(entry->path, O_RDONLY | O_CLOEXEC), NULL, 0};
+    int r = in.fd < 0 ? -errno : hf_repo_create(draft, &target);
+    if (r < 0) {
+        hf_ship_close(&in.fd);
+        return r;
+    }
+    struct side out = {target.fd, hf_ship_hash_new(), 0};
+    in.hash = hf_ship_hash_new();
+    const struct hf_stream stream = {read_side, &in, write_side, &out, true, hf_access_encrypts()};
+    r = in.hash && out.hash ? hf_stream_encode(&stream, &ship->error) : -ENOMEM;
+    int closed = hf_repo_close(&target, r == 0);
+    hf_ship_close(&in.fd);
+    uint64_t closed_ms = (uint64_t)entry->found.st_mtim.tv_sec * 1000 +
+                         (uint64_t)entry->found.st_mtim.tv_nsec / 1000000;
+    entry->bytes = out.bytes;
+    entry->file = hf_ship_path(
+        "%s-%013" PRIu64 "-%.*s-%" PRIu64 "-%.*s-%s%s%s%s", entry->name,
+        closed_ms > entry->summary.latest_ms ? closed_ms : entry->summary.latest_ms,
+        HF_ARCHIVE_SUM_LENGTH, hf_ship_hash_end(in.hash).hex, out.bytes, HF_ARCHIVE_SUM_LENGTH,
+        hf_ship_hash_end(out.hash).hex, entry->summary.note, stream.encrypted ? "-" : "",
+        hf_access_key_id().text, hf_stream_suffix(stream.encrypted));
+    return closed < 0 ? closed : r;
+}
+
+/* `into` is the archive's directory, or a local one for an upload. */
+static int store(struct hf_ship *ship, struct entry *entry, const char *into)
+{
+    struct hf_ship_path draft =
+        hf_ship_path("%s/.%s.%d.%" PRIu64, into, entry->name, (int)getpid(), hf_wall_ms());
+    int r = encode(ship, entry, draft.text);
+    struct hf_ship_path path = hf_ship_path("%s/%s", into, entry->file.text);
+    if (r == 0)
+        r = hf_repo_rename(draft.text, path.text);
+    if (r == 0 && hf_ship_is_remote(into))
+        hf_listing_record(path.text, (int64_t)entry->bytes, NULL);
+    if (r < 0 && r != -ENOKEY)
+        (void)hf_ship_fail(ship, "cannot write %s to %s: %s", entry->name, into,
+                           hf_repo_strerror(-r));
+    if (r < 0 && r != -EREMOTEIO)
+        (void)hf_repo_unlink(draft.text);
+    return r;
+}
+
+/* Returns 1 if the file is in the archive, 0 if not, or a negative errno. */
+static int compare(struct hf_ship *ship, const char *directory, const struct entry *entry)
+{
+    struct hf_stored stored;
+    struct stat found;
+    bool encoded = hf_archive_find(ship, directory, entry->name, &stored);
+    struct hf_ship_path path = hf_ship_path("%s/%s/%s", ship->home, directory, stored.file);
+    if (hf_repo_stat(NULL, path.text, &found) < 0)
+        return errno == ENOENT ? 0
+                               : hf_ship_fail(ship, "cannot read %s/%s: %s", ship->home, directory,
+                                              hf_repo_strerror(errno));
+    if (encoded && (uint64_t)found.st_size != stored.bytes)
+        return 0;
+    json_auto_t *ours = hf_ship_checksum(entry->path);
+    json_auto_t *plain = ours && !encoded ? hf_repo_checksum(path.text) : NULL;
+    if (!ours || (!encoded && !plain))
+        return hf_ship_fail(ship, "cannot read %s: %s", ours ? path.text : entry->path,
+                            hf_repo_strerror(errno));
+    if (strncmp(hf_json_text(ours, "sha256"),
+                encoded ? stored.content : hf_json_text(plain, "sha256"),
+                HF_ARCHIVE_SUM_LENGTH) == 0)
+        return 1;
+    (void)hf_ship_fail(ship, "%s " HF_SHIP_EXISTS, path.text);
+    return -EEXIST;
+}
+
+/* A cached listing may predate the administrator's repair, so a conflict is checked again. */
+static int is_stored(struct hf_ship *ship, const char *directory, const struct entry *entry)
+{
+    hf_archive_forget();
+    int r = compare(ship, directory, entry);
+    if (r != -EEXIST || !hf_ship_is_remote(ship->home))
+        return r;
+    hf_repo_refresh();
+    hf_archive_forget();
+    return compare(ship, directory, entry);
+}
+
+static int load_entry(struct hf_ship *ship, const json_t *pair, struct entry *ret)
+{
+    *ret = (struct entry){.path = json_string_value(json_array_get(pair, 0)),
+                          .name = json_string_value(json_array_get(pair, 1)),
+                          .summary = {HF_NOTE_ORDINARY, 0}};
+    if (!ret->path || !ret->name)
+        return hf_ship_fail(ship, "the path of a file to archive is not UTF-8");
+    if (stat(ret->path, &ret->found) < 0)
+        return hf_ship_fail(ship, "%s: %s", ret->path, strerror(errno));
+    return 0;
+}
+
+/* Only the first file must succeed. Each of the others has its own turn later. */
+static int put_batch(struct hf_ship *ship, const char *directory, const json_t *files,
+                     hf_archive_summarizer *summarize)
+{
+    struct hf_ship_path local = hf_scratch_directory("upload");
+    struct hf_ship_path target = hf_ship_path("%s/%s", ship->home, directory);
+    json_auto_t *names = json_array();
+    int64_t bytes = 0;
+    if (!local.text[0])
+        return hf_ship_fail(ship, "cannot write to " HF_REPO_RUN ": %s", strerror(errno));
+    for (size_t n = 0; n < json_array_size(files) && n < HF_ARCHIVE_BATCH; n++) {
+        struct entry entry;
+        if (load_entry(ship, json_array_get(files, n), &entry) < 0 ||
+            bytes + entry.found.st_size > HF_ARCHIVE_BATCH_BYTES ||
+            (n && compare(ship, directory, &entry) != 0))
+            break;
+        if (summarize)
+            entry.summary = summarize(ship, entry.path);
+        if (store(ship, &entry, local.text) < 0)
+            break;
+        bytes += (int64_t)entry.bytes;
+        hf_ship_add(names, "%s", entry.file.text);
+    }
+    int r = json_array_size(names) ? hf_repo_upload(local.text, target.text, names) : -EIO;
+    if (r < 0 && json_array_size(names))
+        (void)hf_ship_fail(ship, "cannot write to %s: %s", target.text, hf_repo_strerror(-r));
+    (void)hf_ship_remove(local.text);
+    return r;
+}
+
+int hf_archive_put(struct hf_ship *ship, const char *directory, const json_t *files,
+                   hf_archive_summarizer *summarize)
+{
+    struct hf_ship_path target = hf_ship_path("%s/%s", ship->home, directory);
+    struct entry entry;
+    int r = load_entry(ship, json_array_get(files, 0), &entry);
+    if (r == 0)
+        r = hf_owner_renew(ship);
+    if (r == 0 && !hf_archive_encodes(ship))
+        r = hf_ship_put(entry.path, target.text, entry.name, &ship->error);
+    else if (r == 0)
+        r = is_stored(ship, directory, &entry);
+    if (r == 0 && hf_archive_encodes(ship)) {
+        bool batch = hf_ship_is_remote(ship->home) && entry.found.st_size <= HF_ARCHIVE_BATCH_BYTES;
+        if (!batch && summarize)
+            entry.summary = summarize(ship, entry.path);
+        r = batch ? put_batch(ship, directory, files, summarize) : store(ship, &entry, target.text);
+    }
+    hf_archive_forget();
+    return r < 0 ? r : 0;
+}

@@ -1,0 +1,360 @@
+/* repository.c - each operation on the repository, for a directory and through rclone. */
+#include "driver/ship/repository.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/durable_file.h"
+#include "base/theirs.h"
+#include "driver/ship/access.h"
+#include "driver/ship/rclone.h"
+#include "driver/ship/stream.h"
+
+#define SECTOR 512
+
+static struct {
+    struct hf_ship_path local, directory;
+    pid_t owner;
+} prefetched;
+
+const char *hf_repo_strerror(int error)
+{
+    return error == EREMOTEIO && hf_rclone_error()[0] ? hf_rclone_error() : strerror(error);
+}
+
+int hf_repo_as(const char *user, const char *path, int (*work)(void *argument), void *argument)
+{
+    return hf_ship_is_remote(path) ? work(argument) : hf_theirs_do(user, work, argument);
+}
+
+/* ---- Listings ---- */
+
+/* The rest of the path if it is below the directory, or NULL. */
+static const char *below(const char *path, const char *directory)
+{
+    size_t length = strlen(directory);
+    return strncmp(path, directory, length) == 0 && path[length] == '/' ? path + length + 1 : NULL;
+}
+
+json_t *hf_repo_names(const char *user, const char *directory)
+{
+    if (!hf_ship_is_remote(directory))
+        return hf_ship_names(user, directory);
+    json_t *files = hf_listing_files(directory);
+    json_auto_t *set = files ? json_object() : NULL;
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
+        const char *name = below(json_object_iter_key(at), directory);
+        if (name && name[0] != '.')
+            (void)json_object_setn_new(set, name, strcspn(name, "/"), json_true());
+    }
+    return set ? hf_ship_sorted_keys(set) : NULL;
+}
+
+int hf_repo_stat(const char *user, const char *path, struct stat *ret)
+{
+    if (!hf_ship_is_remote(path))
+        return user ? hf_theirs_stat(user, path, ret) : stat(path, ret);
+    const json_t *files = hf_listing_files(path);
+    const json_t *file = json_object_get(files, path);
+    if (!file) {
+        errno = files ? ENOENT : errno;
+        return -1;
+    }
+    *ret = (struct stat){.st_size = (off_t)json_integer_value(json_array_get(file, 0))};
+    ret->st_blocks = (ret->st_size + SECTOR - 1) / SECTOR;
+    ret->st_ctime = ret->st_mtime = (time_t)json_integer_value(json_array_get(file, 1));
+    return 0;
+}
+
+uint64_t hf_repo_size(const char *directory)
+{
+    if (!hf_ship_is_remote(directory))
+        return hf_ship_size(directory);
+    json_t *files = hf_listing_files(directory);
+    uint64_t bytes = 0;
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
+        if (below(json_object_iter_key(at), directory))
+            bytes += (uint64_t)json_integer_value(json_array_get(json_object_iter_value(at), 0));
+    return bytes;
+}
+
+time_t hf_repo_latest_change(const char *home)
+{
+    json_t *files = hf_listing_files(home);
+    json_int_t latest_s = 0;
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
+        json_int_t changed_s = json_integer_value(json_array_get(json_object_iter_value(at), 1));
+        latest_s = changed_s > latest_s ? changed_s : latest_s;
+    }
+    return (time_t)latest_s;
+}
+
+/* ---- Transfers ---- */
+
+void hf_repo_drop_prefetched(void)
+{
+    if (prefetched.owner == getpid())
+        (void)hf_ship_remove(prefetched.local.text);
+}
+
+/* A file that this misses is downloaded on its own, which also reports the error. */
+void hf_repo_prefetch(const char *directory, const json_t *names)
+{
+    if (!prefetched.owner)
+        (void)atexit(hf_repo_drop_prefetched);
+    prefetched.owner = getpid();
+    prefetched.directory = hf_ship_path("%s", directory);
+    prefetched.local = hf_scratch_directory("download");
+    if (prefetched.local.text[0] &&
+        hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--transfers=8",
+                              hf_rclone_path(directory).text, prefetched.local.text),
+                      names, NULL) < 0)
+        hf_repo_drop_prefetched();
+}
+
+static struct hf_ship_path prefetched_path(const char *path)
+{
+    const char *name = prefetched.local.text[0] ? below(path, prefetched.directory.text) : NULL;
+    return name ? hf_ship_path("%s/%s", prefetched.local.text, name) : (struct hf_ship_path){""};
+}
+
+bool hf_repo_is_prefetched(const char *path)
+{
+    return access(prefetched_path(path).text, R_OK) == 0;
+}
+
+static int start_transfer(const char *command, struct hf_transfer_file *file)
+{
+    int ends[2];
+    int r = hf_stream_pipe(ends);
+    if (r < 0)
+        return r;
+    r = hf_rclone_start(HF_ARGV(command, hf_rclone_path(file->path.text).text),
+                        file->writes ? ends[0] : 0, file->writes ? 0 : ends[1], file);
+    file->fd = ends[file->writes];
+    hf_ship_close(&ends[!file->writes]);
+    if (r < 0)
+        hf_ship_close(&file->fd);
+    return r;
+}
+
+int hf_repo_open(const char *user, const char *path, struct hf_transfer_file *ret)
+{
+    *ret = (struct hf_transfer_file){.fd = -1, .path = hf_ship_path("%s", path)};
+    if (hf_ship_is_remote(path)) {
+        ret->fd = open(prefetched_path(path).text, O_RDONLY | O_CLOEXEC);
+        return ret->fd >= 0 ? 0 : start_transfer("cat", ret);
+    }
+    ret->fd = user ? hf_theirs_open(user, path, O_RDONLY, 0) : open(path, O_RDONLY | O_CLOEXEC);
+    return ret->fd < 0 ? -errno : 0;
+}
+
+int hf_repo_create(const char *path, struct hf_transfer_file *ret)
+{
+    *ret = (struct hf_transfer_file){.fd = -1, .writes = true, .path = hf_ship_path("%s", path)};
+    if (hf_ship_is_remote(path))
+        return start_transfer("rcat", ret);
+    ret->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return ret->fd < 0 ? -errno : 0;
+}
+
+/* rclone would take the end of its input for the end of the file, so it is killed first. */
+int hf_repo_close(struct hf_transfer_file *file, bool complete)
+{
+    if (file->fd < 0)
+        return 0;
+    if (!file->child.pid) {
+        int r = complete && file->writes && fsync(file->fd) < 0 ? -errno : 0;
+        (void)posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED);
+        hf_ship_close(&file->fd);
+        return r;
+    }
+    if (!complete)
+        hf_child_kill(&file->child);
+    hf_ship_close(&file->fd);
+    int r = hf_rclone_wait(file);
+    return !complete && file->child.signal ? 0 : r;
+}
+
+json_t *hf_repo_checksum(const char *path)
+{
+    struct hf_transfer_file file;
+    if (!hf_ship_is_remote(path))
+        return hf_ship_checksum(path);
+    int r = hf_repo_open(NULL, path, &file);
+    json_auto_t *checksum = r == 0 ? hf_ship_checksum_of(file.fd) : NULL;
+    if (r == 0)
+        r = hf_repo_close(&file, true);
+    /* For a missing S3 object, rclone prints nothing and succeeds. */
+    errno = r < 0 ? -r : ENOENT;
+    return r == 0 && hf_json_int(checksum, "bytes") ? json_incref(checksum) : NULL;
+}
+
+int hf_repo_upload(const char *local, const char *directory, const json_t *names)
+{
+    int r = hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--no-check-dest",
+                                  "--order-by=name", local, hf_rclone_path(directory).text),
+                          names, NULL);
+    for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        struct stat found;
+        r = stat(hf_ship_path("%s/%s", local, name).text, &found) < 0 ? -errno : 0;
+        if (r == 0)
+            hf_listing_record(hf_ship_path("%s/%s", directory, name).text, found.st_size, NULL);
+    }
+    return r;
+}
+
+/* ---- Documents ---- */
+
+/* Through a listing, because rclone takes a failed request for an object as "not found". */
+json_t *hf_repo_fetch(const char *user, const char *path)
+{
+    if (!hf_ship_is_remote(path))
+        return hf_ship_read(user, path);
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    const char *name = strrchr(path, '/');
+    struct hf_ship_path directory = hf_ship_path("%.*s", (int)(name - path), path);
+    int r = hf_rclone_run(HF_ARGV("cat", "--max-depth=1", hf_ship_path("--include=%s", name).text,
+                                  hf_rclone_path(directory.text).text),
+                          NULL, &out);
+    json_auto_t *json = r == 0 && out.length ? json_loads(out.data, 0, NULL) : NULL;
+    if (json_is_object(json))
+        return json_incref(json);
+    errno = out.length ? EBADMSG : ENOENT;
+    errno = r < 0 ? -r : errno;
+    return NULL;
+}
+
+json_t *hf_repo_read(const char *user, const char *path)
+{
+    if (!hf_ship_is_remote(path) || !path[hf_listing_root(path)])
+        return hf_repo_fetch(user, path);
+    const json_t *documents = hf_listing_documents(path);
+    const json_t *json = json_object_get(documents, path);
+    if (json_is_object(json))
+        return json_deep_copy(json);
+    if (documents)
+        errno = json ? EBADMSG : ENOENT;
+    return NULL;
+}
+
+static int write_remote(const json_t *json, const char *directory, const char *name)
+{
+    struct hf_ship_path local = hf_scratch_directory("document");
+    json_auto_t *names = json_pack("[s]", name);
+    int r = local.text[0] ? hf_ship_write(json, local.text, name, true, NULL) : -errno;
+    if (r == 0)
+        r = hf_repo_upload(local.text, directory, names);
+    struct hf_ship_path path = hf_ship_path("%s/%s", directory, name);
+    if (r == 0)
+        hf_listing_record(path.text, (int64_t)json_dumpb(json, NULL, 0, JSON_INDENT(1)) + 1, json);
+    (void)hf_ship_remove(local.text);
+    return r;
+}
+
+int hf_repo_write(const json_t *json, const char *directory, const char *name, bool replace,
+                  struct hf_error *error)
+{
+    if (!hf_ship_is_remote(directory))
+        return hf_ship_write(json, directory, name, replace, error);
+    struct stat found;
+    int r = 0;
+    if (!replace && hf_repo_stat(NULL, hf_ship_path("%s/%s", directory, name).text, &found) == 0)
+        r = -EEXIST;
+    else if (!replace && errno != ENOENT)
+        r = -errno;
+    if (r == 0)
+        r = write_remote(json, directory, name);
+    if (r < 0)
+        hf_error_set(error, "cannot write %s/%s: %s", directory, name, hf_repo_strerror(-r));
+    return r;
+}
+
+/* ---- Removing and renaming ---- */
+
+int hf_repo_remove(const char *directory, const json_t *names)
+{
+    bool remote = hf_ship_is_remote(directory);
+    int r = remote && json_array_size(names)
+                ? hf_rclone_run(HF_ARGV("delete", "--files-from-raw=-", "--no-traverse",
+                                        hf_rclone_path(directory).text),
+                                names, NULL)
+                : 0;
+    r = r == -ENOENT ? 0 : r;
+    for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
+        struct hf_ship_path path =
+            hf_ship_path("%s/%s", directory, json_string_value(json_array_get(names, n)));
+        if (remote)
+            hf_listing_record(path.text, -1, NULL);
+        else if (unlink(path.text) < 0 && errno != ENOENT)
+            r = -errno;
+    }
+    return r;
+}
+
+int hf_repo_unlink(const char *path)
+{
+    const char *name = strrchr(path, '/');
+    json_auto_t *names = json_pack("[s]", name ? name + 1 : "");
+    return name ? hf_repo_remove(hf_ship_path("%.*s", (int)(name - path), path).text, names)
+                : -EINVAL;
+}
+
+int hf_repo_remove_tree(const char *directory)
+{
+    if (!hf_ship_is_remote(directory))
+        return hf_ship_remove(directory);
+    int r =
+        hf_rclone_run(HF_ARGV("delete", "--rmdirs", hf_rclone_path(directory).text), NULL, NULL);
+    json_auto_t *files = r == 0 ? json_copy(hf_listing_files(directory)) : NULL;
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
+        if (below(json_object_iter_key(at), directory))
+            hf_listing_record(json_object_iter_key(at), -1, NULL);
+    return r == -ENOENT ? 0 : r;
+}
+
+static bool is_old_draft(const char *directory, const char *name, time_t age_s)
+{
+    struct stat found;
+    return name && name[0] == '.' && name[1] >= '0' && name[1] <= '9' &&
+           hf_repo_stat(NULL, hf_ship_path("%s/%s", directory, name).text, &found) == 0 &&
+           (!age_s || found.st_mtime + age_s < time(NULL));
+}
+
+void hf_repo_remove_drafts(const char *directory, time_t age_s)
+{
+    json_t *files = hf_ship_is_remote(directory) ? hf_listing_files(directory) : NULL;
+    json_auto_t *names = json_array();
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
+        if (is_old_draft(directory, below(json_object_iter_key(at), directory), age_s))
+            hf_ship_add(names, "%s", below(json_object_iter_key(at), directory));
+    (void)hf_repo_remove(directory, names);
+    DIR *dir = hf_ship_is_remote(directory) ? NULL : opendir(directory);
+    for (const struct dirent *entry = dir ? readdir(dir) : NULL; entry; entry = readdir(dir))
+        if (is_old_draft(directory, entry->d_name, age_s))
+            (void)hf_ship_remove(hf_ship_path("%s/%s", directory, entry->d_name).text);
+    if (dir)
+        (void)closedir(dir);
+}
+
+int hf_repo_rename(const char *from, const char *to)
+{
+    if (!hf_ship_is_remote(from))
+        return hf_durable_file_rename(from, to);
+    return hf_rclone_run(
+        HF_ARGV("moveto", "--no-traverse", hf_rclone_path(from).text, hf_rclone_path(to).text),
+        NULL, NULL);
+}
+
+void hf_repo_abort_uploads(const char *directory)
+{
+    if (strncmp(directory, HF_ACCESS_S3, strlen(HF_ACCESS_S3)) == 0)
+        (void)hf_rclone_run(HF_ARGV("backend", "cleanup", hf_rclone_path(directory).text), NULL,
+                            NULL);
+}
