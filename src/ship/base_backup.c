@@ -75,12 +75,7 @@ static int copy(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
         (void)hf_repo_remove_tree(draft);
         r = hf_store_make(ship, draft, 0700);
     }
-    if (r == 0)
-        r = hf_store_shipper(ship)->base(ship, draft, base);
-    /* Only a replica's backup needs them: the primary's contains its own position. */
-    (void)json_object_del(base, "start_file");
-    (void)json_object_del(base, "start_position");
-    return r;
+    return r < 0 ? r : hf_store_shipper(ship)->base(ship, draft, base);
 }
 
 static uint64_t sum_of(json_t *files)

@@ -56,8 +56,7 @@ static json_t *job(int (*work)(struct hf_ship *ship, json_t *data), json_t *data
 
 static int back_up(struct hf_ship *ship, json_t *data)
 {
-    (void)data;
-    return shipper->base(ship, at_home("base").text);
+    return shipper->base(ship, at_home("base").text, data);
 }
 
 static int archive(struct hf_ship *ship, json_t *data)

@@ -1,0 +1,354 @@
+#!/usr/bin/python3
+"""Compressed and encrypted backups, in a directory and through rclone. Needs root, but no cluster.
+
+    test_repository.py HOLDFAST HOLDFAST_SHIP [TEST...]
+
+The remote repository is a WebDAV server that rclone runs on this program's own loopback interface.
+"""
+
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from datetime import datetime, timezone
+from pathlib import Path
+
+SOURCE = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(SOURCE / "lab"))
+from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E402
+
+ROOT = Path("/run/test")
+STORE = ROOT / "store"
+HOME = STORE / "demo/a"
+KEY = ROOT / "backup.key"
+SECRET = "a-row-that-nobody-may-read"
+COUNT = "SELECT count(*) FROM d.t"
+
+
+def new_key():
+    return subprocess.run(["age-keygen"], capture_output=True, text=True, check=True).stdout
+
+
+def flip(path):
+    """Changes one byte, a second after the last listing at the earliest."""
+    data = bytearray(path.read_bytes())
+    data[len(data) // 2] ^= 1
+    path.write_bytes(data)
+    os.utime(path, (time.time() + 2,) * 2)
+
+
+class Case(unittest.TestCase):
+    engine = Postgres
+    remote = True
+
+    def setUp(self):
+        STORE.mkdir(parents=True)
+        self.addCleanup(subprocess.run, ["rm", "-rf", ROOT, "/run/holdfast"], check=True)
+        KEY.write_text(new_key())
+        KEY.chmod(0o600)
+        shipping = {"folder": str(STORE), "encryption_key": str(KEY)}
+        if self.remote:
+            (ROOT / "rclone.conf").write_text("[far]\ntype = webdav\nurl = http://127.0.0.1:8080\n")
+            (ROOT / "rclone.conf").chmod(0o600)
+            shipping.update(folder="far:store", credentials=str(ROOT / "rclone.conf"))
+            self.serve()
+        self.db = self.engine(ROOT, HOLDFAST, shipping)
+        self.addCleanup(self.db.stop)
+        self.sql, self.job = self.db.sql, self.db.job
+        self.db.create(*["--wal-segsize=1"] * (self.engine is Postgres))
+        self.db.start()
+        self.sql("CREATE SCHEMA d", "CREATE TABLE d.t (s text)")
+
+    def serve(self):
+        with open(ROOT / "store.log", "ab") as log:
+            self.store = subprocess.Popen(["rclone", "--config=", "serve", "webdav", "--addr=127.0.0.1:8080", "-v",
+                                           "--dir-cache-time=0", ROOT], stderr=log)
+        self.addCleanup(self.store.wait)
+        self.addCleanup(self.store.kill)
+
+        def listens():
+            with suppress(OSError), socket.create_connection(("127.0.0.1", 8080)):
+                return True
+        wait_until(listens, "the store starts")
+
+    @contextmanager
+    def downloads(self):
+        """Yields a list that gets the names of the encoded files that were read."""
+        start, names = (ROOT / "store.log").stat().st_size, []
+        yield names
+        names += re.findall(r"([^/ ]+\.zst\S*): GET", (ROOT / "store.log").read_text()[start:])
+
+    def insert(self):
+        self.sql(f"INSERT INTO d.t VALUES ('{SECRET}')")
+
+    def now(self):
+        """A whole second after all earlier statements and before all later ones."""
+        second = int(time.time()) + 1
+        wait_until(lambda: time.time() > second + 0.02, "the next second begins")
+        return datetime.fromtimestamp(second, timezone.utc).isoformat(" ")
+
+    def expect(self, target, value, query=COUNT):
+        done = self.db.restore(target, f"--query={query}")
+        self.assertEqual(done.returncode, 0, done)
+        report = json.loads(done.stdout)["instances"][0]
+        self.assertEqual((report["answers"][0]["rows"][0][0], report["warnings"]), (str(value), []))
+        return report
+
+    def refused(self, target, *words):
+        done = self.db.restore(target)
+        self.assertEqual(done.returncode, 1, done)
+        for word in words:
+            self.assertIn(word, done.stdout + done.stderr)
+
+    def ranges(self):
+        done = self.db.cli("backup", "--list", "--json")
+        self.assertEqual(done.returncode, 0, done)
+        return json.loads(done.stdout)["instances"][0]["ranges"]
+
+    def bases(self):
+        return sorted((HOME / "base").glob("*/base.*.zst*"))
+
+    def follow_manual(self, heading, **values):
+        """Runs the commands below a heading of the guide, and returns the directory that they filled."""
+        page = (SOURCE / "docs/how-to/restore-without-holdfast.md").read_text()
+        steps = [re.search(rf"## {part}\n.*?```sh\n(.*?)```", page, re.DOTALL)[1] for part in ("Download", heading)]
+        work = ROOT / "manual"
+        work.mkdir()
+        for name in ("backup.key", "rclone.conf"):
+            shutil.copy(ROOT / name, work)
+        subprocess.run(["chown", "-R", self.db.user, work], check=True)
+        settings = "".join(f"{name}='{value}'; " for name, value in values.items())
+        self.db.run("bash", "-eo", "pipefail", "-c",
+                    f"cd {work}; export RCLONE_CONFIG=rclone.conf PATH={Postgres.bindir}:/usr/sbin:$PATH; "
+                    f"REPO=far:store/demo/a; {settings}{''.join(steps)}")
+        return work
+
+
+class Common:
+    """For each engine."""
+
+    def test_restores_to_a_time_and_stores_no_clear_text(self):
+        self.insert()
+        self.db.back_up(part_bytes=500000)
+        self.assertGreater(len(self.bases()), 1)
+        times = []
+        for _ in range(3):
+            self.insert()
+            times.append(self.now())
+            self.job("flush")
+        self.expect(times[1], 3)
+        self.expect("latest", 4)
+        self.job("look")
+        self.job("configuration", text=SECRET)
+        for path in filter(Path.is_file, STORE.rglob("*")):
+            self.assertTrue(path.suffix == ".json" or ".age" in path.name, path)
+            self.assertNotIn(SECRET.encode(), path.read_bytes())
+        saved = subprocess.run(["age", "-d", "-i", KEY, STORE / "demo/cluster.yaml.age"], capture_output=True,
+                               text=True, check=True)
+        self.assertEqual(saved.stdout, SECRET)
+
+
+class RemotePostgres(Common, Case):
+    def test_routine_checks_download_nothing(self):
+        self.db.back_up()
+        for _ in range(3):
+            self.insert()
+            target = self.now()
+            self.job("flush")
+        with self.downloads() as names:
+            for _ in range(2):
+                self.assertEqual(self.job("tidy", keep_ms=1000)["damaged"], [])
+            self.job("look")
+            self.assertEqual(len(self.ranges()), 1)
+        self.assertEqual(names, [])
+        with self.downloads() as names:
+            self.expect(target, 3)
+        self.assertIn("base.tar.zst.age", names)
+
+    def test_changed_byte_is_found_and_an_older_backup_is_used(self):
+        self.db.back_up()
+        self.insert()
+        self.db.back_up()
+        self.job("tidy")
+        older, newer = self.bases()
+        flip(newer)
+        self.assertTrue(self.expect("latest", 1)["base"].endswith(older.parent.name))
+        flip(older)
+        self.refused("latest", "does not match its checksum")
+        self.assertEqual(len(self.job("tidy")["damaged"]), 2)
+        self.insert()
+        self.job("flush")
+        self.job("tidy")
+        segment = max((HOME / "log").glob("*-c-*"))
+        flip(segment)
+        self.refused("latest", segment.name, "checksum")
+        self.assertIn(f"{self.db.home}/log/{segment.name}", [one["file"] for one in self.job("tidy")["damaged"]])
+
+    def test_keys_are_rotated_and_a_wrong_key_is_named(self):
+        self.db.back_up()
+        first, second = KEY.read_text(), new_key()
+        KEY.write_text((first + second).replace("\n", "\r\n"))
+        self.job("look")
+        self.insert()
+        self.job("flush")
+        self.expect("latest", 1)
+        for kept, lost in ((first, second), (second, first)):
+            KEY.write_text(kept)
+            self.refused("latest", re.search(r"age1.{8}", lost)[0], "not in")
+        self.assertIn("key", self.job("tidy")["damaged"][0]["problem"])
+        self.job("flush")
+        self.expect("latest", 1)
+
+    def test_archiving_catches_up_after_an_outage(self):
+        self.db.back_up()
+        self.store.kill()
+        for _ in range(20):
+            self.insert()
+            self.sql("SELECT pg_switch_wal()")
+        for word in ("look", "tidy"):
+            self.assertIn("connection refused", self.db.attempt(word, cluster_id="2")["fault"])
+        wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
+        self.serve()
+        self.job("flush")
+        self.assertEqual(self.job("tidy")["damaged"], [])
+        self.expect("latest", 20)
+
+    def test_retention_and_an_interrupted_backup(self):
+        self.db.back_up()
+        first = self.bases()[0]
+        unfinished = HOME / "base/20200101-000000Z"
+        shutil.copytree(first.parent, unfinished, ignore=shutil.ignore_patterns("*.json"))
+        self.insert()
+        self.db.back_up()
+        logs = len(list((HOME / "log").iterdir()))
+        (HOME / "restoring").mkdir()
+        (marker := HOME / f"restoring/{int(time.time() * 1000)}-1").write_text("{}")
+        self.assertEqual(self.job("tidy", keep_ms=1)["bases"], 2)
+        marker.unlink()
+        wait_until(lambda: self.job("tidy", keep_ms=1)["bases"] == 1, "the older backup expires")
+        self.assertEqual(len(self.bases()), 1)
+        self.assertLess(len(list((HOME / "log").iterdir())), logs)
+        self.expect("latest", 1)
+
+    def test_tablespace_ends_a_range(self):
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        (space := ROOT / "server/space").mkdir()
+        shutil.chown(space, "postgres")
+        self.sql(f"CREATE TABLESPACE s LOCATION '{space}'", "ALTER TABLE d.t SET TABLESPACE s")
+        blocked = self.now()
+        self.job("flush")
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        self.job("tidy")
+        with self.downloads() as names:
+            self.assertEqual(len(self.ranges()), 2)
+        self.assertEqual(names, [])
+        self.refused(blocked, "tablespace")
+        self.expect("latest", 2)
+
+    def test_manual_restores_without_holdfast(self):
+        self.db.back_up(part_bytes=500000)
+        self.insert()
+        target = self.now()
+        self.insert()
+        self.job("flush")
+        work = self.follow_manual("PostgreSQL", TARGET=target)
+        self.addCleanup(self.db.run, Postgres.bindir / "pg_ctl", "stop", "-m", "immediate", "-D", work / "data")
+        ask = [Postgres.bindir / "psql", "-qAtX", "-h", work, "-c", f"{COUNT} WHERE NOT pg_is_in_recovery()"]
+        wait_until(lambda: self.db.run(*ask).stdout.strip() == "1", "the restored server has the first row")
+
+
+class DirectoryPostgres(Common, Case):
+    remote = False
+
+    def test_restore_spans_plain_and_encoded_files(self):
+        self.db.extra.update(encoded=False, cluster_id="")
+        del self.db.shipping["encryption_key"]
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        self.assertEqual(list(STORE.rglob("*.zst*")) + list(STORE.rglob("owner.json")), [])
+        self.db.extra.update(encoded=True, cluster_id="1")
+        self.job("look")
+        self.insert()
+        target = self.now()
+        self.insert()
+        self.job("flush")
+        self.assertTrue(list((HOME / "log").glob("*.zst")))
+        self.assertTrue(Path(self.expect(target, 2)["base"], "base.tar").exists())
+        self.assertEqual(self.job("tidy")["damaged"], [])
+
+    def test_second_writer_changes_nothing(self):
+        self.db.back_up()
+        before = {path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}
+        for word in ("tidy", "look", "configuration"):
+            self.assertIn("belongs to another cluster", self.db.attempt(word, cluster_id="2", keep_ms=1)["fault"])
+        self.job("look")
+        name = max((HOME / "log").glob("*-[cn]-*")).name[:24]
+        forged = self.db.data / "pg_wal/other" / name
+        self.db.run("sh", "-c", f"mkdir {forged.parent}; head -c 1M /dev/urandom > {forged}")
+        done = self.db.run("sh", "-c", f"cd {self.db.data}; " + self.db.command.replace("%p", str(forged)), check=False)
+        self.assertIn("already exists with different contents", done.stderr)
+        self.assertEqual({path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}, before)
+
+    def test_missing_key_stops_archiving_instead_of_encryption(self):
+        self.db.back_up()
+        KEY.unlink()
+        self.assertIn(str(KEY), self.db.attempt("look")["fault"])
+        self.insert()
+        self.sql("SELECT pg_switch_wal()")
+        wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
+        self.assertEqual([path for path in (HOME / "log").iterdir() if path.suffix != ".age" and path.is_file()], [])
+        self.assertEqual(len(self.ranges()), 1)
+
+
+class RemoteMariaDB(Common, Case):
+    engine = MariaDB
+
+    def test_hung_store_blocks_no_commit(self):
+        """mariadb-backup copies a MyISAM table while it holds its lock."""
+        self.sql("CREATE TABLE d.m ENGINE=MyISAM SELECT random_bytes(1000) FROM d.seq_1_to_20000")
+        self.job("look")
+        with ThreadPoolExecutor() as pool:
+            backup = pool.submit(self.db.back_up, rate_mbit=80)
+            wait_until(lambda: self.sql("SHOW GLOBAL STATUS LIKE 'Com_backup'").split()[1] not in "012",
+                       "the backup has its lock")
+            self.store.send_signal(signal.SIGSTOP)
+            try:
+                self.sql("INSERT INTO d.m VALUES ('x')")
+                self.insert()
+                self.assertFalse(backup.done())
+            finally:
+                self.store.send_signal(signal.SIGCONT)
+            backup.result()
+        self.expect("latest", 20001, "SELECT count(*) FROM d.m")
+
+    def test_manual_restores_without_holdfast(self):
+        self.db.back_up()
+        self.insert()
+        target = self.now()
+        self.insert()
+        self.job("flush")
+        work = self.follow_manual("MariaDB", TARGET=target[:19], TZ="UTC")
+        client = ["mariadb", "--no-defaults", "-NB", "-S", work / "socket", "-e"]
+        self.assertEqual(self.db.run(*client, f"{COUNT}; SHUTDOWN").stdout.strip(), "1")
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0 or not all(map(shutil.which, ("rclone", "age", "mariadb-backup", Postgres.bindir / "psql"))):
+        print("needs root, rclone, age, PostgreSQL and MariaDB")
+        sys.exit(77)
+    HOLDFAST = Path(sys.argv[1]).resolve()
+    isolate(Path(sys.argv[2]))
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
