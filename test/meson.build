@@ -401,9 +401,9 @@ test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], 
 test('postgresql_module', python, args: [files('postgresql/test_module.py'), '/usr/lib/postgresql/15/bin'],
   timeout: 600)
 
-foreach group : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
-  test('repository_' + group.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
-    args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), group])
+foreach repository : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
+  test('repository_' + repository.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository])
 endforeach
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])

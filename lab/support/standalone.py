@@ -118,7 +118,7 @@ nodes: {{db1: {{public: 192.0.2.1}}}}
 shipping: {json.dumps(self.shipping)}
 instances:
   a:
-    engine: {{type: {self.kind}, data: /srv/a/data}}
+    engine: {{type: {self.kind}, user: {self.user}, data: /srv/a/data}}
     disks: [{{device: /dev/disk/by-id/wwn-0x6001405a11ce0001, type: ext4, mount: /srv/a}}]
     address: 192.0.2.10
     ship: folder
@@ -149,7 +149,7 @@ class Postgres(Standalone):
 
 
 class MariaDB(Standalone):
-    kind, user, port = "mariadb", "mysql", 3306
+    kind, user, port = "mariadb", "postgres", 3306      # The packages for the tests create no user mysql.
 
     def create(self) -> None:
         self.run("mariadb-install-db", "--no-defaults", f"--datadir={self.data}", "--skip-test-db",
@@ -157,8 +157,8 @@ class MariaDB(Standalone):
 
     def start(self) -> None:
         self.launch("/usr/sbin/mariadbd", "--no-defaults", f"--datadir={self.data}", "--skip-networking",
-                    f"--socket={SOCKETS}/mysqld.sock", "--log-bin=binlog", "--binlog-format=row", "--server-id=1",
+                    f"--socket={SOCKETS}/mariadb.sock", "--log-bin=binlog", "--binlog-format=row", "--server-id=1",
                     "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0")
 
     def client(self, statement: str) -> list[str]:
-        return ["mariadb", "--no-defaults", "-NB", "-S", f"{SOCKETS}/mysqld.sock", "-e", statement]
+        return ["mariadb", "--no-defaults", "-NB", "-S", f"{SOCKETS}/mariadb.sock", "-e", statement]

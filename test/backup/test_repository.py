@@ -149,7 +149,7 @@ class Common:
         self.job("look")
         self.job("configuration", text=SECRET)
         for path in filter(Path.is_file, STORE.rglob("*")):
-            self.assertTrue(path.suffix == ".json" or ".age" in path.name, path)
+            self.assertTrue(path.suffix == ".json" or path.name == ".lock" or ".age" in path.name, path)
             self.assertNotIn(SECRET.encode(), path.read_bytes())
         saved = subprocess.run(["age", "-d", "-i", KEY, STORE / "demo/cluster.yaml.age"], capture_output=True,
                                text=True, check=True)
