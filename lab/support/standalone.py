@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 T = TypeVar("T")
-DEADLINE_S = 180
+DEADLINE_S = 120
 SHIP = Path("/run/holdfast-ship")
 SOCKETS = Path("/run/holdfast/a")
 ORDER_KEYS = {"encryption_key": "key"}
@@ -67,7 +67,8 @@ class Standalone:
     def run(self, *argv: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
         """As the server's user."""
         done = subprocess.run(argv, cwd="/", user=self.user, group=self.user, extra_groups=[], capture_output=True,
-                              text=True, timeout=DEADLINE_S, check=False)
+                              env={**os.environ, "USER": self.user, "LOGNAME": self.user}, text=True,
+                              timeout=DEADLINE_S, check=False)
         assert not check or done.returncode == 0, done
         return done
 
@@ -153,7 +154,7 @@ class MariaDB(Standalone):
 
     def create(self) -> None:
         self.run("mariadb-install-db", "--no-defaults", f"--datadir={self.data}", "--skip-test-db",
-                 "--innodb-log-file-size=8M")
+                 f"--auth-root-socket-user={self.user}", "--innodb-log-file-size=8M")
 
     def start(self) -> None:
         self.launch("/usr/sbin/mariadbd", "--no-defaults", f"--datadir={self.data}", "--skip-networking",
@@ -161,4 +162,4 @@ class MariaDB(Standalone):
                     "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0")
 
     def client(self, statement: str) -> list[str]:
-        return ["mariadb", "--no-defaults", "-NB", "-S", f"{SOCKETS}/mariadb.sock", "-e", statement]
+        return ["mariadb", "--no-defaults", "-NB", "-u", self.user, "-S", f"{SOCKETS}/mariadb.sock", "-e", statement]
