@@ -35,6 +35,7 @@ BuildRequires:  pkgconfig(libmnl)
 BuildRequires:  pkgconfig(libpq)
 BuildRequires:  pkgconfig(libquorum)
 BuildRequires:  pkgconfig(libsodium)
+BuildRequires:  pkgconfig(libzstd)
 BuildRequires:  pkgconfig(libuv)
 BuildRequires:  pkgconfig(libvotequorum)
 BuildRequires:  pkgconfig(libxml-2.0)
@@ -58,7 +59,7 @@ Requires(postun): systemd
 Recommends:     bind-utils, ca-certificates, nftables, sg3_utils, xfsprogs
 # FreeTDS is loaded at run time, for SQL Server.
 Recommends:     libsybdb.so.5()(64bit)
-Suggests:       corosync-qdevice
+Suggests:       age, corosync-qdevice, rclone, zstd
 
 %description
 Holdfast provides automatic failover for PostgreSQL, MariaDB and SQL Server.

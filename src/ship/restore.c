@@ -365,8 +365,6 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
     int r = unpack(ship, shipper, task);
-    if (r == -EBADMSG)
-        (void)json_object_set(ret, "damaged_base", json_true());
     if (r < 0 || (r = finish_verification(ship, cut, ret)) < 0)
         return r;
     progress(ship, "replaying the archived log");
@@ -393,12 +391,12 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     return 0;
 }
 
-/* A restore from a remote repository finds damage only while it unpacks. It then starts again with
- * a full verification, which chooses an older base backup if there is one. */
+/* A restore from a remote repository finds damage only while it downloads. A full verification
+ * then records the damage for the next pass, and chooses an older base backup if that helps. */
 static int restore_or_fall_back(struct hf_ship *ship, json_t *task, const json_t *mark, json_t *ret)
 {
     int r = restore_one(ship, task, mark, ret);
-    if (json_object_del(ret, "damaged_base") < 0 || !hf_ship_is_remote(ship->home))
+    if (r == 0 || !ship->saw_damage || !hf_ship_is_remote(ship->home) || !hf_store_has_bases(ship))
         return r;
     json_auto_t *names = hf_ship_names(NULL, ship->into);
     progress(ship, ship->error.text);

@@ -62,6 +62,13 @@ static void put_stated_poolers(json_t *facts, const struct hf_facts_source *sour
         put(facts, "stated_poolers", source->poolers(source->user, spec));
 }
 
+static void put_repository(json_t *facts, const struct hf_facts_source *source,
+                           const struct hf_spec *spec)
+{
+    if (source->repository)
+        put(facts, "repository", source->repository(source->user, spec, source->until_ms));
+}
+
 static void put_network(json_t *facts, const struct hf_facts_source *source,
                         const struct hf_spec *spec)
 {
@@ -96,11 +103,18 @@ static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
 
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
-    struct hf_facts_aside asides[] = {{.put = put_virtual},      {.put = put_peers},
-                                      {.put = put_fencing},      {.put = put_examined},
-                                      {.put = put_examined_too}, {.put = put_stated_poolers}};
-    size_t aside_count =
-        spec ? sizeof(asides) / sizeof(asides[0]) - !spec->cluster.pooler_count : 0;
+    struct hf_facts_aside asides[] = {{.put = put_virtual},
+                                      {.put = put_peers},
+                                      {.put = put_fencing},
+                                      {.put = put_examined},
+                                      {.put = put_examined_too},
+                                      {0},
+                                      {0}};
+    size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) - 2 : 0;
+    if (spec && spec->cluster.pooler_count)
+        asides[aside_count++].put = put_stated_poolers;
+    if (spec && (spec->cluster.shipping.remote || spec->cluster.shipping.key[0]))
+        asides[aside_count++].put = put_repository;
     json_t *aliases = NULL;
     json_t *facts = json_pack("{s:i, s:s, s:b}", "format", HF_FACTS_FORMAT, "holdfast", HF_VERSION,
                               "root", geteuid() == 0);

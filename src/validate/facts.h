@@ -88,6 +88,10 @@ struct hf_facts_source {
      * lead to instances ("leads"), and "findings". Changes nothing. NULL: none is asked. */
     json_t *(*poolers)(void *user, const struct hf_spec *spec);
 
+    /* The backup repository: the identifiers of its "keys", a file that is "exposed" to other
+     * users, and a "fault". Changes nothing. until_ms: as above. NULL: it is not asked. */
+    json_t *(*repository)(void *user, const struct hf_spec *spec, uint64_t until_ms);
+
     /* Whether something listens there. NULL: nothing is tried. */
     bool (*reaches)(void *user, const char *host, unsigned port, int patience_ms);
     void *user;

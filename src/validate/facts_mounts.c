@@ -95,7 +95,7 @@ json_t *hf_facts_shipping(const struct hf_facts_source *source, const struct hf_
     char full[1024], real[PATH_MAX];
     const char *folder = spec->cluster.shipping.folder;
     size_t root = strlen(source->root);
-    if (!folder[0])
+    if (folder[0] != '/')
         return NULL;
     json_auto_t *seems = mount_above(source, "/proc/self/mounts", folder);
     hf_facts_path(source, folder, full, sizeof(full));

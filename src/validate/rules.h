@@ -142,8 +142,9 @@ void hf_rule_copy_login(struct hf_run *run);
 void hf_rule_local_data(struct hf_run *run);
 bool hf_all_replicated(const struct hf_run *run);
 
-/* rules_shipping.c: a row of the table of storage. */
+/* rules_shipping.c: rows of the table of storage. */
 void hf_rule_shipping_folder(struct hf_run *run);
+void hf_rule_shipping_repository(struct hf_run *run);
 
 /* rules_guards.c: rows of the tables of storage and engines. */
 void hf_rule_mount_owner(struct hf_run *run);

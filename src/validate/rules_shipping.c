@@ -1,4 +1,5 @@
 /* Log shipping: would each node's log leave it? A row of the table of storage. */
+#include <stdio.h>
 #include <string.h>
 
 #include "validate/rules.h"
@@ -24,8 +25,50 @@ static void one_folder(struct hf_run *run, unsigned n, const json_t *facts)
 
 void hf_rule_shipping_folder(struct hf_run *run)
 {
-    if (run->spec->cluster.shipping.folder[0])
+    if (run->spec->cluster.shipping.remote)
+        hf_saw(run, HF_RESULT_PASS, "", "the backups are in object storage, which needs no mount");
+    else if (run->spec->cluster.shipping.folder[0])
         hf_each_with(run, hf_all_nodes(run), "shipping", one_folder);
     else
         hf_saw(run, HF_RESULT_PASS, "", "no archive directory (shipping.folder) is configured");
+}
+
+static void one_repository(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *node = hf_node_name(run, n);
+    if (hf_fact(facts, "repository.fault"))
+        hf_saw(run, HF_RESULT_FAIL, node, "%s", hf_fact_text(facts, "repository.fault"));
+    else if (hf_fact(facts, "repository.exposed"))
+        hf_saw(run, HF_RESULT_FAIL, node, "%s is accessible to users other than root",
+               hf_fact_text(facts, "repository.exposed"));
+    else
+        hf_saw(run, HF_RESULT_PASS, node, "%s can be used", run->spec->cluster.shipping.folder);
+}
+
+/* The number of keys and the last one, which encrypts. */
+static bool keys_of(const struct hf_run *run, unsigned n, const json_t *facts, const void *user,
+                    char *value)
+{
+    const json_t *keys = hf_fact(facts, "repository.keys");
+    size_t count = json_array_size(keys);
+    (void)run, (void)n, (void)user;
+    (void)snprintf(value, HF_VALUE_MAX, "%zu in all, the last age1%s...", count,
+                   count ? json_string_value(json_array_get(keys, count - 1)) : "");
+    return count > 0;
+}
+
+void hf_rule_shipping_repository(struct hf_run *run)
+{
+    const struct hf_shipping_spec *shipping = &run->spec->cluster.shipping;
+    uint64_t with_keys = 0;
+    if (!shipping->remote && !shipping->key[0]) {
+        hf_saw(run, HF_RESULT_PASS, "", "the backups use neither object storage nor encryption");
+        return;
+    }
+    hf_each_with(run, hf_all_nodes(run), "repository", one_repository);
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        with_keys |= (uint64_t)(hf_fact(run->in->facts[n], "repository.keys") != NULL) << n;
+    if (with_keys)
+        hf_alike(run, with_keys, "the keys in shipping.encryption_key", HF_RESULT_FAIL, keys_of,
+                 NULL);
 }

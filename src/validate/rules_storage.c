@@ -503,5 +503,11 @@ const struct hf_check hf_checks_storage[] = {
      "fill the instance's disk, and restore points cannot be created.",
      "Mount the shared archive directory on that node, and add it to /etc/fstab.",
      .run = hf_rule_shipping_folder},
+    {"storage.repository", "Every node can read the object storage and has the same backup keys",
+     "After a failover to a node without them, archiving stops. A node with other keys cannot "
+     "restore the backups.",
+     "Install rclone and age, and copy shipping.credentials and shipping.encryption_key to every "
+     "node, with the owner root and mode 0600.",
+     .run = hf_rule_shipping_repository},
 };
 HF_TABLE_OF(storage);

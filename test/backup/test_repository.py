@@ -190,7 +190,8 @@ class RemotePostgres(Common, Case):
         segment = max((HOME / "log").glob("*-c-*"))
         flip(segment)
         self.refused("latest", segment.name, "checksum")
-        self.assertIn(f"{self.db.home}/log/{segment.name}", [one["file"] for one in self.job("tidy")["damaged"]])
+        self.assertIn(f"{self.db.home}/log/{segment.name}", [one["file"] for one in self.job("tidy")["damaged"]],
+                      ((HOME / "verified.json").read_text(), segment.stat()))
 
     def test_keys_are_rotated_and_a_wrong_key_is_named(self):
         self.db.back_up()
@@ -217,7 +218,7 @@ class RemotePostgres(Common, Case):
             self.assertIn("connection refused", self.db.attempt(word, cluster_id="2")["fault"])
         wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
         self.serve()
-        self.job("flush")
+        wait_until(lambda: "fault" not in self.db.attempt("flush"), "archiving catches up")
         self.assertEqual(self.job("tidy")["damaged"], [])
         self.expect("latest", 20)
 

@@ -111,10 +111,20 @@ static bool new_addresses(const struct hf_spec *before, const struct hf_spec *af
            strcmp(before->cluster.private_subnet, after->cluster.private_subnet) != 0;
 }
 
+static bool new_repository(const struct hf_spec *before, const struct hf_spec *after)
+{
+    const struct hf_shipping_spec *was = &before->cluster.shipping;
+    const struct hf_shipping_spec *is = &after->cluster.shipping;
+    return (is->remote || is->key[0]) &&
+           (strcmp(was->folder, is->folder) != 0 || strcmp(was->endpoint, is->endpoint) != 0 ||
+            strcmp(was->credentials, is->credentials) != 0 || strcmp(was->key, is->key) != 0);
+}
+
 static bool names_news(const struct hf_spec *before, const struct hf_spec *after)
 {
     if (new_agents(before, after) || hf_admit_new_disks(before, after) ||
-        hf_admit_must_try(before, after) || new_addresses(before, after))
+        hf_admit_must_try(before, after) || new_addresses(before, after) ||
+        new_repository(before, after))
         return true;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *is = &after->instances[i];
@@ -215,14 +225,17 @@ static void tell_doubts(const struct hf_admit_text *file, const struct hf_valida
     }
 }
 
+/* An outage of an unchanged backup repository must not block other changes. */
 static int judge(const struct hf_admit_text *file, const struct hf_validate_source *source,
-                 bool *ret_partly)
+                 bool repository, bool *ret_partly)
 {
     tell_doubts(file, source);
     /* These commands expect blank disks, so they skip the first check, storage.filesystem. */
     bool formats = strcmp(file->verb, "create") == 0 || strcmp(file->verb, "adopt") == 0;
     (void)run_checks(file, source, formats ? told_only + 1 : told_only, &(bool){false});
-    if (!run_checks(file, source, refusing, ret_partly))
+    if (!run_checks(file, source, refusing, ret_partly) &&
+        !(repository &&
+          run_checks(file, source, (const char *[]){"storage.repository", NULL}, &(bool){false})))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);
     return HF_EXIT_REFUSED;
@@ -320,7 +333,7 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
     hf_progress_end(&progress);
     if (asked) {
         tell_missing(verb, &source);
-        code = judge(file, &source, ret_partly);
+        code = judge(file, &source, new_repository(before, spec), ret_partly);
         if (code == HF_EXIT_OK && new_addresses(before, spec))
             code = check_networks(file, &source, new_link(before, spec), force);
         if (code == HF_EXIT_OK)
@@ -357,14 +370,27 @@ static void warn_archive_command(const char *verb, const struct hf_spec *before,
     }
 }
 
+static void warn_key(const char *verb, const struct hf_spec *before, const struct hf_spec *after)
+{
+    const char *key = after->cluster.shipping.key;
+    if (key[0] && strcmp(key, before->cluster.shipping.key) != 0)
+        (void)fprintf(
+            stderr,
+            "holdfast %s: warning: keep a copy of %s outside this cluster, for example in "
+            "a password manager. Without it, nobody can restore the backups.\n",
+            verb, key);
+}
+
 int hf_admit_installed(const char *verb, const char *name, const char *text, size_t length,
                        bool force, bool *ret_partly)
 {
     struct hf_spec *after = NULL;
     struct hf_spec *before = running();
     bool parsed = before && hf_spec_as_it_is(verb, name, text, length, &after) == HF_EXIT_OK;
-    if (parsed)
+    if (parsed) {
         warn_archive_command(verb, before, after);
+        warn_key(verb, before, after);
+    }
     if (!parsed || !names_news(before, after)) {
         free(before);
         free(after);

@@ -221,6 +221,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .timings = timings,
                                      .others = hf_others_here,
                                      .poolers = hf_poolers_here,
+                                     .repository = hf_repository_here,
                                      .reaches = reaches,
                                      .is_virtual = hf_machine_is_virtual(),
                                      .storage_only =

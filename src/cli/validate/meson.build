@@ -10,6 +10,7 @@ cli_sources += files(
   'others_here.c',
   'poolers_here.c',
   'power.c',
+  'repository.c',
   'settings.c',
   'settings_here.c',
   'show.c',

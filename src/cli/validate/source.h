@@ -92,4 +92,7 @@ int hf_inspect_network_names(const char *file);
 /* poolers_here.c: struct hf_facts_source */
 json_t *hf_poolers_here(void *user, const struct hf_spec *spec);
 
+/* repository.c */
+json_t *hf_repository_here(void *user, const struct hf_spec *spec, uint64_t until_ms);
+
 #endif

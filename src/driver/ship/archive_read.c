@@ -97,6 +97,7 @@ int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key
         r = -errno;
     if (source.file.path.text[0])
         *ret_part = source.file.path;
+    ship->saw_damage |= r == -EBADMSG;
     if (r == -EBADMSG)
         (void)hf_ship_fail(ship, "%s is damaged: it does not match its checksum", ret_part->text);
     else if (r < 0)

@@ -529,7 +529,8 @@ static void every_check_has_a_planted_fault(void **state)
         /* test_validate_replicated.c */
         "storage.local-data",
         /* test_validate_copies.c */
-        "storage.copy-apart", "storage.copy-watches", "storage.shipping", "engine.copy-login"};
+        "storage.copy-apart", "storage.copy-watches", "storage.shipping", "storage.repository",
+        "engine.copy-login"};
     size_t count = 0;
     const struct hf_check *checks = hf_checks(&count);
     (void)state;

@@ -212,6 +212,18 @@ static void the_shipping_folder_is_mounted_everywhere(void **unused)
                                 hf_facts_shipping(&(struct hf_facts_source){.root = root}, &spec));
         expect("storage.shipping", nodes[k].result, "n1", nodes[k].words);
     }
+    assert_int_equal(
+        family_parse(
+            "instances:", "shipping: {folder: 's3://b/p', encryption_key: /k}\ninstances:", &spec),
+        0);
+    expect("storage.shipping", HF_RESULT_PASS, "", "object storage");
+    for (unsigned n = 0; n < NODES; n++)
+        json_object_set_new(facts[n], "repository", json_pack("{s:[s]}", "keys", "aaaaaaaa"));
+    expect("storage.repository", HF_RESULT_PASS, "n1", "s3://b/p");
+    json_object_set_new(facts[0], "repository", json_pack("{s:s}", "fault", "access denied"));
+    expect("storage.repository", HF_RESULT_FAIL, "n1", "access denied");
+    json_object_set_new(facts[0], "repository", json_pack("{s:[s]}", "keys", "bbbbbbbb"));
+    expect("storage.repository", HF_RESULT_FAIL, "n1", "age1bbbbbbbb");
 }
 
 static void mariadb_replicas_need_the_backup_port(void **unused)

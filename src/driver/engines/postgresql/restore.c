@@ -291,10 +291,11 @@ static int await_server(struct hf_ship *ship, unsigned port, struct hf_postgresq
            !strstr(said, "\nready") || PQping(where.text) != PQPING_OK) {
         if (hf_ship_server_ended(ship))
             return why_not(ship);
+        int r = feed ? hf_postgresql_feed_serve(ship, feed, hf_monotonic_ms() + LOOK_MS) : 0;
+        if (r < 0)
+            return r;
         if (!feed)
             hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
-        else if (hf_postgresql_feed_serve(ship, feed, hf_monotonic_ms() + LOOK_MS) < 0)
-            return -EIO;
     }
     return 0;
 }

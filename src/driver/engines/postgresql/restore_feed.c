@@ -86,9 +86,10 @@ int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *fe
     }
     struct hf_ship_path name = hf_postgresql_stored_name(ship, feed->cut, request);
     bool stored = hf_archive_has(ship, name.text);
-    if (stored && provide(ship, feed, name.text) < 0) {
+    int r = stored ? provide(ship, feed, name.text) : 0;
+    if (r < 0) {
         (void)kill(ship->server, SIGQUIT);
-        return -EIO;
+        return r;
     }
     (void)dprintf(feed->answers, "%s\n", stored ? "yes" : "no");
     if (stored)
