@@ -31,6 +31,7 @@
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
 # make bench-election time the phases of a replicated failover
 # make bench-operations downtime of a restore and an upgrade, at two sizes
+# make bench-backup   compare backups to S3 with pgBackRest
 # make bench-rest     compare idle resource use with Pacemaker
 #
 # With STORAGE=replicated, demo, guide, soak, swarm-copies and bench-compare (with Patroni) use no shared disk.
@@ -49,7 +50,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak soak-array sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-operations
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-operations bench-backup
 .NOTPARALLEL:
 
 all: build
@@ -130,6 +131,10 @@ bench: lab
 
 bench-poolers bench-marks bench-election bench-operations: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
+
+bench-backup: stage
+	@tools/need check-full
+	@$(IN_LAB) bench/backup $(ARGS)
 
 bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
