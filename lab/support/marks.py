@@ -3,6 +3,7 @@
 import ctypes
 import json
 import os
+import re
 import subprocess
 import tempfile
 import threading
@@ -141,6 +142,11 @@ class Shipped:
         """An instance's entry in a restore point, from `holdfast marks`."""
         entries = self.cluster.ask("db3", "marks", point)["marks"][0]["instances"]
         return next(one for one in entries if one["name"] == instance)
+
+    def log_file(self, instance: str, name: str) -> Path | None:
+        """The archived file that has this WAL segment or binary log, in either layout."""
+        stored = re.compile(rf"{re.escape(name)}((\.\d+)?-.*\.zst)?")       # The number is a system identifier.
+        return next((path for path in (self.home / instance).glob("log/*") if stored.fullmatch(path.name)), None)
 
     def wait_based(self) -> None:
         def based() -> bool:

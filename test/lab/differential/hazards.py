@@ -1,6 +1,7 @@
 """Administrator actions and faults that precede an operation. Each is undone when its block ends."""
 
 import os
+import re
 from collections import namedtuple
 from contextlib import contextmanager
 
@@ -11,6 +12,7 @@ from .operations import lose_disk, lose_node, move, restore, switchover
 
 Hazard = namedtuple("Hazard", "name block engine operations may_refuse weight")
 HAZARDS = []
+LOG_FILE = re.compile(r"([0-9A-F]{24}\.\d+|\d+\.\d{6})-")      # an archived WAL segment or binary log
 
 
 def hazard(*operations, engine=None, may_refuse=False, weight=1):
@@ -61,8 +63,7 @@ def truncated_archive(run):
     pair = run.pair
     pair.wait_base_backup()
     pair.must("mark", f"before{run.round}")
-    files = [file for file in (pair.archive.home / pair.name).rglob("log/*")
-             if not file.name.startswith(".") and (len(file.name) == 24 or file.suffix[1:].isdigit())]
+    files = [file for file in (pair.archive.home / pair.name).glob("log/*.zst") if LOG_FILE.match(file.name)]
     newest = max(files, key=lambda file: file.stat().st_mtime)
     content = newest.read_bytes()
     os.truncate(newest, run.draw.choice((0, 200)))

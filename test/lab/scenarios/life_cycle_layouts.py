@@ -82,7 +82,7 @@ def test_layout_restore_postgresql(world):
     found = _run(life, f"cd /; echo 'SELECT max(s) FROM steps' | runuser -u postgres -- {BIN}/postgres --single "
                        f"-D {report['previous']} postgres")
     expect('max = "2"' in found, f"the previous data is a complete database: {found}")
-    names = _run(life, f"for tar in {FOLDER}/demo/orders/base/*/*.tar; do tar -tf $tar; done")
+    names = _run(life, f"for tar in {FOLDER}/demo/orders/base/*/*.tar.zst; do zstd -dc $tar | tar -t; done")
     expect("before-restore" not in names, "base backups omit the previous data")
 
     # Replaying CREATE TABLESPACE would write to a directory that production may be using again.

@@ -37,7 +37,7 @@ def _refusals(world, shipped, last):
     expect(not written, f"a refused restore writes nothing: {written}")
     world.in_node("db3", "umount /srv/spare/small")
     for one in last.answer["instances"]:
-        file = shipped.home / one["name"] / "log" / one["file"]
+        file = shipped.log_file(one["name"], one["file"])
         file.rename(shipped.shared / "aside")
         refused(world, one["file"], *restore, "/srv/spare/x")
         expect(shipped.listed(last.name, one["name"])["shipped"] is False, "marks reports the missing file")
@@ -235,9 +235,8 @@ def test_marks_timelines(world):
     world.cluster.apply(shipped.yaml(f"shipping: {{folder: {FOLDER}, keep: 10s, base_every: 10s}}"))
     wait_until(lambda: [m["name"] for m in world.cluster.ask("db1", "marks")["marks"]] == ["after"], SERVED_S,
                "the newest mark alone is left")
-    logs = shipped.home / "left/log"
     wait_until(lambda: max(bases.glob("2*")) != oldest, SERVED_S, "a base backup that the next mark can begin with")
     newest = mark(shipped, writers, "newest")
-    wait_until(lambda: not oldest.exists() and not (logs / before.answer["instances"][0]["file"]).exists(), SERVED_S,
-               "base backup and log that no mark needs are removed")
+    wait_until(lambda: not oldest.exists() and not shipped.log_file("left", before.answer["instances"][0]["file"]),
+               SERVED_S, "base backup and log that no mark needs are removed")
     expect_consistent(shipped, newest)

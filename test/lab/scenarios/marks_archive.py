@@ -32,7 +32,7 @@ def test_marks_archive_after_a_start(world):
     shipped = _start(world)
     world.cluster.run("db1", "move", "left", "db3", timeout=SERVED_S)
     segment = _sql(world, "INSERT INTO steps VALUES (0, 1)", "SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
-    wait_until((shipped.home / "left/log" / segment).exists, 90, "the commit is archived")
+    wait_until(lambda: shipped.log_file("left", segment), 90, "the commit is archived")
 
 
 def test_marks_replaced_archive_command(world):
@@ -155,7 +155,8 @@ def test_marks_across_initdb(world):
     _sql(world, TABLE, "INSERT INTO steps VALUES (1, 1), (1, 2)")
     world.cluster.run("db1", "mark", "new")
     last = shipped.listed("new", "left")["file"]
-    expect(list((shipped.home / "left/log").glob(last + ".*")), f"both databases have archived {last}")
+    files = [path for path in (shipped.home / "left/log").glob(last + ".*") if ".backup" not in path.name]
+    expect(len(files) == 2, f"both databases have archived {last}: {files}")
     for name, steps in (("old", {0: (1, 1)}), ("new", {1: (2, 2)})):
         expect(steps_of(shipped.restore(name)) == steps, f"{name} restores its own database")
     expect(not shipped.warnings("backup-damaged") + shipped.warnings("shipping-fails"), "archiving works")

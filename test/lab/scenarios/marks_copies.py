@@ -104,6 +104,6 @@ def test_marks_across_promotions(world):
             expect(not made[-1].answer["left_out"], f"no copy is missed: {made[-1].answer}")
     folders = sorted(path.name for path in shipped.home.iterdir() if path.name not in SAVED_CONFIGURATION)
     expect(folders == ["holdfast.marks", "left", "orders"], f"all is under the sources' names: {folders}")
-    (shipped.home / "left/log/00000003.history").unlink()       # as if `ship` had come after that promotion
+    shipped.log_file("left", "00000003.history").unlink()       # as if `ship` had come after that promotion
     for one in made:
         expect_consistent(shipped, one)

@@ -66,7 +66,7 @@ def test_restore_guide(world):
     world.cluster.apply(pair.yaml.replace(world.lab.device(LEFT.disk), device))
     _type(pair, restore)
     _expect_rows(pair, "1000", "new-lun")
-    timelines = sorted(int(path.stem) for path in (pair.archive.home / pair.name).glob("log/*.history"))
+    timelines = sorted(int(path.name[:8]) for path in (pair.archive.home / pair.name).glob("log/*.history.*"))
     expect(timelines == [2, 3], f"each restore has archived a timeline of its own: {timelines}")
 
 

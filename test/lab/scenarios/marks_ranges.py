@@ -11,10 +11,10 @@ CLUSTER = "native"
 DRY_RUN = ("restore", "--into", "/srv/spare/x", "--dry-run", "--to")
 
 
-def _start(world, instance):
+def _start(world, instance, compression="zstd"):
     shipped = Shipped(world, instance)
     shipped.mount()
-    shipped.start(f"shipping: {{folder: {FOLDER}}}")
+    shipped.start(f"shipping: {{folder: {FOLDER}, compression: {compression}}}")
     shipped.wait_based()
     return LifeCycle(world, shipped, instance)
 
@@ -50,8 +50,8 @@ def _expect_rows(life, target, rows):
            f"{target} has {rows} rows: {report}")
 
 
-def _copy(world, instance):
-    life = _start(world, instance)
+def _copy(world, instance, compression="zstd"):
+    life = _start(world, instance, compression)
     wait_until(lambda: _status_ranges(life), SERVED_S, "status shows the first range")
     life.sql("INSERT INTO steps VALUES (0, 1)")
     target = next_second()
@@ -90,6 +90,14 @@ def test_ranges_of_a_copy_postgresql(world):
 
 def test_ranges_of_a_copy_mariadb(world):
     _copy(world, ORDERS)
+
+
+def test_ranges_of_a_plain_copy_postgresql(world):
+    _copy(world, LEFT, "none")
+
+
+def test_ranges_of_a_plain_copy_mariadb(world):
+    _copy(world, ORDERS, "none")
 
 
 def test_ranges_around_a_tablespace(world):

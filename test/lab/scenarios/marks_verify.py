@@ -16,16 +16,18 @@ SHORT = "keep: 10s, base_every: 10s"
 HOURS = itertools.count(100)
 
 
-def _start(world, *instances):
+def _start(world, *instances, compression="zstd"):
     shipped = Shipped(world, *instances)
     shipped.mount()
-    shipped.start(f"shipping: {{folder: {FOLDER}}}")
+    shipped.compression = compression
+    shipped.start(f"shipping: {{folder: {FOLDER}, compression: {compression}}}")
     shipped.wait_based()
     return shipped
 
 
 def _configure(shipped, settings):
-    shipped.cluster.apply(shipped.yaml(f"shipping: {{folder: {FOLDER}, {settings}}}"))
+    shipping = f"shipping: {{folder: {FOLDER}, compression: {shipped.compression}, {settings}}}"
+    shipped.cluster.apply(shipped.yaml(shipping))
 
 
 def _status(shipped, name):
@@ -52,7 +54,7 @@ def _bases(shipped, name="left"):
 
 
 def _log(shipped, point, name):
-    return shipped.home / name / "log" / shipped.listed(point.name, name)["file"]
+    return shipped.log_file(name, shipped.listed(point.name, name)["file"])
 
 
 def _in_node(shipped, path):
@@ -105,7 +107,8 @@ def _damage_logs(shipped, point):
 
 
 def _damage_bases(shipped, point):
-    files = {"left": _bases(shipped)[-1] / "base.tar", "orders": _bases(shipped, "orders")[-1] / "hf/steps.ibd"}
+    left, orders = ("base.tar", "hf/steps.ibd") if shipped.compression == "none" else ("base.tar.zst", "base.xb.zst")
+    files = {"left": _bases(shipped)[-1] / left, "orders": _bases(shipped, "orders")[-1] / orders}
     files["left"].unlink()
     _flip(files["orders"], 20000)
     for name, path in files.items():
@@ -113,8 +116,8 @@ def _damage_bases(shipped, point):
         expect(shipped.listed(point.name, name)["restorable"] is False, "the older base backup has a damaged log")
 
 
-def test_marks_damage_is_detected(world):
-    shipped = _start(world, LEFT, ORDERS)
+def _detect_damage(world, compression):
+    shipped = _start(world, LEFT, ORDERS, compression=compression)
     with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
         early = _mark(shipped, writers, "early")
         logs = _damage_logs(shipped, _mark(shipped, writers, "first"))
@@ -133,9 +136,17 @@ def test_marks_damage_is_detected(world):
     expect_consistent(shipped, second)      # from the oldest base backup
 
 
+def test_marks_damage_is_detected(world):
+    _detect_damage(world, "zstd")
+
+
+def test_marks_damage_is_detected_in_plain_files(world):
+    _detect_damage(world, "none")
+
+
 def test_marks_without_checksums_are_verified(world):
     """Version 0.1 stored no checksums, so only the engine's tools can find the damage."""
-    shipped = _start(world, LEFT)
+    shipped = _start(world, LEFT, compression="none")
     with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
         _mark(shipped, writers, "early")
         point = _mark(shipped, writers, "old")
