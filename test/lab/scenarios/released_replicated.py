@@ -1,7 +1,12 @@
 """Release 0.2.0 is upgraded node by node while a replicated instance of each engine serves and archives its log.
 
 No acknowledged row may be lost, including in a failover afterwards. The release's restore point must stay restorable.
+Backups are compressed only after the last node is upgraded, and a restore reads files of both layouts.
 """
+
+import json
+import re
+from pathlib import Path
 
 from support import database, rolling
 from support.marks import FOLDER, SETTINGS, TABLE, Instance, Shipped, Writers, attach, expect_consistent, mark
@@ -17,6 +22,7 @@ DATA = {"postgresql": "/var/lib/postgresql/left", "mariadb": "/var/lib/mysql/ord
 ALL_ROWS = "SELECT w, s FROM steps ORDER BY w, s"
 QUERIES = ("--query", f"left:{ALL_ROWS}", "--query", f"orders/hf:{ALL_ROWS}")
 REST_S = 0.05
+HISTORY = re.compile(r"\d+\.|.{8}")     # of a log file's name: the server ID or the timeline
 
 
 def _primaries(world, replicas=None, but=None):
@@ -50,6 +56,31 @@ def _restored_rows(shipped, point):
     return {one["name"]: one["answers"][1]["rows"] for one in report["instances"]}
 
 
+def _install(world, shipped, node, current):
+    """The node is drained and still runs the release."""
+    def based(one):
+        manifests = sorted((shipped.home / one["name"]).glob("base/2*/holdfast.json"))
+        return HISTORY.match(json.loads(manifests[-1].read_text())["file"])[0] == HISTORY.match(one["file"])[0]
+    if node == NODES[-1]:
+        point = wait_until(lambda: (done := world.cluster.attempt("db1", "mark", "--json")).rc == 0 and done,
+                           DEADLINE_S, "a cluster with both versions creates a restore point")
+        wait_until(lambda: all(map(based, json.loads(point.out)["instances"])), DEADLINE_S,
+                   "each primary has taken a base backup")
+    compressed = list(shipped.home.rglob("*.zst*"))
+    expect(not compressed, f"nothing is compressed while {node} runs the release: {compressed}")
+    attach(world, node, current, PREFIX)
+
+
+def _restore_both_layouts(shipped, writers):
+    writers.wait_more()
+    point = mark(shipped, writers, "mixed")
+    for one in point.answer["instances"]:
+        expect(shipped.log_file(one["name"], one["file"]).suffix == ".zst", f"{one['file']} is compressed")
+    for one in expect_consistent(shipped, point)["instances"]:
+        base = shipped.shared / Path(one["base"]).relative_to(FOLDER)
+        expect(not list(base.glob("*.zst")), f"the restore begins with an uncompressed base backup: {base}")
+
+
 def _fail_over(world, shipped, writers, node):
     world.lab.power_off(node)
     _primaries(world, 0, but=node)
@@ -72,11 +103,12 @@ def test_release_with_replicated_storage_is_upgraded(world):
         rows = _restored_rows(shipped, before)
         for node in NODES:
             rolling.expect_runs(world, node, released)
-            rolling.turn(world, node, lambda name: attach(world, name, current, PREFIX))
+            rolling.turn(world, node, lambda name: _install(world, shipped, name, current))
             rolling.expect_runs(world, node, current)
             _primaries(world)
             writers.wait_more()
         wait_until(lambda: rolling.uses_newest_format(world), DEADLINE_S, "the cluster uses the newest state format")
+        _restore_both_layouts(shipped, writers)
         for node in sorted(set(_primaries(world).values())):
             _fail_over(world, shipped, writers, node)
         shipped.wait_based()
