@@ -133,7 +133,7 @@ bench-poolers bench-marks bench-election bench-operations: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-backup: stage
-	@tools/need check-full
+	@tools/install-packages check-full
 	@$(IN_LAB) bench/backup $(ARGS)
 
 bench-lvm bench-multipath bench-copies bench-web: lab

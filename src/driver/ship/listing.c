@@ -21,8 +21,9 @@
 #include "driver/ship/rclone.h"
 
 #define CACHE_MS 3600000U
-#define RETRY_MS 10000U /* after a failure, so that a job waits for one timeout and not for many   \
-                         */
+#define RETRY_MS                                                                                   \
+    10000U /* after a failure, so that a job waits for one timeout and not for many                \
+            */
 #define OPEN_DIRECTORIES 8
 
 static struct {
@@ -63,6 +64,12 @@ size_t hf_listing_root(const char *path)
 static struct hf_ship_path root_of(const char *path)
 {
     return hf_ship_path("%.*s", (int)hf_listing_root(path), path);
+}
+
+/* The cluster's own directories have a dot in their names. */
+static bool is_instance(const char *root)
+{
+    return !strchr(basename(root), '.');
 }
 
 static int run(const char *const *arguments, struct hf_strbuf *out)
@@ -164,9 +171,9 @@ json_t *hf_listing_files(const char *path)
         errno = EINVAL;
         return NULL;
     }
-    bool instance = !strchr(strrchr(root.text, '/'), '.');
-    files = known.cached && instance && strcmp(root.text, known.except.text) != 0 ? load(root.text)
-                                                                                  : NULL;
+    files = known.cached && is_instance(root.text) && strcmp(root.text, known.except.text) != 0
+                ? load(root.text)
+                : NULL;
     files = files ? files : list(root.text);
     known.files = known.files ? known.files : json_object();
     return files && json_object_set_new(known.files, root.text, files) == 0 ? files : NULL;
@@ -192,17 +199,36 @@ static int add_document(const char *path, const struct stat *found, int kind, st
     return 0;
 }
 
+/* For some providers, rclone compares only sizes. The documents at the top of an instance's
+ * directory change often, and the name of a restore point can be used again. */
+static void drop_changeable(const char *root, const char *copy)
+{
+    json_auto_t *names = hf_ship_names(NULL, copy);
+    const json_t *files = is_instance(root) ? NULL : json_object_get(known.files, root);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        const json_t *listed = json_object_get(files, hf_ship_path("%s/%s", root, name).text);
+        struct hf_ship_path path = hf_ship_path("%s/%s", copy, name);
+        struct stat found;
+        if (is_instance(root) || (stat(path.text, &found) == 0 &&
+                                  found.st_mtime < json_integer_value(json_array_get(listed, 1))))
+            (void)unlink(path.text);
+    }
+}
+
 static json_t *synchronize(const char *root)
 {
     struct hf_ship_path copy = hf_scratch_path(root, "documents");
     (void)mkdir(copy.text, 0700);
     int lock = open(copy.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int r = lock < 0 || flock(lock, LOCK_EX) < 0
-                ? -errno
-                : run(HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**",
-                              "--filter=+ *.json", "--filter=+ /backlog/*", "--filter=- *",
-                              "--transfers=16", hf_rclone_path(root).text, copy.text),
-                      NULL);
+    int r = lock < 0 || flock(lock, LOCK_EX) < 0 ? -errno : 0;
+    if (r == 0) {
+        drop_changeable(root, copy.text);
+        r = run(HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**", "--filter=+ *.json",
+                        "--filter=+ /backlog/*", "--filter=- *", "--transfers=16",
+                        hf_rclone_path(root).text, copy.text),
+                NULL);
+    }
     json_t *documents = r == 0 || r == -ENOENT ? json_object() : NULL;
     walk.documents = documents;
     walk.root = root;
