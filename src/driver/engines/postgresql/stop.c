@@ -23,7 +23,8 @@
 
 #define POLL_MS 500u
 #define SENDER_MS 3000u
-#define ARCHIVER_MS 5000u /* for one WAL segment */
+#define ARCHIVER_MS 5000u /* for one WAL segment, */
+#define RETRY_MS 1000u    /* unless it had already failed before the stop */
 
 static const char long_transactions[] =
     "SELECT pg_catalog.string_agg(pid || ':' || age || ' ', '') FROM (SELECT pid, "
@@ -73,21 +74,34 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "the checkpoint failed or timed out");
 }
 
-/* Gets a line "PID NAME" for each WAL sender that does not serve one of Holdfast's replicas. */
-static void list_consumers(const struct hf_driver_request *request, struct hf_strbuf *ret,
-                           struct hf_senders *ret_replicas)
+struct shutdown {
+    struct hf_strbuf consumers;
+    struct hf_senders replicas;
+    uint64_t senders_ms, archiver_ms;      /* they have been waited for since then */
+    char segment[HF_POSTGRESQL_TITLE_MAX]; /* from the archiver's title */
+    bool archiver_fails;
+};
+
+/* `consumers` gets a line "PID NAME" for each WAL sender that does not serve one of Holdfast's
+ * replicas. */
+static void list_consumers(const struct hf_driver_request *request, struct shutdown *state)
 {
     uint64_t until_ms = hf_monotonic_ms() + POLL_MS;
     struct hf_connection own;
     hf_connection_init(&own);
     (void)hf_postgresql_own_session(request, &own, until_ms);
-    own.rows = ret;
+    (void)hf_postgresql_own_ask(&own,
+                                "SELECT last_failed_time > coalesce(last_archived_time, "
+                                "'-infinity') FROM pg_stat_archiver",
+                                until_ms);
+    state->archiver_fails = strcmp(own.value, "t") == 0;
+    own.rows = &state->consumers;
     (void)hf_postgresql_own_ask(
         &own,
         "SELECT pid || ' ' || application_name FROM pg_stat_get_activity(NULL) WHERE backend_type "
         "= 'walsender' AND application_name !~ '^" HF_COPY_PREFIX "'",
         until_ms);
-    hf_postgresql_list_senders(request, &own, ret_replicas);
+    hf_postgresql_list_senders(request, &own, &state->replicas);
     hf_connection_close(&own);
 }
 
@@ -146,13 +160,6 @@ static void end_silent_clients(const char *instance)
     }
 }
 
-struct shutdown {
-    struct hf_strbuf consumers;
-    struct hf_senders replicas;
-    uint64_t senders_ms, archiver_ms;       /* they have been waited for since then */
-    char archiver[HF_POSTGRESQL_TITLE_MAX]; /* its title names the segment */
-};
-
 /* The time of the shutdown checkpoint counts against nobody. After it, SIGQUIT loses nothing. */
 static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
                     char how[HF_DRIVER_TEXT_MAX])
@@ -174,11 +181,14 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
             end_silent_clients(instance);
         return;
     }
-    if (strcmp(title, state->archiver) != 0) {
-        memcpy(state->archiver, title, sizeof(title));
+    /* The title ends with the segment, also between two attempts to archive it. */
+    const char *segment = strrchr(title, ' ');
+    if (strcmp(segment, state->segment) != 0) {
+        state->archiver_fails &= !state->segment[0];
+        (void)snprintf(state->segment, sizeof(state->segment), "%s", segment);
         state->archiver_ms = now_ms;
     }
-    if (now_ms >= state->archiver_ms + ARCHIVER_MS &&
+    if (now_ms >= state->archiver_ms + (state->archiver_fails ? RETRY_MS : ARCHIVER_MS) &&
         !hf_postgresql_find_title(instance, ": walsender ", title) &&
         hf_process_signal(stop->pidfd, SIGQUIT) == 0)
         (void)snprintf(how, HF_DRIVER_TEXT_MAX, "%s",
@@ -192,7 +202,7 @@ static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT
     uint64_t until_ms = hf_server_stop_eighths(stop, 6);
     hf_strbuf_init(&state.consumers);
     if (hf_monotonic_ms() + SENDER_MS < until_ms)
-        list_consumers(stop->request, &state.consumers, &state.replicas);
+        list_consumers(stop->request, &state);
     state.senders_ms = hf_monotonic_ms();
     bool ended = hf_server_stop_signal(stop, SIGINT, 0);
     hf_postgresql_end_stalled_senders(stop->request->instance, &state.replicas, state.senders_ms);
