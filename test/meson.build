@@ -175,6 +175,7 @@ unit_tests = {
   'plan/test_plan_heal': [plan],
   'plan/test_plan_twin': [plan],
   'ship/test_driver_ship': [cli],
+  'ship/test_repository': [cli],
   'validate/test_validate': [validate],
   'validate/test_validate_copies': [validate],
   'validate/test_validate_engine': [validate],
