@@ -32,7 +32,10 @@ ship_lib = static_library('holdfast-ship', ship_lib_sources, include_directories
 ship = declare_dependency(link_with: ship_lib, dependencies: ship_dependencies)
 
 ship_sources = files('main.c')
-ship_client = files('../cli/control_client.c', '../cli/result.c') # for delegate.c
+ship_client = files( # for delegate.c
+  '../cli/control_client.c',
+  '../cli/result.c',
+)
 holdfast_ship = executable('holdfast-ship', ship_sources, ship_client, include_directories: includes,
   implicit_include_directories: false, dependencies: [ship, control],
   install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

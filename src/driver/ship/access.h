@@ -10,8 +10,7 @@
 #include "driver/ship/ship.h"
 
 #define HF_ACCESS_S3 "s3://"
-#define HF_ACCESS_S3_REMOTE "holdfast" /* the section of the rclone configuration for such a URL   \
-                                        */
+#define HF_ACCESS_S3_REMOTE "holdfast" /* the rclone remote for such a URL */
 #define HF_ACCESS_PATH "/proc/self/fd/3"
 #define HF_KEY_ID_LENGTH 8
 

@@ -225,9 +225,11 @@ struct hf_ship_path hf_base_copy_out(struct hf_ship *ship, const json_t *manifes
                 ? hf_ship_fail(ship, "cannot write to " HF_REPO_RUN ": %s", strerror(errno))
                 : decode(ship, manifest, name, fd);
     hf_ship_close(&fd);
-    if (r < 0)
+    if (r < 0) {
         (void)hf_ship_remove(directory.text);
-    return r < 0 ? (struct hf_ship_path){""} : directory;
+        directory.text[0] = '\0';
+    }
+    return directory;
 }
 
 /* ---- Instructions ---- */

@@ -250,6 +250,13 @@ static void slips_in_the_file_are_told(void **state)
     expect_fault("shipping: {folder: /b, archive: 'cp %P x'}", "postgresql", "unknown %");
     expect_fault("shipping: {folder: /b, fetch: 'cp x %p'}", "postgresql", "placeholder %f");
     expect_fault("shipping: {folder: /b}\nmarks: {drill: 1h}", "postgresql", "marks.scratch");
+    expect_fault("shipping: {folder: 'S3://b/p/', endpoint: 'http://h:9'}", "mariadb", NULL);
+    expect_fault("shipping: {folder: 'far:b/p', credentials: /c, rate: 1Gbps}", "mariadb", NULL);
+    expect_fault("shipping: {folder: 'gs://b/p'}", "mariadb", "not a backup location");
+    expect_fault("shipping: {folder: ':s3,secret_access_key=x:b'}", "mariadb", "not a backup");
+    expect_fault("shipping: {folder: 's3://b', endpoint: 'https://a:b@h'}", "mariadb", "not the URL");
+    expect_fault("shipping: {folder: /b, endpoint: 'https://h'}", "mariadb", "requires an s3://");
+    expect_fault("shipping: {folder: 's3://b', compression: none}", "mariadb", "require compression");
 }
 
 static char group[32];

@@ -34,8 +34,8 @@ int hf_postgresql_feed_open(struct hf_ship *ship, struct hf_postgresql_feed *fee
     feed->answers = feed->requests < 0 ? -1 : open_fifo(ship, "answers");
     if (feed->answers < 0)
         return hf_ship_fail(ship, "cannot write to %s: %s", directory.text, strerror(errno));
-    hf_strbuf_add(command, "d=../feed; echo %f >$d/requests && read a <$d/answers && [ $a = yes ] "
-                           "&& mv $d/file %p");
+    hf_strbuf_add(command, "d=../feed; echo %f >$d/requests && read a <$d/answers && "
+                           "[ $a != none ] && mv $d/$a %p");
     return 0;
 }
 
@@ -55,20 +55,11 @@ static void fetch_ahead(struct hf_ship *ship, struct hf_postgresql_feed *feed, c
     for (size_t n = 1; n < json_array_size(feed->chain); n++) {
         const char *next = json_string_value(json_array_get(feed->chain, n));
         if (strcmp(json_string_value(json_array_get(feed->chain, n - 1)), name) == 0 &&
-            strcmp(feed->ready.text, next) != 0)
-            feed->ready = hf_ship_path("%s", fetch(ship, feed, next, "next") == 0 ? next : "");
+            strcmp(feed->ready.text, next) != 0) {
+            feed->ahead = n % 2 ? "odd" : "even"; /* the server is still moving the other one */
+            feed->ready = hf_ship_path("%s", fetch(ship, feed, next, feed->ahead) == 0 ? next : "");
+        }
     }
-}
-
-static int provide(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name)
-{
-    if (strcmp(feed->ready.text, name) != 0)
-        return fetch(ship, feed, name, "file");
-    feed->ready.text[0] = '\0';
-    if (rename(hf_ship_path(DIRECTORY "/next", ship->into).text,
-               hf_ship_path(DIRECTORY "/file", ship->into).text) < 0)
-        return hf_ship_fail(ship, "cannot write to " DIRECTORY ": %s", ship->into, strerror(errno));
-    return 0;
 }
 
 int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *feed,
@@ -86,12 +77,16 @@ int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *fe
     }
     struct hf_ship_path name = hf_postgresql_stored_name(ship, feed->cut, request);
     bool stored = hf_archive_has(ship, name.text);
-    int r = stored ? provide(ship, feed, name.text) : 0;
+    bool ready = stored && strcmp(feed->ready.text, name.text) == 0;
+    int r = stored && !ready ? fetch(ship, feed, name.text, "asked") : 0;
     if (r < 0) {
         (void)kill(ship->server, SIGQUIT);
         return r;
     }
-    (void)dprintf(feed->answers, "%s\n", stored ? "yes" : "no");
+    const char *file = ready ? feed->ahead : "asked";
+    (void)dprintf(feed->answers, "%s\n", stored ? file : "none");
+    if (ready)
+        feed->ready.text[0] = '\0';
     if (stored)
         fetch_ahead(ship, feed, name.text);
     return 0;

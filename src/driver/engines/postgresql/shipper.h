@@ -47,7 +47,8 @@ struct hf_postgresql_feed {
     const json_t *cut;
     int requests, answers;
     json_t *chain;             /* the stored names of the segments, from the first one requested */
-    struct hf_ship_path ready; /* the file that was fetched ahead */
+    struct hf_ship_path ready; /* the segment that was fetched ahead, */
+    const char *ahead;         /* and the file that has it */
 };
 
 /* Appends the restore_command to `command`. Close the feed also after a failure. */
