@@ -88,13 +88,14 @@ class Bucket:
     # -- the server
 
     def start(self) -> None:
+        """In its own session, because a frozen process gets SIGHUP if its process group loses its parent."""
         environment = {**ENVIRONMENT, "HOME": str(self.directory), "MINIO_ROOT_USER": ACCESS_KEY,
                        "MINIO_ROOT_PASSWORD": self.secret, "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
                        "MINIO_BROWSER": "off"}
         with (self.directory / "log").open("ab") as log:
             self.server = self.world.lab.client_popen(
                 [MINIO, "server", "--quiet", "--address", ADDRESS, str(self.directory / "data")], env=environment,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         wait_until(lambda: self._rclone("lsd", "lab:").returncode == 0, SERVED_S, "the S3 server answers")
 
     def stop(self) -> None:
