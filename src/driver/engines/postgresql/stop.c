@@ -24,7 +24,7 @@
 #define POLL_MS 500u
 #define SENDER_MS 3000u
 #define ARCHIVER_MS 5000u /* for one WAL segment, */
-#define RETRY_MS 1000u    /* unless it had already failed before the stop */
+#define RETRY_MS 1000u    /* unless it was already stuck before the stop */
 
 static const char long_transactions[] =
     "SELECT pg_catalog.string_agg(pid || ':' || age || ' ', '') FROM (SELECT pid, "
@@ -32,6 +32,12 @@ static const char long_transactions[] =
     "FROM pg_catalog.pg_stat_activity WHERE client_addr IS NOT NULL "
     "AND xact_start < pg_catalog.clock_timestamp() - '1 s'::pg_catalog.interval "
     "ORDER BY xact_start LIMIT 14) AS oldest";
+
+/* Its last attempt has failed, or it has archived nothing for 5 s although a file was ready. */
+static const char archiver_fails[] =
+    "SELECT last_failed_time > done OR EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name "
+    "LIKE '%.ready' AND greatest(modification, done) < now() - interval '5 s') "
+    "FROM pg_stat_archiver, coalesce(last_archived_time, '-infinity') AS done";
 
 /* reply: gets the long transactions; NULL = nobody asks. */
 static enum hf_answer ask_checkpoint(const struct hf_driver_engine *engine, const char *directory,
@@ -90,10 +96,7 @@ static void list_consumers(const struct hf_driver_request *request, struct shutd
     struct hf_connection own;
     hf_connection_init(&own);
     (void)hf_postgresql_own_session(request, &own, until_ms);
-    (void)hf_postgresql_own_ask(&own,
-                                "SELECT last_failed_time > coalesce(last_archived_time, "
-                                "'-infinity') FROM pg_stat_archiver",
-                                until_ms);
+    (void)hf_postgresql_own_ask(&own, archiver_fails, until_ms);
     state->archiver_fails = strcmp(own.value, "t") == 0;
     own.rows = &state->consumers;
     (void)hf_postgresql_own_ask(
