@@ -39,7 +39,11 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     if (hf_file_room(ship->data, &room) == 0)
         hf_ship_set_number(ret, "source_free_bytes", room.free);
     hf_job_say(ret);
-    if ((r = look_at_folder(ship, ret)) < 0 || !shipper->push)
+    r = look_at_folder(ship, ret);
+    /* The archiver has reported the same outage. Two texts would alternate in the log. */
+    if (r < 0 && hf_ship_is_remote(ship->home) && hf_json_text(ret, "fault")[0])
+        return hf_ship_fail(ship, "%s", hf_json_text(ret, "fault"));
+    if (r < 0 || !shipper->push)
         return r;
     /* The job tidy makes the instance's folders, and says when it cannot. */
     if (!ship->by_commands && !hf_ship_is_remote(ship->home) &&
