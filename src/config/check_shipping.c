@@ -93,7 +93,8 @@ static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands
         hf_fault(r, yaml,
                  "`ship: commands` requires an archive command and a fetch command.\n"
                  "  Set shipping.archive and shipping.fetch at the top level of the file.");
-    else if (!shipping->folder[0] && !(commands && shipping->unpack[0]))
+    else if (!shipping->folder[0] && !hf_yaml_get(hf_yaml_get(r->root, "shipping"), "folder") &&
+             !(commands && shipping->unpack[0]))
         hf_fault(r, yaml,
                  "no destination is configured for %s.\n"
                  "  Add `shipping: {folder: /mnt/backup}` at the top level of the file%s.",

@@ -14,7 +14,7 @@ const struct hf_key hf_shipping_keys[] = {
      SHIPPING(folder),
      .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
-     .example = "/mnt/backup",
+     .example = "s3://backups/holdfast",
      .doc = "repository for archived logs, base backups and restore points: a directory that "
             "every node mounts, s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote"},
     {.name = "endpoint",

@@ -214,9 +214,8 @@ class RemotePostgres(Common, Case):
         for _ in range(20):
             self.insert()
             self.sql("SELECT pg_switch_wal()")
-        for word in ("look", "tidy"):
-            self.assertIn("connection refused", self.db.attempt(word, cluster_id="2")["fault"])
-        wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
+        self.assertIn("connection refused", self.db.attempt("tidy")["fault"])
+        wait_until(lambda: "archive command failed" in self.db.attempt("look").get("fault", ""), "archiving fails")
         self.serve()
         wait_until(lambda: "fault" not in self.db.attempt("flush"), "archiving catches up")
         self.assertEqual(self.job("tidy")["damaged"], [])

@@ -84,7 +84,7 @@ int hf_owner_renew(struct hf_ship *ship)
     struct hf_ship_path stamp = hf_scratch_path(ship->home, cluster_id(ship));
     struct stat found;
     uint64_t now_ms = hf_wall_ms();
-    int r = hf_ship_mounted(ship->folder, &ship->error);
+    int r = ship->folder[0] ? hf_ship_mounted(ship->folder, &ship->error) : 0;
     if (r < 0 || !cluster_id(ship)[0] ||
         (remote && stat(stamp.text, &found) == 0 &&
          now_ms - (uint64_t)found.st_mtime * 1000 < REMOTE_RENEW_MS))
