@@ -11,7 +11,7 @@ from support.cluster import YAML
 from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle
 from support.marks import SERVED_S, SETTINGS, TABLE, Instance, Shipped, expect_consistent, mark, steps_of
 from support.replicated import DATA, TRUST, Replicated
-from support.world import expect, wait_until
+from support.world import expect, wait_until, wall_ms
 
 CLUSTER = "replicated"
 CANARY = "a-row-that-only-the-key-may-reveal"
@@ -180,6 +180,20 @@ def _finish_log_file(life):
                                   "-e", "FLUSH BINARY LOGS"])
 
 
+def _wait_caught_up(life, writers):
+    """PostgreSQL's former primaries archive their remaining WAL. MariaDB begins a new range after a promotion."""
+    ended_ms = wall_ms()
+    writers.wait_more()
+    _finish_log_file(life)
+
+    def recoverable():
+        ranges = _listed(life)["ranges"]
+        return ranges[-1]["to_ms"] > ended_ms and (len(ranges) == 1 or life.instance.kind == "mariadb")
+    wait_until(recoverable, SERVED_S, "archiving catches up")
+    wait_until(lambda: not any(map(life.shipped.warnings, ("shipping-fails", "archive-backlog", "backup-damaged"))),
+               SERVED_S, "the warnings end")
+
+
 def _survive_outage(life, writers, usual, begin, end):
     begin()
     began = time.monotonic()
@@ -191,9 +205,7 @@ def _survive_outage(life, writers, usual, begin, end):
     print(f"  {begin.__name__}: switchover {times[0]:.1f} s, failover {times[1]:.1f} s", flush=True)
     expect(all(now < then + MARGIN_S for now, then in zip(times, usual)), f"{times} is about {usual}")
     end()
-    life.wait_healthy()
-    wait_until(lambda: not life.shipped.warnings("shipping-fails") + life.shipped.warnings("archive-backlog"),
-               SERVED_S, "archiving catches up")
+    _wait_caught_up(life, writers)
 
 
 def _outage(world, kind):
