@@ -62,7 +62,7 @@ def _install(world, shipped, node, current):
         manifests = sorted((shipped.home / one["name"]).glob("base/2*/holdfast.json"))
         return HISTORY.match(json.loads(manifests[-1].read_text())["file"])[0] == HISTORY.match(one["file"])[0]
     if node == NODES[-1]:
-        point = wait_until(lambda: (done := world.cluster.attempt("db1", "mark", "--json")).rc == 0 and done,
+        point = wait_until(lambda: (done := world.cluster.attempt("db1", "mark", "during", "--json")).rc == 0 and done,
                            DEADLINE_S, "a cluster with both versions creates a restore point")
         wait_until(lambda: all(map(based, json.loads(point.out)["instances"])), DEADLINE_S,
                    "each primary has taken a base backup")
