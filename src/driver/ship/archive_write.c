@@ -115,9 +115,8 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
     if (!ours || (!encoded && !plain))
         return hf_ship_fail(ship, "cannot read %s: %s", ours ? path.text : entry->path,
                             hf_repo_strerror(errno));
-    if (strncmp(hf_json_text(ours, "sha256"),
-                encoded ? stored.content : hf_json_text(plain, "sha256"),
-                HF_ARCHIVE_SUM_LENGTH) == 0)
+    const char *theirs = encoded ? stored.content : hf_json_text(plain, "sha256");
+    if (strncmp(hf_json_text(ours, "sha256"), theirs, strlen(theirs)) == 0)
         return 1;
     (void)hf_ship_fail(ship, "%s " HF_SHIP_EXISTS, path.text);
     return -EEXIST;

@@ -113,7 +113,7 @@ static int encode(void *user, int fd)
 int hf_base_open(struct hf_ship *ship, const char *directory, const char *name,
                  struct hf_base_stream *ret)
 {
-    struct hf_transfer_file plain;
+    struct hf_transfer_file plain = {.fd = -1};
     int ends[2] = {-1, -1};
     *ret = (struct hf_base_stream){.fd = -1};
     int r = hf_archive_encodes(ship)

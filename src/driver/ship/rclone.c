@@ -33,7 +33,8 @@ struct hf_ship_path hf_rclone_path(const char *path)
 int hf_rclone_start(const char *const *arguments, int in, int out, struct hf_transfer_file *ret)
 {
     const char *argv[ARGUMENTS_MAX] = {"rclone",
-                                       "--config=" HF_ACCESS_PATH,
+                                       "--config",
+                                       HF_ACCESS_PATH,
                                        "--quiet",
                                        "--log-format=",
                                        "--ask-password=false",
