@@ -134,6 +134,8 @@ static bool is_endpoint(const char *text)
 static void check_repository(struct hf_reader *r)
 {
     struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
+    if (!shipping->folder[0] && hf_yaml_get(hf_yaml_get(r->root, "shipping"), "folder"))
+        return; /* it is invalid */
     shipping->remote = shipping->folder[0] && shipping->folder[0] != '/';
     if (shipping->endpoint[0] && strncmp(shipping->folder, "s3://", strlen("s3://")) != 0)
         hf_fault(r, at(r, "shipping", "endpoint"),

@@ -2,10 +2,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/name.h"
 #include "driver/ship/stream.h"
 #include "ship/jobs.h"
 
 #define NAME "cluster.yaml"
+#define WRITER "writer.json"
 #define ENCRYPTED ".age"
 
 /* An interrupted write leaves only the draft. */
@@ -31,6 +33,32 @@ static int write_file(struct hf_ship *ship, const char *draft, const char *path)
                : r;
 }
 
+/* cluster.yaml belongs to the cluster that wrote it, for as long as that cluster owns the instance
+ * through which it did. */
+static int take_ownership(struct hf_ship *ship, const char *history)
+{
+    const char *id = hf_json_text(ship->order, "cluster_id");
+    const char *home = hf_json_text(ship->order, "cluster_home");
+    json_auto_t *ours = json_pack("{s:s, s:s}", "cluster_id", id, "instance", ship->name);
+    json_auto_t *writer = hf_repo_fetch(NULL, hf_ship_path("%s/" WRITER, history).text);
+    if (!writer && errno == EREMOTEIO)
+        return hf_store_fail(ship, history);
+    if (!id[0] || json_equal(writer, ours))
+        return 0;
+    const char *instance = hf_json_text(writer, "instance");
+    json_auto_t *owner =
+        hf_name_is(instance)
+            ? hf_repo_fetch(NULL, hf_ship_path("%s/%s/" HF_OWNER_FILE, home, instance).text)
+            : NULL;
+    if (hf_json_is(owner, "cluster_id", hf_json_text(writer, "cluster_id")) &&
+        hf_owner_judge(owner, NULL, id, 0) < 0)
+        return hf_ship_fail(ship,
+                            "%s/" NAME " belongs to another cluster, which archives %s. Give this "
+                            "cluster its own name or shipping.folder",
+                            home, instance);
+    return hf_repo_write(ours, history, WRITER, true, &ship->error);
+}
+
 /* Earlier versions stay, because a partly rebuilt cluster may lack some of the instances. */
 int hf_job_configuration(struct hf_ship *ship, json_t *ret)
 {
@@ -49,7 +77,7 @@ int hf_job_configuration(struct hf_ship *ship, json_t *ret)
     hf_strbuf_addf(&salted, "%s%s", hf_json_text(ship->order, "text"), recipient);
     struct hf_ship_path version = hf_ship_path(
         "%s/%.12s.yaml%s", history.text, hf_ship_digest_of(salted.data, salted.length).hex, suffix);
-    if (write_file(ship, draft.text, version.text) < 0 ||
+    if (write_file(ship, draft.text, version.text) < 0 || take_ownership(ship, history.text) < 0 ||
         write_file(ship, draft.text, path.text) < 0)
         return -EIO;
     (void)hf_repo_unlink(hf_ship_path("%s/" NAME "%s", home, suffix[0] ? "" : ENCRYPTED).text);

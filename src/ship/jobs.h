@@ -150,6 +150,7 @@ struct hf_verifier {
     struct hf_ship *ship;
     enum hf_verify_mode mode;
     bool lazy;                /* a restore checks the checksums later, while it downloads */
+    const char *archived;     /* the last log file that the server has archived; may be NULL */
     json_t *last;             /* the result of the last pass, with "full_ms"; may be NULL */
     json_t *damaged;          /* every problem found, by the file's path relative to ship->home */
     struct hf_ship_path file; /* the damaged file found last */
@@ -173,6 +174,9 @@ bool hf_verify_base(struct hf_verifier *v, json_t *base);
 
 /* The newest intact base backup for a point, or else the newest damaged one, or NULL. Borrowed. */
 json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const json_t *point);
+
+/* Reports the base backups that hf_store_bases omits, because their manifests are damaged. */
+void hf_verify_manifests(struct hf_verifier *v);
 
 /* Fails unless this node has the keys of a base backup and of its log up to the point. Sets
  * v->file and v->problem. base or point may be NULL, to check all logs or none. */

@@ -348,8 +348,8 @@ static int check_restorable(struct hf_ship *ship, const json_t *described)
         if (hf_json_text(one, "damaged")[0])
             return hf_ship_fail(
                 ship,
-                "%s: the backup file %s is missing or damaged. Check that all nodes mount the same "
-                "directory. If they do, a new base backup starts within 5 minutes",
+                "%s: the backup file %s is missing or damaged. Check that all nodes use the same "
+                "repository, and run `holdfast backup` to take a new base backup",
                 name, hf_json_text(one, "damaged"));
         if (!hf_json_text(one, "base")[0])
             return hf_ship_fail(

@@ -207,6 +207,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     const json_t *checked = NULL;
     json_object_clear(verifier->damaged);
     add_damaged_logs(verifier, bases);
+    hf_verify_manifests(verifier);
     (void)hf_verify_keys(verifier, NULL, NULL);
     for (size_t b = 0; b < json_array_size(bases); b++) {
         json_t *base = json_array_get(bases, b);
@@ -287,6 +288,19 @@ static uint64_t cutoff(struct hf_ship *ship, struct hf_error *fault)
     return now_ms > keep_ms ? now_ms - keep_ms : 0;
 }
 
+/* The server may have archived more since a remote repository was listed. */
+static void update_listing(struct hf_verifier *verifier, const json_t *now)
+{
+    hf_archive_forget();
+    if (!hf_ship_is_remote(verifier->ship->home))
+        return;
+    json_auto_t *bases = hf_store_bases(verifier->ship);
+    if (hf_verify_log(verifier, hf_base_for(bases, now), now) == HF_LOG_DAMAGED) {
+        hf_repo_refresh_listings();
+        hf_archive_forget();
+    }
+}
+
 /* Failures of verification and retention go to *fault: they must not prevent a base backup. */
 static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *cuts,
                     uint64_t since_ms, json_t *ret, uint64_t *next_ms, struct hf_error *fault)
@@ -301,9 +315,12 @@ static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const js
         *fault = ship->error;
     if (cuts && prune(&verifier, cuts, since_ms) < 0)
         *fault = ship->error;
-    int r = shipper->point(ship, now);
-    if (r < 0)
+    json_auto_t *archiver = json_object();
+    int r = shipper->look(ship, archiver);
+    if (r < 0 || (r = shipper->point(ship, now)) < 0)
         return r;
+    verifier.archived = hf_json_text(archiver, "last");
+    update_listing(&verifier, now);
     (void)json_object_set_new(ret, "history", hf_store_history(now));
     uint64_t due_ms = tell_bases(&verifier, cuts, now, ret);
     if (due_ms && hf_range_update(ship, ret))
@@ -328,6 +345,8 @@ static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const js
         due_ms = tell_bases(&verifier, cuts, now, ret);
     }
     due_ms = due_ms ? due_ms : again_ms;
+    if (json_array_size(json_object_get(ret, "damaged")) && due_ms > NEXT_MS)
+        due_ms = NEXT_MS;
     *next_ms = due_ms < *next_ms || r < 0 ? due_ms : *next_ms;
     return 0;
 }

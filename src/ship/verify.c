@@ -174,7 +174,8 @@ static const char *check_log(struct hf_verifier *v, const char *name, struct sta
     if (find(v, file.text, ret) ||
         (encoded && is_recent(v, ret) && (uint64_t)ret->st_size < stored.bytes))
         return MISSING;
-    const char *problem = NOT_ENCODED;
+    bool stray = !hf_store_shipper(v->ship)->sequence(name, &(json_int_t){0});
+    const char *problem = stray ? NULL : NOT_ENCODED;
     if (encoded)
         problem = check_encoded_log(v, &stored, *ret);
     else if (!is_remote(v))
@@ -235,6 +236,10 @@ static int check_chain(void *argument)
     const char *absent = NULL;
     bool gap = chain->archived;
     const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    size_t archived = 0; /* so many of the files must be there */
+    for (size_t n = 0; v->archived && n < json_array_size(chain->names); n++)
+        if (strcmp(json_string_value(json_array_get(chain->names, n)), v->archived) == 0)
+            archived = n + 1;
     if (shipper->stored_names)
         shipper->stored_names(v->ship, chain->point, chain->names);
     for (size_t n = 0; n < json_array_size(chain->names) && !(absent && gap); n++) {
@@ -243,9 +248,10 @@ static int check_chain(void *argument)
         if (v->mode == HF_VERIFY_RESTORE && !v->lazy)
             hf_archive_prefetch(v->ship, chain->names, n);
         const char *problem = check_log(v, name, &found);
-        if (problem && strcmp(problem, MISSING) == 0)
+        if (problem && strcmp(problem, MISSING) == 0) {
             absent = absent ? absent : name;
-        else if (problem)
+            gap |= n < archived;
+        } else if (problem)
             return HF_LOG_DAMAGED;
         else if (absent && !is_recent(v, &found))
             gap = true;
@@ -363,6 +369,18 @@ json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const jso
             hf_verify_base(v, json_array_get(bases, b)))
             return json_array_get(bases, b);
     return hf_base_for(bases, point);
+}
+
+void hf_verify_manifests(struct hf_verifier *v)
+{
+    json_auto_t *names = hf_repo_names(NULL, path_of(v, "base").text);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        struct hf_ship_path file =
+            hf_ship_path("base/%s/" HF_SHIP_BASE, json_string_value(json_array_get(names, n)));
+        json_auto_t *manifest = hf_repo_read(NULL, path_of(v, file.text).text);
+        if (!manifest && errno == EBADMSG)
+            (void)report(v, file.text, INVALID);
+    }
 }
 
 /* ---- Keys ---- */

@@ -155,6 +155,17 @@ class Common:
                                text=True, check=True)
         self.assertEqual(saved.stdout, SECRET)
 
+    def test_missing_last_log_causes_a_new_base_backup(self):
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        max((HOME / "log").glob("*-c-*")).unlink()
+        (HOME / "log/README").write_text("stray")
+        result = self.job("tidy")
+        self.assertEqual(result["bases"], 2)
+        self.job("flush")
+        self.expect("latest", 1)
+
 
 class RemotePostgres(Common, Case):
     def test_routine_checks_download_nothing(self):
@@ -221,6 +232,27 @@ class RemotePostgres(Common, Case):
         self.assertEqual(self.job("tidy")["damaged"], [])
         self.expect("latest", 20)
 
+    def test_restore_outlasts_an_outage(self):
+        self.db.back_up()
+        for _ in range(20):
+            self.insert()
+            self.sql("SELECT pg_switch_wal()")
+        wait_until(lambda: "fault" not in self.db.attempt("flush"), "the WAL is archived")
+        with ThreadPoolExecutor() as pool:
+            restore = pool.submit(self.expect, "latest", 20)
+            wait_until(lambda: (ROOT / "r1/a/feed").exists() or restore.done(), "the recovery begins")
+            self.store.kill()
+            self.store.wait()
+            with socket.create_server(("127.0.0.1", 8080)) as broken:
+                broken.settimeout(0.1)
+                refusals = 0
+                while refusals < 70 and not restore.done():
+                    with suppress(TimeoutError):
+                        broken.accept()[0].close()
+                        refusals += 1
+            self.serve()
+            restore.result()
+
     def test_retention_and_an_interrupted_backup(self):
         self.db.back_up()
         first = self.bases()[0]
@@ -266,7 +298,7 @@ class RemotePostgres(Common, Case):
         work = self.follow_manual("PostgreSQL", TARGET=target)
         self.addCleanup(self.db.run, Postgres.bindir / "pg_ctl", "stop", "-m", "immediate", "-D", work / "data")
         ask = [Postgres.bindir / "psql", "-qAtX", "-h", work, "-c", f"{COUNT} WHERE NOT pg_is_in_recovery()"]
-        wait_until(lambda: self.db.run(*ask).stdout.strip() == "1", "the restored server has the first row")
+        wait_until(lambda: self.db.run(*ask, check=False).stdout.strip() == "1", "the restored server has the first row")
 
 
 class DirectoryPostgres(Common, Case):
@@ -294,6 +326,9 @@ class DirectoryPostgres(Common, Case):
         before = {path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}
         for word in ("tidy", "look", "configuration"):
             self.assertIn("belongs to another cluster", self.db.attempt(word, cluster_id="2", keep_ms=1)["fault"])
+        self.job("configuration", text="ours")
+        other = {"cluster_id": "2", "name": "b", "home": f"{STORE}/demo/b", "text": "theirs"}
+        self.assertIn("belongs to another cluster", self.db.attempt("configuration", **other)["fault"])
         self.job("look")
         name = max((HOME / "log").glob("*-[cn]-*")).name[:24]
         forged = self.db.data / "pg_wal/other" / name

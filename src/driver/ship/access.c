@@ -59,6 +59,9 @@ static json_t *parse_profiles(const char *credentials)
         char *name = trim(strsep(&value, "=:"));
         if (!value || name[0] == '#' || name[0] == ';')
             continue;
+        for (const char *const *comment = HF_ARGV(" #", "\t#", " ;"); *comment; comment++)
+            if (strstr(value, *comment))
+                *strstr(value, *comment) = '\0';
         for (char *c = name; *c; c++)
             *c = (char)tolower((unsigned char)*c);
         for (const char *const *prefix = HF_ARGV("export ", "aws_", "default_"); *prefix; prefix++)

@@ -5,12 +5,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/process/process.h"
 #include "driver/ship/archive.h"
 #include "driver/ship/stream.h"
 
 #define TEMPORARY "/var/tmp"
-#define PREFETCH_FILES 128U
+#define PREFETCH_FILES 64U
+#define RETRY_MS 120000U /* a restore outlasts an outage of this length */
+#define PAUSE_MS 2000U
 
 /* ---- Streams ---- */
 
@@ -149,7 +153,7 @@ static int copy_plain(struct hf_ship *ship, const char *directory, const char *n
                  : 0;
 }
 
-int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
+static int get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
 {
     struct hf_stored stored;
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -161,6 +165,15 @@ int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name
     hf_ship_close(&fd);
     if (r < 0)
         (void)unlink(path);
+    return r;
+}
+
+int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
+{
+    uint64_t until_ms = hf_monotonic_ms() + RETRY_MS;
+    int r = get(ship, directory, name, path);
+    for (; r == -EREMOTEIO && hf_left_ms(until_ms); r = get(ship, directory, name, path))
+        hf_process_sleep(hf_monotonic_ms() + PAUSE_MS);
     return r;
 }
 

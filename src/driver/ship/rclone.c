@@ -5,11 +5,13 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "driver/ship/access.h"
 
 #define ARGUMENTS_MAX 40
 #define NO_DIRECTORY 3 /* exit codes */
 #define NO_FILE 4
+#define RUN_MS 1200000U /* for anything but a stream */
 #define MESSAGE_MAX 4096
 
 static struct hf_error last_error;
@@ -96,11 +98,14 @@ static void keep_message(int errors, int status)
         hf_error_set(&last_error, "rclone exited with status %d", status);
 }
 
-int hf_rclone_wait(struct hf_transfer_file *run)
+static int wait_until(struct hf_transfer_file *run, uint64_t until_ms)
 {
-    int status = hf_child_wait(&run->child, HF_CHILD_FOREVER);
+    int status = hf_child_wait(&run->child, until_ms);
     int r = status == 0 ? 0 : -EREMOTEIO;
-    if (status == HF_CHILD_NOT_RUN)
+    if (status == -ETIMEDOUT) {
+        (void)hf_child_stop(&run->child);
+        hf_error_set(&last_error, "rclone did not finish within %u minutes", RUN_MS / 60000);
+    } else if (status == HF_CHILD_NOT_RUN)
         hf_error_set(&last_error, "object storage requires rclone; install the package");
     else if (status == NO_DIRECTORY && is_s3(hf_access_folder())) /* any prefix exists */
         hf_error_set(&last_error, "the bucket does not exist; create it, or correct the URL");
@@ -110,6 +115,11 @@ int hf_rclone_wait(struct hf_transfer_file *run)
         keep_message(run->errors, status);
     hf_ship_close(&run->errors);
     return r;
+}
+
+int hf_rclone_wait(struct hf_transfer_file *run)
+{
+    return wait_until(run, HF_CHILD_FOREVER);
 }
 
 int hf_rclone_run(const char *const *arguments, const json_t *names, struct hf_strbuf *out)
@@ -123,7 +133,7 @@ int hf_rclone_run(const char *const *arguments, const json_t *names, struct hf_s
     struct hf_child output = {.fd = memfd_create("output", MFD_CLOEXEC), .memory = true};
     int r = in < 0 || output.fd < 0 ? -ENOMEM : hf_rclone_start(arguments, in, output.fd, &run);
     if (r == 0)
-        r = hf_rclone_wait(&run);
+        r = wait_until(&run, hf_monotonic_ms() + RUN_MS);
     hf_ship_close(&in);
     hf_child_collect(&output, out);
     return r == 0 && out && !hf_strbuf_ok(out) ? -ENOMEM : r;

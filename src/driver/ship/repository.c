@@ -101,7 +101,8 @@ void hf_repo_drop_prefetched(void)
         (void)hf_ship_remove(prefetched.local.text);
 }
 
-/* A file that this misses is downloaded on its own, which also reports the error. */
+/* A file that this misses is downloaded on its own, which also reports the error. With fewer
+ * checkers than files, rclone 1.60 hangs for ever once each checker has had an error. */
 void hf_repo_prefetch(const char *directory, const json_t *names)
 {
     if (!prefetched.owner)
@@ -111,6 +112,7 @@ void hf_repo_prefetch(const char *directory, const json_t *names)
     prefetched.local = hf_scratch_directory("download");
     if (prefetched.local.text[0] &&
         hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--transfers=8",
+                              hf_ship_path("--checkers=%zu", json_array_size(names)).text,
                               hf_rclone_path(directory).text, prefetched.local.text),
                       names, NULL) < 0)
         hf_repo_drop_prefetched();
@@ -282,7 +284,7 @@ int hf_repo_remove(const char *directory, const json_t *names)
 {
     bool remote = hf_ship_is_remote(directory);
     int r = remote && json_array_size(names)
-                ? hf_rclone_run(HF_ARGV("delete", "--files-from-raw=-", "--no-traverse",
+                ? hf_rclone_run(HF_ARGV("delete", "--files-from-raw=-", "--max-depth=1",
                                         hf_rclone_path(directory).text),
                                 names, NULL)
                 : 0;

@@ -35,7 +35,7 @@ static void only_a_claim_without_a_renewal_takes_over(void **state)
 static void credentials_are_read_as_people_write_them(void **state)
 {
     static const char *const same[] = {
-        "[default]\naws_access_key_id = id\naws_secret_access_key = a/b+c=\nregion = r\n",
+        "[default]\naws_access_key_id = id # ours\naws_secret_access_key = a/b+c=\nregion = r\n",
         "# comment\r\n[backup]\r\nAWS_Access_Key_Id=id "
         "\r\naws_secret_access_key:\ta/b+c=\r\nregion=r",
         "export AWS_ACCESS_KEY_ID=\"id\"\nexport "

@@ -195,7 +195,10 @@ static int run_scan(struct scan *scan)
             scan->skip_to = 0;
             scan->wal.next = hf_wal_first_record(&scan->wal, scan->segment);
         }
-        r = scan->wal.next ? hf_wal_advance(&scan->wal) : -EBADMSG;
+        if (!scan->wal.next && !scan->failure)
+            return hf_ship_fail(scan->ship, "WAL segment %s in %s/log is missing or damaged",
+                                segment_name(scan->point, scan->segment).text, scan->ship->home);
+        r = scan->failure ? 0 : hf_wal_advance(&scan->wal);
     }
     if (scan->failure)
         return scan->failure;
