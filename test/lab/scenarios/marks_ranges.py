@@ -72,7 +72,7 @@ def _copy(world, instance, compression="zstd"):
     copy = life.shipped.home / life.name        # Version 0.1 has only the logs and base backups.
     shutil.rmtree(copy / "log/.checksums")
     for name in ("scanned.json", "verified.json"):
-        (copy / name).unlink()
+        (copy / name).unlink(missing_ok=True)
     older = _expect_exact(life, 2)
     expect(all(one["to_ms"] <= known["to_ms"] for one, known in zip(older, ranges)), f"{older} is within {ranges}")
     _expect_rows(life, _time(older[0]["to_ms"]), 2)
