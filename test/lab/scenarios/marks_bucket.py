@@ -181,15 +181,11 @@ def _finish_log_file(life):
 
 
 def _wait_caught_up(life, writers):
-    """PostgreSQL's former primaries archive their remaining WAL. MariaDB begins a new range after a promotion."""
+    """A failover during the outage can end a recoverable range. A new base backup then begins the next one."""
     ended_ms = wall_ms()
     writers.wait_more()
     _finish_log_file(life)
-
-    def recoverable():
-        ranges = _listed(life)["ranges"]
-        return ranges[-1]["to_ms"] > ended_ms and (len(ranges) == 1 or life.instance.kind == "mariadb")
-    wait_until(recoverable, SERVED_S, "archiving catches up")
+    wait_until(lambda: _listed(life)["ranges"][-1]["to_ms"] > ended_ms, SERVED_S, "archiving catches up")
     wait_until(lambda: not any(map(life.shipped.warnings, ("shipping-fails", "archive-backlog", "backup-damaged"))),
                SERVED_S, "the warnings end")
 
