@@ -29,7 +29,7 @@
 #define TWICE "has a second version with different contents"
 #define NO_KEY "is encrypted with a key that shipping.encryption_key does not have"
 #define NOT_ENCODED "is uncompressed, and can be restored only from a directory"
-#define UPLOAD_S 60  /* for which a remote file may be unfinished, or overtaken by a later one */
+#define UPLOAD_S 60  /* for which a remote file may be overtaken by a later one */
 #define EXPANSION 4U /* estimates the size of a decoded log file */
 
 /* Files are named relative to the instance's directory, which may be mounted elsewhere later. */
@@ -171,8 +171,7 @@ static const char *check_log(struct hf_verifier *v, const char *name, struct sta
     struct hf_stored stored;
     bool encoded = hf_archive_find(v->ship, HF_ARCHIVE_LOG, name, &stored);
     struct hf_ship_path file = hf_ship_path("log/%s", stored.file);
-    if (find(v, file.text, ret) ||
-        (encoded && is_recent(v, ret) && (uint64_t)ret->st_size < stored.bytes))
+    if (find(v, file.text, ret))
         return MISSING;
     bool stray = !hf_store_shipper(v->ship)->sequence(name, &(json_int_t){0});
     const char *problem = stray ? NULL : NOT_ENCODED;

@@ -9,9 +9,11 @@ The remote repository is a WebDAV server that rclone runs on this program's own 
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import socket
+import socketserver
 import subprocess
 import sys
 import time
@@ -232,6 +234,38 @@ class RemotePostgres(Common, Case):
         self.assertEqual(self.job("tidy")["damaged"], [])
         self.expect("latest", 20)
 
+    def test_interrupted_upload_is_not_part_of_the_archive(self):
+        self.db.back_up()
+        for _ in range(2):
+            self.insert()
+            self.job("flush")
+        os.truncate(max((HOME / "log").glob("*-c-*")), 100)
+        self.expect("latest", 1)
+
+    def test_broken_download_is_resumed(self):
+        self.insert()
+        self.db.back_up()
+        cuts = []
+
+        class Proxy(socketserver.BaseRequestHandler):
+            def handle(self):
+                with socket.create_connection(("127.0.0.1", 8080)) as store:
+                    sent = 0
+                    while data := (ready := select.select([self.request, store], [], [])[0][0]).recv(65536):
+                        (self.request if ready is store else store).sendall(data)
+                        sent += len(data)
+                        if sent > 1000000 and len(cuts) < 3:
+                            cuts.append(sent)
+                            return
+        with socketserver.ThreadingTCPServer(("127.0.0.1", 8081), Proxy) as proxy, ThreadPoolExecutor() as pool:
+            pool.submit(proxy.serve_forever)
+            (ROOT / "rclone.conf").write_text("[far]\ntype = webdav\nurl = http://127.0.0.1:8081\n")
+            try:
+                self.expect("latest", 1)
+            finally:
+                proxy.shutdown()
+        self.assertTrue(cuts)
+
     def test_restore_outlasts_an_outage(self):
         self.db.back_up()
         for _ in range(20):
@@ -336,6 +370,17 @@ class DirectoryPostgres(Common, Case):
         done = self.db.run("sh", "-c", f"cd {self.db.data}; " + self.db.command.replace("%p", str(forged)), check=False)
         self.assertIn("already exists with different contents", done.stderr)
         self.assertEqual({path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}, before)
+
+    def test_no_base_backup_on_a_timeline_of_another_server(self):
+        self.db.back_up()
+        self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
+        self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; mkdir other; "
+                                "echo '1\t0/1\tother' > other/00000002.history; "
+                                + self.db.command.replace("%p", "other/00000002.history"))
+        self.db.start()
+        self.sql("SELECT pg_promote()")
+        self.assertIn("different contents", self.db.attempt("tidy", request={"now": True})["fault"])
+        self.assertEqual(len(self.bases()), 1)
 
     def test_missing_key_stops_archiving_instead_of_encryption(self):
         self.db.back_up()

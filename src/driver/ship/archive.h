@@ -79,7 +79,7 @@ int hf_archive_put(struct hf_ship *ship, const char *directory, const json_t *fi
 /* ---- archive_read.c ---- */
 
 /* Writes the original to a new file. Returns -ENOENT if it is not in the archive, and -EBADMSG if
- * it is damaged. Waits two minutes for a remote repository that fails. */
+ * it is damaged. */
 int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path);
 
 /* Returns a descriptor for pread, or one of those errors. */

@@ -96,7 +96,17 @@ static bool is_whole(const struct hf_ship *ship, const struct hf_stored *stored)
            (uint64_t)found.st_size == stored->bytes;
 }
 
-/* The earliest file counts. A repeated upload replaces one that was interrupted. */
+/* Some providers, such as SFTP, show an upload that is running or was interrupted. */
+static bool is_unfinished(const struct hf_ship *ship, const struct hf_stored *stored)
+{
+    struct stat found;
+    return hf_ship_is_remote(ship->home) &&
+           hf_repo_stat(NULL, hf_ship_path("%s/%s", listed.directory.text, stored->file).text,
+                        &found) == 0 &&
+           (uint64_t)found.st_size < stored->bytes;
+}
+
+/* The earliest file counts. A repeated upload replaces one that has the wrong size. */
 bool hf_archive_find(const struct hf_ship *ship, const char *directory, const char *name,
                      struct hf_stored *ret)
 {
@@ -108,7 +118,7 @@ bool hf_archive_find(const struct hf_ship *ship, const char *directory, const ch
     for (size_t n = search(files, prefix.text);
          strncmp(name_at(files, n), prefix.text, strlen(prefix.text)) == 0; n++) {
         struct hf_stored other;
-        if (!hf_archive_parse(name_at(files, n), &other))
+        if (!hf_archive_parse(name_at(files, n), &other) || is_unfinished(ship, &other))
             continue;
         if (!found || !is_whole(ship, ret))
             *ret = other;
@@ -123,8 +133,10 @@ json_t *hf_archive_names(const struct hf_ship *ship, const char *directory)
 {
     const json_t *files = files_in(ship, directory);
     json_auto_t *set = files ? json_object() : NULL;
+    struct hf_stored stored;
     for (size_t n = 0; n < json_array_size(files); n++)
-        (void)json_object_set(set, hf_archive_name_of(name_at(files, n)).text, json_true());
+        if (!hf_archive_parse(name_at(files, n), &stored) || !is_unfinished(ship, &stored))
+            (void)json_object_set(set, hf_archive_name_of(name_at(files, n)).text, json_true());
     return set ? hf_ship_sorted_keys(set) : NULL;
 }
 

@@ -5,16 +5,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/process/process.h"
 #include "driver/ship/archive.h"
 #include "driver/ship/stream.h"
 
 #define TEMPORARY "/var/tmp"
 #define PREFETCH_FILES 64U
-#define RETRY_MS 120000U /* a restore outlasts an outage of this length */
-#define PAUSE_MS 2000U
 
 /* ---- Streams ---- */
 
@@ -59,7 +55,7 @@ static ssize_t read_parts(void *user, void *data, size_t size)
                 hf_repo_open(source->ship->user, hf_json_text(part, "path"), &source->file);
             continue;
         }
-        ssize_t n = hf_stream_read_fd(&source->file.fd, data, size);
+        ssize_t n = hf_repo_receive(&source->file, data, size);
         if (n > 0) {
             hf_ship_hash_add(source->hash, data, (size_t)n);
             source->bytes += (uint64_t)n;
@@ -153,7 +149,7 @@ static int copy_plain(struct hf_ship *ship, const char *directory, const char *n
                  : 0;
 }
 
-static int get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
+int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
 {
     struct hf_stored stored;
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -165,15 +161,6 @@ static int get(struct hf_ship *ship, const char *directory, const char *name, co
     hf_ship_close(&fd);
     if (r < 0)
         (void)unlink(path);
-    return r;
-}
-
-int hf_archive_get(struct hf_ship *ship, const char *directory, const char *name, const char *path)
-{
-    uint64_t until_ms = hf_monotonic_ms() + RETRY_MS;
-    int r = get(ship, directory, name, path);
-    for (; r == -EREMOTEIO && hf_left_ms(until_ms); r = get(ship, directory, name, path))
-        hf_process_sleep(hf_monotonic_ms() + PAUSE_MS);
     return r;
 }
 

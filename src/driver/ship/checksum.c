@@ -43,7 +43,7 @@ struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size)
     return hf_ship_hash_end(hash);
 }
 
-json_t *hf_ship_checksum_of(int fd)
+static json_t *checksum_of(int fd)
 {
     static char block[1u << 18];
     struct hf_ship_hash *hash = hf_ship_hash_new();
@@ -63,7 +63,7 @@ json_t *hf_ship_checksum(const char *path)
     if (fd < 0)
         return NULL;
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the storage, not the cache */
-    json_t *checksum = hf_ship_checksum_of(fd);
+    json_t *checksum = checksum_of(fd);
     (void)close(fd);
     return checksum;
 }

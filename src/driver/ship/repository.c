@@ -8,13 +8,18 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/durable_file.h"
 #include "base/theirs.h"
+#include "driver/process/process.h"
 #include "driver/ship/access.h"
 #include "driver/ship/rclone.h"
 #include "driver/ship/stream.h"
 
 #define SECTOR 512
+#define BLOCK 65536
+#define RESUME_MS 120000U
+#define PAUSE_MS 2000U
 
 static struct {
     struct hf_ship_path local, directory;
@@ -135,8 +140,10 @@ static int start_transfer(const char *command, struct hf_transfer_file *file)
     int r = hf_stream_pipe(ends);
     if (r < 0)
         return r;
-    r = hf_rclone_start(HF_ARGV(command, hf_rclone_path(file->path.text).text),
-                        file->writes ? ends[0] : 0, file->writes ? 0 : ends[1], file);
+    struct hf_ship_path offset = hf_ship_path("--offset=%llu", (unsigned long long)file->received);
+    r = hf_rclone_start(
+        HF_ARGV(command, hf_rclone_path(file->path.text).text, file->received ? offset.text : NULL),
+        file->writes ? ends[0] : 0, file->writes ? 0 : ends[1], file);
     file->fd = ends[file->writes];
     hf_ship_close(&ends[!file->writes]);
     if (r < 0)
@@ -182,18 +189,42 @@ int hf_repo_close(struct hf_transfer_file *file, bool complete)
     return !complete && file->child.signal ? 0 : r;
 }
 
+ssize_t hf_repo_receive(struct hf_transfer_file *file, void *data, size_t size)
+{
+    for (uint64_t until_ms = 0;;) {
+        ssize_t n = hf_stream_read_fd(&file->fd, data, size);
+        file->received += n > 0 ? (uint64_t)n : 0;
+        if (n != 0 || !file->child.pid)
+            return n;
+        int r = hf_repo_close(file, true);
+        until_ms = until_ms ? until_ms : hf_monotonic_ms() + RESUME_MS;
+        if (r != -EREMOTEIO || !hf_left_ms(until_ms))
+            return r;
+        hf_process_sleep(hf_monotonic_ms() + PAUSE_MS);
+        r = start_transfer("cat", file);
+        if (r < 0)
+            return r;
+    }
+}
+
 json_t *hf_repo_checksum(const char *path)
 {
+    static char block[BLOCK];
     struct hf_transfer_file file;
     if (!hf_ship_is_remote(path))
         return hf_ship_checksum(path);
+    struct hf_ship_hash *hash = hf_ship_hash_new();
     int r = hf_repo_open(NULL, path, &file);
-    json_auto_t *checksum = r == 0 ? hf_ship_checksum_of(file.fd) : NULL;
-    if (r == 0)
-        r = hf_repo_close(&file, true);
+    ssize_t n = r < 0 ? r : hf_repo_receive(&file, block, sizeof(block));
+    for (; n > 0; n = hf_repo_receive(&file, block, sizeof(block)))
+        hf_ship_hash_add(hash, block, (size_t)n);
+    (void)hf_repo_close(&file, false);
+    struct hf_ship_digest digest = hf_ship_hash_end(hash);
     /* For a missing S3 object, rclone prints nothing and succeeds. */
-    errno = r < 0 ? -r : ENOENT;
-    return r == 0 && hf_json_int(checksum, "bytes") ? json_incref(checksum) : NULL;
+    errno = n < 0 ? (int)-n : ENOENT;
+    return n == 0 && file.received
+               ? json_pack("{s:I, s:s}", "bytes", (json_int_t)file.received, "sha256", digest.hex)
+               : NULL;
 }
 
 int hf_repo_upload(const char *local, const char *directory, const json_t *names)

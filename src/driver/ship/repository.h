@@ -52,11 +52,15 @@ struct hf_transfer_file {
     bool writes;
     struct hf_child child;
     int errors;
+    uint64_t received;
     struct hf_ship_path path;
 };
 
 int hf_repo_open(const char *user, const char *path, struct hf_transfer_file *ret);
 int hf_repo_create(const char *path, struct hf_transfer_file *ret);
+
+/* Like read(2), with a negative errno. It resumes a download that breaks off, for two minutes. */
+ssize_t hf_repo_receive(struct hf_transfer_file *file, void *data, size_t size);
 
 /* After `complete`, a new file is durable. Otherwise the transfer is abandoned, which can leave a
  * partial file, and the result is an error only if the transfer itself has failed. */

@@ -267,7 +267,6 @@ struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size);
 
 /* Returns "bytes" and "sha256" of a file, or NULL with errno. */
 json_t *hf_ship_checksum(const char *path);
-json_t *hf_ship_checksum_of(int fd);
 
 /* The same for every file below a directory, by relative path. */
 json_t *hf_ship_checksums(const char *directory);

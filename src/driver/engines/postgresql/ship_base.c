@@ -152,10 +152,27 @@ static void ignore_notice(void *user, const char *message)
     (void)user, (void)message;
 }
 
+/* Another history of this timeline in the archive means that the WAL there is not this server's. */
+static int check_history(struct hf_ship *ship)
+{
+    json_auto_t *point = json_object();
+    if (hf_postgresql_shipper.point(ship, point) < 0)
+        return -EIO;
+    struct hf_ship_path history =
+        hf_ship_path("%s/pg_wal/%08X.history", ship->data, (unsigned)hf_json_int(point, "line"));
+    bool archived =
+        hf_archive_has(ship, hf_postgresql_stored_name(ship, point, basename(history.text)).text);
+    return archived && !ship->by_commands && hf_postgresql_put(ship, history.text) == -EEXIST ? -EIO
+                                                                                              : 0;
+}
+
 int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
 {
     struct hf_ship_path port = hf_ship_path("%u", (unsigned)hf_json_int(ship->order, "port"));
     struct backup backup = {ship, directory, manifest, NULL, {.fd = -1}};
+    bool on_replica = json_object_get(json_object_get(ship->order, "request"), "checkpoint");
+    if (!on_replica && check_history(ship) < 0)
+        return -EIO;
     backup.connection =
         PQconnectdbParams(HF_ARGV("host", "port", "user", "replication", "application_name"),
                           HF_ARGV(hf_postgresql_ship_sockets(ship).text, port.text, ship->user,
@@ -175,7 +192,7 @@ int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *mani
 int hf_postgresql_base_request(struct hf_ship *ship, json_t *point)
 {
     json_auto_t *rows = json_array();
-    if (hf_postgresql_ship_ask(ship, "CHECKPOINT", NULL) < 0 ||
+    if (check_history(ship) < 0 || hf_postgresql_ship_ask(ship, "CHECKPOINT", NULL) < 0 ||
         hf_postgresql_ship_ask(ship, "SELECT checkpoint_lsn - '0/0' FROM pg_control_checkpoint()",
                                rows) < 0)
         return -EIO;

@@ -97,7 +97,7 @@ bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path)
     if (!end)
         end = find_switch(ship, hf_ship_path("%s/log", ship->home).text, basename(path),
                           header.segment_bytes);
-    return !end || valid < end;
+    return !end || (valid < end && end > segment.position);
 }
 
 /* The layout ends with the OIDs of the tablespaces, each of which has its own tar file. */
