@@ -374,6 +374,7 @@ class DirectoryPostgres(Common, Case):
     def test_no_base_backup_on_a_timeline_of_another_server(self):
         self.db.back_up()
         self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
+        self.db.stop()
         self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; mkdir other; "
                                 "echo '1\t0/1\tother' > other/00000002.history; "
                                 + self.db.command.replace("%p", "other/00000002.history"))
