@@ -37,7 +37,7 @@ struct watch {
     struct hf_sentry *sentry;
     uint64_t generation;
     char socket_path[PATH_MAX];
-    bool retransmits[HF_INSTANCES_MAX];
+    struct hf_sentry_polls polls[HF_INSTANCES_MAX];
 };
 
 struct hf_sentry *hf_sentry_open(const struct hf_host *host)
@@ -133,24 +133,35 @@ static void check_recorder(struct hf_sentry_server *server)
         (void)atomic_compare_exchange_strong(&server->recorder, &recorder, 0);
 }
 
-/* Returns whether the server still needs the sentry. */
-static bool check(struct hf_sentry_server *server, bool *retransmits)
+/* A pause of the host stops holdfastd too, so it must also have missed enough polls. */
+static bool is_unattended(const struct hf_sentry_server *server, struct hf_sentry_polls *polls,
+                          uint64_t now_ms)
+{
+    uint64_t attended_ms = server->attended_ms;
+    if (attended_ms != polls->attended_ms && polls->attended_ms)
+        polls->grace = UNATTENDED_MS / HF_SENTRY_POLL_MS;
+    else if (polls->grace)
+        polls->grace--;
+    polls->attended_ms = attended_ms;
+    return !polls->grace && now_ms >= attended_ms + UNATTENDED_MS;
+}
+
+bool hf_sentry_poll(struct hf_sentry_server *server, struct hf_sentry_polls *polls, uint64_t now_ms)
 {
     struct hf_socket link = server->link;
-    uint64_t now_ms = hf_monotonic_ms();
-    bool retransmitted = *retransmits;
-    *retransmits = false;
+    bool retransmitted = polls->retransmits;
+    polls->retransmits = false;
     if (!server->watched || !server->birth || birth_of(server->pid) != server->birth) {
         server->closed_ms = 0;
         return false;
     }
     check_recorder(server);
-    bool unattended = now_ms >= server->attended_ms + UNATTENDED_MS;
+    bool unattended = is_unattended(server, polls, now_ms);
     if (hf_socket_refresh(&link))
         server->closed_ms = 0;
     else if (!server->closed_ms)
         server->closed_ms = now_ms;
-    *retransmits = unattended && link.retransmits;
+    polls->retransmits = unattended && link.retransmits;
     if (!unattended)
         return true;
     bool lost = server->closed_ms ? now_ms >= server->closed_ms + RECONNECT_MS : link.retransmits;
@@ -179,7 +190,7 @@ static int run(void *user, int fd)
         needed = false;
         watch->sentry->sentry_ms = hf_monotonic_ms();
         for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-            needed |= check(&watch->sentry->of[i], &watch->retransmits[i]);
+            needed |= hf_sentry_poll(&watch->sentry->of[i], &watch->polls[i], hf_monotonic_ms());
         hf_process_sleep(hf_monotonic_ms() + HF_SENTRY_POLL_MS);
     }
     return 0;

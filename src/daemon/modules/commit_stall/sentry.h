@@ -28,6 +28,13 @@ struct hf_sentry {
     } of[HF_INSTANCES_MAX];
 };
 
+/* What the sentry remembers of its earlier polls of a server. Starts zeroed. */
+struct hf_sentry_polls {
+    uint64_t attended_ms;
+    unsigned grace; /* polls until holdfastd counts as absent */
+    bool retransmits;
+};
+
 /* Maps the records of the previous holdfastd, or empty ones. NULL if memory ran out. */
 struct hf_sentry *hf_sentry_open(const struct hf_host *host);
 void hf_sentry_close(struct hf_sentry *sentry);
@@ -37,6 +44,10 @@ void hf_sentry_keep(struct hf_sentry *sentry, const struct hf_host *host, bool r
 
 void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
                         const struct hf_instance_spec *spec);
+
+/* Suspends or resumes the server if necessary. Returns whether it still needs the sentry. */
+bool hf_sentry_poll(struct hf_sentry_server *server, struct hf_sentry_polls *polls,
+                    uint64_t now_ms);
 
 /* Both return whether they have changed the server's state. */
 bool hf_sentry_suspend(struct hf_sentry_server *server);
