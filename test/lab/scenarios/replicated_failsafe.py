@@ -4,7 +4,7 @@ from support import faults, web
 from support.replicated import DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
-from .replicated_mariadb import _prepare, _sql
+from .replicated_mariadb import MEMBERS, _prepare, _sql, begin
 
 CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
@@ -55,6 +55,28 @@ def test_replicated_failsafe_mariadb(world):
         for node in NODES:
             world.in_node(node, "systemctl restart holdfastd")
         _sql(world, primary, f"DO SLEEP({STOP_S}); CREATE DATABASE b")
+    world.cluster.wait_members(3)
+    expect(orders.wait_healthy() == primary, "the primary keeps its role")
+
+
+def test_replicated_partial_partition_readmits_primary(world):
+    """Corosync has excluded the primary, and the majority has only a replica that lacks commits."""
+    orders, lab = begin(world), world.lab
+    primary = orders.wait_healthy()
+    replica = next(node for node in MEMBERS if node != primary)
+
+    def log(node):
+        return world.in_node(node, "cat /var/log/holdfastd.log").out
+    with faults.one_way(lab, [primary], [replica]):
+        with faults.partitioned(lab, replica):
+            orders.wait_healthy(0, but=replica)
+            _sql(world, primary, "CREATE DATABASE alone")
+        before = len(log("db3"))
+        with faults.partitioned(lab, primary):
+            wait_until(lambda: f"{replica} is up" in log("db3")[before:], DEADLINE_S, "the replica's node has quorum")
+            wait_until(lambda: _sql(world, primary, "DO 1", check=False).rc, DEADLINE_S, "the primary stops")
+        wait_until(lambda: not _sql(world, primary, "CREATE TABLE alone.t (a int)", check=False).rc, DEADLINE_S,
+                   "the primary commits again")
     world.cluster.wait_members(3)
     expect(orders.wait_healthy() == primary, "the primary keeps its role")
 

@@ -1,1 +1,4 @@
-module_sources += files('routes.c')
+module_sources += files(
+  'routes.c',
+  'stranded.c',
+)

@@ -9,7 +9,8 @@
  * The same routes contain a partial partition. Corosync never settles while an excluded node
  * reaches only some of the members, and they eventually lose quorum too. That node sees the same
  * ring without quorum again and again. It then discards its Corosync packets for a while, which
- * the other nodes handle as an ordinary partition.
+ * the other nodes handle as an ordinary partition. If the excluded node has a primary that no
+ * member can replace, the nodes that cannot reach it do the same, so that it joins in their place.
  */
 #include "daemon/modules/routes/routes.h"
 
@@ -17,23 +18,29 @@
 
 #include "core/node_set.h"
 #include "daemon/modules/corosync/corosync.h"
+#include "daemon/modules/routes/stranded.h"
 #include "driver/network/dead_end.h"
 
 #define FAILED_JOINS 2U
 #define MUTE_FIRST_MS 5000U
 #define MUTE_MAX_MS 40000U
 #define JOIN_SLACK_MS 5000U
+#define EVIDENCE_MS 8000U /* a failed join and the reports about it arrive within this time */
 
 struct routes {
     struct hf_host *host;
     char private_address[HF_ADDRESS_MAX], public_address[HF_ADDRESS_MAX];
     bool made; /* since the last network change */
     bool muted;
-    bool misses_peer;            /* when the links were last known */
+    uint64_t reached, unreached; /* nodes, when the links were last known */
     struct hf_event_quorum last; /* of the current ring */
     uint64_t ring_ms;            /* when that ring formed */
     unsigned failed_joins;
-    unsigned mute_ms; /* of the last pause; 0 after a ring with all nodes */
+    unsigned mute_ms;      /* of the last pause; 0 after a ring with all nodes */
+    uint64_t disturbed_ms; /* when the ring last formed again with the same nodes; 0 = it has not */
+    struct {
+        uint64_t reached, at_ms;
+    } reports[HF_NODES_MAX];
 };
 
 static void set_muted(struct routes *routes, bool muted)
@@ -66,6 +73,54 @@ static void mute(struct routes *routes)
     hf_host_timer(routes->host, unmute, routes, routes->mute_ms);
 }
 
+/* The pause outlasts the longest one of the other node. */
+static void admit(struct routes *routes, uint8_t node)
+{
+    unsigned pause_ms = MUTE_MAX_MS + JOIN_SLACK_MS;
+    hf_log_warning("this node cannot reach %s, which has a primary that no member can replace; it "
+                   "leaves the cluster for %u s so that the other node can join; check the network "
+                   "between the two nodes",
+                   hf_core_state(routes->host->core)->spec.nodes[node].name, pause_ms / 1000);
+    routes->disturbed_ms = 0;
+    set_muted(routes, true);
+    hf_host_timer(routes->host, unmute, routes, pause_ms);
+}
+
+/* A node that is down must not cost the others their quorum, so there are two signs that it is up:
+ * its attempts to join disturb the ring, and other nodes report that they reach it. */
+static void review_stranded(struct routes *routes)
+{
+    struct hf_host *host = routes->host;
+    const struct hf_state *state = hf_core_state(host->core);
+    uint64_t now_ms = hf_host_now_ms(host);
+    struct hf_partition partition = {.self = hf_core_self(host->core),
+                                     .ring = routes->last.nodes,
+                                     .unreached = routes->unreached};
+    if (routes->muted || hf_core_condition(host->core) != HF_CORE_MEMBER)
+        return;
+    if (routes->reached & hf_stranded_nodes(state, partition.ring))
+        (void)hf_message_send(host, &hf_routes_module,
+                              json_pack("{s:I}", "reached", (json_int_t)routes->reached));
+    if (!routes->disturbed_ms || now_ms > routes->disturbed_ms + EVIDENCE_MS)
+        return;
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        if (now_ms <= routes->reports[n].at_ms + EVIDENCE_MS)
+            partition.reached[n] = routes->reports[n].reached;
+    }
+    uint8_t node = hf_stranded_by_self(state, &partition);
+    if (node != HF_NODE_NONE)
+        admit(routes, node);
+}
+
+static void on_message(struct hf_host *host, unsigned node, json_t *json)
+{
+    struct routes *routes = HF_STATE(host, routes);
+    if (node >= HF_NODES_MAX)
+        return;
+    routes->reports[node].reached = (uint64_t)json_integer_value(json_object_get(json, "reached"));
+    routes->reports[node].at_ms = hf_host_now_ms(host);
+}
+
 static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
 {
     struct routes *routes = HF_STATE(host, routes);
@@ -80,9 +135,13 @@ static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
         routes->failed_joins = 0;
     else if (quorum->ring.seq != routes->last.ring.seq)
         routes->failed_joins++;
+    if (quorum->nodes != routes->last.nodes)
+        routes->disturbed_ms = 0;
+    else if (quorum->ring.seq != routes->last.ring.seq)
+        routes->disturbed_ms = now_ms;
     routes->last = *quorum;
     routes->ring_ms = now_ms;
-    if (routes->failed_joins >= FAILED_JOINS && routes->misses_peer && hf_count_bits(absent) >= 2)
+    if (routes->failed_joins >= FAILED_JOINS && routes->unreached && hf_count_bits(absent) >= 2)
         mute(routes);
 }
 
@@ -91,8 +150,11 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
     struct routes *routes = HF_STATE(host, routes);
     uint64_t known = links->known[0] | links->known[1];
     (void)why;
-    if (known)
-        routes->misses_peer = (known & ~(links->up[0] | links->up[1])) != 0;
+    if (!known)
+        return;
+    routes->reached = known & (links->up[0] | links->up[1]);
+    routes->unreached = known & ~routes->reached;
+    review_stranded(routes);
 }
 
 static void on_close(struct hf_host *host)
@@ -118,6 +180,7 @@ static void on_tick(struct hf_host *host)
 {
     struct routes *routes = HF_STATE(host, routes);
     const struct hf_node_spec *self = &hf_core_state(host->core)->spec.nodes[host->node.id - 1];
+    review_stranded(routes);
     if (routes->made && strcmp(routes->private_address, self->private_address) == 0 &&
         strcmp(routes->public_address, self->public_address) == 0)
         return;
@@ -147,4 +210,6 @@ const struct hf_module hf_routes_module = {
     .tick = on_tick,
     .quorum = on_quorum,
     .links = on_links,
+    .tag = "HFRT",
+    .message = on_message,
 };
