@@ -178,6 +178,26 @@ static void minority_stops(struct sim_world *world, unsigned variant)
         sim_violation(world, "I7: a primary serves although a majority could have replaced it");
 }
 
+/* The primary commits alone, so no replica shows it that the other two nodes have promoted one. */
+static void lone_primary_stops(struct sim_world *world, unsigned variant)
+{
+    world->family->own_network = true;
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 1);
+    (void)serves_after(world, 3000 + 500 * variant);
+    sim_fault_start(world, &(struct sim_fault){.kind = SIM_F_PARTITION, .b = 1});
+    pass(world, 8000);
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 1);
+    world->family->member[2].accepted = true;
+    ask(world, HF_VERB_PROMOTE, 2, HF_NODE_NONE);
+    expect(world, serves_after(world, 10000) == 2,
+           "the administrator's promotion restores service");
+    if (sim_server_runs(world, 0, 1))
+        sim_violation(world, "I7: two primaries acknowledge commits");
+    sim_replicated_heal(world);
+    pass(world, 10000);
+    ask(world, HF_VERB_RECOPY, 1, HF_NODE_NONE);
+}
+
 static void replica_flaps(struct sim_world *world, unsigned variant)
 {
     unsigned admissions = 0;
@@ -231,6 +251,7 @@ const struct sim_story sim_partial_stories[] = {
     {"a minority stops",
      minority_stops,
      {.nodes = 5, .members = 3, .preferred = 2, .required = 1, .quorum = true, .holder = 1}},
+    {"a lone primary stops", lone_primary_stops, {DUO, .nodes = 3}},
     {"a replica flaps", replica_flaps, {QUORUM}},
     {"a replica flaps: all", replica_flaps, {TRIO, .required = 1}},
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},

@@ -15,6 +15,7 @@ class Harm(enum.Flag):
     VOTE = enum.auto()          # Corosync
     MANAGER = enum.auto()       # holdfastd
     STANDBY = enum.auto()       # its server may stop too, but only while no commit needs it
+    PROOF = enum.auto()         # it lost quorum after its replicas had stopped; see `harm_to`
     DATA = SERVER | REPLICATION
     CLUSTER = VOTE | MANAGER
     ALL = DATA | CLUSTER
@@ -35,6 +36,13 @@ def harmed(harms: Mapping[str, Harm], kind: Harm) -> set[str]:
     return {node for node, harm in harms.items() if harm & kind}
 
 
+def harm_to(layout: Layout, node: str, harm: Harm, earlier: Mapping[str, Harm]) -> Harm:
+    """The harm of a lasting fault. Replicas that no commit needs stop with their daemons. If the primary then loses
+    quorum, it must stop (I7): it commits alone, and an administrator can promote a replica in the majority."""
+    alone = not layout.required and set(layout.members) - {node} <= harmed(earlier, Harm.STANDBY)
+    return harm | Harm.PROOF if harm == Harm.VOTE and alone else harm
+
+
 def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
     broken, absent = harmed(harms, Harm.DATA) & set(layout.members), harmed(harms, Harm.CLUSTER)
     spare = set(layout.members) - broken - harmed(harms, Harm.STANDBY) - {primary}
@@ -45,6 +53,8 @@ def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
         return majority and broken == {primary} and not spare & absent and len(spare) > layout.required
     if primary in harmed(harms, Harm.STANDBY) and len(spare - absent) <= layout.required:
         return False            # A node that shuts down stops a primary that it cannot hand over.
+    if primary in harmed(harms, Harm.PROOF):
+        return False
     if not broken or (layout.quorum_commit and spare):
         return True
     return majority and primary not in absent and len(spare) >= layout.required

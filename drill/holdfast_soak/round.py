@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from . import judge
 from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
-from .expectation import NODES, Harm, can_record, harmed, may_lack_proof, must_keep_primary, must_serve
+from .expectation import NODES, Harm, can_record, harm_to, harmed, may_lack_proof, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
 from .plan import AT_ONCE, LONG, UNATTENDED, Draw
 from .sessions import SqlError
@@ -166,16 +166,17 @@ class Round:
             self.cluster.last_fault[node] = time.time()
             self.blocked |= {node} if name == "port-blocked" else set()
             self.blind |= {node} if name != "full-disk" else set()
+            harm = kind.harm
             try:
                 if fault := kind.inject(self.cluster, node):
                     stack.enter_context(fault)
-                    self.lasting = True
+                    self.lasting, harm = True, harm_to(self.cluster.layout, node, harm, self.harms)
             except (NodeGone, OSError, SqlError) as error:
                 if not self.harms:
                     raise
                 self._note(f"an earlier fault has removed the target: {error}")
             for hit in NODES if name == "cold-start" else [node]:
-                self.harms[hit] = self.harms.get(hit, Harm.NONE) | kind.harm
+                self.harms[hit] = self.harms.get(hit, Harm.NONE) | harm
 
     def _must_serve(self) -> bool:
         return all(must_serve(self.cluster.layout, primary, self.harms) for primary in self.possible_primaries)

@@ -70,6 +70,7 @@
     X(NO_FAILSAFE, 0, "a replicated primary stops when only Corosync has failed")                  \
     X(FAILSAFE_UNPROVED, 0, "a primary without quorum serves after its replicas have left")        \
     X(FAILSAFE_IN_MINORITY, 0, "a primary without quorum serves beside a separate majority")       \
+    X(FAILSAFE_ALONE, 0, "a primary that waits for no replica serves without quorum")              \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \

@@ -11,7 +11,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "drill"))
 
 try:
     from holdfast_soak import judge, plan
-    from holdfast_soak.expectation import Harm, Layout, must_keep_primary, must_serve
+    from holdfast_soak.expectation import Harm, Layout, harm_to, must_keep_primary, must_serve
     from support.writers import Commit
 except ModuleNotFoundError as missing:
     if missing.name not in ("psycopg2", "pymysql"):
@@ -91,6 +91,17 @@ class Service(unittest.TestCase):
             with self.subTest(layout=layout, harms=harms):
                 self.assertEqual(must_serve(layout, "db1", harms), serves)
                 self.assertEqual(must_keep_primary(layout, "db1", harms), keeps)
+
+    def test_only_a_lone_primary_may_stop_without_quorum(self):
+        pair, strict = Layout(("db1", "db2")), Layout(("db1", "db2"), required=1)
+        stopped = Harm.MANAGER | Harm.STANDBY
+        for layout, earlier, serves in ((pair, {"db2": stopped}, False), (strict, {"db2": stopped}, True),
+                                        (pair, {"db3": stopped}, True), (pair, {"db2": Harm.MANAGER}, True),
+                                        (pair, {}, True), (Layout(quorum_commit=True), {"db2": stopped}, True)):
+            with self.subTest(layout=layout, earlier=earlier):
+                harms = earlier | {"db1": harm_to(layout, "db1", Harm.VOTE, earlier)}
+                self.assertEqual(must_serve(layout, "db1", harms), serves)
+        self.assertTrue(must_serve(pair, "db1", {"db1": Harm.VOTE, "db2": harm_to(pair, "db2", stopped, {})}))
 
 
 class Reports(unittest.TestCase):

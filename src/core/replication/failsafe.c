@@ -45,6 +45,8 @@ static bool excludes_other_primary(const struct hf_core *core, uint16_t i)
             others &= ~hf_bit(hf_member_node(&state->spec.instances[members[k]]));
         }
     }
+    if (HF_PLANTED(FAILSAFE_ALONE) && !hf_copy_awaited(state, i))
+        return true;
     bool all = attached && hf_count_bits(attached) + 2 == count;
     return hf_rule_is_met(hf_rule_for_commits(state, i), (uint8_t)attached) &&
            (all || !hf_enough_nodes(others, hf_state_voters(state)) ||
