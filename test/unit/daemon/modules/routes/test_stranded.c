@@ -41,8 +41,9 @@ static int begin(void **state)
     memset(&cluster, 0, sizeof(cluster));
     partition = (struct hf_partition){
         .self = SELF, .unreached = hf_bit(EXCLUDED), .reached[THIRD] = hf_bit(EXCLUDED)};
-    for (uint8_t n = SELF; n <= THIRD; n++)
-        add_node(n);
+    add_node(SELF);
+    add_node(EXCLUDED);
+    add_node(THIRD);
     add_instance(GROUP, HF_COPY_GROUP, SELF, HF_NODE_NONE);
     add_instance(REPLICA, HF_COPY_FOLLOWS, SELF, SELF);
     add_instance(PRIMARY, HF_COPY_PRIMARY, EXCLUDED, HF_NODE_NONE);
