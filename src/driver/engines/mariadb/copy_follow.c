@@ -38,6 +38,7 @@ struct follow {
     struct hf_mariadb own;
     struct hf_driver_reply reply;
     uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
+    uint64_t began_ms;
     uint64_t failed_ms;  /* since then an error has kept it from applying anything; 0 = none */
     uint64_t lost_ms;    /* since then it is known to have lost relay log; 0 = it has not */
     uint64_t lineage_ms; /* of the next comparison while it streams */
@@ -261,6 +262,41 @@ static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
                : 0;
 }
 
+static void acknowledge(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+{
+    if (!f->source || !hf_mariadb_acknowledge(&f->receipt, replica, f->source))
+        return;
+    mysql_close(f->source);
+    f->source = NULL;
+    f->login_ms = now_ms;
+}
+
+/* The primary stops only when no commit waits. A replica that has just restarted must connect for
+ * that, and may have to repeat an acknowledgement. A normal switchover ends before that check. */
+static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bool runs,
+                          uint64_t now_ms)
+{
+    struct hf_error error;
+    hurry(f, now_ms);
+    (void)say(f, 0, replica->apply_text);
+    bool stopped = !replica->applies && !replica->receives && !replica->connects;
+    if (stopped && !is_refused(replica) && !f->unlogged && now_ms >= f->again_ms)
+        return restart(f);
+    if (!runs || !f->reply.copies.streams || now_ms < f->began_ms + TELL_MS)
+        return 0;
+    if (!f->source && now_ms >= f->login_ms) {
+        MYSQL *source;
+        f->login_ms = now_ms + AGAIN_MS;
+        if (hf_mariadb_source_open(f->request, BRIEF_S, BRIEF_S, &source, &error) ==
+            HF_SOURCE_ADMITS)
+            f->source = source;
+        else
+            mysql_close(source);
+    }
+    acknowledge(f, replica, now_ms);
+    return 0;
+}
+
 static uint64_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -284,10 +320,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     note_progress(f, &replica, now_ms);
     if (f->request->copy.detach)
         return detach(f, &replica, now_ms);
-    if (f->request->copy.switchover) {
-        hurry(f, now_ms);
-        return say(f, 0, replica.apply_text);
-    }
+    if (f->request->copy.switchover)
+        return take_over(f, &replica, runs, now_ms);
     if (is_refused(&replica) || f->unlogged)
         return judge_refusal(f, replica.receive_text);
     if (copies->streams && streamed)
@@ -301,12 +335,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         is_reset(f, f->source))
         return HF_SAID_FOREIGN;
     measure_lag(f, &replica, now_ms);
-    if (runs && copies->streams && f->source &&
-        hf_mariadb_acknowledge(&f->receipt, &replica, f->source)) {
-        mysql_close(f->source);
-        f->source = NULL;
-        f->login_ms = now_ms;
-    }
+    if (runs && copies->streams)
+        acknowledge(f, &replica, now_ms);
     uint64_t verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
     if (verdict)
         return verdict;
@@ -320,8 +350,10 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
 
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    struct follow f = {
-        .request = request, .reply.more = true, .unlogged = hf_mariadb_ran_unlogged(request)};
+    struct follow f = {.request = request,
+                       .reply.more = true,
+                       .began_ms = hf_monotonic_ms(),
+                       .unlogged = hf_mariadb_ran_unlogged(request)};
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);

@@ -161,9 +161,8 @@ static void a_full_copy_leaves_commits_waiting(void **state)
     expect_commits(HF_ANSWER_YES);
 }
 
-static void lost_acknowledgements_are_repeated(void **state)
+static void lose_acknowledgement(void)
 {
-    (void)state;
     sql(&replica, "STOP SLAVE");
     sql(&replica, "SET GLOBAL rpl_semi_sync_slave_enabled = 0");
     sql(&replica, "START SLAVE");
@@ -172,7 +171,30 @@ static void lost_acknowledgements_are_repeated(void **state)
              hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
     sql(&replica, "STOP SLAVE");
     expect_commits(HF_ANSWER_NOT_YET);
+}
+
+static void lost_acknowledgements_are_repeated(void **state)
+{
+    (void)state;
+    lose_acknowledgement();
     synchronize();
+    expect_commits(HF_ANSWER_YES);
+}
+
+static bool no_commit_waits(const struct hf_driver_reply *reply)
+{
+    (void)reply;
+    return sql(&primary, "SELECT variable_value FROM information_schema.global_status WHERE "
+                         "variable_name = 'RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS'")[0] == '0';
+}
+
+static void a_switchover_target_releases_waiting_commits(void **state)
+{
+    (void)state;
+    lose_acknowledgement();
+    replica.copy.switchover = true;
+    (void)stream_until(&replica, no_commit_waits);
+    replica.copy.switchover = false;
     expect_commits(HF_ANSWER_YES);
 }
 
@@ -519,6 +541,7 @@ static int all(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_copy_leaves_commits_waiting),
         cmocka_unit_test(lost_acknowledgements_are_repeated),
+        cmocka_unit_test(a_switchover_target_releases_waiting_commits),
         cmocka_unit_test(a_rewind_removes_only_waiting_commits),
         cmocka_unit_test(the_drivers_own_commit_is_no_obstacle),
         cmocka_unit_test(a_committed_transaction_needs_a_full_copy),
