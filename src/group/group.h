@@ -86,7 +86,7 @@ struct hf_group_callbacks {
     void (*quorum)(void *user, const struct hf_group_quorum *quorum);
     void (*message)(void *user, uint32_t node, const void *data, size_t length);
     /*
-     * For people; decide nothing by it. Told at each change, up to a few seconds late, the first
+     * No data may depend on it. Told at each change, up to a few seconds late, the first
      * time a second or two after up. When it cannot be said any more all of it is unknown: why says
      * so (static; it is tried again), or is NULL, when the connection to corosync is lost as well
      * or it is known again. What is known may be old by at most 6 s.
