@@ -141,6 +141,7 @@ static const struct directed {
     {HF_PLANT_CRASHED_STAYS_SAFE, sim_families},
     {HF_PLANT_SITE_NOT_ASKED, sim_families},
     {HF_PLANT_SWITCHOVER_UNVERIFIED, sim_families},
+    {HF_PLANT_SWITCHOVER_UNATTACHED, sim_replicated_stories},
     {HF_PLANT_CREATED_UNSURVEYED, sim_replicated_stories},
     {HF_PLANT_FULL_PRIMARY_KEPT, sim_replicated_stories},
     {HF_PLANT_RECOPY_WITHOUT_PRIMARY, sim_replicated_stories},

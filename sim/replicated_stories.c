@@ -178,6 +178,24 @@ static void planned_changes(struct sim_world *world, unsigned variant)
     expect(world, member(world, 0)->copy.term == term, "a clean restart needs no election");
 }
 
+/* The primary has not noticed yet that the replica's connection is gone. */
+static void drain_meets_restart(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    world->family->primary_says = HF_SAID_NEAR(2);
+    world->family->member[2].cut = true;
+    sim_engine_exit(world, 1, 2);
+    pass(world, 200 + 100 * variant);
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    pass(world, 10000);
+    if (member(world, 1)->generation != generation || member(world, 1)->phase != HF_ONLINE)
+        sim_violation(world, "I15: the primary was stopped for a replica that is not attached");
+    world->family->primary_says = 0;
+    world->family->member[2].cut = false;
+    expect(world, serves_after(world, 10000) == 2, "the switchover follows the connection");
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 0);
+}
+
 static void fails_back(struct sim_world *world, unsigned variant)
 {
     sim_power_off(world, 0);
@@ -247,6 +265,7 @@ static const struct sim_story stories[] = {
     {"planned changes", planned_changes, {TRIO, .preferred = 2}},
     {"planned changes with a spare", planned_changes, {TRIO, .preferred = 1}},
     {"a node is replaced", node_is_replaced, {TRIO, .preferred = 2}},
+    {"a drain meets a restart", drain_meets_restart, {DUO, .nodes = 3}},
     {"failback", fails_back, {TRIO, .preferred = 2, .failback = true}},
     {"failover slots", switchovers_keep_slots, {TRIO, .preferred = 2, .failback = true}},
     {"a member is replaced", member_is_replaced, {TRIO, .preferred = 2}},

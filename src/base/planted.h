@@ -203,6 +203,7 @@
     X(CRASHED_STAYS_SAFE, 0, "a crashed replica with MyISAM tables counts as synchronized")        \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")       \
     X(SWITCHOVER_UNVERIFIED, 0, "a switchover promotes a replica that lacks the last record")      \
+    X(SWITCHOVER_UNATTACHED, 0, "a switchover begins before a restarted replica has connected")    \
     X(CREATED_UNSURVEYED, 0, "a database is created before every node has reported its data")      \
     X(ANY_MEMBER_ELECTED, 0, "a member that is not synchronized is elected")                       \
     X(ONE_VOTE_ELECTS, 0, "one detached voter decides an election under quorum commit")            \

@@ -1,4 +1,5 @@
 /* switchover.c - a replicated instance moves by a switchover to the member on that node. */
+#include "base/planted.h"
 #include "core/decide_patch.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -17,6 +18,13 @@ bool hf_member_runs(const struct hf_core *core, uint16_t i)
     return one->wanted && one->phase == HF_ONLINE && report && report->phase == HF_ONLINE;
 }
 
+/* The primary's observation can predate a restart of the replica. */
+static bool is_attached(const struct hf_core *core, uint16_t i)
+{
+    return hf_member_report(core, i)->copy_said & HF_SAID_PRIMARY_ANSWERS ||
+           core->state.format < HF_FORMAT_FOURTH || HF_PLANTED(SWITCHOVER_UNATTACHED);
+}
+
 static bool keeps_up(const struct hf_core *core, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
@@ -29,7 +37,7 @@ static bool keeps_up(const struct hf_core *core, uint16_t i)
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
     bool current = hf_rule_guarantees(&core->state, i) || !(primary->copy_said & HF_SAID_LAGS(k));
     return (copy->stand == HF_STAND_SAFE && copy->proof == HF_PROOF_HOLDS && current) ||
-           primary->copy_said & HF_SAID_NEAR(k);
+           (primary->copy_said & HF_SAID_NEAR(k) && is_attached(core, i));
 }
 
 /* On a drained node the old primary stays stopped, so the other members must satisfy `required`. A
