@@ -41,6 +41,7 @@ const struct hf_key hf_shipping_keys[] = {
      .kind = HF_KIND_CHOICE,
      SHIPPING(compression),
      .choices = compressions,
+     .example = "zstd",
      .doc = "compression of base backups and logs. `none` writes plain files, which needs a "
             "directory and excludes encryption_key, rate and backups from a replica"},
     {.name = "rate",

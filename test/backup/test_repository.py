@@ -332,7 +332,7 @@ class RemotePostgres(Common, Case):
         work = self.follow_manual("PostgreSQL", TARGET=target)
         self.addCleanup(self.db.run, Postgres.bindir / "pg_ctl", "stop", "-m", "immediate", "-D", work / "data")
         ask = [Postgres.bindir / "psql", "-qAtX", "-h", work, "-c", f"{COUNT} WHERE NOT pg_is_in_recovery()"]
-        wait_until(lambda: self.db.run(*ask, check=False).stdout.strip() == "1", "the restored server has the first row")
+        wait_until(lambda: self.db.run(*ask, check=False).stdout.strip() == "1", "the first row is restored")
 
 
 class DirectoryPostgres(Common, Case):

@@ -69,7 +69,7 @@ static void an_unarchived_rest_is_an_error(void **state)
     (void)state;
     assert_non_null(mkdtemp(home));
     struct hf_ship ship = {
-        .user = getpwuid(geteuid())->pw_name, .data = home, .folder = home, .home = home};
+        .user = getpwuid(geteuid())->pw_name, .data = home, .folder = "", .home = home};
     assert_int_equal(hf_postgresql_shipper.archive_rest(&ship), 0); /* the data is lost */
     assert_int_equal(hf_mariadb_shipper.archive_rest(&ship), 0);
 
@@ -254,9 +254,11 @@ static void slips_in_the_file_are_told(void **state)
     expect_fault("shipping: {folder: 'far:b/p', credentials: /c, rate: 1Gbps}", "mariadb", NULL);
     expect_fault("shipping: {folder: 'gs://b/p'}", "mariadb", "not a backup location");
     expect_fault("shipping: {folder: ':s3,secret_access_key=x:b'}", "mariadb", "not a backup");
-    expect_fault("shipping: {folder: 's3://b', endpoint: 'https://a:b@h'}", "mariadb", "not the URL");
+    expect_fault("shipping: {folder: 's3://b', endpoint: 'https://a:b@h'}", "mariadb",
+                 "not the URL");
     expect_fault("shipping: {folder: /b, endpoint: 'https://h'}", "mariadb", "requires an s3://");
-    expect_fault("shipping: {folder: 's3://b', compression: none}", "mariadb", "require compression");
+    expect_fault("shipping: {folder: 's3://b', compression: none}", "mariadb",
+                 "require compression");
 }
 
 static char group[32];
