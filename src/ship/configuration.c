@@ -21,7 +21,7 @@ static int write_file(struct hf_ship *ship, const char *draft, const char *path)
     if (r == 0) {
         const struct hf_stream stream = {hf_stream_read_fd, &from, hf_stream_write_fd,
                                          &file.fd,          false, hf_access_encrypts()};
-        r = hf_stream_encode(&stream, &ship->error);
+        r = hf_stream_encode(&stream, 0, &ship->error);
         int closed = hf_repo_close(&file, r == 0);
         r = closed < 0 ? closed : r;
     }

@@ -15,6 +15,8 @@
 #include "driver/ship/rclone.h"
 #include "driver/ship/stream.h"
 
+#define THREADS 2 /* the archiver works on one file at a time, and must keep up with the server */
+
 struct side {
     int fd;
     struct hf_ship_hash *hash;
@@ -63,7 +65,7 @@ static int encode(struct hf_ship *ship, struct entry *entry, const char *draft)
     struct side out = {target.fd, hf_ship_hash_new(), 0};
     in.hash = hf_ship_hash_new();
     const struct hf_stream stream = {read_side, &in, write_side, &out, true, hf_access_encrypts()};
-    r = in.hash && out.hash ? hf_stream_encode(&stream, &ship->error) : -ENOMEM;
+    r = in.hash && out.hash ? hf_stream_encode(&stream, THREADS, &ship->error) : -ENOMEM;
     int closed = hf_repo_close(&target, r == 0);
     hf_ship_close(&in.fd);
     uint64_t closed_ms = (uint64_t)entry->found.st_mtim.tv_sec * 1000 +

@@ -96,7 +96,7 @@ static int encode(void *user, int fd)
                                      encoder,      true,    hf_access_encrypts()};
     int r = begin_part(encoder);
     if (r == 0)
-        r = hf_stream_encode(&stream, &ship->error);
+        r = hf_stream_encode(&stream, 0, &ship->error);
     int closed = r == 0 ? finish_part(encoder) : hf_repo_close(&encoder->file, false);
     r = closed < 0 ? closed : r;
     if (r < 0 && r != -ENOKEY)

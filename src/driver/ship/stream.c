@@ -15,6 +15,7 @@
 #define BLOCK (1U << 17)
 #define PIPE_BYTES (1 << 20)
 #define LEVEL 3
+#define JOB_BYTES (2 << 20)
 
 /* A step of the pipeline. It passes its output to the next one. */
 struct step {
@@ -214,7 +215,7 @@ static int pump(struct pipeline *pipeline, const struct hf_stream *stream, struc
     }
 }
 
-int hf_stream_encode(const struct hf_stream *stream, struct hf_error *error)
+int hf_stream_encode(const struct hf_stream *stream, int threads, struct hf_error *error)
 {
     struct pipeline *pipeline = new_pipeline();
     struct step first = {stream->write, stream->target};
@@ -235,6 +236,9 @@ int hf_stream_encode(const struct hf_stream *stream, struct hf_error *error)
     if (codec->compressor) {
         (void)ZSTD_CCtx_setParameter(codec->compressor, ZSTD_c_compressionLevel, LEVEL);
         (void)ZSTD_CCtx_setParameter(codec->compressor, ZSTD_c_checksumFlag, 1);
+        /* Before version 1.5, the library usually has no threads and refuses these. */
+        (void)ZSTD_CCtx_setParameter(codec->compressor, ZSTD_c_nbWorkers, threads);
+        (void)ZSTD_CCtx_setParameter(codec->compressor, ZSTD_c_jobSize, JOB_BYTES);
     }
     if (r == 0)
         r = pump(pipeline, stream, first);

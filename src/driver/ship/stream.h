@@ -22,8 +22,9 @@ struct hf_stream {
 };
 
 /* Both return 0, the error of a callback, or -ENOKEY with a text in `error`. Decoding returns
- * -EBADMSG for damaged data, some of which may have been written. */
-int hf_stream_encode(const struct hf_stream *stream, struct hf_error *error);
+ * -EBADMSG for damaged data, some of which may have been written. threads: that compress beside
+ * the caller's, or 0. */
+int hf_stream_encode(const struct hf_stream *stream, int threads, struct hf_error *error);
 int hf_stream_decode(const struct hf_stream *stream, struct hf_error *error);
 
 /* Callbacks whose `user` points to a descriptor. */

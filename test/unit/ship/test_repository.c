@@ -110,7 +110,7 @@ static void a_truncated_or_changed_stream_is_damaged(void **state)
     int fd = hf_access_descriptor(original, sizeof(original));
     assert_int_equal(
         hf_stream_encode(&(struct hf_stream){hf_stream_read_fd, &fd, append, &encoded, true, false},
-                         NULL),
+                         2, NULL),
         0);
     hf_ship_close(&fd);
     assert_int_equal(decode(&encoded, encoded.length, &decoded), 0);

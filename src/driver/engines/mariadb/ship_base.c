@@ -71,7 +71,7 @@ static int copy_all(int from, int to)
 {
     const struct hf_stream stream = {
         hf_stream_read_fd, &from, hf_stream_write_fd, &to, false, false};
-    return hf_stream_encode(&stream, NULL);
+    return hf_stream_encode(&stream, 0, NULL);
 }
 
 /* relay->to does not block. */
