@@ -163,10 +163,10 @@ static json_t *list(const char *root)
 
 json_t *hf_listing_files(const char *path)
 {
-    json_t *files = json_object_getn(known.files, path, hf_listing_root(path));
+    struct hf_ship_path root = root_of(path);
+    json_t *files = json_object_get(known.files, root.text);
     if (files)
         return files;
-    struct hf_ship_path root = root_of(path);
     if (!root.text[0]) {
         errno = EINVAL;
         return NULL;

@@ -54,7 +54,8 @@ json_t *hf_repo_names(const char *user, const char *directory)
     for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
         const char *name = below(json_object_iter_key(at), directory);
         if (name && name[0] != '.')
-            (void)json_object_setn_new(set, name, strcspn(name, "/"), json_true());
+            (void)json_object_set(set, hf_ship_path("%.*s", (int)strcspn(name, "/"), name).text,
+                                  json_true());
     }
     return set ? hf_ship_sorted_keys(set) : NULL;
 }

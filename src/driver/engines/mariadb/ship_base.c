@@ -256,7 +256,8 @@ static json_t *as_set(const json_t *gtids)
     json_t *set = json_is_string(gtids) ? json_object() : NULL;
     for (const char *at = json_string_value(gtids); at; at = strchr(at, ',')) {
         at += *at == ',';
-        (void)json_object_setn_new(set, at, strcspn(at, ","), json_true());
+        (void)json_object_set(set, hf_ship_path("%.*s", (int)strcspn(at, ","), at).text,
+                              json_true());
     }
     return set;
 }
