@@ -98,6 +98,8 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
                   ship->user, "way", hf_json_text(ship->order, "way"), "frozen_ms", r);
     if (hf_json_text(ship->order, "bindir")[0])
         hf_ship_set_text(cut, "bindir", hf_json_text(ship->order, "bindir"));
+    if (shipper->put)
+        hf_archiver_publish(ship); /* the archiver is about to store this restore point's file */
     if ((r = shipper->seal(ship, cut)) < 0)
         return r;
     while (json_array_remove(json_object_get(cut, "prepared"), PREPARED_MAX) == 0)
