@@ -36,7 +36,8 @@ enum hf_engine_trait {
     HF_HAS_BINDIR = 8192,   /* engine.bindir can select its installation */
     HF_IS_SHIPPED = 4096,   /* its log can be shipped, marked and restored (driver/ship/ship.h) */
     HF_COPIES_FAR = 65536,  /* a copy of it may be delayed, or in another cluster */
-    HF_KILL_COMMITS = 131072,  /* a client can make commits succeed that wait for a replica */
+    HF_KILL_COMMITS = 131072, /* a client can make commits succeed that wait for a replica */
+    HF_HAS_TLS = 262144, /* Holdfast can provide its certificate (driver/engines/server/tls.h) */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 
@@ -46,11 +47,13 @@ enum hf_engine_trait {
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
  * is left out where no database is listed, what is in <> for a copy, which takes no writes.
  * With several hosts, %a and %h are lists, and text in () is included. %l is %h for one host and %a
- * for several. %{A|B} is A for one host and B for several.
+ * for several. %{A|B} is A for one host and B for several. %t stands for `tls` if the instance has
+ * TLS, and in that, %c for the file with the CA certificate.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */
     const char *ipv6;  /* in its place where the host is such an address; NULL = the same */
+    const char *tls;   /* the parameters that verify the server */
     const char *never; /* characters of a name that cannot stand in it; NULL = any can */
     const char *why;   /* there is none, for such a name or at all; NULL = it is not known */
     bool several;      /* the driver accepts a list of hosts */

@@ -46,6 +46,7 @@ void hf_check_degraded(struct hf_reader *r);
 void hf_check_shipping(struct hf_reader *r);
 
 /* The witness is a disk or a host, and none of the nodes. */
+void hf_check_tls(struct hf_reader *r); /* also sets the default */
 void hf_check_witness(struct hf_reader *r);
 
 /* Timings fit together and with the fencing levels. */

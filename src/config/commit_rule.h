@@ -1,9 +1,10 @@
 /*
- * commit_rule.h - reads and writes cluster.yaml where an omitted copies.commit matters.
+ * commit_rule.h - reads and writes cluster.yaml where an omitted copies.commit or tls matters.
  *
  * Without the key, an existing instance keeps its rule, and a new one gets a default that depends
  * on the cluster's state format. Only the daemon knows both, so other readers must not add the key.
- * hf_config_parse therefore reads `all` for a new instance, and hf_config_write omits `all`.
+ * hf_config_parse therefore reads `all` and `off` for a new instance, and hf_config_write omits
+ * them.
  */
 #ifndef HF_CONFIG_COMMIT_RULE_H
 #define HF_CONFIG_COMMIT_RULE_H

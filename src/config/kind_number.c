@@ -180,6 +180,16 @@ static void choice_fault(struct hf_reader *r, const struct hf_key *key, const st
              r->path, yaml->text, known.data);
 }
 
+/* YAML libraries write on and off as true and false. */
+static bool means(const char *choice, const char *text)
+{
+    if (strcmp(choice, "on") == 0 && (!strcasecmp(text, "true") || !strcasecmp(text, "yes")))
+        return true;
+    if (strcmp(choice, "off") == 0 && (!strcasecmp(text, "false") || !strcasecmp(text, "no")))
+        return true;
+    return strcasecmp(choice, text) == 0;
+}
+
 static void read_choice(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
@@ -187,7 +197,7 @@ static void read_choice(struct hf_reader *r, const struct hf_key *key, const str
     if (!text)
         return;
     for (unsigned i = 0; key->choices[i]; i++)
-        if (strcasecmp(key->choices[i], text) == 0) {
+        if (means(key->choices[i], text)) {
             store(key, entity, i);
             return;
         }

@@ -49,6 +49,7 @@ config_sources = files(
   'schema_poolers.c',
   'settings_file.c',
   'text.c',
+  'tls.c',
   'unit.c',
   'write.c',
   'yaml.c',

@@ -26,6 +26,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_timings(r);
     hf_check_alerts(r);
     hf_check_poolers(r);
+    hf_check_tls(r);
     hf_expand_replicated(r);
 }
 

@@ -237,6 +237,7 @@ static void derive_member(struct hf_instance_spec *member, const struct hf_insta
     memset(member->preferred, 0, sizeof(member->preferred));
     memset(member->engine.settings, 0, strlen(member->engine.settings));
     memset(&member->copies, 0, sizeof(member->copies));
+    memset(&member->tls, 0, sizeof(member->tls));
     member->database_count = member->preferred_count = 0;
     member->priority = hf_spec_priority(group);
     member->priority_stated = true;

@@ -209,6 +209,15 @@ static const struct hf_key timing_keys[] = {
      .example = "1s",
      .doc = "how long disk I/O may hang on an instance's node before the instance fails over to a "
             "node that can still read the disk; 0s waits for I/O errors instead"},
+    {.name = "certificate_lifetime",
+     .kind = HF_KIND_DURATION,
+     CLUSTER(certificate_ms),
+     .min = 15 * INT64_C(1000),
+     .max = 825 * INT64_C(86400000),
+     .unset = "90d for databases, 825d for the console",
+     .example = "720h",
+     .doc = "validity of the certificates that the cluster issues. They are renewed when a third "
+            "of it is left"},
     {0},
 };
 

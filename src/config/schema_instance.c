@@ -11,6 +11,7 @@ enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
 static const char *const storage_names[] = {"shared", "replicated", NULL};
 static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
+static const char *const tls_names[] = {"off", "on", "required", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
 
 static const struct hf_key engine_keys[] = {
@@ -384,6 +385,30 @@ static const struct hf_key recovery_keys[] = {
     {0},
 };
 
+static const struct hf_key certificate_keys[] = {
+    {.name = "file",
+     .kind = HF_KIND_PATH,
+     INSTANCE(tls.certificate),
+     .unset = "issued by the cluster",
+     .example = "/etc/ssl/certs/orders.pem",
+     .doc = "PEM file on each possible owner with the server's certificate, followed by any "
+            "intermediate certificates"},
+    {.name = "key",
+     .kind = HF_KIND_PATH,
+     INSTANCE(tls.key),
+     .unset = "in certificate.file",
+     .example = "/etc/ssl/private/orders.key",
+     .doc = "PEM file on each possible owner with the private key, without a passphrase"},
+    {.name = "ca",
+     .kind = HF_KIND_PATH,
+     INSTANCE(tls.ca),
+     .unset = "only the cluster's authority",
+     .example = "/etc/ssl/certs/company-ca.pem",
+     .doc = "PEM file on each possible owner with the authorities that replicas trust: that of "
+            "your own certificate, or that of the other site"},
+    {0},
+};
+
 const struct hf_key hf_instance_keys[] = {
     {.name = "engine",
      .kind = HF_KIND_MAP,
@@ -426,6 +451,20 @@ const struct hf_key hf_instance_keys[] = {
      .unset = "none",
      .example = "bts-msgbox.example.com",
      .doc = "host name that clients use for the virtual IP address"},
+    {.name = "tls",
+     .kind = HF_KIND_CHOICE,
+     INSTANCE(tls.mode),
+     .choices = tls_names,
+     .engines = HF_HAS_TLS,
+     .varies = "on; off for instances from before 0.3.0",
+     .example = "required",
+     .doc = "`on` gives the servers certificates and makes replicas verify them. `required` also "
+            "rejects clients without TLS. `off` leaves TLS to the server's own configuration"},
+    {.name = "certificate",
+     .kind = HF_KIND_MAP,
+     .keys = certificate_keys,
+     .engines = HF_HAS_TLS,
+     .doc = "your own certificate, instead of one from the cluster's authority"},
     {.name = "databases",
      .kind = HF_KIND_LIST,
      INSTANCE(databases),

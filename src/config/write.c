@@ -76,6 +76,13 @@ static bool states_rule(const struct writer *w, const struct hf_instance_spec *i
            (w->format >= HF_FORMAT_FOURTH || hf_yaml_get(copies, "commit"));
 }
 
+static bool states_tls(const struct writer *w, const struct hf_instance_spec *instance)
+{
+    return !instance->copies.follows &&
+           (w->format >= HF_FORMAT_FOURTH ||
+            hf_yaml_get(hf_yaml_get(w->original, instance->name), "tls"));
+}
+
 static void write_members(struct writer *w, const struct hf_instance_spec *group)
 {
     const char *heading = "    members:\n";
@@ -103,6 +110,8 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
     hf_replicated_defaults(w->spec, instance, &w->instance);
     if (states_rule(w, instance))
         w->instance.copies.quorum = !instance->copies.quorum;
+    if (states_tls(w, instance))
+        w->instance.tls.mode = instance->tls.mode ? HF_TLS_OFF : HF_TLS_ON;
     hf_strbuf_add(w->out, "  ");
     hf_text_quote(w->out, instance->name);
     hf_strbuf_add(w->out, ":\n");

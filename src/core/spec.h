@@ -146,6 +146,15 @@ struct hf_companion_spec {
     bool failover;          /* when it keeps failing, the instance goes to another node */
 };
 
+enum hf_tls { HF_TLS_OFF, HF_TLS_ON, HF_TLS_REQUIRED };
+
+/* Since format 4. The core only carries it. */
+struct hf_tls_spec {
+    uint8_t mode;                                    /* enum hf_tls */
+    char certificate[HF_PATH_MAX], key[HF_PATH_MAX]; /* on each node; "" = the cluster issues it */
+    char ca[HF_PATH_MAX];                            /* trusted besides the cluster's authority */
+};
+
 struct hf_instance_spec {
     char name[HF_NAME_MAX]; /* "" = the slot is free */
     struct hf_engine_spec engine;
@@ -174,6 +183,7 @@ struct hf_instance_spec {
     struct hf_failure_spec failure;
     struct hf_recovery_spec recovery;
     struct hf_copies_spec copies; /* since format 2 */
+    struct hf_tls_spec tls;       /* read it with hf_spec_tls */
     uint8_t storage;              /* enum hf_storage */
     uint8_t ship;                 /* enum hf_ship_way: where its log goes */
     uint32_t start_timeout_ms;    /* of each start step; a recovery that advances is not cut */
@@ -294,6 +304,7 @@ struct hf_cluster_spec {
     uint32_t disk_silence_ms; /* so long the disk may answer others, and not it; 0 = for ever */
     bool patience_stated;     /* else each owner goes by what machine it is */
     uint16_t patience_ms;     /* so long an owner may stand still */
+    uint64_t certificate_ms;  /* lifetime of issued certificates; 0 = default. Since format 4 */
     struct hf_alerts_spec alerts;
     struct hf_shipping_spec shipping;
     uint8_t pooler_count;
@@ -373,6 +384,14 @@ static inline bool hf_spec_is_group(const struct hf_instance_spec *instance)
 static inline bool hf_spec_is_member(const struct hf_instance_spec *instance)
 {
     return instance->storage == HF_STORAGE_REPLICATED && instance->copies.follows;
+}
+
+/* Replicas and members use the settings of the configured primary. */
+static inline const struct hf_tls_spec *hf_spec_tls(const struct hf_spec *spec,
+                                                    const struct hf_instance_spec *instance)
+{
+    return instance->copies.follows ? &spec->instances[instance->copies.follows - 1].tls
+                                    : &instance->tls;
 }
 
 static inline bool hf_spec_has_data(const struct hf_instance_spec *instance)

@@ -79,6 +79,7 @@ static const struct hf_field cluster_rows[] = {
     HF_TEXT_SINCE(4, C, 135, shipping.key),
     HF_U8_SINCE(4, C, 136, shipping.compression),
     HF_U32_SINCE(4, C, 137, shipping.rate_mbit),
+    HF_U64_SINCE(4, C, 138, certificate_ms),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C
@@ -224,6 +225,10 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(4, I, 161, copies.quorum),
     HF_BOOL_SINCE(4, I, 162, copies.asynchronous),
     HF_BOOL_SINCE(4, I, 163, copies.never_promoted),
+    HF_U8_SINCE(4, I, 164, tls.mode),
+    HF_TEXT_SINCE(4, I, 165, tls.certificate),
+    HF_TEXT_SINCE(4, I, 166, tls.key),
+    HF_TEXT_SINCE(4, I, 167, tls.ca),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

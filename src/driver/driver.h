@@ -89,6 +89,15 @@ struct hf_driver_disk {
     bool unmanaged; /* LVM: the volume group has other users, and is never deactivated */
 };
 
+/* The instance's `tls` and `certificate` (engines/server/tls.h). */
+struct hf_driver_tls {
+    bool on, required;
+    uint64_t lifetime_ms; /* 0 = default */
+    char certificate[HF_DRIVER_PATH_MAX], key[HF_DRIVER_PATH_MAX], ca[HF_DRIVER_PATH_MAX];
+    char names[2048]; /* for an issued certificate: host names and addresses, each after a comma */
+    char verified[HF_DRIVER_ADDRESS_MAX]; /* the address at which replicas reach this server */
+};
+
 struct hf_driver_engine {
     char type[16];    /* the word of a row of base/engines.def */
     uint16_t version; /* major; 0 = not stated */
@@ -173,6 +182,7 @@ struct hf_driver_request {
     char companions[HF_DRIVER_COMPANIONS_MAX][HF_DRIVER_PATH_MAX]; /* systemd units */
     struct hf_driver_pace pace;
     struct hf_driver_copy copy;
+    struct hf_driver_tls tls;
     uint32_t stop_mode; /* enum hf_stop_mode */
     bool degraded;      /* engine start, resize: with the settings of its degraded profile */
     uint16_t owner;    /* heartbeat watch: whose, a corosync node id; its addresses are the peers */

@@ -70,6 +70,18 @@ enum hf_pace_means {
     HF_PACE_FIXED,    /* nothing: the administrator has fixed the setting; the text says where */
 };
 
+/* How much of a server's certificate a replica can verify. */
+enum hf_verify { HF_VERIFY_NOTHING, HF_VERIFY_ISSUER, HF_VERIFY_FULL };
+
+/* The certificate that a running server presents. */
+struct hf_driver_served {
+    uint8_t verify;                   /* enum hf_verify */
+    bool foreign;                     /* the cluster did not issue it */
+    uint64_t expires_ms, renew_ms;    /* wall clock; 0 = never */
+    char file[128];                   /* of a foreign certificate */
+    char problem[HF_DRIVER_TEXT_MAX]; /* why TLS is not as configured, or "" */
+};
+
 struct hf_driver_reply {
     uint64_t id;
     uint32_t op;      /* enum hf_driver_op */
@@ -162,6 +174,7 @@ struct hf_driver_reply {
         } pace;
         struct {
             bool raises, lowers; /* a restart changes a limit that replicas must match */
+            struct hf_driver_served tls;
         } reload;
         struct hf_driver_copies copies;
         struct {
