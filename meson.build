@@ -49,6 +49,7 @@ blkid = dependency('blkid')
 xml = dependency('libxml-2.0')
 event = [dependency('libevent_core'), dependency('libevent_extra'), dependency('libevent_openssl')]
 openssl = dependency('openssl')
+crypto = dependency('libcrypto')
 corosync = [dependency('libcpg', version: '>= 3.1'), dependency('libquorum'), dependency('libvotequorum'),
   dependency('libcfg'), dependency('libcmap')]
 

@@ -1,6 +1,7 @@
 # A folder is a layer: each builds libraries that link only what it may (docs/internals/architecture.md).
 
 subdir('base')
+subdir('tls')
 subdir('core')
 subdir('replay')
 subdir('config')

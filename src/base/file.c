@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -61,4 +62,16 @@ int hf_file_wait(int fd, short events, uint64_t until_ms)
         if (errno != EINTR)
             return -errno;
     return wait.revents;
+}
+
+uint64_t hf_file_changes(const char *const *paths)
+{
+    uint64_t hash = 1;
+    for (; *paths; paths++) {
+        struct stat file = {0};
+        (void)stat(*paths, &file);
+        hash = hash * UINT64_C(1099511628211) + file.st_ino +
+               (uint64_t)file.st_ctim.tv_sec * 1000000000U + (uint64_t)file.st_ctim.tv_nsec;
+    }
+    return hash;
 }

@@ -12,6 +12,10 @@
  * errno with an empty text. */
 int hf_file_text(const char *path, char *ret, size_t size);
 
+/* A number that changes when one of the files is written, replaced or removed. The list ends with
+ * NULL. */
+uint64_t hf_file_changes(const char *const *paths);
+
 /* Of the file system of a path, in bytes. */
 struct hf_file_room {
     uint64_t size;

@@ -25,6 +25,7 @@
 #include "driver/engines/server/manual.h"
 #include "driver/engines/server/replacing.h"
 #include "driver/engines/server/speed.h"
+#include "driver/engines/server/tls.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/process.h"
 
@@ -152,6 +153,8 @@ static int send_stamped(void *user, const struct hf_driver_reply *reply)
 /* The engine's own operations, by its kind. */
 static void run_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
+    if (request->op == HF_OP_ENGINE_RELOAD)
+        hf_tls_trust(request);
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     if (!engine)
         hf_reply_fail(reply, HF_DRV_NO_ENGINE, 0,
@@ -194,6 +197,7 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
                       "a restore or upgrade was interrupted; repeat the command");
         (void)send_stamped(stamp, &none);
     } else if (engine && request->op == HF_OP_ENGINE_START) {
+        hf_tls_trust(request);
         engine->start(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
         engine->copies(request, send_stamped, stamp);

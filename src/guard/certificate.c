@@ -6,25 +6,31 @@
 
 #include <curl/curl.h>
 
+#include "base/ca.h"
 #include "guard/settings.h"
 
 #define CONNECT_MS 10000L
-#define LABEL "Cert:"
 
-/* Only the node's own certificate: trusting its issuer would trust other hosts too. */
-static bool add_first(CURL *curl, struct hf_strbuf *pem)
+static const char *field_of(const struct curl_slist *fields, const char *label)
+{
+    while (fields && strncmp(fields->data, label, strlen(label)) != 0)
+        fields = fields->next;
+    return fields ? fields->data + strlen(label) : "";
+}
+
+/* The cluster's authority, which stays when the node's certificate is renewed. Otherwise only the
+ * node's own certificate: trusting another issuer would trust other hosts too. */
+static bool add_trusted(CURL *curl, struct hf_strbuf *pem)
 {
     struct curl_certinfo *chain = NULL;
     if (curl_easy_getinfo(curl, CURLINFO_CERTINFO, &chain) != CURLE_OK || !chain ||
         chain->num_of_certs < 1)
         return false;
-    for (const struct curl_slist *field = chain->certinfo[0]; field; field = field->next) {
-        if (strncmp(field->data, LABEL, strlen(LABEL)) == 0) {
-            hf_strbuf_add(pem, field->data + strlen(LABEL));
-            return true;
-        }
-    }
-    return false;
+    const struct curl_slist *last = chain->certinfo[chain->num_of_certs - 1];
+    bool issued = strstr(field_of(last, "Subject:"), HF_CA_NAME) != NULL;
+    const char *text = field_of(issued ? last : chain->certinfo[0], "Cert:");
+    hf_strbuf_add(pem, text);
+    return text[0];
 }
 
 bool hf_guard_certificate_fetch(const char *node, struct hf_strbuf *pem, struct hf_error *error)
@@ -43,7 +49,7 @@ bool hf_guard_certificate_fetch(const char *node, struct hf_strbuf *pem, struct 
         (void)curl_easy_setopt(curl, CURLOPT_CERTINFO, 1L);
         code = curl_easy_perform(curl);
     }
-    bool fetched = code == CURLE_OK && add_first(curl, pem);
+    bool fetched = code == CURLE_OK && add_trusted(curl, pem);
     if (!fetched)
         hf_error_set(
             error,

@@ -16,7 +16,7 @@
 /* X(letter, "name", "VALUE", "what it is", "default") */
 #define HF_WEB_ARGUMENTS(X)                                                                        \
     X('f', "settings", "PATH", "configuration file", HF_WEB_SETTINGS)                              \
-    X('s', "state", "DIR", "directory for the self-signed certificate", HF_WEB_STATE)              \
+    X('s', "state", "DIR", "directory for the certificate and its key", HF_WEB_STATE)              \
     X('r', "run", "DIR", "runtime directory", HF_WEB_RUN)                                          \
     X('c', "socket", "PATH", "holdfastd's control socket", HF_WEB_SOCKET_PATH)                     \
     X('p', "program", "PATH", "path of the holdfast command", "PREFIX/" HF_WEB_PROGRAM)            \

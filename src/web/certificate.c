@@ -4,20 +4,21 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "base/clock.h"
+#include "base/cut.h"
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "daemon/control/verbs.h"
 #include "web/address.h"
 
 #define NODE_FILE "/etc/holdfast/node"
-#define DAY_S 86400L
-#define LASTS_S (825 * DAY_S) /* the most that all browsers take */
-#define RENEW_S (60 * DAY_S)
 
 static const char *openssl_says(void)
 {
@@ -87,34 +88,30 @@ static bool load(SSL_CTX *tls, const char *certificate, const char *key_path,
     return fits;
 }
 
-/* From now on, for so long. */
-static bool is_valid(const SSL_CTX *tls, long seconds)
+static bool is_valid(const SSL_CTX *tls)
 {
     const X509 *certificate = SSL_CTX_get0_certificate(tls);
-    time_t then = time(NULL) + seconds;
     return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
-           X509_cmp_time(X509_get0_notAfter(certificate), &then) > 0;
+           X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
 }
 
 /* ---- Its own ---- */
 
-static void add_name(const char *host, struct hf_strbuf *names)
+/* A node file has lines such as "name: db1". */
+static void node_value(const char *key, char *ret, size_t room)
 {
-    size_t length = strcspn(host, ":");
-    if (length > 0 && host[0] != '[')
-        hf_strbuf_addf(names, ",%s:%.*s", strspn(host, "0123456789.") == length ? "IP" : "DNS",
-                       (int)length, host);
+    char text[1024] = "\n";
+    (void)hf_file_text(NODE_FILE, text + 1, sizeof(text) - 1);
+    const char *line = strstr(text, key);
+    const char *value = line ? line + strlen(key) : "";
+    (void)snprintf(ret, room, "%.*s", (int)strcspn(value, "\n"), value);
 }
 
 /* Before it has a cluster, a node goes by its host name. */
 static void find_node(char *ret, size_t room)
 {
-    char text[1024] = "\n";
-    (void)hf_file_text(NODE_FILE, text + 1, sizeof(text) - 1);
-    const char *name = strstr(text, "\nname: ");
-    if (name)
-        (void)snprintf(ret, room, "%.*s", (int)strcspn(name + 7, "\n"), name + 7);
-    else if (gethostname(ret, room - 1) == 0)
+    node_value("\nname: ", ret, room);
+    if (!ret[0] && gethostname(ret, room - 1) == 0)
         ret[strcspn(ret, ".")] = '\0';
 }
 
@@ -133,9 +130,7 @@ static struct hf_web_url stated_host(const json_t *name)
 
 static bool is_for(const SSL_CTX *tls, const char *host)
 {
-    X509 *certificate = SSL_CTX_get0_certificate(tls);
-    return !host[0] || X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
-           X509_check_ip_asc(certificate, host, 0) == 1;
+    return hf_certificate_covers(SSL_CTX_get0_certificate(tls), host);
 }
 
 static void add_addresses(struct hf_strbuf *names)
@@ -150,98 +145,137 @@ static void add_addresses(struct hf_strbuf *names)
         if ((family == AF_INET || family == AF_INET6) &&
             getnameinfo(one->ifa_addr, size, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0 &&
             !strchr(text, '%'))
-            hf_strbuf_addf(names, ",IP:%s", text);
+            hf_strbuf_addf(names, ",%s", text);
     }
     freeifaddrs(all);
 }
 
-static bool extend(X509 *certificate, int what, const char *value)
+void hf_web_find_names(const struct hf_web_settings *settings, struct hf_web_names *ret)
 {
-    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, NULL, what, value);
-    bool added = extension && X509_add_ext(certificate, extension, -1) == 1;
-    X509_EXTENSION_free(extension);
-    return added;
+    struct hf_strbuf HF_STRBUF_CLEANUP addresses;
+    char public_address[64];
+    char private_address[64];
+    *ret = (struct hf_web_names){0};
+    hf_strbuf_init(&addresses);
+    if (gethostname(ret->host, sizeof(ret->host) - 1) < 0 || !hf_web_is_host(ret->host))
+        hf_cut(ret->host, sizeof(ret->host), "localhost");
+    hf_cut(ret->configured, sizeof(ret->configured), "%s", stated_host(settings->name).text);
+    node_value("\npublic: ", public_address, sizeof(public_address));
+    node_value("\nprivate: ", private_address, sizeof(private_address));
+    hf_cut(ret->required, sizeof(ret->required), "localhost,%s,%s,%s,%s", ret->host,
+           ret->configured, public_address, private_address);
+    add_addresses(&addresses);
+    hf_cut(ret->all, sizeof(ret->all), "%s%s", ret->required,
+           addresses.length < sizeof(ret->all) - sizeof(ret->required) ? addresses.data : "");
 }
 
-static bool fill(X509 *certificate, EVP_PKEY *key, const json_t *name)
+struct path {
+    char text[PATH_MAX];
+};
+
+static struct path own_file(const char *state, bool key)
 {
-    char own[HOST_NAME_MAX + 1] = "";
-    struct hf_strbuf HF_STRBUF_CLEANUP names;
-    hf_strbuf_init(&names);
-    if (gethostname(own, sizeof(own) - 1) < 0 || !hf_web_is_host(own))
-        (void)snprintf(own, sizeof(own), "localhost");
-    hf_strbuf_add(&names, "DNS:localhost");
-    add_name(own, &names);
-    add_name(stated_host(name).text, &names);
-    add_addresses(&names);
-    X509_NAME *subject = X509_get_subject_name(certificate);
-    BIGNUM *serial = BN_new();
-    bool whole =
-        serial && BN_rand(serial, 127, BN_RAND_TOP_ANY, BN_RAND_BOTTOM_ANY) &&
-        BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) &&
-        X509_set_version(certificate, 2 /* X.509 v3 */) &&
-        X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
-        X509_gmtime_adj(X509_getm_notAfter(certificate), LASTS_S - DAY_S) &&
-        X509_NAME_add_entry_by_txt(subject, "O", MBSTRING_ASC, (const uint8_t *)"Holdfast", -1, -1,
-                                   0) &&
-        X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const uint8_t *)own, -1, -1, 0) &&
-        X509_set_issuer_name(certificate, subject) && X509_set_pubkey(certificate, key) &&
-        extend(certificate, NID_basic_constraints, "critical,CA:FALSE") &&
-        extend(certificate, NID_ext_key_usage, "serverAuth") &&
-        extend(certificate, NID_subject_alt_name, names.data) &&
-        X509_sign(certificate, key, EVP_sha256()) > 0;
-    BN_free(serial);
-    return whole;
+    struct path path;
+    hf_cut(path.text, sizeof(path.text), "%s/%s.pem", state, key ? "key" : "certificate");
+    return path;
 }
 
-/* The key if there is one, else the certificate. A power cut leaves two that do not match at the
- * worst, and then both are made anew. */
-static bool store(const char *path, X509 *certificate, EVP_PKEY *key)
+void hf_web_own_read(const char *state, struct hf_web_own *ret, struct hf_strbuf *text)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, key ? 0600 : 0644);
-    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
-    if (!file)
-        return false;
-    bool whole = (key ? PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL)
-                      : PEM_write_X509(file, certificate)) &&
-                 fflush(file) == 0 && fsync(fd) == 0;
-    return fclose(file) == 0 && whole;
+    *ret = (struct hf_web_own){.lock = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    (void)flock(ret->lock, LOCK_EX);
+    (void)hf_pem_read_file(own_file(state, true).text, text);
+    ret->key = hf_pem_key(text->data);
+    ret->new_key = !ret->key;
+    if (ret->new_key)
+        ret->key = hf_key_generate();
+    hf_strbuf_clear(text);
+    (void)hf_pem_read_file(own_file(state, false).text, text);
+    hf_x509_list *all = hf_pem_certificates(text->data);
+    if (sk_X509_num(all) > 0 && ret->key &&
+        X509_check_private_key(sk_X509_value(all, 0), ret->key) == 1)
+        ret->certificate = sk_X509_shift(all);
+    hf_x509_list_free(all);
+    ERR_clear_error();
 }
 
-static EVP_PKEY *generate_key(void)
+int hf_web_own_store(const char *state, const struct hf_web_own *own, const struct hf_strbuf *text)
 {
-    EVP_PKEY *key = NULL;
-    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_id(EVP_PKEY_EC, NULL);
-    if (context && EVP_PKEY_keygen_init(context) > 0 &&
-        EVP_PKEY_CTX_set_ec_paramgen_curve_nid(context, NID_X9_62_prime256v1) > 0)
-        (void)EVP_PKEY_keygen(context, &key);
-    EVP_PKEY_CTX_free(context);
-    return key;
+    struct hf_strbuf HF_STRBUF_CLEANUP key;
+    hf_strbuf_init(&key);
+    hf_pem_add_key(own->key, &key);
+    int r = hf_strbuf_ok(&key) && hf_strbuf_ok(text) ? 0 : -EIO;
+    if (r == 0 && own->new_key)
+        r = hf_durable_file_write(own_file(state, true).text, key.data, key.length, 0600);
+    return r < 0
+               ? r
+               : hf_durable_file_write(own_file(state, false).text, text->data, text->length, 0644);
 }
 
-static bool use_own(SSL_CTX *tls, const json_t *name, const char *state, struct hf_error *error)
+void hf_web_own_release(struct hf_web_own *own)
 {
-    char path[PATH_MAX], key_path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/certificate.pem", state);
-    (void)snprintf(key_path, sizeof(key_path), "%s/key.pem", state);
-    if (load(tls, path, key_path, NULL) && is_valid(tls, RENEW_S) &&
-        is_for(tls, stated_host(name).text))
-        return true;
-    EVP_PKEY *key = generate_key();
-    X509 *certificate = X509_new();
-    bool made = key && certificate && fill(certificate, key, name) &&
-                SSL_CTX_use_cert_and_key(tls, certificate, key, NULL, 1) == 1;
+    EVP_PKEY_free(own->key);
+    X509_free(own->certificate);
+    if (own->lock >= 0)
+        (void)close(own->lock);
+}
+
+/* An issued certificate is kept in any case, because holdfastd replaces it. */
+static bool keeps(X509 *certificate, const struct hf_web_names *names)
+{
+    return X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(certificate)) ||
+           (X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+            hf_certificate_expiry_ms(certificate) > hf_wall_ms() + HF_WEB_RENEW_MS &&
+            hf_certificate_covers(certificate, names->configured));
+}
+
+static bool sign_own(SSL_CTX *tls, const struct hf_web_own *own, const struct hf_web_names *names,
+                     const char *state, struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    X509 *certificate =
+        hf_certificate_create(&(struct hf_certificate_order){.organization = HF_WEB_PROVISIONAL,
+                                                             .common_name = names->host,
+                                                             .names = names->all,
+                                                             .lifetime_ms = HF_WEB_LIFETIME_MS,
+                                                             .key = own->key});
+    bool made = certificate && SSL_CTX_use_cert_and_key(tls, certificate, own->key, NULL, 1) == 1;
+    hf_pem_add_certificate(certificate, &text);
+    int r = made ? hf_web_own_store(state, own, &text) : 0;
     if (!made)
         hf_error_set(error, "cannot create a self-signed certificate: %s", openssl_says());
-    else if (!store(key_path, NULL, key) || !store(path, certificate, NULL))
+    else if (r < 0)
         hf_error_set(error,
                      "cannot save the certificate in %s: %s; the next start will create a new one",
-                     state, strerror(errno));
+                     state, strerror(-r));
     else
-        hf_error_set(error, "created the self-signed certificate %s", path);
+        hf_error_set(error, "created the self-signed certificate %s", own_file(state, false).text);
     X509_free(certificate);
-    EVP_PKEY_free(key);
     return made;
+}
+
+static bool use_own(SSL_CTX *tls, const struct hf_web_settings *settings, const char *state,
+                    struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_web_names names;
+    struct hf_web_own own;
+    hf_strbuf_init(&text);
+    hf_web_find_names(settings, &names);
+    hf_web_own_read(state, &own, &text);
+    bool ok = (own.certificate && keeps(own.certificate, &names) &&
+               load(tls, own_file(state, false).text, own_file(state, true).text, NULL)) ||
+              sign_own(tls, &own, &names, state, error);
+    hf_web_own_release(&own);
+    return ok;
+}
+
+uint64_t hf_web_tls_files(const struct hf_web_settings *settings, const char *state)
+{
+    struct path own = own_file(state, false);
+    return hf_file_changes((const char *const[]){
+        settings->certificate[0] ? settings->certificate : own.text, settings->key, NULL});
 }
 
 SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
@@ -261,11 +295,11 @@ SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
     (void)SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
     (void)SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
     if (stated[0] ? !load(tls, stated, settings->key[0] ? settings->key : stated, error)
-                  : !use_own(tls, settings->name, state, error)) {
+                  : !use_own(tls, settings, state, error)) {
         SSL_CTX_free(tls);
         return NULL;
     }
-    if (stated[0] && !is_valid(tls, 0))
+    if (stated[0] && !is_valid(tls))
         hf_error_set(error,
                      "certificate %s has expired or is not valid yet; browsers will reject it",
                      stated);
@@ -286,7 +320,5 @@ void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out)
 
 int64_t hf_web_certificate_ends(const SSL_CTX *tls)
 {
-    struct tm end = {0};
-    (void)ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(tls)), &end);
-    return timegm(&end);
+    return (int64_t)(hf_certificate_expiry_ms(SSL_CTX_get0_certificate(tls)) / 1000);
 }

@@ -1,23 +1,55 @@
 /*
- * certificate.h - with what this node shows itself: the administrator's certificate, or one that it
- * signs itself at its first start and keeps, so that a browser is asked once.
+ * certificate.h - the console's certificate: the administrator's, or the one in the state
+ * directory. renew.h issues that one. Until then, the service uses a self-signed certificate.
  */
 #ifndef HF_WEB_CERTIFICATE_H
 #define HF_WEB_CERTIFICATE_H
 
 #include <openssl/ssl.h>
 
-#include "base/strbuf.h"
+#include "tls/certificate.h"
 #include "web/settings.h"
+
+#define HF_WEB_LIFETIME_MS (824 * HF_DAY_MS) /* with the backdating, the most that browsers take   \
+                                              */
+#define HF_WEB_RENEW_MS (60 * HF_DAY_MS)     /* before a self-signed certificate expires */
+#define HF_WEB_PROVISIONAL "Holdfast (provisional)" /* the organization of a self-signed one */
 
 /* state: the folder for its own. NULL: error says why. Else error may have something to be told. */
 SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
                     struct hf_error *error);
+
+/* Changes when one of the files that hf_web_tls reads does. */
+uint64_t hf_web_tls_files(const struct hf_web_settings *settings, const char *state);
 
 /* SHA-256, as browsers show it. */
 void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out);
 
 /* In seconds since 1970. */
 int64_t hf_web_certificate_ends(const SSL_CTX *tls);
+
+/* Lists are separated by commas. */
+struct hf_web_names {
+    char host[HOST_NAME_MAX + 1];
+    char configured[256]; /* in web.yaml, or "" */
+    char required[1024];  /* those two, and the node's addresses in the cluster */
+    char all[8192];       /* also the addresses that the node has now */
+};
+
+void hf_web_find_names(const struct hf_web_settings *settings, struct hf_web_names *ret);
+
+/* The pair in the state directory. A missing key is generated. */
+struct hf_web_own {
+    EVP_PKEY *key;
+    bool new_key;
+    X509 *certificate; /* NULL if there is none for this key */
+    int lock;          /* the service and a renewal take turns */
+};
+
+/* `text` gets the certificate's file. */
+void hf_web_own_read(const char *state, struct hf_web_own *ret, struct hf_strbuf *text);
+/* Returns 0 or a negative errno. */
+int hf_web_own_store(const char *state, const struct hf_web_own *own, const struct hf_strbuf *text);
+void hf_web_own_release(struct hf_web_own *own);
 
 #endif

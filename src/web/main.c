@@ -20,9 +20,11 @@
 #include "web/metrics.h"
 #include "web/openapi.h"
 #include "web/operations.h"
+#include "web/renew.h"
 #include "web/serve.h"
 
 #define EXIT_SETTINGS 78 /* a restart does not help */
+#define TLS_CHECK_S 2
 
 struct places {
     const char *settings, *state, *run;
@@ -38,6 +40,7 @@ static void print_usage(FILE *out)
     HF_WEB_ARGUMENTS(USAGE_LINE)
 #undef USAGE_LINE
     (void)fputs("  --openapi        print the OpenAPI description\n"
+                "  --renew MS       issue the certificate if it is due; holdfastd runs this\n"
                 "  --help, --version\n",
                 out);
 }
@@ -78,22 +81,54 @@ static char *beside(const char *place)
 /* For `holdfast web login`. The file stays open, and locked, as long as this process lives. */
 static void announce(struct hf_web *web, const char *run)
 {
+    static int before = -1;
     char path[PATH_MAX];
     struct hf_strbuf HF_STRBUF_CLEANUP fingerprint;
     hf_strbuf_init(&fingerprint);
     if (web->tls && !web->settings.certificate[0])
         hf_web_fingerprint(web->tls, &fingerprint);
+    json_decref(web->announced);
     web->announced =
         json_pack("{s:s, s:i, s:O?, s:s}", "listen", web->settings.listen, "port",
                   web->settings.port, "name", web->settings.name, "fingerprint", fingerprint.data);
     (void)snprintf(path, sizeof(path), "%s/" HF_WEB_ANNOUNCED, run);
     (void)unlink(path);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (before >= 0)
+        (void)close(before);
+    before = fd;
     if (fd < 0 || fchmod(fd, 0644) < 0 || json_dumpfd(web->announced, fd, JSON_COMPACT) < 0 ||
         flock(fd, LOCK_EX) < 0)
         hf_web_log(HF_LEVEL_ERROR,
                    "cannot write %s: %s; `holdfast web login` will not find this service", path,
                    strerror(errno));
+}
+
+struct tls_watch {
+    struct hf_web *web;
+    const struct places *places;
+    uint64_t files;
+};
+
+/* Open connections keep the old certificate. So do new ones, while the new files are unusable. */
+static void reload_tls(evutil_socket_t fd, short what, void *argument)
+{
+    struct tls_watch *watch = argument;
+    struct hf_web *web = watch->web;
+    struct hf_error error = {""};
+    uint64_t files = hf_web_tls_files(&web->settings, watch->places->state);
+    (void)fd, (void)what;
+    if (files == watch->files)
+        return;
+    watch->files = files;
+    SSL_CTX *tls = hf_web_tls(&web->settings, watch->places->state, &error);
+    if (error.text[0])
+        hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
+    if (!tls)
+        return;
+    SSL_CTX_free(web->tls);
+    web->tls = tls;
+    announce(web, watch->places->run);
 }
 
 static bool open_ports(struct hf_web *web, struct hf_error *error)
@@ -114,11 +149,13 @@ static int run(struct hf_web *web, const struct places *places)
     struct hf_error error = {""};
     struct rlimit files;
     const struct hf_web_settings *settings = &web->settings;
+    struct tls_watch watch = {web, places, 0};
     (void)signal(SIGPIPE, SIG_IGN);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)
         (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
-    if (hf_web_settings_read(places->settings, &web->settings, &error) < 0 ||
-        (settings->port && !(web->tls = hf_web_tls(settings, places->state, &error)))) {
+    int r = hf_web_settings_read(places->settings, &web->settings, &error);
+    watch.files = hf_web_tls_files(settings, places->state);
+    if (r < 0 || (settings->port && !(web->tls = hf_web_tls(settings, places->state, &error)))) {
         hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
         return EXIT_SETTINGS;
     }
@@ -130,10 +167,29 @@ static int run(struct hf_web *web, const struct places *places)
     }
     web->tally = hf_web_tally_new(hf_wall_ms());
     announce(web, places->run);
+    if (web->tls)
+        (void)event_add(event_new(web->loop, -1, EV_PERSIST, reload_tls, &watch),
+                        &(struct timeval){.tv_sec = TLS_CHECK_S});
     hf_web_log(HF_LEVEL_INFO, "started on %s: HTTPS port %u, HTTP port %u (0 = off)",
                settings->listen[0] ? settings->listen : "all addresses", settings->port,
                settings->plain_port);
     return event_base_dispatch(web->loop) < 0;
+}
+
+/* Only root can open the authority. The service's files are then read as its own user. */
+static int renew(struct hf_web_settings *settings, const struct places *places,
+                 uint64_t lifetime_ms)
+{
+    struct hf_authority authority;
+    struct hf_error error;
+    (void)umask(0022);
+    bool ready = hf_authority_open(HF_AUTHORITY_KEY, &authority) == 0 &&
+                 getpwnam(HF_ROLES_WEB_USER) && leave_root(places) &&
+                 hf_web_settings_read(places->settings, settings, &error) >= 0;
+    json_auto_t *result =
+        ready ? hf_web_renew(&authority, settings, places->state, lifetime_ms) : NULL;
+    hf_authority_close(&authority);
+    return !result || json_dumpf(result, stdout, JSON_COMPACT) < 0;
 }
 
 static int print_openapi(void)
@@ -152,6 +208,7 @@ int main(int argc, char **argv)
         HF_WEB_ARGUMENTS(OPTION)
 #undef OPTION
             {"openapi", no_argument, NULL, 'o'},
+        {"renew", required_argument, NULL, 'n'},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'v'},
         {NULL, 0, NULL, 0},
@@ -167,6 +224,8 @@ int main(int argc, char **argv)
             *places_of[option] = optarg;
         } else if (option == 'o') {
             return print_openapi();
+        } else if (option == 'n') {
+            return renew(&web.settings, &places, strtoull(optarg, NULL, 10));
         } else if (option == 'v') {
             return puts("holdfast-web " HF_VERSION) < 0;
         } else {

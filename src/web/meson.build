@@ -21,6 +21,7 @@ web_sources = files(
   'metrics_use.c',
   'openapi.c',
   'operations.c',
+  'renew.c',
   'reply.c',
   'route.c',
   'scrape.c',
@@ -29,7 +30,7 @@ web_sources = files(
   'stream.c',
   'visit.c',
 )
-web_dependencies = [web_address, roles, config, event, openssl]
+web_dependencies = [web_address, roles, config, event, openssl, tls]
 web_lib = static_library('holdfast-web', web_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: web_dependencies)
 web = declare_dependency(link_with: web_lib, dependencies: web_dependencies)

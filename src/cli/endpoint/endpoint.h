@@ -47,6 +47,9 @@ enum hf_driver hf_driver_first(const struct hf_instance_spec *instance);
  * when memory ran out. */
 struct hf_endpoint *hf_endpoints(const struct hf_spec *spec, const char *only, size_t *ret_count);
 
+/* The file with which clients verify the server, or NULL with `tls: off`. */
+const char *hf_endpoint_ca(const struct hf_endpoint *endpoint);
+
 /* Appends the hosts, separated by commas. with_port: each as host:port, as in a URL. */
 void hf_endpoint_hosts(const struct hf_endpoint *endpoint, bool with_port, struct hf_strbuf *out);
 

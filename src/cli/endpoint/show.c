@@ -98,10 +98,14 @@ void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
         hf_strbuf_add(out, "no instances are configured\n");
     show_table(list, count, terminal, out);
     bool on_nodes = false;
+    const char *ca = NULL;
     for (size_t i = 0; i < count; i++) {
         show_string(&list[i], terminal, out);
         on_nodes |= list[i].nodes != 0;
+        ca = ca ? ca : hf_endpoint_ca(&list[i]);
     }
+    if (ca)
+        hf_strbuf_addf(out, "\nCopy %s from any node to the same path on each client.\n", ca);
     if (on_nodes)
         hf_strbuf_add(out, "\n" LIST_ADVICE
                            "For an HAProxy configuration, run: holdfast databases --haproxy\n");
@@ -195,6 +199,8 @@ static void add_lists(const struct hf_endpoint *e, json_t *to)
     for (unsigned k = 0; hf_spec_address(e->instance, k); k++)
         (void)json_array_append_new(addresses, json_string(hf_spec_address(e->instance, k)));
     (void)json_object_set_new(to, "hosts", hosts);
+    if (hf_endpoint_ca(e))
+        (void)json_object_set_new(to, "ca_file", json_string(hf_endpoint_ca(e)));
     (void)json_object_set_new(to, "addresses", addresses);
 }
 
@@ -234,5 +240,7 @@ void hf_endpoint_lines(const struct hf_endpoint *list, size_t count, enum hf_dri
                            hf_driver_word(driver), e->database ? e->database->name : "the server",
                            e->instance->name, why);
     }
+    if (driver == HF_DRIVER_JAVASCRIPT && out->length && hf_endpoint_ca(list))
+        hf_strbuf_addf(notes, "Start Node.js with NODE_EXTRA_CA_CERTS=%s\n", hf_endpoint_ca(list));
     hf_strbuf_add(notes, listed ? LIST_ADVICE : "");
 }

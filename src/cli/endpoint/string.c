@@ -1,6 +1,7 @@
 /* What drivers take to connect: the strings of base/engines.def, filled in. */
 #include <string.h>
 
+#include "base/ca.h"
 #include "cli/endpoint/endpoint.h"
 
 static bool is_plain(char c)
@@ -60,6 +61,20 @@ static void add_host(const struct hf_endpoint *e, const char *host, bool with_po
         hf_strbuf_add(out, host);
 }
 
+const char *hf_endpoint_ca(const struct hf_endpoint *e)
+{
+    const struct hf_tls_spec *tls = hf_spec_tls(e->spec, e->instance);
+    if (tls->mode == HF_TLS_OFF)
+        return NULL;
+    /* A path that would need quoting is not printed. */
+    bool plain = tls->ca[0];
+    for (const char *at = tls->ca; *at; at++)
+        plain &= is_plain(*at) || *at == '/';
+    return plain && (tls->certificate[0] || !(e->source ? e->source : e->instance)->copies.site[0])
+               ? tls->ca
+               : HF_CA_FILE;
+}
+
 void hf_endpoint_hosts(const struct hf_endpoint *e, bool with_port, struct hf_strbuf *out)
 {
     add_host(e, e->host, with_port, out);
@@ -81,6 +96,8 @@ static void add_value(const struct hf_endpoint *e, char letter, struct hf_strbuf
         hf_endpoint_hosts(e, letter == 'a', out);
     else if (letter == 'l')
         hf_endpoint_hosts(e, has_several(e), out);
+    else if (letter == 'c')
+        hf_strbuf_add(out, hf_endpoint_ca(e));
     else if (letter == 'p')
         hf_strbuf_addf(out, "%u", e->port);
     else if (letter == 'e')
@@ -103,9 +120,10 @@ static const char *add_choice(const struct hf_endpoint *e, const char *at, struc
     return strchr(at, '}');
 }
 
-static void fill_in(const struct hf_endpoint *e, const char *text, struct hf_strbuf *out)
+static void fill_in(const struct hf_endpoint *e, const char *text, size_t length,
+                    struct hf_strbuf *out)
 {
-    for (const char *at = text; *at; at++) {
+    for (const char *at = text; at < text + length; at++) {
         if (*at == '[' && !e->database)
             at += strcspn(at, "]");
         else if (*at == '<' && e->source)
@@ -161,6 +179,11 @@ const char *hf_endpoint_string(const struct hf_endpoint *endpoint, enum hf_drive
         return "this driver accepts only one host; connect through a load balancer (holdfast "
                "databases --haproxy)";
     bool ipv6 = string->ipv6 && strchr(endpoint->host, ':');
-    fill_in(endpoint, ipv6 ? string->ipv6 : string->text, out);
+    const char *text = ipv6 ? string->ipv6 : string->text;
+    const char *tls = strstr(text, "%t");
+    fill_in(endpoint, text, tls ? (size_t)(tls - text) : strlen(text), out);
+    if (tls && hf_endpoint_ca(endpoint))
+        fill_in(endpoint, string->tls, strlen(string->tls), out);
+    hf_strbuf_add(out, tls ? tls + strlen("%t") : "");
     return NULL;
 }

@@ -26,7 +26,9 @@ static bool other_engine(const struct hf_instance_spec *was, const struct hf_ins
 static bool other_settings(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
 {
     return other_engine(was, is) || strcmp(was->engine.settings, is->engine.settings) != 0 ||
-           strcmp(was->degraded_settings, is->degraded_settings) != 0;
+           strcmp(was->degraded_settings, is->degraded_settings) != 0 ||
+           strcmp(was->tls.certificate, is->tls.certificate) != 0 ||
+           strcmp(was->tls.key, is->tls.key) != 0 || strcmp(was->tls.ca, is->tls.ca) != 0;
 }
 
 /* Checks that are new, or count otherwise than before. */

@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "daemon/words/reply.h"
 #include "driver/engines/examine.h"
+#include "driver/engines/server/tls.h"
 #include "driver/fit.h"
 
 #define EACH_MS 3000u   /* a server that hangs must not take the time of all */
@@ -32,6 +33,9 @@ void hf_engine_request(const struct hf_instance_spec *spec, struct hf_driver_req
     COPY(ret->engine.user, hf_config_engine_user(engine));
     COPY(ret->engine.settings, engine->settings);
     COPY(ret->engine.degraded, spec->degraded_settings);
+    COPY(ret->tls.certificate, spec->tls.certificate);
+    COPY(ret->tls.key, spec->tls.key);
+    COPY(ret->tls.ca, spec->tls.ca);
     ret->copy.replicated = spec->storage == HF_STORAGE_REPLICATED;
     ret->health_level = spec->health.level;
     ret->check_count = spec->health.check_count;
@@ -54,8 +58,10 @@ static void examine(const struct hf_driver_request *request, enum hf_examination
     uint64_t end_ms = until_ms && until_ms < most_ms ? until_ms : most_ms;
     if (now_ms >= end_ms || hf_engine_examine(request, what, end_ms, &lines) != 0)
         return;
-    if (what == HF_EXAMINE_LACKS)
+    if (what == HF_EXAMINE_LACKS) {
         hf_fit_server(request, &lines);
+        hf_tls_examine(request, &lines);
+    }
     (void)json_object_set_new(facts, key, json_array());
     for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL;)
         if (line[0] &&

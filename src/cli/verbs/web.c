@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/ca.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/output/time_text.h"
@@ -141,8 +142,8 @@ static int tell_link(const struct wish *wish, const json_t *web, const char *url
                   hf_time_period(hf_json_int(data, "lasts_s") * 1000).text);
     if (print_of[0] && strspn(print_of, "0123456789ABCDEF:") == strlen(print_of))
         (void)fprintf(stderr,
-                      "The browser will warn about this node's self-signed certificate. Its "
-                      "SHA-256 fingerprint is\n"
+                      "The browser warns unless it trusts " HF_CA_FILE ". The SHA-256 "
+                      "fingerprint of this node's certificate is\n"
                       "  %s\n",
                       print_of);
     return print(hf_json_text(data, "link"));

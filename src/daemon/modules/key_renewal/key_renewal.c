@@ -24,6 +24,7 @@
 #include "daemon/status/warning.h"
 #include "daemon/words/history.h"
 #include "daemon/words/reply.h"
+#include "tls/authority.h"
 
 #define QUIET_S 5u    /* without a round, until another node starts one */
 #define ISOLATED_S 8u /* without quorum, plus jitter, until the other key is tried */
@@ -98,8 +99,11 @@ static void report_keys(struct renewal *renewal)
 static int write_files(void *user)
 {
     const struct renewal *renewal = user;
-    if (renewal->write.change == STORE)
-        return -hf_key_offer(HF_COROSYNC_KEY_PATH, renewal->write.key);
+    if (renewal->write.change == STORE) {
+        const uint8_t *key = renewal->write.key;
+        int r = hf_authority_endorse(HF_COROSYNC_KEY_PATH, key, HF_COROSYNC_KEY_BYTES);
+        return -(r < 0 ? r : hf_key_offer(HF_COROSYNC_KEY_PATH, key));
+    }
     if (renewal->write.change == FORGET)
         return -hf_corosync_key_forget(HF_COROSYNC_KEY_PATH);
     int rc = renewal->write.choice.decided ? hf_key_decide(HF_COROSYNC_KEY_PATH) : 0;

@@ -2,14 +2,15 @@
  * settings.c - reloads changed server settings, reports those that need a restart, and handles the
  * `restart` command.
  *
- * A server is checked after a start, when the configuration or its files have changed, and for a
- * dry run of `restart`. The node report gets "settings": {INSTANCE:
+ * A server is checked after a start, when the configuration or its files have changed, when its
+ * certificate is due, and for a dry run of `restart`. The node report gets "settings": {INSTANCE:
  * {"pending","overridden","raises","lowers","checked_ms","asked_ms"}}.
  */
 #include <string.h>
 
 #include "core/maintenance.h"
 #include "core/size.h"
+#include "daemon/modules/certificates/certificates.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/poolers/poolers.h"
 #include "daemon/modules/requests/requests.h"
@@ -75,7 +76,7 @@ static bool check_if_due(struct settings *settings, uint16_t i)
     const struct hf_state *state = hf_core_state(host->core);
     struct server *server = &settings->servers[i];
     struct server now = {.config_version = state->config_version,
-                         .print = hf_restart_check_print(host, i),
+                         .print = hf_restart_check_print(host, i) + hf_certificates_round(host, i),
                          .maintenance = hf_in_maintenance(state, i),
                          .checking = true};
     bool retry = server->retry_s && !--server->retry_s;
@@ -117,6 +118,7 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
         hf_log_warning("%s: %s", name, reply->text);
     if (reply->status != HF_DRV_OK || !server->config_version) /* a newer result was requested */
         return;
+    hf_certificates_note(host, i, &reply->reload.tls);
     json_t *pending = json_array(), *overridden = json_array();
     for (const char *at = reply->text; strchr(at, ' '); at = strchr(at, ' ') + 1) {
         const char *key = at + strspn(at, HF_RELOAD_OVERRIDDEN);

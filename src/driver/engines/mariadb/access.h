@@ -15,6 +15,7 @@
 /* ---- account.c ---- */
 
 struct hf_mariadb_account {
+    bool needs_tls; /* REQUIRE SSL */
     const char *name;
     const char *password; /* NULL = the administrator chooses how the account authenticates */
     const char *hosts[HF_MEMBERS_MAX + 1]; /* ends with NULL */

@@ -41,7 +41,7 @@ static void add_attributes(const struct hf_mariadb_account *account, struct hf_s
 {
     hf_strbuf_add(out, "JSON_OBJECT('account_locked', FALSE, 'password_lifetime', 0");
     if (account->password || strcmp(account->name, HF_MARIADB_ACCOUNT) == 0)
-        hf_strbuf_add(out, ", 'ssl_type', 0");
+        hf_strbuf_addf(out, ", 'ssl_type', %d", account->needs_tls);
     if (account->password) {
         hf_strbuf_add(out, ", 'max_questions', 0, 'max_updates', 0, 'max_connections', 0, "
                            "'max_user_connections', 0, 'plugin', 'mysql_native_password', "

@@ -77,7 +77,7 @@ void hf_mariadb_without_tls(MYSQL *client)
 static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
 {
     const my_bool no = 0, yes = 1;
-    unsigned no_files = 0;
+    const unsigned no_files = 0, handshake_s = 2;
     hf_mariadb_without_tls(client);
     (void)mysql_options(client, MYSQL_OPT_NONBLOCK, 0);
     (void)mysql_options(client, MYSQL_OPT_RECONNECT, &no);
@@ -88,6 +88,7 @@ static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
     (void)mysql_options(client, MYSQL_OPT_BIND, strchr(route->address, ':') ? "::1" : "127.0.0.1");
     /* Uses TLS if the server offers it, which require_secure_transport needs. */
     (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &yes);
+    (void)mysql_options(client, MYSQL_OPT_CONNECT_TIMEOUT, &handshake_s); /* the handshake blocks */
 #if MARIADB_PACKAGE_VERSION_ID >= 30300
     (void)mysql_options(client, MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password");
 #endif

@@ -90,7 +90,7 @@ json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query);
 /* Runs a query that returns a list of problems. Returns true if the list is empty. */
 bool hf_mariadb_source_check(MYSQL *source, const char *query, struct hf_error *error);
 /* Those of that login, if the source answers at once. */
-void hf_mariadb_source_end_senders(const struct hf_driver_request *request);
+void hf_mariadb_source_end_senders(const struct hf_driver_request *request, MYSQL *source);
 
 /* copy_config.c. Returns the options that a replica inherits, or NULL if the query fails. */
 json_t *hf_mariadb_config_fetch(MYSQL *source);
@@ -167,6 +167,7 @@ bool hf_mariadb_relay_end(const struct hf_driver_engine *engine, const char *nam
 struct hf_replica {
     bool receives, connects, applies;
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
+    bool has_ca, verifies_name;
     unsigned receive_error, port;
     char receive_text[400], apply_text[200], source[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */

@@ -8,8 +8,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/match.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy.h"
 
@@ -29,6 +32,9 @@
     "read_only|skip_networking|skip_grant|require_secure|secure_timestamp|aria_block|sql_safe|"    \
     "max_join|innodb_(force|read_only$|undo_tablespaces|compression_algorithm))"
 
+/* A replica gets these only together, and only if its node has the files. */
+#define TLS_FILES "ssl_ca,ssl_cert,ssl_key"
+
 #define VARIABLES                                                                                  \
     "SELECT name, IFNULL(global_value, '') AS value FROM (SELECT *, " HF_MARIADB_OPTION_NAME       \
     " AS name FROM information_schema.system_variables) AS v WHERE "
@@ -38,14 +44,19 @@
 static const char inherited[] = VARIABLES
     "((global_value_origin = 'CONFIG' AND variable_type <> 'VARCHAR' AND name NOT RLIKE "
     "'" NOT_INHERITED "') "
-    "OR (FIND_IN_SET(name, '" VISIBLE
+    "OR (global_value_origin = 'CONFIG' AND FIND_IN_SET(name, '" TLS_FILES
+    ",require_secure_transport')) OR (FIND_IN_SET(name, '" VISIBLE
     "innodb_buffer_pool_size') AND (command_line_argument IS NULL OR "
     "IFNULL(global_value, '') <> IFNULL(default_value, '')))) AND (name <> 'collation_server' OR "
     "global_value NOT IN (SELECT default_collate_name FROM information_schema.character_sets)) "
     "AND (global_value_origin <> 'COMMAND-LINE' OR name = 'lower_case_table_names') "
     "ORDER BY name";
 
-static const char compared[] = VARIABLES "FIND_IN_SET(name, '" VISIBLE "have_ssl') ORDER BY name";
+/* From 11.4 on, every server has TLS. What matters is whose certificate it presents. */
+static const char compared[] =
+    VARIABLES "FIND_IN_SET(name, '" VISIBLE "have_ssl,require_secure_transport') UNION ALL SELECT "
+              "'ssl_cert', IF(@@ssl_cert NOT LIKE '" HF_SERVER_RUN "/%' AND @@ssl_cert <> '', "
+              "'own', '') ORDER BY name";
 
 json_t *hf_mariadb_config_fetch(MYSQL *source)
 {
@@ -73,6 +84,23 @@ bool hf_mariadb_config_save(const struct hf_driver_request *request, struct hf_e
     return write_file(engine, name, text, error);
 }
 
+/* A server does not start without a file that its configuration names, or clients cannot connect.
+ */
+static void drop_unusable_tls(const struct hf_driver_request *request, json_t *config)
+{
+    static const char *const names[] = {"ssl_cert", "ssl_key", "ssl_ca"};
+    bool usable = json_object_get(config, names[0]) != NULL;
+    for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
+        const char *path = json_string_value(json_object_get(config, names[n]));
+        usable &= !path || (path[0] == '/' && !hf_path_within(path, request->engine.data) &&
+                            hf_theirs_access(request->engine.user, path, R_OK) == 0);
+    }
+    for (size_t n = 0; !usable && n < sizeof(names) / sizeof(names[0]); n++)
+        (void)json_object_del(config, names[n]);
+    if (!usable && !request->tls.on)
+        (void)json_object_del(config, "require_secure_transport");
+}
+
 bool hf_mariadb_config_write(const struct hf_driver_request *request, json_t *config,
                              struct hf_error *error)
 {
@@ -81,6 +109,7 @@ bool hf_mariadb_config_write(const struct hf_driver_request *request, json_t *co
     char unused[8];
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     hf_strbuf_init(&file);
+    drop_unusable_tls(request, config);
     hf_strbuf_add(&file, "# The primary's settings when Holdfast created this replica. You can "
                          "edit this file.\n[mysqld]\n");
     json_object_foreach(config, name, value)

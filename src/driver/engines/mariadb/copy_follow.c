@@ -16,6 +16,7 @@
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_receipt.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
@@ -313,7 +314,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
                 replica.receive_error != ER_ACCESS_DENIED_ERROR &&
-                !hf_mariadb_needs_other_port(f->request, &replica);
+                !hf_mariadb_needs_other_port(f->request, &replica) &&
+                !hf_mariadb_tls_is_outdated(f->request, &replica);
     copies->streams = copies->source_serves = replica.receives && replica.applies;
     hf_observer_note_replica(replica.receives && !strcmp(replica.source, f->request->copy.source),
                              hf_gtids_position(&replica.received));

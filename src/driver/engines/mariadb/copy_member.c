@@ -8,6 +8,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/ship/ship.h"
 
 /* HF_MARIADB_PRIVILEGES as bits of mysql.global_priv, in the same order. */
@@ -102,6 +103,14 @@ static uint64_t bypass_init_connect(struct hf_mariadb *own)
     return hf_mariadb_account_ask(own, &sql) && own->value[0] == '1' ? CONNECTION_ADMIN : 0;
 }
 
+static bool offers_tls(struct hf_mariadb *own)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    hf_strbuf_add(&sql, "SELECT @@have_ssl");
+    return hf_mariadb_account_ask(own, &sql) && strcmp(own->value, "YES") == 0;
+}
+
 /* Every member has the account for every node, so that ALTER USER and DROP USER replicate. */
 void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *request,
                       struct hf_mariadb_upkeep *upkeep, struct hf_driver_reply *reply)
@@ -123,6 +132,7 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
     }
     if (count) {
         account.password = login.password;
+        account.needs_tls = hf_tls_policy(request, "").on && offers_tls(own);
         account.privileges |= bypass_init_connect(own);
     } else {
         remember_account(own, login.login, upkeep);

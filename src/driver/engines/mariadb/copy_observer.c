@@ -10,11 +10,14 @@
 #include <string.h>
 
 #include <errmsg.h>
+#include <mysqld_error.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_login.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/pace.h"
 
 /* A commit copies the whole transaction to the binary log, and shows no progress meanwhile. That
@@ -26,12 +29,16 @@ enum step { SETUP, ANY_SLOW, DETAILS };
 enum { COMMITTING, LARGE_MS, COMMITS, REPLICA_WAITS, REDO_WRITTEN, REDO_FLUSHED, FACTS };
 
 struct session {
+    struct hf_mariadb_login *login; /* in progress, or NULL */
     struct hf_mariadb connection;
     enum step step;
 };
 
 /* From the last greeting. Connector/C 3.4 rejects such a server unless TLS is turned off. */
 static _Thread_local bool lacks_tls;
+/* From the last login. Unverified TLS is used only if needed, because the library then loads all of
+ * the system's authorities for each connection. */
+static _Thread_local bool needs_tls;
 
 #define SLOW                                                                                       \
     "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND TIME_MS > 200 AND ID <> CONNECTION_ID()"
@@ -71,39 +78,37 @@ static int ready(const struct hf_channel *channel)
     return channel->wait.events == POLLOUT ? MYSQL_WAIT_WRITE : MYSQL_WAIT_READ;
 }
 
-static void begin_login(struct hf_channel *channel, MYSQL **done)
+static void begin_login(struct hf_channel *channel)
 {
     struct session *session = channel->state;
-    struct hf_mariadb *connection = &session->connection;
     const unsigned no_files = 0;
-    connection->client = mysql_init(NULL);
-    HF_ASSERT(connection->client);
+    MYSQL *client = mysql_init(NULL);
+    HF_ASSERT(client);
     if (lacks_tls)
-        hf_mariadb_without_tls(connection->client);
-    (void)mysql_options(connection->client, MYSQL_OPT_NONBLOCK, 0);
-    (void)mysql_options(connection->client, MYSQL_OPT_LOCAL_INFILE, &no_files);
-    connection->state = HF_MARIADB_OPENING;
-    connection->wants = mysql_real_connect_start(
-        done, connection->client, channel->host, channel->login->login, channel->login->password,
-        NULL, channel->port, NULL, CLIENT_REMEMBER_OPTIONS);
+        hf_mariadb_without_tls(client);
+    else if (needs_tls || hf_tls_policy(channel->request, "").verify != HF_VERIFY_NOTHING)
+        hf_mariadb_tls_client(channel->request, client);
+    (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    session->login = hf_mariadb_login_begin(client, channel);
 }
 
 static enum hf_contact log_in(struct hf_channel *channel)
 {
-    struct hf_mariadb *connection = &((struct session *)channel->state)->connection;
-    MYSQL *done = NULL;
-    int event = connection->client ? ready(channel) : 0;
+    struct session *session = channel->state;
+    struct hf_mariadb *connection = &session->connection;
+    if (!session->login)
+        begin_login(channel);
+    if (!session->login) /* this node's trouble is no evidence against the server */
+        return HF_CONTACT_REJECTED;
+    connection->client = hf_mariadb_login_poll(&session->login, channel);
     if (!connection->client)
-        begin_login(channel, &done);
-    else if (event)
-        connection->wants = mysql_real_connect_cont(&done, connection->client, event);
-    if (connection->wants)
-        return pending(channel);
+        return HF_CONTACT_PENDING;
     unsigned error = mysql_errno(connection->client);
     unsigned long offers = connection->client->server_capabilities;
     if (offers)
         lacks_tls = !(offers & CLIENT_SSL);
-    if (done) {
+    needs_tls |= error == ER_ACCESS_DENIED_ERROR || error == HF_MARIADB_TLS_REQUIRED;
+    if (!error) {
         connection->state = HF_MARIADB_IDLE;
         return HF_CONTACT_ANSWERED;
     }
@@ -163,7 +168,9 @@ static enum hf_contact ping(struct hf_channel *channel)
 
 static void close_channel(struct hf_channel *channel)
 {
-    hf_mariadb_close(&((struct session *)channel->state)->connection);
+    struct session *session = channel->state;
+    hf_mariadb_login_abandon(&session->login);
+    hf_mariadb_close(&session->connection);
 }
 
 /* Returns the port of the newest sender with the replication account, or 0. */

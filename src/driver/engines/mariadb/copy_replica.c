@@ -16,11 +16,13 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy.h"
 
 #define ASK_MS 5000u
 #define STOP_MS 600000u /* it finishes the transaction that it applies */
 #define LOOK_MS 5u
+#define BRIEF_S 1u
 
 /* CHANGE MASTER keeps the options that it does not name. It discards the relay log unless it names
  * a position in it, so these are never reset by a statement of their own. */
@@ -78,6 +80,10 @@ static void take_status(void *user, const char *column, const char *value)
         replica->filtered |= value[0] != '\0';
     } else if (!strcmp(column, "Master_Host")) {
         hf_cut(replica->source, sizeof(replica->source), "%s", value);
+    } else if (!strcmp(column, "Master_SSL_CA_File")) {
+        replica->has_ca = strncmp(value, HF_SERVER_RUN "/", strlen(HF_SERVER_RUN "/")) == 0;
+    } else if (!strcmp(column, "Master_SSL_Verify_Server_Cert")) {
+        replica->verifies_name = !strcmp(value, "Yes");
     } else if (!strcmp(column, "Master_Port")) {
         replica->port = (unsigned)strtoul(value, NULL, 10);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
@@ -169,7 +175,21 @@ bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_re
     return true;
 }
 
-static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request)
+/* Ends this replica's old senders, and finds the TLS options that the primary needs. */
+static void contact_source(const struct hf_driver_request *request, struct hf_strbuf *tls)
+{
+    struct hf_error error;
+    MYSQL *source = NULL;
+    bool in =
+        hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS;
+    if (in)
+        hf_mariadb_source_end_senders(request, source);
+    hf_mariadb_tls_replication(request, in ? source : NULL, tls);
+    mysql_close(source);
+}
+
+static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request,
+                        const char *tls)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP statement;
     struct hf_credentials login;
@@ -181,8 +201,8 @@ static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *
         &statement,
         "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
         "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, " NO_DELAY_OR_FILTER
-        ", MASTER_USER = ",
-        request->copy.source, hf_mariadb_source_port(request));
+        "%s, MASTER_USER = ",
+        request->copy.source, hf_mariadb_source_port(request), tls);
     hf_mariadb_quote(login.login, &statement);
     hf_strbuf_add(&statement, ", MASTER_PASSWORD = ");
     hf_mariadb_quote(login.password, &statement);
@@ -211,12 +231,14 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
                          "number as a transaction from the primary");
     if (!apply(own, request, &relay))
         return false;
-    hf_mariadb_source_end_senders(request);
+    struct hf_strbuf HF_STRBUF_CLEANUP tls;
+    hf_strbuf_init(&tls);
+    contact_source(request, &tls);
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
     hf_mariadb_unpin_relay(request);
     /* The first thread that starts replaces the relay log once more. */
-    if (!ask(own, request, statement) || !name_source(own, request) ||
+    if (!ask(own, request, statement) || !name_source(own, request, tls.data) ||
         !ask(own, request, streaming) || !ask(own, request, "START SLAVE SQL_THREAD"))
         return false;
     hf_mariadb_pin_relay(own, request);

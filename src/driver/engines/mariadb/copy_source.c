@@ -14,9 +14,9 @@
 #include "base/clock.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/ship/ship.h"
 
-#define BRIEF_S 1u
 #define RESERVED_MS 10000u
 
 /* The primary's reserved port, if this process needed it recently. A full server has a free
@@ -60,11 +60,13 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, un
     (void)mysql_options(*ret, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
     (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
     (void)mysql_options(*ret, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    hf_mariadb_tls_client(request, *ret);
     bool in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
                                  port, NULL, CLIENT_REMEMBER_OPTIONS);
     /* Connector/C 3.4 uses TLS if the primary offers it, but also rejects one that does not. */
     if (!in && mysql_errno(*ret) == CR_SSL_CONNECTION_ERROR &&
-        !((*ret)->server_capabilities & CLIENT_SSL)) {
+        !((*ret)->server_capabilities & CLIENT_SSL) &&
+        hf_tls_policy(request, request->copy.source).verify == HF_VERIFY_NOTHING) {
         hf_mariadb_without_tls(*ret);
         in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL, port,
                                 NULL, 0);
@@ -147,14 +149,10 @@ static bool end_of_senders(const struct hf_driver_request *request, struct hf_st
     return hf_strbuf_ok(out);
 }
 
-void hf_mariadb_source_end_senders(const struct hf_driver_request *request)
+void hf_mariadb_source_end_senders(const struct hf_driver_request *request, MYSQL *source)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP statement;
-    struct hf_error error;
-    MYSQL *source;
     hf_strbuf_init(&statement);
-    if (hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS &&
-        end_of_senders(request, &statement) && mysql_query(source, "SET sql_mode = ''") == 0)
+    if (end_of_senders(request, &statement) && mysql_query(source, "SET sql_mode = ''") == 0)
         (void)mysql_query(source, statement.data);
-    mysql_close(source);
 }

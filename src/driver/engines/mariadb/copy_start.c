@@ -21,6 +21,7 @@
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
@@ -85,6 +86,7 @@ static bool write_login(struct start *start, const struct hf_credentials *login)
     hf_strbuf_add(&file, "\npassword = ");
     hf_mariadb_quote(login->password, &file);
     hf_strbuf_add(&file, "\n");
+    hf_mariadb_tls_client_options(start->request, &file);
     int r = hf_strbuf_ok(&file)
                 ? hf_server_write_own(start->request->instance, &start->owner, LOGIN_FILE, &file)
                 : -ENOMEM;

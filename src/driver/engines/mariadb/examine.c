@@ -112,7 +112,8 @@ static const char losing[] =
 static const char read_files[] =
     "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM "
     "information_schema.SYSTEM_VARIABLES "
-    "WHERE GLOBAL_VALUE LIKE '/%' AND VARIABLE_NAME IN ('SSL_CA', 'SSL_CAPATH', 'SSL_CERT', "
+    "WHERE GLOBAL_VALUE LIKE '/%' AND GLOBAL_VALUE NOT LIKE '" HF_SERVER_RUN "/%' "
+    "AND VARIABLE_NAME IN ('SSL_CA', 'SSL_CAPATH', 'SSL_CERT', "
     "'SSL_KEY', 'SSL_CRL') ORDER BY 1";
 
 /* Without one of these it does not start. Ours, below /tmp, is made at each start. */

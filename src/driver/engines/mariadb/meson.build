@@ -14,6 +14,7 @@ driver_sources += files(
   'copy_follow.c',
   'copy_history.c',
   'copy_lineage.c',
+  'copy_login.c',
   'copy_loss.c',
   'copy_member.c',
   'copy_observer.c',
@@ -55,5 +56,6 @@ driver_sources += files(
   'start.c',
   'stop.c',
   'temporary.c',
+  'tls.c',
   'verify.c',
 )

@@ -16,6 +16,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/manual.h"
 
 #define RECORD "settings.json"
@@ -179,5 +180,10 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
     if (json_object_get(managed, "log_bin") && !take_effect(&reload, "log_bin", "ON", false))
         hf_server_add_pending("log_bin", reply);
     write_record(request, record);
+    json_auto_t *configured = json_copy(file);
+    (void)json_object_update(configured, settings);
+    if (!hf_mariadb_tls_reload(request, configured, &reload.own, reload.until_ms, reply))
+        hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot apply the TLS settings: %s",
+                      reload.own.text);
     hf_mariadb_close(&reload.own);
 }

@@ -20,6 +20,7 @@
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/command.h"
@@ -157,6 +158,8 @@ static int add_access(struct hf_server_start *start)
     bool relative = name[0] && name[0] != '/';
     (void)snprintf(theirs, sizeof(theirs), "%s%s%s", relative ? engine->data : "",
                    relative ? "/" : "", name);
+    if (!hf_mariadb_tls_start(start->request, options, &start->command))
+        return -E2BIG;
     if (!options || (name[0] && hf_theirs_access(engine->user, theirs, R_OK) < 0))
         return 0;
     (void)hf_server_directory(start->request->instance, directory, sizeof(directory));

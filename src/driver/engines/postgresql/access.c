@@ -58,7 +58,8 @@ static void merge_rules(const char *old, const char *mark, const char *rules, st
     for (const char *line = old; *line;) {
         size_t length = strcspn(line, "\n");
         length += line[length] == '\n';
-        bool ours = has_mark(line, OWN_RULE_MARK) || has_mark(line, HF_MEMBER_RULE_MARK);
+        bool ours = has_mark(line, OWN_RULE_MARK) || has_mark(line, HF_MEMBER_RULE_MARK) ||
+                    has_mark(line, HF_TLS_RULE_MARK);
         if (!ours || has_mark(line, mark) || !line[length]) {
             hf_strbuf_add(out, rules);
             rules = "";

@@ -8,6 +8,7 @@
 /* ---- access.c ---- */
 
 #define HF_MEMBER_RULE_MARK " # managed by Holdfast"
+#define HF_TLS_RULE_MARK " # tls: required"
 #define HF_LOCKED_OUT_TEXT "failover is impossible because Holdfast cannot log in to the server: "
 
 /* Puts `rules` before the administrator's, in place of the lines that contain `mark`. Returns 1 if

@@ -119,14 +119,20 @@ void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
                                        struct hf_connection *own, const json_t *positions);
 bool hf_postgresql_is_slot_name(const char *name);
 
+/* copy_settings.c. Whether the WAL receiver verifies more or less than it should now. */
+bool hf_postgresql_tls_is_outdated(const struct hf_driver_request *request);
+
 /* copy_sync.c. Starts zeroed; the caller closes `primary` at the end. */
 #define HF_SYNC_APPLICATION "holdfast-sync"
+#define HF_SESSION_IS_SECURE                                                                       \
+    "(inet_client_addr() IS NULL OR (SELECT ssl FROM pg_stat_get_activity(pg_backend_pid())))"
 struct hf_sync {
     struct hf_connection primary;
     char conninfo[HF_CONNINFO_MAX + 512];
     uint64_t next_ms, until_ms, next_full_ms;
     json_int_t files_sum; /* of the files received last */
     bool permitted;
+    bool lacks_tls;   /* the session was opened before the primary offered TLS */
     bool compared;    /* the latest poll succeeded */
     bool slots_ready; /* these two are as in hf_driver_copies */
     char missing_slots[HF_COPY_LIST_MAX];

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/tls.h"
 
 #define ASK_MS 2000U
 #define SALT "holdfast"
@@ -134,17 +135,42 @@ static bool repair_login(const struct hf_driver_copy *copy, struct hf_connection
     return ok;
 }
 
+static void add_quoted(const char *login, struct hf_strbuf *out)
+{
+    hf_strbuf_add(out, "\"");
+    for (const char *c = login; *c; c++)
+        hf_strbuf_addf(out, "%s%c", *c == '"' ? "\"" : "", *c);
+    hf_strbuf_add(out, "\"");
+}
+
 /* The method md5 also accepts SCRAM; an existing login may have either kind of password. */
-static void add_rules(const struct hf_driver_copy *copy, const char *login, struct hf_strbuf *out)
+static void add_rules(const struct hf_driver_copy *copy, const char *login, bool tls,
+                      struct hf_strbuf *out)
 {
     for (unsigned k = 1; k < copy->count; k++) {
-        hf_strbuf_add(out, "host replication,postgres \"");
-        for (const char *c = login; *c; c++)
-            hf_strbuf_addf(out, "%s%c", *c == '"' ? "\"" : "", *c);
-        hf_strbuf_addf(out, "\" %s/%d %s" HF_MEMBER_RULE_MARK "\n", copy->nodes[k],
+        hf_strbuf_addf(out, "host%s replication,postgres ", tls ? "ssl" : "");
+        add_quoted(login, out);
+        hf_strbuf_addf(out, " %s/%d %s" HF_MEMBER_RULE_MARK "\n", copy->nodes[k],
                        strchr(copy->nodes[k], ':') ? 128 : 32,
                        copy->credentials[0] ? "md5" : "scram-sha-256");
     }
+    /* Other programs may share a login from the administrator. */
+    if (tls && !copy->credentials[0])
+        hf_strbuf_add(out, "hostnossl replication,all " HF_MEMBER_LOGIN
+                           " all reject" HF_MEMBER_RULE_MARK "\n");
+}
+
+/* With `tls: off`, the administrator can require TLS by changing these rules to hostssl. */
+static bool requires_tls(const struct hf_driver_request *request, struct hf_connection *own,
+                         const char *login)
+{
+    char *name = PQescapeLiteral(own->pg, login, strlen(login));
+    struct hf_ship_path query =
+        hf_ship_path("SELECT 1 WHERE current_setting('ssl') = 'on' AND (%s OR EXISTS (SELECT FROM "
+                     "pg_hba_file_rules WHERE type = 'hostssl' AND user_name = ARRAY[%s]))",
+                     hf_tls_policy(request, "").on ? "true" : "false", name ? name : "''");
+    PQfreemem(name);
+    return hf_postgresql_own_ask(own, query.text, hf_monotonic_ms() + ASK_MS) && own->value[0];
 }
 
 int hf_postgresql_maintain_access(const struct hf_driver_request *request,
@@ -160,7 +186,8 @@ int hf_postgresql_maintain_access(const struct hf_driver_request *request,
     if (r < 0) /* on shared disks, only the replicas' nodes need the file */
         return request->copy.replicated ? r : 0;
     bool ok = repair_login(&request->copy, own, &login);
-    add_rules(&request->copy, login.login, &rules);
+    if (ok && request->copy.replicated)
+        add_rules(&request->copy, login.login, requires_tls(request, own, login.login), &rules);
     explicit_bzero(&login, sizeof(login));
     if (!ok || !hf_postgresql_own_ask(own, "SHOW hba_file", hf_monotonic_ms() + ASK_MS)) {
         hf_error_set(error, "cannot set up the replication login: %s", own->text);

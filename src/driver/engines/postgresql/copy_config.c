@@ -22,8 +22,9 @@
 #define ORIGINAL_SUFFIX ".before-sync"
 #define CHECK_MS 10000u
 
-/* Text files in the data directory and in the administrator's own subdirectories of it.
- * OFFSET 0 makes each filter run before the next function sees a name. */
+/* Text files in the data directory and in the administrator's own subdirectories of it. Private
+ * keys are sent only over TLS. OFFSET 0 makes each filter run before the next function sees a name.
+ */
 /* clang-format off */
 const char hf_postgresql_files_sql[] =
     "WITH top AS (SELECT name, (pg_stat_file(name, true)).isdir FROM pg_ls_dir('.') name "
@@ -35,7 +36,8 @@ const char hf_postgresql_files_sql[] =
     "files AS (SELECT name, pg_read_binary_file(name) AS bytes FROM wanted, "
     "pg_stat_file(name, true) WHERE NOT isdir OFFSET 0) "
     "SELECT json_object_agg(name, encode(bytes, 'hex') ORDER BY name) FROM files "
-    "WHERE position(decode('00', 'hex') IN bytes) = 0";
+    "WHERE position(decode('00', 'hex') IN bytes) = 0 "
+    "AND (position('PRIVATE KEY-----'::bytea IN bytes) = 0 OR " HF_SESSION_IS_SECURE ")";
 /* clang-format on */
 
 /* A content that is not a string removes the file. */

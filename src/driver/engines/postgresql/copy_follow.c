@@ -77,6 +77,7 @@ struct follow {
     uint64_t receiver, began, got;
     uint64_t verdict;
     uint64_t login_ms; /* next check that a new session is possible */
+    bool tried_tls;    /* the connections were reopened because the primary offers TLS */
     unsigned refusals; /* consecutive failures of that check */
     char lock_out[HF_DRIVER_TEXT_MAX];
     char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
@@ -368,8 +369,26 @@ static void repair_full_disk(struct follow *f, uint64_t now_ms)
     hf_source_close(&f->source);
 }
 
+/* libpq negotiates TLS only when it connects. New settings make the WAL receiver do that. */
+static void update_tls(struct follow *f)
+{
+    if (hf_postgresql_tls_is_outdated(f->request)) {
+        write_settings(f);
+        hf_source_close(&f->source);
+        hf_source_init(&f->source, f->request, f->request->copy.source);
+        hf_connection_close(&f->sync.primary);
+        f->sync.lacks_tls = false;
+    } else if (f->sync.lacks_tls && !f->tried_tls && !f->reply.copies.unapplied) {
+        f->tried_tls = true;
+        hf_connection_close(&f->sync.primary);
+        if (f->facts[RECEIVER])
+            (void)hf_postgresql_terminate(f->request->instance, (pid_t)f->facts[RECEIVER]);
+    }
+}
+
 static void maintain(struct follow *f, uint64_t now_ms)
 {
+    update_tls(f);
     if (f->main.pg)
         tend(f);
     check_login(f, now_ms);

@@ -15,6 +15,7 @@
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/server/tls.h"
 
 #define PASSWORD_FILE "copies.pass"
 #define BEGAN "holdfast.began = '"
@@ -96,8 +97,13 @@ int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     int r = 0;
     hf_strbuf_init(&out);
-    hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable user='", address,
+    struct hf_tls_policy tls = hf_tls_policy(request, address);
+    hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable ", address,
                    request->engine.port);
+    if (tls.verify != HF_VERIFY_NOTHING)
+        hf_strbuf_addf(&out, "sslmode=verify-%s sslrootcert=%s ",
+                       tls.verify == HF_VERIFY_FULL ? "full" : "ca", tls.authorities.text);
+    hf_strbuf_add(&out, "user='");
     if (request->copy.credentials[0] || request->copy.replicated)
         r = add_login(request, &out, error);
     else
@@ -270,6 +276,16 @@ bool hf_postgresql_is_attached(const struct hf_driver_request *request)
     read_settings(request, text);
     return request->copy.source[0] &&
            strstr(text, hf_ship_path("host=%s ", request->copy.source).text);
+}
+
+bool hf_postgresql_tls_is_outdated(const struct hf_driver_request *request)
+{
+    char text[TEXT_MAX];
+    enum hf_verify verify = hf_tls_policy(request, request->copy.source).verify;
+    read_settings(request, text);
+    return hf_postgresql_is_attached(request) &&
+           ((verify == HF_VERIFY_FULL) != (strstr(text, " sslmode=verify-full ") != NULL) ||
+            (verify == HF_VERIFY_ISSUER) != (strstr(text, " sslmode=verify-ca ") != NULL));
 }
 
 int hf_postgresql_attach(const struct hf_driver_request *request, bool attach,

@@ -70,7 +70,8 @@ static struct hf_ship_path question(const struct hf_sync *sync)
         "SELECT json_build_object('login', quote_ident(current_user), 'permitted', (SELECT "
         "bool_and(has_function_privilege(f, 'EXECUTE')) "
         "FROM unnest(ARRAY['" LIST "', '" STAT "', '" READ
-        "']) f), 'slots', (%s), 'members', (%s), 'sum', sum, 'files', CASE WHEN sum <> %lld THEN "
+        "']) f), 'lacks_tls', current_setting('ssl') = 'on' AND NOT " HF_SESSION_IS_SECURE
+        ", 'slots', (%s), 'members', (%s), 'sum', sum, 'files', CASE WHEN sum <> %lld THEN "
         "files END) "
         "FROM (%s) own(files), hashtextextended(files::text, 0) sum",
         hf_postgresql_slots_sql, hf_postgresql_member_slots_sql, (long long)sync->files_sum,
@@ -143,6 +144,7 @@ void hf_postgresql_sync(const struct hf_driver_request *request, struct hf_conne
         fail(sync, answer == HF_ANSWER_NOT_YET);
         return;
     }
+    sync->lacks_tls = hf_json_bool(result, "lacks_tls");
     take_files(request, own, sync, result);
     if (request->copy.replicated)
         hf_postgresql_mirror_member_slots(request, own, json_object_get(result, "members"));

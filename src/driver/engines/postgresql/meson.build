@@ -69,6 +69,7 @@ driver_sources += files(
   'start.c',
   'stop.c',
   'tablespaces.c',
+  'tls.c',
   'wal.c',
   'warm.c',
 )

@@ -21,6 +21,7 @@
 #include "base/secret.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/tls.h"
 #include "driver/engines/server/pace.h"
 
 #define NAME "postgresql.conf"
@@ -125,6 +126,7 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
     if (request->copy.replicated) /* each member needs a slot, and at times two senders */
         hf_strbuf_add(out, "max_wal_senders = 24\nmax_replication_slots = 24\n");
     int r = add_include(engine, out, error);
+    hf_postgresql_tls_settings(request, out);
     if (r == 0)
         r = add_lines(engine, engine->settings, true, out, error);
     if (r == 0)

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/preload.h"
+#include "driver/engines/postgresql/tls.h"
 #include "driver/engines/reload.h"
 #include "driver/engines/server/manual.h"
 
@@ -115,14 +116,16 @@ int hf_postgresql_settings_write(const struct hf_driver_request *request,
                : -ENOMEM;
 }
 
-static bool reload_if_changed(const struct hf_driver_request *request, const char *before)
+static bool reload_if_changed(const struct hf_driver_request *request, const char *before,
+                              struct hf_driver_reply *reply)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_process_user user;
     struct hf_error error;
     hf_strbuf_init(&text);
     render(&request->engine, &text);
-    if (hf_strbuf_ok(&text) && strcmp(text.data, before) == 0)
+    if (!hf_postgresql_tls_provide(request, &reply->reload.tls) && hf_strbuf_ok(&text) &&
+        strcmp(text.data, before) == 0)
         return true;
     return hf_process_find_user(request->engine.user, &user) == 0 &&
            hf_postgresql_profile_write(request, &user, &error) == 0 &&
@@ -223,6 +226,8 @@ static bool list_pending_files(const struct hf_driver_request *request,
     (void)hf_postgresql_own_session(request, &own, until_ms);
     own.rows = &rows;
     bool answered = hf_postgresql_own_ask(&own, pending_in_files, until_ms);
+    own.rows = NULL;
+    answered = answered && hf_postgresql_tls_check(request, &own, until_ms, &reply->reload.tls);
     hf_connection_close(&own);
     for (char *rest = rows.length ? rows.data : NULL; rest && *rest;) {
         char *row = strsep(&rest, "\n");
@@ -243,8 +248,10 @@ void hf_postgresql_reload(const struct hf_driver_request *request, struct hf_dri
     (void)hf_server_directory(request->instance, directory, sizeof(directory));
     started.engine.reloads = hf_server_read_file(request->engine.user, directory, HF_SETTINGS_FILE,
                                                  before, sizeof(before)) == 0;
-    if (started.engine.reloads && !reload_if_changed(request, before))
+    if (started.engine.reloads && !reload_if_changed(request, before, reply))
         hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot reload %s/" HF_SETTINGS_FILE, directory);
     else if (!list_pending_options(&started, reply) || !list_pending_files(request, reply))
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot read the server's settings");
+    else if (!started.engine.reloads && request->tls.on && !reply->reload.tls.expires_ms)
+        hf_server_add_pending("ssl", reply);
 }

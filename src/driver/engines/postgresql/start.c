@@ -25,6 +25,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/postgresql/tls.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/manual.h"
@@ -174,6 +175,7 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         status = clear_pidfile(start);
     if (status != HF_DRV_OK)
         return status;
+    (void)hf_postgresql_tls_provide(start->request, &(struct hf_driver_served){0});
     int r = hf_postgresql_profile_write(start->request, &start->user, &start->error);
     if (r < 0)
         return hf_server_fail(start, r);

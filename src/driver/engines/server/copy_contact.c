@@ -36,7 +36,9 @@ static void begin_attempt(struct hf_contacts *contacts, struct hf_exchange *exch
                           const char *host)
 {
     if (!exchange->channel.state)
-        exchange->channel = (struct hf_channel){.host = host,
+        exchange->channel = (struct hf_channel){.request = contacts->request,
+                                                .done_fd = -1,
+                                                .host = host,
                                                 .port = contacts->request->engine.port,
                                                 .login = &contacts->login,
                                                 .state = calloc(1, contacts->kind->state_size),
@@ -61,7 +63,10 @@ static bool keep_waiting(struct hf_contacts *contacts, struct hf_exchange *excha
         exchange->timeouts += exchange->timeouts < DOUBLINGS_MAX;
         return false;
     }
-    contacts->waits[contacts->wait_count++] = exchange->channel.wait;
+    const struct hf_channel *channel = &exchange->channel;
+    contacts->waits[contacts->wait_count++] =
+        channel->done_fd < 0 ? channel->wait
+                             : (struct pollfd){.fd = channel->done_fd, .events = POLLIN};
     return true;
 }
 

@@ -23,6 +23,8 @@ enum hf_contact {
 
 /* A connection to a member's client port. */
 struct hf_channel {
+    const struct hf_driver_request *request;
+    int done_fd; /* if not -1, the check continues when this is readable, and not on `wait` */
     const char *host;
     uint16_t port;
     const struct hf_credentials *login;

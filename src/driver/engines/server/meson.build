@@ -28,6 +28,7 @@ driver_sources += files(
   'speed.c',
   'start.c',
   'stop.c',
+  'tls.c',
   'transfer.c',
   'version.c',
 )

@@ -1,0 +1,8 @@
+/* ca.h - how clients find and recognize the cluster's certificate authority (src/tls). */
+#ifndef HF_BASE_CA_H
+#define HF_BASE_CA_H
+
+#define HF_CA_FILE "/etc/holdfast/ca.crt"
+#define HF_CA_NAME "Holdfast cluster CA" /* its common name begins with this */
+
+#endif

@@ -1,0 +1,25 @@
+/* authority.h - keeps this node's CA certificate and the console's certificate current. */
+#ifndef HF_DAEMON_MODULES_CERTIFICATES_AUTHORITY_H
+#define HF_DAEMON_MODULES_CERTIFICATES_AUTHORITY_H
+
+#include "daemon/module/module.h"
+
+struct hf_node_authority {
+    struct hf_host *host;
+    struct hf_task *task;
+    uint64_t keys, console_files; /* hashes of the files' metadata */
+    uint64_t lifetime_ms;
+    uint64_t next_ms; /* wall clock: the next run */
+    json_t *offered;  /* another node's cross-certificates, not stored yet */
+    json_t *console;  /* the report about the administrator's console certificate, or NULL */
+    int error;        /* of the last run */
+};
+
+/* Call once a second. Returns whether the authority or its cross-certificates have changed. */
+bool hf_node_authority_tick(struct hf_node_authority *authority);
+
+/* Sends this node's cross-certificates, which a node that joins after a key renewal lacks. */
+void hf_node_authority_offer(const struct hf_node_authority *authority);
+void hf_node_authority_take(struct hf_node_authority *authority, json_t *message);
+
+#endif

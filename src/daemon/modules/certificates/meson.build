@@ -1,0 +1,1 @@
+module_sources += files('authority.c', 'certificates.c')

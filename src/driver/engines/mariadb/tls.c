@@ -1,0 +1,139 @@
+/*
+ * tls.c - gives MariaDB its certificate, and sets up TLS for the connections of a replica.
+ *
+ * FLUSH SSL loads a renewed certificate, but the name of its file is fixed at the start. A change
+ * of that name is therefore listed as a pending restart. `tls: required` is
+ * require_secure_transport, which is turned on only while the server offers TLS.
+ */
+#include "driver/engines/mariadb/tls.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include <errmsg.h>
+
+#include "base/cut.h"
+#include "base/json.h"
+#include "base/theirs.h"
+
+#define REQUIRED_FILE "tls-required"  /* exists while Holdfast has set require_secure_transport */
+#define VERIFIES_BY_PASSWORD 110400UL /* from this version on, without a CA certificate */
+
+static bool provides(const struct hf_driver_request *request, const json_t *options)
+{
+    return request->tls.on && !hf_tls_is_own(request, hf_json_text(options, "ssl_cert"));
+}
+
+/* Returns the previous state. */
+static bool note_required(const struct hf_driver_request *request, bool required)
+{
+    char directory[HF_DRIVER_PATH_MAX];
+    char path[HF_DRIVER_PATH_MAX];
+    (void)hf_server_directory(request->instance, directory, sizeof(directory));
+    hf_cut(path, sizeof(path), "%s/" REQUIRED_FILE, directory);
+    bool was = hf_theirs_access(request->engine.user, path, F_OK) == 0;
+    if (required && !was)
+        (void)hf_mariadb_write_file(request->engine.user, directory, REQUIRED_FILE, "");
+    if (was && !required)
+        (void)hf_theirs_unlink(request->engine.user, path);
+    return was;
+}
+
+bool hf_mariadb_tls_start(const struct hf_driver_request *request, const json_t *options,
+                          struct hf_server_command *command)
+{
+    struct hf_driver_served unused = {0}; /* the next check reports any problem */
+    struct hf_tls_path path = hf_tls_server_file(request);
+    bool fits = true;
+    if (!provides(request, options))
+        (void)hf_tls_remove(request);
+    else if (hf_tls_install(request, &unused) >= 0)
+        fits = hf_server_add(command, "--ssl") &&
+               hf_server_add(command, "--ssl-cert=%s", path.text) &&
+               hf_server_add(command, "--ssl-key=%s", path.text);
+    (void)note_required(request, request->tls.required);
+    return fits &&
+           (!request->tls.required || hf_server_add(command, "--require-secure-transport=ON"));
+}
+
+static bool apply_required(const struct hf_driver_request *request, const json_t *options,
+                           struct hf_mariadb *own, uint64_t until_ms)
+{
+    static const char require[] = "IF @@have_ssl = 'YES' AND NOT @@require_secure_transport THEN "
+                                  "SET GLOBAL require_secure_transport = ON; END IF";
+    bool was = note_required(request, request->tls.required);
+    if (request->tls.required)
+        return hf_mariadb_do(own, request, require, until_ms);
+    if (!was || json_object_get(options, "require_secure_transport") ||
+        hf_mariadb_do(own, request, "SET GLOBAL require_secure_transport = OFF", until_ms))
+        return true;
+    (void)note_required(request, true);
+    return false;
+}
+
+bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t *options,
+                           struct hf_mariadb *own, uint64_t until_ms, struct hf_driver_reply *reply)
+{
+    struct hf_driver_served *served = &reply->reload.tls;
+    char path[sizeof(own->value)];
+    if (!hf_mariadb_do(own, request, "SELECT IF(@@have_ssl = 'YES', @@ssl_cert, '')", until_ms))
+        return false;
+    memcpy(path, own->value, sizeof(path));
+    bool has_ours = strcmp(path, hf_tls_server_file(request).text) == 0;
+    if (has_ours != provides(request, options))
+        hf_server_add_pending("ssl_cert", reply);
+    /* After a failed flush, the file is issued again, so that the next check repeats the flush. */
+    if (has_ours && hf_tls_install(request, served) > 0 &&
+        !hf_mariadb_do(own, request, "FLUSH LOCAL SSL", until_ms)) {
+        (void)hf_tls_remove(request);
+        return false;
+    }
+    hf_tls_describe(request, path, served);
+    return apply_required(request, options, own, until_ms);
+}
+
+void hf_mariadb_tls_client(const struct hf_driver_request *request, MYSQL *client)
+{
+    struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
+    const my_bool yes = 1;
+    const my_bool by_name = policy.verify == HF_VERIFY_FULL;
+    (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &yes);
+    if (policy.verify != HF_VERIFY_NOTHING)
+        (void)mysql_options(client, MYSQL_OPT_SSL_CA, policy.authorities.text);
+    if (policy.on)
+        (void)mysql_options(client, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &by_name);
+}
+
+void hf_mariadb_tls_client_options(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
+    if (policy.verify != HF_VERIFY_NOTHING)
+        hf_strbuf_addf(out, "ssl_ca = %s\n", policy.authorities.text);
+    hf_strbuf_addf(out, "loose_ssl_verify_server_cert = %d\n", policy.verify == HF_VERIFY_FULL);
+}
+
+void hf_mariadb_tls_replication(const struct hf_driver_request *request, MYSQL *source,
+                                struct hf_strbuf *out)
+{
+    struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
+    bool verifies = policy.verify != HF_VERIFY_NOTHING;
+    bool offered = !source || mysql_get_ssl_cipher(source);
+    bool by_password =
+        !verifies && source && offered && mysql_get_server_version(source) >= VERIFIES_BY_PASSWORD;
+    hf_strbuf_addf(out,
+                   ", MASTER_SSL = %d, MASTER_SSL_CA = '%s', MASTER_SSL_VERIFY_SERVER_CERT = %d",
+                   verifies || offered, verifies ? policy.authorities.text : "",
+                   policy.verify == HF_VERIFY_FULL || by_password);
+}
+
+bool hf_mariadb_tls_is_outdated(const struct hf_driver_request *request,
+                                const struct hf_replica *replica)
+{
+    struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
+    if (policy.verify != HF_VERIFY_NOTHING)
+        return !replica->has_ca || replica->verifies_name != (policy.verify == HF_VERIFY_FULL);
+    /* The primary may have been restarted with or without TLS. */
+    return replica->has_ca ||
+           (!replica->receives && (replica->receive_error == CR_SSL_CONNECTION_ERROR ||
+                                   replica->receive_error == HF_MARIADB_TLS_REQUIRED));
+}

@@ -1,0 +1,211 @@
+/* authority.c - derives the authority from the cluster key, and maintains its cross-certificates.
+ */
+#include "tls/authority.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <openssl/err.h>
+#include <openssl/hmac.h>
+#include <openssl/x509v3.h>
+
+#include "base/ca.h"
+#include "base/clock.h"
+#include "base/durable_file.h"
+#include "base/file.h"
+
+#define ORGANIZATION "Holdfast"
+#define KEY_MAX 4096U /* Corosync's limit */
+#define DIGEST_BYTES 32U
+#define CHAIN_MAX 8 /* Java accepts ten certificates from a server */
+
+struct path {
+    char text[PATH_MAX];
+};
+
+static struct path chain_path(const char *key_path)
+{
+    struct path path;
+    (void)snprintf(path.text, sizeof(path.text), "%s" HF_AUTHORITY_CHAIN, key_path);
+    return path;
+}
+
+static bool digest(const void *secret, size_t length, const char *label, uint8_t ret[DIGEST_BYTES])
+{
+    return HMAC(EVP_sha256(), secret, (int)length, (const uint8_t *)label, strlen(label), ret,
+                NULL) != NULL;
+}
+
+/* Changing a label or the name would invalidate the CA certificate that clients have. */
+static X509 *derive(const void *secret, size_t length, const struct hf_authority *signer,
+                    EVP_PKEY **ret_key)
+{
+    /* An ECPrivateKey of RFC 5915 for P-256. OpenSSL computes the public key. */
+    static const uint8_t head[] = {0x30, 0x31, 0x02, 0x01, 0x01, 0x04, DIGEST_BYTES};
+    static const uint8_t curve[] = {0xa0, 0x0a, 0x06, 0x08, 0x2a, 0x86,
+                                    0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
+    uint8_t der[sizeof(head) + DIGEST_BYTES + sizeof(curve)];
+    uint8_t id[DIGEST_BYTES];
+    const uint8_t *at = der;
+    char name[64];
+    memcpy(der, head, sizeof(head));
+    memcpy(der + sizeof(head) + DIGEST_BYTES, curve, sizeof(curve));
+    if (!digest(secret, length, "holdfast authority name", id) ||
+        !digest(secret, length, "holdfast authority key", der + sizeof(head)))
+        return NULL;
+    der[sizeof(head)] &= 0x7fU; /* below the order of the group */
+    *ret_key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &at, sizeof(der));
+    explicit_bzero(der, sizeof(der));
+    (void)snprintf(name, sizeof(name), HF_CA_NAME " %02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
+    return hf_certificate_create(
+        &(struct hf_certificate_order){.organization = ORGANIZATION,
+                                       .common_name = name,
+                                       .key = *ret_key,
+                                       .issuer = signer ? signer->certificate : NULL,
+                                       .issuer_key = signer ? signer->key : NULL});
+}
+
+static bool has_signed(X509 *issuer, X509 *certificate)
+{
+    bool signed_it = X509_check_issued(issuer, certificate) == X509_V_OK &&
+                     X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
+    ERR_clear_error();
+    return signed_it;
+}
+
+/* The text can also have the certificates of a cancelled renewal or of another cluster. */
+static hf_x509_list *find_chain(X509 *newest, const char *text)
+{
+    hf_x509_list *pool = hf_pem_certificates(text);
+    hf_x509_list *chain = sk_X509_new_null();
+    for (int n = 0; n < sk_X509_num(pool) && sk_X509_num(chain) < CHAIN_MAX; n++) {
+        X509 *one = sk_X509_value(pool, n);
+        if (has_signed(one, newest) && sk_X509_push(chain, one) && X509_up_ref(one))
+            newest = one;
+    }
+    hf_x509_list_free(pool);
+    return chain;
+}
+
+int hf_authority_open(const char *key_path, struct hf_authority *ret)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    char secret[KEY_MAX + 1];
+    *ret = (struct hf_authority){0};
+    hf_strbuf_init(&text);
+    int length = hf_file_text(key_path, secret, sizeof(secret));
+    if (length <= 0)
+        return length ? length : -ENOKEY;
+    ret->certificate = derive(secret, (size_t)length, NULL, &ret->key);
+    explicit_bzero(secret, sizeof(secret));
+    if (!ret->certificate)
+        return -EIO;
+    (void)hf_pem_read_file(chain_path(key_path).text, &text);
+    ret->chain = find_chain(ret->certificate, text.data);
+    return ret->chain ? 0 : -ENOMEM;
+}
+
+void hf_authority_close(struct hf_authority *authority)
+{
+    EVP_PKEY_free(authority->key);
+    X509_free(authority->certificate);
+    hf_x509_list_free(authority->chain);
+    *authority = (struct hf_authority){0};
+}
+
+static void add_chain(hf_x509_list *chain, struct hf_strbuf *out)
+{
+    for (int n = 0; n < sk_X509_num(chain); n++)
+        hf_pem_add_certificate(sk_X509_value(chain, n), out);
+}
+
+void hf_authority_issue(const struct hf_authority *authority, struct hf_certificate_order order,
+                        struct hf_strbuf *out)
+{
+    order.organization = ORGANIZATION;
+    order.issuer = authority->certificate;
+    order.issuer_key = authority->key;
+    X509 *certificate = hf_certificate_create(&order);
+    hf_pem_add_certificate(certificate, out);
+    add_chain(authority->chain, out);
+    X509_free(certificate);
+}
+
+uint64_t hf_authority_renewal_ms(const struct hf_authority *authority,
+                                 const struct hf_certificate_order *order, const char *text)
+{
+    hf_x509_list *all = hf_pem_certificates(text);
+    hf_x509_list *chain = find_chain(authority->certificate, text);
+    X509 *first = sk_X509_value(all, 0);
+    uint64_t end_ms = first ? hf_certificate_expiry_ms(first) : 0;
+    /* It ends too late if the lifetime was shortened, or if the clock was wrong. */
+    bool fits = first && has_signed(authority->certificate, first) &&
+                hf_certificate_covers(first, order->names) &&
+                sk_X509_num(chain) >= sk_X509_num(authority->chain) &&
+                end_ms <= hf_wall_ms() + order->lifetime_ms + order->lifetime_ms / 100 &&
+                end_ms > order->lifetime_ms / 3;
+    hf_x509_list_free(all);
+    hf_x509_list_free(chain);
+    return fits ? end_ms - order->lifetime_ms / 3 : 0;
+}
+
+static int store(const char *path, const struct hf_strbuf *text)
+{
+    return hf_strbuf_ok(text) ? hf_durable_file_write(path, text->data, text->length, 0644) : -EIO;
+}
+
+int hf_authority_publish(const char *key_path, const char *path)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_authority authority;
+    hf_strbuf_init(&text);
+    int r = hf_authority_open(key_path, &authority);
+    (void)hf_pem_read_file(path, &text);
+    hf_x509_list *present = hf_pem_certificates(text.data);
+    hf_strbuf_clear(&text);
+    if (r == 0 && (sk_X509_num(present) != 1 ||
+                   !has_signed(sk_X509_value(present, 0), authority.certificate))) {
+        hf_pem_add_certificate(authority.certificate, &text);
+        r = store(path, &text);
+    }
+    hf_x509_list_free(present);
+    hf_authority_close(&authority);
+    return r;
+}
+
+int hf_authority_endorse(const char *key_path, const void *new_key, size_t length)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_authority authority;
+    EVP_PKEY *key = NULL;
+    hf_strbuf_init(&text);
+    int r = hf_authority_open(key_path, &authority);
+    if (r == 0) {
+        X509 *endorsed = derive(new_key, length, &authority, &key);
+        hf_pem_add_certificate(endorsed, &text);
+        add_chain(authority.chain, &text);
+        r = store(chain_path(key_path).text, &text);
+        X509_free(endorsed);
+    }
+    EVP_PKEY_free(key);
+    hf_authority_close(&authority);
+    return r;
+}
+
+int hf_authority_adopt(const char *key_path, const char *text)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    struct hf_authority authority;
+    hf_strbuf_init(&out);
+    int r = hf_authority_open(key_path, &authority);
+    hf_x509_list *offered = r == 0 ? find_chain(authority.certificate, text) : NULL;
+    if (sk_X509_num(offered) > sk_X509_num(authority.chain)) {
+        add_chain(offered, &out);
+        r = store(chain_path(key_path).text, &out);
+    }
+    hf_x509_list_free(offered);
+    hf_authority_close(&authority);
+    return r;
+}

@@ -1,0 +1,42 @@
+/*
+ * authority.h - the cluster's certificate authority (README.md).
+ *
+ * key_path names the cluster key. Each int is 0 or a negative errno.
+ */
+#ifndef HF_TLS_AUTHORITY_H
+#define HF_TLS_AUTHORITY_H
+
+#include "tls/certificate.h"
+
+#define HF_AUTHORITY_KEY "/etc/corosync/authkey"
+#define HF_AUTHORITY_CHAIN ".chain" /* follows key_path in the name of the cross-certificates */
+
+struct hf_authority {
+    EVP_PKEY *key;
+    X509 *certificate;
+    hf_x509_list *chain; /* from this authority back to the oldest one that clients may trust */
+};
+
+/* Close it after a failure too. */
+int hf_authority_open(const char *key_path, struct hf_authority *ret);
+void hf_authority_close(struct hf_authority *authority);
+
+/* Appends a new certificate and its chain. Fills in the order's issuer and organization. */
+void hf_authority_issue(const struct hf_authority *authority, struct hf_certificate_order order,
+                        struct hf_strbuf *out);
+
+/* When the certificates in `text` need replacing, which is when a third of the lifetime is left. 0
+ * if they are not what this authority would issue for the order. */
+uint64_t hf_authority_renewal_ms(const struct hf_authority *authority,
+                                 const struct hf_certificate_order *order, const char *text);
+
+/* Writes the CA certificate to a file, unless that file has an equivalent one. */
+int hf_authority_publish(const char *key_path, const char *path);
+
+/* Lets the present authority sign that of a new cluster key. */
+int hf_authority_endorse(const char *key_path, const void *new_key, size_t length);
+
+/* Stores another node's cross-certificates if they reach further back than this node's. */
+int hf_authority_adopt(const char *key_path, const char *text);
+
+#endif
