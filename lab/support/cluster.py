@@ -25,6 +25,7 @@ COMMAND_S = 90
 JOIN_S = 60
 # Survives a host that stalls a node for seconds. A scenario that sets its own timings replaces this line.
 TOLERANT = "timings: {token: 2s, patience: 2s, disk_silence: 5s}\n"
+CA_FILE = "/etc/holdfast/ca.crt"
 
 
 class CommandFailed(Exception):
@@ -95,6 +96,15 @@ class Cluster:
         return answer.get("data", answer)
 
     # -- what is the case
+
+    def fetch_ca(self, directory: str) -> str:
+        """Copies the CA certificate to the host, as a client would, and returns its path there."""
+        node = self.lab[self.any_member()]
+        text = wait_until(lambda: node.run(["cat", CA_FILE], check=False).out, JOIN_S, "the CA certificate")
+        path = f"{directory}/ca.crt"
+        with open(path, "w", encoding="ascii") as file:
+            file.write(text)
+        return path
 
     def members(self):
         """Names of nodes that are powered on."""

@@ -174,11 +174,12 @@ static void explain(const struct hf_guard_follow *f, struct hf_guard_node *node,
     const char *text = hf_json_text(json_object_get(answer, "error"), "text");
     (void)curl_easy_getinfo(node->ask, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_PEER_FAILED_VERIFICATION)
-        hf_error_set(&node->why_not,
-                     "the node's certificate cannot be verified with %s, has expired, or does not "
-                     "match the host name (%s). Each node keeps its certificate in "
-                     "/var/lib/holdfast-web/certificate.pem",
-                     f->settings->certificates, node->fault);
+        hf_error_set(
+            &node->why_not,
+            "the node's certificate cannot be verified with %s, has expired, or does not "
+            "match the host name (%s). Each node keeps its certificate and its authority in "
+            "/var/lib/holdfast-web/certificate.pem",
+            f->settings->certificates, node->fault);
     else if (code == CURLE_SSL_CACERT_BADFILE)
         hf_error_set(&node->why_not, "cannot read PEM certificates from %s",
                      f->settings->certificates);

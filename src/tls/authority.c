@@ -19,7 +19,7 @@
 #define ORGANIZATION "Holdfast"
 #define KEY_MAX 4096U /* Corosync's limit */
 #define DIGEST_BYTES 32U
-#define CHAIN_MAX 8 /* Java accepts ten certificates from a server */
+#define CHAIN_MAX 7 /* Java accepts ten certificates from a server */
 
 struct path {
     char text[PATH_MAX];
@@ -28,7 +28,9 @@ struct path {
 static struct path chain_path(const char *key_path)
 {
     struct path path;
-    (void)snprintf(path.text, sizeof(path.text), "%s" HF_AUTHORITY_CHAIN, key_path);
+    const char *slash = strrchr(key_path, '/');
+    (void)snprintf(path.text, sizeof(path.text), "%.*s" HF_AUTHORITY_CHAIN,
+                   slash ? (int)(slash + 1 - key_path) : 0, key_path);
     return path;
 }
 
@@ -75,15 +77,27 @@ static bool has_signed(X509 *issuer, X509 *certificate)
     return signed_it;
 }
 
-/* The text can also have the certificates of a cancelled renewal or of another cluster. */
+static bool is_root(X509 *certificate)
+{
+    return X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(certificate)) ==
+           0;
+}
+
+/* Returns the cross-certificates from `newest` backwards, each followed by the CA certificate of
+ * its issuer. The text can also have those of a cancelled renewal or of another cluster. */
 static hf_x509_list *find_chain(X509 *newest, const char *text)
 {
     hf_x509_list *pool = hf_pem_certificates(text);
     hf_x509_list *chain = sk_X509_new_null();
-    for (int n = 0; n < sk_X509_num(pool) && sk_X509_num(chain) < CHAIN_MAX; n++) {
-        X509 *one = sk_X509_value(pool, n);
-        if (has_signed(one, newest) && sk_X509_push(chain, one) && X509_up_ref(one))
-            newest = one;
+    for (int n = 0; n + 1 < sk_X509_num(pool) && sk_X509_num(chain) < 2 * CHAIN_MAX; n++) {
+        X509 *cross = sk_X509_value(pool, n);
+        X509 *root = sk_X509_value(pool, n + 1);
+        if (is_root(cross) || !has_signed(cross, newest) || !has_signed(root, cross) ||
+            !sk_X509_reserve(chain, 2))
+            continue;
+        (void)sk_X509_push(chain, X509_dup(cross));
+        (void)sk_X509_push(chain, X509_dup(root));
+        newest = cross;
     }
     hf_x509_list_free(pool);
     return chain;
@@ -128,8 +142,13 @@ void hf_authority_issue(const struct hf_authority *authority, struct hf_certific
     order.issuer = authority->certificate;
     order.issuer_key = authority->key;
     X509 *certificate = hf_certificate_create(&order);
+    int count = sk_X509_num(authority->chain);
     hf_pem_add_certificate(certificate, out);
-    add_chain(authority->chain, out);
+    for (int n = 0; n < count; n += 2)
+        hf_pem_add_certificate(sk_X509_value(authority->chain, n), out);
+    /* Without a CA file, MariaDB's clients from 11.4 on accept only a chain that ends in a root. */
+    hf_pem_add_certificate(
+        count ? sk_X509_value(authority->chain, count - 1) : authority->certificate, out);
     X509_free(certificate);
 }
 
@@ -137,17 +156,15 @@ uint64_t hf_authority_renewal_ms(const struct hf_authority *authority,
                                  const struct hf_certificate_order *order, const char *text)
 {
     hf_x509_list *all = hf_pem_certificates(text);
-    hf_x509_list *chain = find_chain(authority->certificate, text);
     X509 *first = sk_X509_value(all, 0);
     uint64_t end_ms = first ? hf_certificate_expiry_ms(first) : 0;
     /* It ends too late if the lifetime was shortened, or if the clock was wrong. */
     bool fits = first && has_signed(authority->certificate, first) &&
                 hf_certificate_covers(first, order->names) &&
-                sk_X509_num(chain) >= sk_X509_num(authority->chain) &&
+                sk_X509_num(all) >= 2 + sk_X509_num(authority->chain) / 2 &&
                 end_ms <= hf_wall_ms() + order->lifetime_ms + order->lifetime_ms / 100 &&
                 end_ms > order->lifetime_ms / 3;
     hf_x509_list_free(all);
-    hf_x509_list_free(chain);
     return fits ? end_ms - order->lifetime_ms / 3 : 0;
 }
 
@@ -185,6 +202,7 @@ int hf_authority_endorse(const char *key_path, const void *new_key, size_t lengt
     if (r == 0) {
         X509 *endorsed = derive(new_key, length, &authority, &key);
         hf_pem_add_certificate(endorsed, &text);
+        hf_pem_add_certificate(authority.certificate, &text);
         add_chain(authority.chain, &text);
         r = store(chain_path(key_path).text, &text);
         X509_free(endorsed);

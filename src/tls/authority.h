@@ -9,12 +9,12 @@
 #include "tls/certificate.h"
 
 #define HF_AUTHORITY_KEY "/etc/corosync/authkey"
-#define HF_AUTHORITY_CHAIN ".chain" /* follows key_path in the name of the cross-certificates */
+#define HF_AUTHORITY_CHAIN "holdfast-chain.pem" /* the cross-certificates, next to the key */
 
 struct hf_authority {
     EVP_PKEY *key;
     X509 *certificate;
-    hf_x509_list *chain; /* from this authority back to the oldest one that clients may trust */
+    hf_x509_list *chain; /* pairs of a cross-certificate and its issuer, newest first */
 };
 
 /* Close it after a failure too. */

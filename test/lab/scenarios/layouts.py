@@ -9,6 +9,7 @@ from pathlib import Path
 
 from support import database
 from support.client import RowClient, wait_rows
+from support.cluster import CA_FILE
 from support.layouts import Router
 from support.web import start_web
 from support.world import expect, wait_until
@@ -108,6 +109,7 @@ class Layouts:
         for address in self.listed[2:]:         # on networks that only the nodes have
             self.lab[other].run([*PSQL, "-h", address, "-c", "SELECT txid_current()"], timeout=WAIT_S)
         uri = self.cluster.run(other, "databases", "--instance", "plain", "--libpq").strip()
+        uri = uri.replace(CA_FILE, self.cluster.fetch_ca(self.world.folder))
         uri += f"&connect_timeout={WAIT_S}"       # a login can take longer than 5 s on a busy host
         done = self.lab.client_run([*PSQL, uri, "-c", "SELECT inet_server_addr()"], capture_output=True, text=True)
         expect(done.stdout.strip() == self.world.address(self.cluster.owner("plain")), f"{stage}: {done}")

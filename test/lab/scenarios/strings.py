@@ -11,6 +11,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from support import REPOSITORY, database
+from support.cluster import CA_FILE
+from support.tls import Authority
 from support.world import expect, wait_until
 
 from . import mariadb
@@ -59,16 +61,18 @@ class Client:
     def __init__(self, world, instance, driver):
         self.instance, self.driver, self.engine = instance, driver, ENGINES[instance]
         self.name = f"{driver} of {instance}"
+        self.ca = world.cluster.fetch_ca(world.folder)
         self.string = self.printed(world)
         argv = {"jdbc": ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{world.folder}:{JARS}", "Client"],
                 "javascript": ["node", CLIENTS / "client.js"]}
         argv = argv.get(driver, [sys.executable, CLIENTS / "client.py", driver])
         self.process = world.lab.client_popen([*argv, self.engine["user"]], stdin=subprocess.PIPE,
-                                              stdout=subprocess.PIPE, text=True)
+                                              stdout=subprocess.PIPE, text=True,
+                                              env={**os.environ, "NODE_EXTRA_CA_CERTS": self.ca})
 
     def printed(self, world, *more, stdin=""):
         return world.cluster.run("db1", "databases", "--instance", self.instance, f"--{self.driver}", *more,
-                                 stdin=stdin).removesuffix("\n")
+                                 stdin=stdin).removesuffix("\n").replace(CA_FILE, self.ca)
 
     def end(self):
         self.process.kill()
@@ -141,6 +145,16 @@ def _options_are_understood(clients):
             expect(unknown in ("ok", f"ok {OF_CONNECTOR_J_3}"), f"{client.name} knows its options, but: {unknown}")
 
 
+def _servers_are_verified(world, clients):
+    other = str(Authority(world.folder).file)
+    for client in clients:
+        if client.driver == "javascript":       # it reads its authorities at the start
+            expect('"ssl"' in client.string, f"{client.name} uses TLS, and then verifies by default")
+            continue
+        said = client.ask(f"connect {client.string.replace(client.ca, other)}")
+        expect(said.startswith("error"), f"{client.name} rejects a server of another authority: {said}")
+
+
 def _silence_is_given_up(world, text, clients):
     """Its time-out: the server takes the connection, and says nothing."""
     # Connector/J 2.7 waits for a greeting for ever; only what would also end long queries changes that.
@@ -190,6 +204,7 @@ def test_strings_survive_in_each_driver(world):
     text = _prepare(world)
     with _clients(world) as idle, _clients(world) as busy:
         _options_are_understood(idle)
+        _servers_are_verified(world, busy)
         _silence_is_given_up(world, text, busy)
         for name in ENGINES:
             world.cluster.run("db1", "move", name, "db3", "--yes")

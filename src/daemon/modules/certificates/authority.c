@@ -22,6 +22,7 @@
 #define TASK_MS 30000U
 #define RETRY_MS 30000U
 #define CHECK_MS 3600000U
+#define CHAIN_FILE "/etc/corosync/" HF_AUTHORITY_CHAIN
 #define CHAIN_BYTES 16384U
 
 static void console_done(void *user, int status, const char *output)
@@ -71,9 +72,9 @@ static void published(void *user, int status, const char *output)
 
 bool hf_node_authority_tick(struct hf_node_authority *authority)
 {
-    static const char *const keys[] = {
-        HF_COROSYNC_KEY_PATH, HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_OFFERED,
-        HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_NEXT, HF_COROSYNC_KEY_PATH HF_AUTHORITY_CHAIN, NULL};
+    static const char *const keys[] = {HF_COROSYNC_KEY_PATH,
+                                       HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_OFFERED,
+                                       HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_NEXT, CHAIN_FILE, NULL};
     static const char *const console[] = {HF_CA_FILE, "/etc/holdfast/web.yaml",
                                           "/var/lib/holdfast-web/certificate.pem", NULL};
     struct hf_host *host = authority->host;
@@ -103,7 +104,7 @@ bool hf_node_authority_tick(struct hf_node_authority *authority)
 void hf_node_authority_offer(const struct hf_node_authority *authority)
 {
     char text[CHAIN_BYTES];
-    if (hf_file_text(HF_COROSYNC_KEY_PATH HF_AUTHORITY_CHAIN, text, sizeof(text)) > 0)
+    if (hf_file_text(CHAIN_FILE, text, sizeof(text)) > 0)
         (void)hf_message_send(authority->host, &hf_certificates_module,
                               json_pack("{s:s}", "chain", text));
 }

@@ -1,0 +1,200 @@
+"""Certificates are renewed, replaced and introduced while the database serves."""
+
+import shutil
+import time
+from datetime import datetime, timezone
+
+from support.replicated import ADDRESS, DATA, DEADLINE_S
+from support.tls import Authority, Secured
+from support.world import expect, wait_until
+
+CLUSTER = "replicated"
+CONSOLE = 5412
+NODES = ["10.77.0.11", "10.77.0.12", "10.77.0.13"]
+OWN = "certificate: {file: /etc/company/server.crt, key: /etc/company/server.key, ca: /etc/company/company.crt}"
+
+
+def _replica(orders):
+    return next(node for node in sorted(orders.members()) if node != orders.primary())
+
+
+def _wait_renewed(orders, node, port=0):
+    before = wait_until(lambda: orders.presented(node, "-serial", port), DEADLINE_S, "a certificate")
+    wait_until(lambda: orders.presented(node, "-serial", port) not in (before, ""), DEADLINE_S, "a new certificate")
+
+
+def _console_verifies(orders, node):
+    return not orders.lab.client_run(["curl", "-so", "/dev/null", "--noproxy", "*", "--cacert", orders.ca,
+                                      f"https://{orders.lab[node].address()}:{CONSOLE}/"], timeout=30).returncode
+
+
+def _renewal(world, engine):
+    """The certificates last for 30 s, and a node is off for longer than that."""
+    orders = Secured(world, engine).create("tls: required", "timings: {certificate_lifetime: 30s}\n")
+    primary, replica = orders.primary(), _replica(orders)
+    world.in_node(primary, "systemctl start holdfast-web")
+    wait_until(lambda: _console_verifies(orders, primary), DEADLINE_S, "the console has an issued certificate")
+    with orders.load():
+        end = datetime.strptime(orders.presented(replica, "-enddate"), "notAfter=%b %d %H:%M:%S %Y GMT")
+        world.lab.power_off(replica)
+        _wait_renewed(orders, primary)
+        _wait_renewed(orders, primary, CONSOLE)
+        wait_until(lambda: time.time() > end.replace(tzinfo=timezone.utc).timestamp(), DEADLINE_S,
+                   "the certificate of the node that is off has expired")
+        world.lab.power_on(replica)
+        world.cluster.wait_members(3)
+        orders.wait_verification("full")
+        _wait_renewed(orders, replica)
+    expect(_console_verifies(orders, primary), "the renewed certificate of the console is valid")
+    orders.run("move", "orders", replica, "--yes")
+    orders.wait_served()
+    expect("tls-incomplete" not in orders.warnings(), "status has no complaint")
+    world.in_node(primary, "systemctl stop holdfast-web")
+
+
+def test_tls_renewal_postgresql(world):
+    _renewal(world, "postgresql")
+
+
+def test_tls_renewal_mariadb(world):
+    _renewal(world, "mariadb")
+
+
+def _new_cluster_key(world, engine):
+    """Clients keep their CA certificate, also for a node that has not seen the renewal."""
+    orders = Secured(world, engine).create()
+    old = shutil.copy(orders.ca, f"{orders.ca}.old")
+    issuer, replica = orders.presented(orders.primary(), "-issuer"), _replica(orders)
+    with orders.load():
+        orders.run("key", "renew")
+        wait_until(lambda: all(orders.presented(node, "-issuer") != issuer for node in orders.members()), DEADLINE_S,
+                   "a new authority has issued the certificates")
+    world.lab[replica].run("rm /etc/corosync/holdfast-chain.pem && sync")
+    world.lab.reset(replica)
+    world.cluster.wait_members(3)
+    orders.wait_verification("full")
+    orders.run("move", "orders", replica, "--yes")
+    for orders.ca in (old, world.cluster.fetch_ca(world.folder)):
+        orders.wait_served()
+
+
+def test_tls_new_cluster_key_postgresql(world):
+    _new_cluster_key(world, "postgresql")
+
+
+def test_tls_new_cluster_key_mariadb(world):
+    _new_cluster_key(world, "mariadb")
+
+
+def test_tls_switch_postgresql(world):
+    """An instance without TLS keeps that default, and switches in both directions without a client error."""
+    orders = Secured(world, "postgresql").create("tls: off")
+    world.cluster.apply(orders.configure())
+    expect("tls: off" in orders.run("export") and orders.verification() == {"plain"}, "it stays without TLS")
+    with orders.load("plain"):
+        world.cluster.apply(orders.configure("tls: on"))
+        orders.wait_verification("full")
+    with orders.load():
+        world.cluster.apply(orders.configure("tls: required"))
+        orders.wait_served("plain", served=False)
+        orders.admin(orders.primary(), f"COPY (SELECT 'host all all all trust') TO PROGRAM "
+                                       f"'cat - pg_hba.conf > {DATA}/new && mv {DATA}/new pg_hba.conf'")
+        orders.admin(orders.primary(), "SELECT pg_reload_conf()")
+        orders.wait_served("plain", served=False)
+    world.cluster.apply(orders.configure("tls: on"))
+    orders.wait_served("plain")
+    with orders.load("plain"):
+        world.cluster.apply(orders.configure("tls: off"))
+        orders.wait_verification("plain")
+
+
+def test_tls_switch_mariadb(world):
+    """The servers need a restart, and replication continues before, between and after the restarts."""
+    orders = Secured(world, "mariadb").create("tls: off")
+    primary, replica = orders.primary(), _replica(orders)
+    with orders.load("plain"):
+        world.cluster.apply(orders.configure("tls: required"), "db1", "--yes")
+        wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status lists the pending restart")
+        orders.run("restart", f"orders@{replica}", "--yes", "--force")
+        orders.wait_healthy()
+    orders.run("move", "orders", replica, "--yes")
+    orders.wait_served()
+    orders.wait_verification("full")
+    expect(orders.ask("SELECT 1", "plain").returncode and orders.primary() != primary, "the switch is complete")
+
+
+def _own_certificate(world, engine):
+    company, orders = Authority(world.folder), Secured(world, engine).create()
+    for node in world.lab.nodes:
+        node.run("rm -rf /etc/company")
+    company.install(world, "first", [ADDRESS], nodes=("db1", "db3"), days_left=5)
+    refused = world.cluster.attempt("db1", "apply", "-", stdin=orders.configure(OWN))
+    expect(refused.rc and "db2" in refused.err and "server.crt" in refused.err, f"apply names the node: {refused.err}")
+    company.install(world, "first", [ADDRESS], days_left=5)
+    with orders.load("encrypted"):
+        world.cluster.apply(orders.configure(OWN), "db1", "--yes")
+        orders.wait_verification("ca")          # the certificate does not name the nodes
+    orders.ca = str(company.file)
+    expect("/etc/company/company.crt" in orders.run("databases", "--jdbc"), "the strings name the company's CA")
+    wait_until(lambda: "certificate-expires" in orders.warnings(), DEADLINE_S, "status warns of the expiry")
+    with orders.load():
+        company.install(world, "second", [ADDRESS, *NODES])
+        orders.wait_verification("full")
+        wait_until(lambda: "certificate-expires" not in orders.warnings(), DEADLINE_S, "the warning ends")
+    replica = _replica(orders)
+    world.lab[replica].run(": > /etc/company/server.crt && sync")
+    world.lab.reset(replica)
+    world.cluster.wait_members(3)
+    orders.wait_healthy()
+    wait_until(lambda: "server.crt" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S,
+               "a member with a damaged certificate runs, and status names the file")
+
+
+def test_tls_own_certificate_postgresql(world):
+    _own_certificate(world, "postgresql")
+
+
+def test_tls_own_certificate_mariadb(world):
+    _own_certificate(world, "mariadb")
+
+
+def test_tls_from_the_servers_configuration_postgresql(world):
+    """With `tls: off`, the administrator sets up TLS by hand. `tls: on` then keeps that certificate."""
+    company, orders = Authority(world.folder), Secured(world, "postgresql").create("tls: off")
+    primary, replica = orders.primary(), _replica(orders)
+    company.install(world, "by-hand", [ADDRESS, *NODES])
+    world.lab[primary].run(f"install -o postgres -m 600 /etc/company/server.crt /etc/company/server.key {DATA}")
+    wait_until(lambda: not world.lab[replica].run(f"test -e {DATA}/server.crt", check=False).rc, DEADLINE_S,
+               "the replica has the certificate")
+    expect(world.lab[replica].run(f"test -e {DATA}/server.key", check=False).rc, "the key is not sent in clear text")
+    orders.admin(primary, "ALTER SYSTEM SET ssl = on")
+    orders.admin(primary, "SELECT pg_reload_conf()")
+    orders.wait_verification("nothing")
+    wait_until(lambda: "by-hand" in orders.presented(replica, "-subject"), DEADLINE_S, "the replica offers TLS")
+    world.lab[primary].run(f"sed -i 's/^host replication,/hostssl replication,/' {DATA}/pg_hba.conf")
+    wait_until(lambda: "hostnossl" in world.lab[primary].run(f"cat {DATA}/pg_hba.conf").out, DEADLINE_S,
+               "Holdfast keeps the requirement")
+    orders.ca = str(company.file)
+    with orders.load():
+        world.cluster.apply(orders.configure("tls: on"))
+        wait_until(lambda: "tls-incomplete" in orders.warnings(), DEADLINE_S, "status says that nothing is verified")
+        world.cluster.apply(orders.configure("certificate: {ca: /etc/company/company.crt}"))
+        orders.wait_verification("full")
+
+
+def test_tls_from_the_servers_configuration_mariadb(world):
+    """A replica inherits the certificate and require_secure_transport from the primary's my.cnf."""
+    company, orders = Authority(world.folder), Secured(world, "mariadb").create()
+    primary, replica = orders.primary(), _replica(orders)
+    company.install(world, "by-hand", [ADDRESS, *NODES])
+    world.lab[primary].run(f"printf '[mysqld]\\nssl_cert = /etc/company/server.crt\\nrequire_secure_transport = on\\n"
+                           f"ssl_key = /etc/company/server.key\\n' >> {DATA}/my.cnf")
+    orders.run("restart", f"orders@{primary}", "--yes", "--force")
+    orders.wait_verification("nothing")
+    wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status names the difference")
+    orders.run("recopy", f"orders@{replica}", "--yes", "--force")
+    orders.wait_healthy()
+    orders.run("move", "orders", replica, "--yes")
+    orders.ca = str(company.file)
+    orders.wait_served()
+    expect(orders.ask("SELECT 1", "plain").returncode, "the new primary requires TLS too")
