@@ -213,8 +213,8 @@ static const struct hf_key timing_keys[] = {
      .kind = HF_KIND_DURATION,
      CLUSTER(certificate_ms),
      .min = 15 * INT64_C(1000),
-     .max = 825 * INT64_C(86400000),
-     .unset = "90d for databases, 825d for the console",
+     .max = 824 * INT64_C(86400000),
+     .unset = "90d for databases, 824d for the console",
      .example = "720h",
      .doc = "validity of the certificates that the cluster issues. They are renewed when a third "
             "of it is left"},

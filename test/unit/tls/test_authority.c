@@ -1,0 +1,224 @@
+/* The authority of a cluster key, across nodes and across renewals of that key. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/clock.h"
+#include "base/durable_file.h"
+#include "tls/authority.h"
+
+#define NAMES "db.example.com,10.0.0.1,fd00::1"
+#define LIFETIME_MS (90 * HF_DAY_MS)
+
+/* Two nodes. */
+#define ONE "one/authkey"
+#define TWO "two/authkey"
+
+static char directory[] = "/tmp/holdfast-authority-XXXXXX";
+static struct hf_strbuf served, trusted;
+
+static void set_key(const char *path, const char *key)
+{
+    assert_int_equal(hf_durable_file_write(path, key, strlen(key), 0600), 0);
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    hf_strbuf_init(&served);
+    hf_strbuf_init(&trusted);
+    (void)unlink("one/" HF_AUTHORITY_CHAIN);
+    (void)unlink("two/" HF_AUTHORITY_CHAIN);
+    set_key(ONE, "first key");
+    set_key(TWO, "first key");
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    hf_strbuf_release(&served);
+    hf_strbuf_release(&trusted);
+    return 0;
+}
+
+static struct hf_certificate_order order(const char *names, uint64_t lifetime_ms)
+{
+    return (struct hf_certificate_order){
+        .common_name = "orders", .names = names, .lifetime_ms = lifetime_ms};
+}
+
+static void issue(const char *node)
+{
+    struct hf_authority authority;
+    struct hf_certificate_order wanted = order(NAMES, LIFETIME_MS);
+    wanted.key = hf_key_generate();
+    hf_strbuf_clear(&served);
+    assert_int_equal(hf_authority_open(node, &authority), 0);
+    hf_authority_issue(&authority, wanted, &served);
+    assert_true(hf_strbuf_ok(&served));
+    hf_authority_close(&authority);
+    EVP_PKEY_free(wanted.key);
+}
+
+static void trust(const char *node)
+{
+    hf_strbuf_clear(&trusted);
+    assert_int_equal(hf_authority_publish(node, "ca.crt"), 0);
+    assert_int_equal(hf_pem_read_file("ca.crt", &trusted), 0);
+}
+
+static bool verifies(void)
+{
+    hf_x509_list *chain = hf_pem_certificates(served.data);
+    hf_x509_list *roots = hf_pem_certificates(trusted.data);
+    bool good = !hf_certificate_verify(chain, roots);
+    hf_x509_list_free(chain);
+    hf_x509_list_free(roots);
+    return good;
+}
+
+static uint64_t renewal_ms(const char *node, const char *names, uint64_t lifetime_ms)
+{
+    struct hf_authority authority;
+    struct hf_certificate_order wanted = order(names, lifetime_ms);
+    assert_int_equal(hf_authority_open(node, &authority), 0);
+    uint64_t at_ms = hf_authority_renewal_ms(&authority, &wanted, served.data);
+    hf_authority_close(&authority);
+    return at_ms;
+}
+
+static void renew_key(const char *node, const char *key)
+{
+    assert_int_equal(hf_authority_endorse(node, key, strlen(key)), 0);
+    set_key(node, key);
+}
+
+static void nodes_share_the_authority_of_their_key(void **state)
+{
+    (void)state;
+    issue(ONE);
+    trust(TWO);
+    assert_true(verifies());
+    set_key(TWO, "another cluster");
+    trust(TWO);
+    assert_false(verifies());
+}
+
+/* Clients keep their CA certificate across upgrades. The value is from `openssl ec -pubout` for the
+ * HMAC of the label. */
+static void derivation_is_stable(void **state)
+{
+    (void)state;
+    trust(ONE);
+    hf_x509_list *roots = hf_pem_certificates(trusted.data);
+    const ASN1_BIT_STRING *point = X509_get0_pubkey_bitstr(sk_X509_value(roots, 0));
+    char name[128];
+    assert_memory_equal(point->data, "\x04\xbb\x8a\xc0\xad\xa2\x1d\x70\xbb", 9);
+    assert_string_equal(
+        X509_NAME_oneline(X509_get_subject_name(sk_X509_value(roots, 0)), name, sizeof(name)),
+        "/O=Holdfast/CN=Holdfast cluster CA 175be08a");
+    hf_x509_list_free(roots);
+}
+
+static void published_file_is_not_rewritten(void **state)
+{
+    struct stat before;
+    struct stat after;
+    (void)state;
+    trust(ONE);
+    assert_int_equal(stat("ca.crt", &before), 0);
+    trust(TWO);
+    assert_int_equal(stat("ca.crt", &after), 0);
+    assert_int_equal(before.st_ino, after.st_ino);
+}
+
+static void renewal_is_due_after_two_thirds_or_a_change(void **state)
+{
+    (void)state;
+    issue(ONE);
+    assert_in_range(renewal_ms(ONE, NAMES, LIFETIME_MS) - hf_wall_ms(), 59 * HF_DAY_MS,
+                    60 * HF_DAY_MS);
+    assert_int_equal(renewal_ms(ONE, NAMES ",10.0.0.2", LIFETIME_MS), 0);
+    assert_int_equal(renewal_ms(ONE, NAMES, HF_DAY_MS), 0);
+    renew_key(ONE, "second key");
+    assert_int_equal(renewal_ms(ONE, NAMES, LIFETIME_MS), 0);
+    hf_strbuf_clear(&served);
+    assert_int_equal(renewal_ms(ONE, NAMES, LIFETIME_MS), 0);
+}
+
+static void old_clients_survive_seven_key_renewals(void **state)
+{
+    char key[32];
+    (void)state;
+    trust(ONE);
+    for (int n = 1; n <= 8; n++) {
+        (void)snprintf(key, sizeof(key), "key %d", n);
+        renew_key(ONE, key);
+        issue(ONE);
+        assert_int_equal(verifies(), n <= 7);
+    }
+    trust(ONE);
+    assert_true(verifies());
+    issue(TWO); /* a removed node, which has the first key */
+    assert_false(verifies());
+}
+
+static void cancelled_renewal_changes_nothing(void **state)
+{
+    (void)state;
+    trust(ONE);
+    renew_key(ONE, "second key");
+    assert_int_equal(hf_authority_endorse(ONE, "unused", 6), 0);
+    issue(ONE);
+    assert_true(verifies());
+}
+
+static void new_node_adopts_the_chain(void **state)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP chain;
+    (void)state;
+    hf_strbuf_init(&chain);
+    trust(ONE);
+    renew_key(ONE, "second key");
+    set_key(TWO, "second key");
+    issue(TWO);
+    assert_false(verifies());
+    assert_int_equal(hf_pem_read_file("one/" HF_AUTHORITY_CHAIN, &chain), 0);
+    assert_int_equal(hf_authority_adopt(TWO, chain.data), 0);
+    assert_int_equal(hf_authority_adopt(TWO, trusted.data), 0); /* no chain: ignored */
+    assert_int_equal(renewal_ms(TWO, NAMES, LIFETIME_MS), 0);
+    issue(TWO);
+    assert_true(verifies());
+}
+
+int main(void)
+{
+    static const char *const made[] = {
+        ONE,   TWO,   "one/" HF_AUTHORITY_CHAIN, "two/" HF_AUTHORITY_CHAIN, "ca.crt",
+        "one", "two", directory};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(nodes_share_the_authority_of_their_key, begin, end),
+        cmocka_unit_test_setup_teardown(derivation_is_stable, begin, end),
+        cmocka_unit_test_setup_teardown(published_file_is_not_rewritten, begin, end),
+        cmocka_unit_test_setup_teardown(renewal_is_due_after_two_thirds_or_a_change, begin, end),
+        cmocka_unit_test_setup_teardown(old_clients_survive_seven_key_renewals, begin, end),
+        cmocka_unit_test_setup_teardown(cancelled_renewal_changes_nothing, begin, end),
+        cmocka_unit_test_setup_teardown(new_node_adopts_the_chain, begin, end),
+    };
+    if (!mkdtemp(directory) || chdir(directory) < 0 || mkdir("one", 0700) < 0 ||
+        mkdir("two", 0700) < 0)
+        return 1;
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    for (size_t n = 0; n < sizeof(made) / sizeof(made[0]); n++)
+        (void)remove(made[n]);
+    return failed;
+}
