@@ -6,6 +6,7 @@ from datetime import datetime, timezone
 
 from support.replicated import ADDRESS, DATA, DEADLINE_S
 from support.tls import Authority, Secured
+from support.web import start_web, stop_web
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
@@ -32,7 +33,7 @@ def _renewal(world, engine):
     """The certificates last for 30 s, and a node is off for longer than that."""
     orders = Secured(world, engine).create("tls: required", "timings: {certificate_lifetime: 30s}\n")
     primary, replica = orders.primary(), _replica(orders)
-    world.in_node(primary, "systemctl start holdfast-web")
+    start_web(world.lab, [primary])
     wait_until(lambda: _console_verifies(orders, primary), DEADLINE_S, "the console has an issued certificate")
     with orders.load():
         end = datetime.strptime(orders.presented(replica, "-enddate"), "notAfter=%b %d %H:%M:%S %Y GMT")
@@ -49,7 +50,7 @@ def _renewal(world, engine):
     orders.run("move", "orders", replica, "--yes")
     orders.wait_served()
     expect("tls-incomplete" not in orders.warnings(), "status has no complaint")
-    world.in_node(primary, "systemctl stop holdfast-web")
+    stop_web(world.lab)
 
 
 def test_tls_renewal_postgresql(world):
