@@ -1,4 +1,4 @@
-"""Records every packet on the lab's networks.
+"""Records every packet on the lab's networks, except the one on which the lab types into the nodes' terminals.
 
     with Capture(lab) as capture:
         ...
@@ -16,6 +16,7 @@ from holdfast_lab import Lab, network
 ETH_P_ALL = 3
 SO_RCVBUFFORCE = 33
 SOL_PACKET, PACKET_STATISTICS = 263, 6
+TERMINALS, SOURCE_OFFSET = bytes([10, 77, 9]), 26       # of an IPv4 packet in an Ethernet frame
 
 
 class Capture:
@@ -44,7 +45,9 @@ class Capture:
             self._ready.set()
             while not self._stop.is_set():
                 with suppress(TimeoutError):
-                    self.packets.append(raw.recv(1 << 17))
+                    packet = raw.recv(1 << 17)
+                    if not packet.startswith(TERMINALS, SOURCE_OFFSET):
+                        self.packets.append(packet)
             self.dropped = struct.unpack("II", raw.getsockopt(SOL_PACKET, PACKET_STATISTICS, 8))[1]
 
     def contains(self, secret: bytes) -> bool:

@@ -116,7 +116,7 @@ def test_tls_switch_mariadb(world):
     with orders.load("plain"):
         world.cluster.apply(orders.configure("tls: required"), "db1", "--yes")
         wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status lists the pending restart")
-        orders.run("restart", f"orders@{replica}", "--yes", "--force")
+        orders.run("restart", f"orders@{replica}", "--force")
         orders.wait_healthy()
     orders.run("move", "orders", replica, "--yes")
     orders.wait_served()
@@ -190,7 +190,7 @@ def test_tls_from_the_servers_configuration_mariadb(world):
     company.install(world, "by-hand", [ADDRESS, *NODES])
     world.lab[primary].run(f"printf '[mysqld]\\nssl_cert = /etc/company/server.crt\\nrequire_secure_transport = on\\n"
                            f"ssl_key = /etc/company/server.key\\n' >> {DATA}/my.cnf")
-    orders.run("restart", f"orders@{primary}", "--yes", "--force")
+    orders.run("restart", f"orders@{primary}", "--force")
     orders.wait_verification("nothing")
     wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status names the difference")
     orders.run("recopy", f"orders@{replica}", "--yes", "--force")

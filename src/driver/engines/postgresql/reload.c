@@ -124,12 +124,15 @@ static bool reload_if_changed(const struct hf_driver_request *request, const cha
     struct hf_error error;
     hf_strbuf_init(&text);
     render(&request->engine, &text);
-    if (!hf_postgresql_tls_provide(request, &reply->reload.tls) && hf_strbuf_ok(&text) &&
-        strcmp(text.data, before) == 0)
+    bool renewed = hf_postgresql_tls_provide(request, &reply->reload.tls);
+    if (!renewed && hf_strbuf_ok(&text) && strcmp(text.data, before) == 0)
         return true;
-    return hf_process_find_user(request->engine.user, &user) == 0 &&
-           hf_postgresql_profile_write(request, &user, &error) == 0 &&
-           hf_postgresql_signal(request, SIGHUP);
+    bool reloaded = hf_process_find_user(request->engine.user, &user) == 0 &&
+                    hf_postgresql_profile_write(request, &user, &error) == 0 &&
+                    hf_postgresql_signal(request, SIGHUP);
+    if (renewed && !reloaded) /* so that the next check repeats the renewal */
+        (void)hf_tls_remove(request);
+    return reloaded;
 }
 
 static void compare_limit(const struct hf_driver_request *request, const char *name,
