@@ -130,7 +130,7 @@ def _own_certificate(world, engine):
         node.run("rm -rf /etc/company")
     company.install(world, "first", [ADDRESS], nodes=("db1", "db3"), days_left=5)
     refused = world.cluster.attempt("db1", "apply", "-", stdin=orders.configure(OWN))
-    expect(refused.rc and "db2" in refused.err and "server.crt" in refused.err, f"apply names the node: {refused.err}")
+    expect(refused.rc and "db2" in refused.err and "/etc/company" in refused.err, f"apply names db2: {refused.err}")
     company.install(world, "first", [ADDRESS], days_left=5)
     with orders.load("encrypted"):
         world.cluster.apply(orders.configure(OWN), "db1", "--yes")

@@ -5,6 +5,7 @@
  * the next call with the same purpose goes on with it.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,6 +73,15 @@ void hf_mariadb_without_tls(MYSQL *client)
     const my_bool no = 0;
     (void)mysql_options(client, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
     (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &no);
+}
+
+void hf_mariadb_set_blocking(MYSQL *client, bool blocks)
+{
+    if (!mysql_get_ssl_cipher(client))
+        return;
+    my_socket fd = mysql_get_socket(client);
+    int flags = fcntl(fd, F_GETFL);
+    (void)fcntl(fd, F_SETFL, blocks ? flags & ~O_NONBLOCK : flags | O_NONBLOCK);
 }
 
 static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
@@ -207,10 +217,8 @@ static enum hf_answer take(struct hf_mariadb *connection, MYSQL_RES *result)
     return HF_ANSWER_YES;
 }
 
-enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *statement,
-                              uint64_t until_ms)
+static enum hf_answer ask(struct hf_mariadb *connection, const char *statement, uint64_t until_ms)
 {
-    HF_ASSERT(connection->state >= HF_MARIADB_IDLE);
     MYSQL *client = connection->client;
     MYSQL_RES *result = NULL;
     int failed = 0;
@@ -234,6 +242,18 @@ enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *stateme
         connection->state = HF_MARIADB_READING;
         connection->wants = mysql_store_result_start(&result, client);
     }
+}
+
+/* Some callers use the library's blocking calls between two questions. */
+enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *statement,
+                              uint64_t until_ms)
+{
+    HF_ASSERT(connection->state >= HF_MARIADB_IDLE);
+    hf_mariadb_set_blocking(connection->client, false);
+    enum hf_answer answer = ask(connection, statement, until_ms);
+    if (connection->state == HF_MARIADB_IDLE)
+        hf_mariadb_set_blocking(connection->client, true);
+    return answer;
 }
 
 void hf_mariadb_rest(struct hf_mariadb *connection, uint64_t until_ms)

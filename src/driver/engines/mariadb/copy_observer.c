@@ -156,6 +156,7 @@ static enum hf_contact ping(struct hf_channel *channel)
 {
     struct hf_mariadb *connection = &((struct session *)channel->state)->connection;
     int failed = 0, event = connection->wants ? ready(channel) : 0;
+    hf_mariadb_set_blocking(connection->client, false);
     if (!connection->wants)
         connection->wants = mysql_ping_start(&failed, connection->client);
     else if (event)

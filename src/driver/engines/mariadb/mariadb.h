@@ -57,6 +57,8 @@ struct hf_server_version hf_mariadb_version(const struct hf_driver_engine *engin
 
 /* Connector/C 3.4 requires TLS by default, even on a Unix socket. Call this before connecting. */
 void hf_mariadb_without_tls(MYSQL *client);
+/* With TLS, the library does not switch the socket between its blocking and non-blocking calls. */
+void hf_mariadb_set_blocking(MYSQL *client, bool blocks);
 
 bool hf_mariadb_is_installed(const struct hf_driver_request *request);
 
