@@ -180,10 +180,11 @@ const char *hf_endpoint_string(const struct hf_endpoint *endpoint, enum hf_drive
                "databases --haproxy)";
     bool ipv6 = string->ipv6 && strchr(endpoint->host, ':');
     const char *text = ipv6 ? string->ipv6 : string->text;
-    const char *tls = strstr(text, "%t");
+    const char *tls = strstr(text, "%t"); /* with TLS, string->tls replaces the rest */
     fill_in(endpoint, text, tls ? (size_t)(tls - text) : strlen(text), out);
     if (tls && hf_endpoint_ca(endpoint))
         fill_in(endpoint, string->tls, strlen(string->tls), out);
-    hf_strbuf_add(out, tls ? tls + strlen("%t") : "");
+    else if (tls)
+        hf_strbuf_add(out, tls + strlen("%t"));
     return NULL;
 }
