@@ -48,7 +48,7 @@ ENGINES = {
 DRIVERS = {("msgbox", "libpq"): [1, 5, 2, 3, 10000], ("msgbox", "odbc"): [1, 5, 2, 3, 10000], ("msgbox", "jdbc"): [1],
            ("msgbox", "javascript"): [1, 5],
            ("orders", "libmariadb"): [1], ("orders", "odbc"): [1], ("orders", "jdbc"): [1]}
-OF_CONNECTOR_J_3 = "tcpKeepCount=3 tcpKeepIdle=5 tcpKeepInterval=2"     # Debian 12 has 2.7
+OF_CONNECTOR_J_3 = "sslMode=verify-full tcpKeepCount=3 tcpKeepIdle=5 tcpKeepInterval=2"     # Debian 12 has 2.7
 SILENT = """
 import socket, sys
 held = [socket.create_server((sys.argv[1], port)) for port in (5432, 3306)]
