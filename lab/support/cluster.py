@@ -9,6 +9,7 @@ come true.
 """
 
 import json
+import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -102,8 +103,9 @@ class Cluster:
         node = self.lab[self.any_member()]
         text = wait_until(lambda: node.run(["cat", CA_FILE], check=False).out, JOIN_S, "the CA certificate")
         path = f"{directory}/ca.crt"
-        with open(path, "w", encoding="ascii") as file:
+        with open(f"{path}.new", "w", encoding="ascii") as file:
             file.write(text)
+        os.replace(file.name, path)             # a client may be reading it
         return path
 
     def members(self):
