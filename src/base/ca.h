@@ -3,6 +3,6 @@
 #define HF_BASE_CA_H
 
 #define HF_CA_FILE "/etc/holdfast/ca.crt"
-#define HF_CA_NAME "Holdfast cluster CA" /* its common name begins with this */
+#define HF_CA_NAME "Holdfast-CA" /* its common name begins with this */
 
 #endif

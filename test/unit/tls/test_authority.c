@@ -125,7 +125,7 @@ static void derivation_is_stable(void **state)
     assert_memory_equal(point->data, "\x04\xbb\x8a\xc0\xad\xa2\x1d\x70\xbb", 9);
     assert_string_equal(
         X509_NAME_oneline(X509_get_subject_name(sk_X509_value(roots, 0)), name, sizeof(name)),
-        "/O=Holdfast/CN=Holdfast cluster CA 175be08a");
+        "/O=Holdfast/CN=Holdfast-CA 175be08a");
     hf_x509_list_free(roots);
 }
 
@@ -203,8 +203,8 @@ static void new_node_adopts_the_chain(void **state)
 int main(void)
 {
     static const char *const made[] = {
-        ONE,   TWO,   "one/" HF_AUTHORITY_CHAIN, "two/" HF_AUTHORITY_CHAIN, "ca.crt",
-        "one", "two", directory};
+        ONE,   TWO,      "one/" HF_AUTHORITY_CHAIN, "two/" HF_AUTHORITY_CHAIN, "ca.crt", "one",
+        "two", directory};
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_share_the_authority_of_their_key, begin, end),
         cmocka_unit_test_setup_teardown(derivation_is_stable, begin, end),

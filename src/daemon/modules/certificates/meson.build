@@ -1,1 +1,4 @@
-module_sources += files('authority.c', 'certificates.c')
+module_sources += files(
+  'authority.c',
+  'certificates.c',
+)

@@ -26,7 +26,7 @@
 #define SERVER_FILE "tls.pem"
 #define TRUST_FILE "tls-ca.crt"
 #define LIFETIME_MS (90 * HF_DAY_MS)
-#define COPIED "# A copy of certificate.file\n"
+#define COPIED "#certificate.file\n" /* begins a copy of the administrator's files */
 
 static struct hf_tls_path runtime_file(const struct hf_driver_request *request, const char *name)
 {
