@@ -31,6 +31,7 @@ unit_tests = {
   'config/test_config_aliases': [config],
   'config/test_config_limits': [config],
   'config/test_config_layers': [config],
+  'config/test_config_spelling': [config],
   'config/test_config_times': [config],
   'config/test_config_tls': [config],
   'config/test_config_units': [config],

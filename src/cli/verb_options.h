@@ -82,6 +82,10 @@
         JSON_DATA
 #define MOVE_OPTIONS                                                                               \
     OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING(TARGET_UNFIT))
+#define MARK_OPTIONS                                                                               \
+    OPTIONS({"--only", NULL, "LIST", "include only these instances (comma-separated)"}, PREVIEW,   \
+            JSON_DATA)
+
 #define RECOPY_OPTIONS                                                                             \
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \

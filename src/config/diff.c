@@ -161,8 +161,8 @@ static void diff_keys(struct pair *pair, const struct hf_key *keys, const char *
 {
     for (const struct hf_key *key = keys; key->name; key++) {
         char path[HF_READER_PATH_MAX];
-        int length =
-            snprintf(path, sizeof(path), "%s%s%s", prefix, prefix[0] ? "." : "", key->name);
+        int length = snprintf(path, sizeof(path), "%s%s%s", prefix, prefix[0] ? "." : "",
+                              hf_key_released(key));
         HF_ASSERT(length > 0 && (size_t)length < sizeof(path));
         if (key->kind == HF_KIND_MAP)
             diff_keys(pair, key->keys, path);

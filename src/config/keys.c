@@ -73,19 +73,23 @@ static void tell(struct walk *walk, const struct hf_key *key, const char *path, 
     struct hf_strbuf HF_STRBUF_CLEANUP value;
     struct hf_strbuf HF_STRBUF_CLEANUP fallback;
     struct hf_strbuf HF_STRBUF_CLEANUP engines;
+    struct hf_strbuf HF_STRBUF_CLEANUP doc;
+    hf_strbuf_init(&doc);
+    hf_key_describe(key, &doc);
     hf_strbuf_init(&value);
     hf_strbuf_init(&fallback);
     hf_strbuf_init(&engines);
     hf_kind_describe(key, &value);
     add_default(walk, key, entity, &fallback);
     add_engines(key, &engines);
-    walk->failed |= !hf_strbuf_ok(&value) || !hf_strbuf_ok(&fallback) || !hf_strbuf_ok(&engines);
+    walk->failed |= !hf_strbuf_ok(&value) || !hf_strbuf_ok(&fallback) || !hf_strbuf_ok(&engines) ||
+                    !hf_strbuf_ok(&doc);
     const struct hf_config_key row = {.section = walk->section,
                                       .path = path,
                                       .value = value.data,
                                       .fallback = fallback.data,
                                       .change = leaf ? effect_text(key) : "",
-                                      .doc = key->doc,
+                                      .doc = doc.data,
                                       .engines = engines.data,
                                       .required = key->required};
     walk->fn(&row, walk->userdata);

@@ -90,7 +90,7 @@ static void read_nested(struct hf_reader *r, const struct hf_key *key, const str
 {
     if (!key->alone || yaml->type != HF_YAML_SCALAR || hf_yaml_is_null(yaml))
         hf_read_map(r, key->keys, yaml, entity);
-    else if (hf_duration_is_off(yaml->text))
+    else if (hf_key_find(key->keys, key->alone)->unlimited && hf_duration_is_off(yaml->text))
         off_fault(r, key, yaml);
     else
         hf_kind_read(r, hf_key_find(key->keys, key->alone), yaml, entity);
@@ -122,7 +122,11 @@ void hf_kind_read(struct hf_reader *r, const struct hf_key *key, const struct hf
                   void *entity)
 {
     hf_key_reader *read = key->read ? key->read : find(key->kind)->read;
-    if (read)
+    bool is_map = yaml->type == HF_YAML_MAP;
+    if (key->shape && is_map != (key->kind == HF_KIND_MAP) && !hf_yaml_is_null(yaml))
+        hf_fault(r, yaml, "%s must be %s.\n  %s", r->path,
+                 is_map ? "a single value, not a map" : "a map of keys and values", key->shape);
+    else if (read)
         read(r, key, yaml, entity);
 }
 
@@ -183,7 +187,7 @@ void hf_format_map(const struct hf_spec *spec, const struct hf_key *keys, const 
         if (!hf_key_applies(key, engine_is))
             continue;
         size_t start = out->length;
-        hf_strbuf_addf(out, "%s%s: ", separator, key->name);
+        hf_strbuf_addf(out, "%s%s: ", separator, hf_key_released(key));
         size_t value = out->length;
         format_stated(spec, key, entity, defaults, engine_is, out);
         if (out->length == value)

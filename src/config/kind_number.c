@@ -144,15 +144,25 @@ static void format_priority(const struct hf_spec *spec, const struct hf_key *key
 }
 
 /* As YAML 1.1 has it. */
+static bool is_true(const char *text)
+{
+    return hf_word_in(strcasecmp, text, (const char *const[]){"true", "yes", "on", "y", NULL});
+}
+
+static bool is_false(const char *text)
+{
+    return hf_word_in(strcasecmp, text, (const char *const[]){"false", "no", "off", "n", NULL});
+}
+
 static void read_switch(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
     const char *text = hf_read_scalar(r, yaml);
     if (!text)
         return;
-    if (hf_word_in(strcasecmp, text, (const char *const[]){"true", "yes", "on", "y", NULL}))
+    if (is_true(text))
         store(key, entity, !key->negated);
-    else if (hf_word_in(strcasecmp, text, (const char *const[]){"false", "no", "off", "n", NULL}))
+    else if (is_false(text))
         store(key, entity, key->negated);
     else
         hf_fault(r, yaml,
@@ -197,7 +207,8 @@ static void read_choice(struct hf_reader *r, const struct hf_key *key, const str
     if (!text)
         return;
     for (unsigned i = 0; key->choices[i]; i++)
-        if (means(key->choices[i], text)) {
+        if (means(key->choices[i], text) ||
+            (key->boolean && (i ? is_true(text) : is_false(text)))) {
             store(key, entity, i);
             return;
         }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "config/yaml.h"
+#include "config/reader.h"
 
 static unsigned find(const struct hf_yaml *root, const char *instance, const char *key)
 {
@@ -23,7 +23,7 @@ unsigned hf_config_line(const char *text, size_t length, const char *instance, c
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     struct hf_yaml_document *document = NULL;
     unsigned line = 0;
-    if (errors && hf_yaml_load("", text, length, errors, &document) == 0)
+    if (errors && hf_read_load("", text, length, errors, &document) == 0)
         line = find(hf_yaml_root(document), instance, key);
     hf_yaml_free(document);
     free(errors);

@@ -36,7 +36,7 @@ static int parse(struct hf_reader *r, const char *text, size_t length, struct hf
     struct hf_config_errors *errors = r->errors;
     errors->count = 0;
     errors->left_out = 0;
-    int result = hf_yaml_load(r->file_name, text, length, errors, &document);
+    int result = hf_read_load(r->file_name, text, length, errors, &document);
     if (result != 0)
         return result;
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));

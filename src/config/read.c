@@ -4,6 +4,39 @@
 #include "base/assert.h"
 #include "config/kind.h"
 
+static void add_synonyms(const struct hf_key *keys, const struct hf_yaml *map);
+
+static void add_synonym(const struct hf_key *keys, struct hf_yaml *entry)
+{
+    const struct hf_key *key = hf_key_find(keys, entry->key->text);
+    if (!key)
+        return;
+    if (key->former)
+        entry->synonym = strcmp(entry->key->text, key->name) == 0 ? key->former : key->name;
+    if (key->kind == HF_KIND_MAP)
+        add_synonyms(key->keys, entry);
+    else if (key->keys)
+        for (const struct hf_yaml *item = entry->first; item; item = item->next)
+            add_synonyms(key->keys, item);
+}
+
+static void add_synonyms(const struct hf_key *keys, const struct hf_yaml *map)
+{
+    if (map->type != HF_YAML_MAP)
+        return;
+    for (struct hf_yaml *entry = map->first; entry; entry = entry->next)
+        add_synonym(keys, entry);
+}
+
+int hf_read_load(const char *file_name, const char *text, size_t length,
+                 struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+{
+    int result = hf_yaml_load(file_name, text, length, errors, ret_document);
+    if (result == 0)
+        add_synonyms(hf_cluster_keys, hf_yaml_root(*ret_document));
+    return result;
+}
+
 static enum hf_engine_kind kind_of(const struct hf_yaml *instance)
 {
     const struct hf_yaml *type = hf_yaml_get(hf_yaml_get(instance, "engine"), "type");

@@ -131,7 +131,7 @@ static bool misplaced(struct hf_reader *r, const struct hf_key *keys, const stru
         last = key;
     }
     if (last)
-        hf_fault(r, name, "unknown key \"%s\".\n  Did you mean %s?", last->name, meant);
+        hf_fault(r, name, "unknown key \"%s\".\n  Did you mean %s?", name->text, meant);
     return last != NULL;
 }
 
@@ -147,7 +147,7 @@ static bool dotted(struct hf_reader *r, const struct hf_key *keys, const struct 
     hf_fault(r, name,
              "unknown key \"%.60s\".\n"
              "  Use nested keys instead of a dotted name: `%s: {%.60s: ...}`.",
-             name->text, map->name, name->text + length + 1);
+             name->text, outer, name->text + length + 1);
     return true;
 }
 
@@ -217,18 +217,23 @@ static void read_entry(struct hf_reader *r, const struct hf_key *keys, const str
     }
     if (!key)
         unknown_key(r, keys, entry->key);
+    else if (strcmp(earlier->key->text, entry->key->text) != 0)
+        hf_fault(r, entry->key,
+                 "\"%s\" and \"%s\" on line %u are two names for the same key.\n"
+                 "  Keep only `%s`.",
+                 entry->key->text, earlier->key->text, earlier->key->line, key->name);
     else if (earlier != entry)
         hf_fault(r, entry->key,
                  "key \"%s\" appears twice; the first is on line %u.\n"
                  "  Remove the duplicate.",
-                 key->name, earlier->key->line);
+                 entry->key->text, earlier->key->line);
     else if (!hf_key_applies(key, r->engine_is))
         hf_fault(r, entry->key,
                  "key \"%s\" applies only to engine type %s.\n"
                  "  Remove the key, or correct engine.type.",
-                 key->name, engines_text(key, engines, sizeof(engines)));
+                 entry->key->text, engines_text(key, engines, sizeof(engines)));
     else {
-        size_t length = path_push(r, key->name);
+        size_t length = path_push(r, entry->key->text);
         hf_kind_read(r, key, entry, entity);
         r->path[length] = '\0';
     }

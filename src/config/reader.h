@@ -27,6 +27,10 @@ struct hf_reader {
     const struct hf_yaml *instances[HF_INSTANCES_MAX];
 };
 
+/* hf_yaml_load for cluster.yaml: hf_yaml_get then finds a renamed key by either name. */
+int hf_read_load(const char *file_name, const char *text, size_t length,
+                 struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
+
 /* Adds an error at yaml, about r->where. The text is "what is wrong\n  what to do". */
 __attribute__((format(printf, 3, 4))) void hf_fault(struct hf_reader *r, const struct hf_yaml *yaml,
                                                     const char *format, ...);

@@ -64,7 +64,11 @@ static void add_entities(const struct hf_key *key, unsigned indent, struct hf_st
 static void add_key(const struct hf_key *key, unsigned indent, bool quiet, struct hf_strbuf *out)
 {
     quiet |= !key->required && !key->shown;
-    add_comment(key->doc, indent, out);
+    struct hf_strbuf HF_STRBUF_CLEANUP doc;
+    hf_strbuf_init(&doc);
+    hf_key_describe(key, &doc);
+    out->failed |= !hf_strbuf_ok(&doc);
+    add_comment(doc.data, indent, out);
     if (key->kind == HF_KIND_NODES || key->kind == HF_KIND_INSTANCES)
         add_entities(key, indent, out);
     else if (key->kind == HF_KIND_LIST)

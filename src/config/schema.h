@@ -70,6 +70,7 @@ typedef void hf_key_reader(struct hf_reader *r, const struct hf_key *key,
 struct hf_key {
     const char *name;
     enum hf_kind kind;
+    const char *former; /* name up to 0.2.0: still read, and written wherever a program reads it */
     bool required;
     bool shown; /* stands in the sample file although it is not required */
     size_t offset;
@@ -80,8 +81,9 @@ struct hf_key {
     bool unlimited;       /* number: `unlimited` is a value, stored as the largest of the field */
     size_t stated_offset; /* number: `auto` is a value; a bool there says that it is not that */
     const char *const *choices; /* ends with NULL */
+    bool boolean;               /* choice: false means the first choice, and true the second */
     const struct hf_key *keys;  /* map, list: the nested table */
-    const char *alone;          /* map: a duration in its place is the value of this key */
+    const char *alone;          /* map: a single value in its place is the value of this key */
     size_t count_offset;        /* list, relation: a uint8_t, or a uint16_t if max needs that */
     size_t stride;              /* list: bytes of an item */
     unsigned engines;           /* the key is for those with one of these traits; 0 = all */
@@ -89,6 +91,7 @@ struct hf_key {
     const char *unset;   /* what holds when it is not stated and no default value stands for it */
     const char *varies;  /* for the reference: a default that depends on other keys */
     const char *beyond;  /* text, list: what to do with what is too long; NULL = shorten it */
+    const char *shape;   /* what to do about a map in place of a value, or the reverse */
     const char *example; /* for the sample file */
     const char *doc;     /* one line */
     hf_key_reader *read; /* settings files: replaces the reader of the kind */
@@ -101,11 +104,20 @@ extern const struct hf_key hf_disk_keys[];
 extern const struct hf_key hf_copies_keys[], hf_member_keys[];
 extern const struct hf_key hf_shipping_keys[], hf_marks_keys[]; /* schema_shipping.c */
 
-/* The key of a table, NULL = unknown. */
+/* The key of a table by either of its names, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);
 
 /* The known key that name most likely means, NULL = none is near. */
 const struct hf_key *hf_key_nearest(const struct hf_key *keys, const char *name);
+
+/* Appends the documentation of the key, with its former name. */
+void hf_key_describe(const struct hf_key *key, struct hf_strbuf *out);
+
+/* The name that every released version reads. */
+static inline const char *hf_key_released(const struct hf_key *key)
+{
+    return key->former ? key->former : key->name;
+}
 
 /* Is the key one for an engine with these traits (of enum hf_engine_trait)? */
 static inline bool hf_key_applies(const struct hf_key *key, unsigned engine_is)

@@ -190,15 +190,17 @@ static const struct hf_key timing_keys[] = {
      .max = SECOND,
      .example = "100ms",
      .doc = "interval of the disk heartbeat. Failover begins when a node sends no disk or network "
-            "heartbeat for three intervals plus timings.patience; 0s leaves detection to Corosync"},
-    {.name = "patience",
+            "heartbeat for three intervals plus timings.failover_delay; 0s leaves detection to "
+            "Corosync"},
+    {.name = "failover_delay",
+     .former = "patience",
      .kind = HF_KIND_DURATION,
      CLUSTER(patience_ms),
      .stated_offset = offsetof(struct hf_cluster_spec, patience_stated),
      .min = 0,
      .max = 10 * SECOND,
      .example = "500ms",
-     .doc = "failover delay: extra time to wait for an unresponsive node, so that a short pause "
+     .doc = "extra time to wait for an unresponsive node, so that a short pause "
             "causes no failover; auto derives it from the machine type, past pauses and the "
             "expected recovery time"},
     {.name = "disk_silence",
@@ -321,11 +323,13 @@ const struct hf_key hf_cluster_keys[] = {
      .kind = HF_KIND_MAP,
      .keys = hf_alerts_keys,
      .doc = "destinations for alerts"},
-    {.name = "shipping",
+    {.name = "backup",
+     .former = "shipping",
+     .alone = "folder",
      .kind = HF_KIND_MAP,
      .keys = hf_shipping_keys,
      .doc = "base backups and archiving of WAL or binary logs. Enable them for an instance with "
-            "its `ship` setting"},
+            "its own `backup` key"},
     {.name = "marks",
      .kind = HF_KIND_MAP,
      .keys = hf_marks_keys,

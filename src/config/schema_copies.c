@@ -1,4 +1,4 @@
-/* The keys of `copies` and `members`. */
+/* The keys of `replicas` and `members`. */
 #include "config/schema.h"
 
 #define COPIES(field) HF_FIELD(hf_instance_spec, copies.field)
@@ -16,7 +16,7 @@ const struct hf_key hf_copies_keys[] = {
      .varies = "quorum for a new instance with three or more members, else all",
      .engines = HF_CAN_COPY,
      .example = "all",
-     .doc = "whether a commit waits for all synchronous replicas, or for any copies.required of "
+     .doc = "whether a commit waits for all synchronous replicas, or for any replicas.required of "
             "them (at least one). `quorum` needs PostgreSQL with replicated storage. If the key is "
             "omitted, an existing instance keeps its rule"},
     {.name = "required",
@@ -39,7 +39,7 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "1",
      .doc = "number of synchronous replicas to maintain when possible. Commits stop waiting for a "
-            "replica that lags or fails, unless that would leave fewer than copies.required"},
+            "replica that lags or fails, unless that would leave fewer than replicas.required"},
     {.name = "credentials",
      .kind = HF_KIND_PATH,
      COPIES(credentials),
@@ -49,7 +49,8 @@ const struct hf_key hf_copies_keys[] = {
      .example = "/etc/holdfast/msgbox.copies",
      .doc = "file with the replication user on its first line and the password on its second. It "
             "must exist on each node, readable only by root"},
-    {.name = "patience",
+    {.name = "failover_delay",
+     .former = "patience",
      .kind = HF_KIND_DURATION,
      COPIES(patience_ms),
      .min = SECOND,
@@ -76,7 +77,7 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "false",
      .doc = "whether a failover or switchover may promote this replica. If false, commits wait for "
-            "it only when copies.required needs it"},
+            "it only when replicas.required needs it"},
     {.name = "delay",
      .kind = HF_KIND_DURATION,
      COPIES(delay_ms),
@@ -110,8 +111,9 @@ const struct hf_key hf_copies_keys[] = {
      .unset = "false",
      .engines = HF_COPIES_FAR,
      .example = "true",
-     .doc = "whether this instance starts as a replica of the remote instance at copies.site. Set "
-            "it at the disaster recovery site"},
+     .doc =
+         "whether this instance starts as a replica of the remote instance at replicas.site. Set "
+         "it at the disaster recovery site"},
     {0},
 };
 
@@ -145,7 +147,7 @@ const struct hf_key hf_member_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "false",
      .doc = "whether a failover or switchover may promote this replica. If false, commits wait for "
-            "it only when copies.required needs it"},
+            "it only when replicas.required needs it"},
     {.name = "delay",
      .kind = HF_KIND_DURATION,
      COPIES(delay_ms),

@@ -530,7 +530,11 @@ const struct hf_key hf_instance_keys[] = {
      .alone = "within",
      .engines = HF_IS_PACED,
      .doc = "recovery time objective and cache warming"},
-    {.name = "copies",
+    {.name = "replicas",
+     .former = "copies",
+     .shape = "With `storage: replicated`, every possible owner holds the data: for two replicas, "
+              "list three nodes in owners.possible. To make commits wait for a number of replicas, "
+              "use `replicas: {required: 1}`.",
      .kind = HF_KIND_MAP,
      .keys = hf_copies_keys,
      .engines = HF_CAN_COPY,
@@ -541,7 +545,11 @@ const struct hf_key hf_instance_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "{db3: {synchronous: false, promote: false}}",
      .doc = "roles and settings of individual members of a replicated instance, by node name"},
-    {.name = "ship",
+    {.name = "backup",
+     .former = "ship",
+     .boolean = true,
+     .shape = "Use `backup: true` here, and set the destination at the top level of the file: "
+              "`backup: {folder: /mnt/backup}`.",
      .kind = HF_KIND_CHOICE,
      INSTANCE(ship),
      .choices = ship_names,
@@ -549,8 +557,9 @@ const struct hf_key hf_instance_keys[] = {
      .engines = HF_IS_SHIPPED,
      .effect = HF_EFFECT_NEXT_START,
      .example = "folder",
-     .doc = "where WAL or binary logs are archived: not at all (nowhere), in shipping.folder "
-            "(folder), or by shipping.archive (commands)"},
+     .doc =
+         "where WAL or binary logs are archived: not at all (nowhere or false), in backup.folder "
+         "(folder or true), or by backup.archive (commands)"},
     {.name = "start_timeout",
      .kind = HF_KIND_DURATION,
      INSTANCE(start_timeout_ms),

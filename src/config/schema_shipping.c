@@ -1,4 +1,4 @@
-/* The keys under shipping and marks. */
+/* The keys under backup and marks. */
 #include "config/schema.h"
 
 #define SHIPPING(field) HF_FIELD(hf_cluster_spec, shipping.field)
@@ -59,7 +59,7 @@ const struct hf_key hf_shipping_keys[] = {
      .unset = "none",
      .beyond = SCRIPT,
      .example = "pgbackrest --stanza=%i archive-push %p",
-     .doc = "shell command that archives one WAL or binary log file for instances with `ship: "
+     .doc = "shell command that archives one WAL or binary log file for instances with `backup: "
             "commands`. %p is the file's path, %f its name and %i the instance"},
     {.name = "fetch",
      .kind = HF_KIND_TEXT,
@@ -85,7 +85,7 @@ const struct hf_key hf_shipping_keys[] = {
      .unset = "168h",
      .example = "336h",
      .doc = "retention period for restore points and for the base backups and logs in "
-            "shipping.folder"},
+            "backup.folder"},
     {.name = "base_every",
      .kind = HF_KIND_DURATION,
      SHIPPING(base_ms),

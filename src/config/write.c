@@ -27,7 +27,7 @@ static void write_list(struct writer *w, const struct hf_key *key, const void *e
     unsigned count = hf_kind_count(key, entity);
     if (count == 0)
         return;
-    hf_strbuf_addf(w->out, "    %s:\n", key->name);
+    hf_strbuf_addf(w->out, "    %s:\n", hf_key_released(key));
     for (unsigned i = 0; i < count; i++) {
         static const _Alignas(max_align_t) unsigned char zero[1024];
         const char *item = (const char *)hf_kind_const_field(&one, entity) + i * key->stride;
@@ -175,7 +175,7 @@ int hf_config_rewrite(const struct hf_spec *spec, const char *text, size_t lengt
 {
     struct hf_yaml_document *document = NULL;
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    int r = errors ? hf_yaml_load("", text, length, errors, &document) : -ENOMEM;
+    int r = errors ? hf_read_load("", text, length, errors, &document) : -ENOMEM;
     free(errors);
     if (r != 0)
         return r < 0 ? r : -EINVAL;

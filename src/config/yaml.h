@@ -23,6 +23,7 @@ struct hf_yaml {
     unsigned count;            /* map, list: children */
     const char *text;          /* scalar; "" else */
     const struct hf_yaml *key; /* child of a map */
+    const char *synonym;       /* child of a map: another name that hf_yaml_get finds it by */
     struct hf_yaml *first;     /* map, list: children */
     struct hf_yaml *last;
     struct hf_yaml *next;

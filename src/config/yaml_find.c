@@ -8,7 +8,8 @@ const struct hf_yaml *hf_yaml_get(const struct hf_yaml *map, const char *key)
     if (!map || map->type != HF_YAML_MAP)
         return NULL;
     for (const struct hf_yaml *child = map->first; child; child = child->next)
-        if (strcmp(child->key->text, key) == 0)
+        if (strcmp(child->key->text, key) == 0 ||
+            (child->synonym && strcmp(child->synonym, key) == 0))
             return child;
     return NULL;
 }

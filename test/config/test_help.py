@@ -73,6 +73,11 @@ class Aliases(unittest.TestCase):
                 self.assertEqual(first.asked, extra + second.asked)
                 self.assertEqual(first.asked[-1]["verb"], command)
 
+    def test_restore_point_sends_the_request_of_mark(self):
+        with Replicated() as daemon:
+            daemon.run("restore-point", "before-upgrade", "--only", "main")
+            self.assertEqual(daemon.asked, [{"verb": "mark", "mark": "before-upgrade", "only": "main"}])
+
     def test_switchover_suggests_promote_if_there_is_a_replica(self):
         with Replicated() as daemon:
             for instance, replica in (("msgbox", "standby"), ("lagging", "lagging")):

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "cli/control_client.h"
 #include "cli/validate/source.h"
+#include "config/config.h"
 #include "validate/facts.h"
 
 /* The daemons give each other 40 s (daemon/modules/facts/gather.h). */
@@ -108,6 +109,18 @@ static bool must_ask_again(struct hf_validate_source *source, json_t *request, c
     return true;
 }
 
+/* The other nodes may run an earlier release, so they get the text that `export` would write. */
+static json_t *proposed_text(const struct hf_validate_source *source)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    struct hf_spec *spec = hf_config_try_parse(source->proposed, source->proposed_length);
+    bool written = spec && hf_config_write(spec, &text) == 0;
+    free(spec);
+    return written ? json_stringn(text.data, text.length)
+                   : json_stringn(source->proposed, source->proposed_length);
+}
+
 bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *progress,
                      struct hf_error *error)
 {
@@ -115,8 +128,7 @@ bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *prog
     json_t *request = json_pack("{s:s}", "verb", "facts");
     json_t *reply = NULL;
     if (source->proposed)
-        (void)json_object_set_new(request, "text",
-                                  json_stringn(source->proposed, source->proposed_length));
+        (void)json_object_set_new(request, "text", proposed_text(source));
     else if (source->storage_only)
         (void)json_object_set_new(request, "storage_only", json_true());
     int r = request && listener.answers

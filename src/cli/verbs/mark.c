@@ -67,6 +67,11 @@ int verb_mark(int argc, char **argv)
     return code;
 }
 
+int verb_restore_point(int argc, char **argv)
+{
+    return verb_mark(argc, argv);
+}
+
 static int list_marks(const char *verb, const struct hf_options *options, json_t *ret)
 {
     struct hf_ship ship;

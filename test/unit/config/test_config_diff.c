@@ -59,7 +59,8 @@ static const struct row rows[] = {
      "instance a: engine.type: service -> postgresql (a must be taken offline first)\n"
      "instance a: engine.data: none -> /srv/a/d (a must be taken offline first)\n"
      "instance a: engine.unit: a.service -> none (a must be taken offline first)\n"
-     "instance a: disks: none -> [{device: /dev/a, mount: /srv/a}] (a must be taken offline first)\n"},
+     "instance a: disks: none -> [{device: /dev/a, mount: /srv/a}] (a must be taken offline first)\n"
+     "instance a: tls: none -> off (nothing restarts)\n"},
     {SVC(""), SVC(", address: 10.0.0.9, network_name: a.b, databases: [{name: D}], owners: {possible: [n1], preferred: [n1]},"
                   " priority: 3, demand: {cpu: 2}, degraded: {cpu: 1}, failback: immediate, health: {level: 2}, failure: {retry: 2h},"
                   " start_timeout: 2min, stop_timeout: 3min, start_first: true, online: false"),

@@ -79,13 +79,14 @@ static void what_to_write(void **unused)
          "Use nested keys instead of a dotted name: `timings: {patience: ...}`."},
         {"", "within: 5s", "Did you mean `recovery: {within: 5s}`, here?"},
         {"", "patience: 1s",
-         "Did you mean `copies: {patience: 30s}`, here, or `timings: {patience: 500ms}`, at the "
+         "Did you mean `replicas: {failover_delay: 30s}`, here, or `timings: {failover_delay: "
+         "500ms}`, at the "
          "top level of the file?"},
         {"timings: {within: 5s}", "", "Did you mean `recovery: {within: 5s}`, in an instance?"},
         {"timings: {patience: 5}", "", "Use 5ms or 5s."},
         {"timings: {patience: 500}", "", "Use 500ms."},
         {"timings: {patience: off}", "", "Use 0s (no delay) or auto (chosen automatically)."},
-        {"timings: {patience: long}", "", "Use a value such as `patience: 500ms`, or auto."},
+        {"timings: {patience: long}", "", "Use a value such as `failover_delay: 500ms`, or auto."},
     };
     for (size_t b = 0; b < sizeof(bad) / sizeof(bad[0]); b++) {
         assert_int_equal(parse(bad[b][0], bad[b][1]), HF_CONFIG_INVALID);
