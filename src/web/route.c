@@ -14,7 +14,7 @@
 
 #define PATH_ROOM 256u
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-#define DESCRIBED HF_WEB_API "See openapi.json for a description of the API."
+#define DESCRIBED "See " HF_WEB_API "openapi.json for a description of the API."
 
 json_t *hf_web_error(const char *code, const char *hint, const char *format, ...)
 {

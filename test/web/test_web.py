@@ -142,6 +142,7 @@ class Api(WebTest):
                 (400, "why?instance=%ff", "GET", None), (400, "why?instance=a&instance=b", "GET", None),
                 (400, "offline?instance=a", "POST", {}), (400, "events?instance=a", "GET", None)):
             self.assertEqual(self.ask("/api/v1/" + path, method, body).status, status, path)
+        self.assertIn("See /api/v1/openapi.json ", self.ask("/api/v1/session", "POST", {}).json["error"]["hint"])
         for path in ("status", "events", "peers", "plan"):
             for session in (None, 'a"b'):
                 self.assertEqual(self.ask("/api/v1/" + path, session=session).status, 401, path)
