@@ -132,8 +132,8 @@ static bool touches(const struct tried *one, const struct hf_spec *before,
         given = was_given(before, hf_spec_address(is, k));
     if (given)
         return false;
-    if (one->changed == other_checks)
-        return was ? other_checks(was, is) : is->health.check_count > 0;
+    if (one->changed == other_checks) /* those of members are run for their instance */
+        return !hf_spec_is_member(is) && (was ? other_checks(was, is) : is->health.check_count > 0);
     return !was || one->changed(was, is) ||
            (one->changed == other_settings && other_merged(before, after, is)) ||
            (one->changed != other_address && hf_admit_new_owner(before, was, after, is));
