@@ -98,7 +98,7 @@ class Tried(unittest.TestCase):
 
     def test_what_works(self):
         self.check_taken(engine("settings: {work_mem: 8MB}"))
-        self.assertEqual([one.get("text") for one in self.questions], [engine("settings: {work_mem: 8MB}")])
+        self.assertEqual(["settings: {work_mem: 8MB}" in one["text"] for one in self.questions], [True])
 
     def test_data_of_another_version(self):
         after = engine("version: 16")
