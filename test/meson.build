@@ -366,6 +366,8 @@ test('admit_disks', python, args: [files('plan/test_admit_disks.py'), holdfast.f
   depends: holdfast, timeout: 300)
 test('admit_tried', python, args: [files('plan/test_admit_tried.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
+test('admit_spelling', python, args: [files('plan/test_admit_spelling.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
 test('admit_lacks', python, args: [files('plan/test_admit_lacks.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 test('admit_copies', python, args: [files('plan/test_admit_copies.py'), holdfast.full_path()],

@@ -1,6 +1,7 @@
 cli_sources = files(
   'answer.c',
   'control_client.c',
+  'host_name.c',
   'options.c',
   'progress.c',
   'read_file.c',

@@ -10,6 +10,7 @@
 #include "cli/exits.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
+#include "config/doubt.h"
 #include "core/format.h"
 
 #define WAIT_MS 3000
@@ -38,6 +39,26 @@ static bool parse_as_change(const char *text, size_t length, uint16_t format, st
     return valid;
 }
 
+void hf_spec_print_errors(const struct hf_config_errors *errors)
+{
+    for (unsigned e = 0; e < errors->count; e++)
+        (void)fprintf(stderr, "%s\n", errors->items[e].text);
+    if (errors->left_out)
+        (void)fprintf(stderr, "additional errors not shown: %u\n", errors->left_out);
+}
+
+void hf_spec_print_doubts(const char *verb, const struct hf_spec *before, const char *text,
+                          size_t length)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP warnings;
+    hf_strbuf_init(&warnings);
+    struct hf_spec *spec = hf_config_try_parse(text, length);
+    if (spec)
+        hf_config_doubts(verb, before, spec, &warnings);
+    (void)fputs(warnings.data, stderr);
+    free(spec);
+}
+
 static int parse(const char *verb, const char *file_name, const char *text, size_t length,
                  bool in_force, uint16_t format, const struct hf_spec *current,
                  struct hf_spec *spec, struct hf_config_errors *errors)
@@ -50,10 +71,7 @@ static int parse(const char *verb, const char *file_name, const char *text, size
         (void)fprintf(stderr, "holdfast %s: %s\n", verb, strerror(-r));
         return HF_EXIT_REFUSED;
     }
-    for (unsigned e = 0; e < errors->count; e++)
-        (void)fprintf(stderr, "%s\n", errors->items[e].text);
-    if (errors->left_out)
-        (void)fprintf(stderr, "additional errors not shown: %u\n", errors->left_out);
+    hf_spec_print_errors(errors);
     return HF_EXIT_FILE;
 }
 

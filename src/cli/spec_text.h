@@ -28,4 +28,11 @@ int hf_spec_in_force(const char *verb, const char *text, struct hf_spec **ret);
 int hf_spec_of_change(const char *verb, const char *file_name, const char *text, size_t length,
                       const struct hf_spec *current, struct hf_spec **ret);
 
+struct hf_config_errors;
+void hf_spec_print_errors(const struct hf_config_errors *errors);
+
+/* Prints the warnings of config/doubt.h for a text on standard error. `before` may be NULL. */
+void hf_spec_print_doubts(const char *verb, const struct hf_spec *before, const char *text,
+                          size_t length);
+
 #endif

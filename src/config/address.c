@@ -106,6 +106,11 @@ bool hf_subnet_has(const char *subnet, const char *address)
            hf_subnet_contains(&network, &one);
 }
 
+bool hf_config_address_is_loopback(const char *address)
+{
+    return hf_subnet_has("127.0.0.0/8", address) || hf_subnet_has("::1/128", address);
+}
+
 void hf_address_print(const struct hf_subnet *address, char *text)
 {
     (void)inet_ntop(address->family, address->bytes, text, HF_ADDRESS_MAX);

@@ -30,6 +30,8 @@ bool hf_subnet_is_reserved(const struct hf_subnet *subnet, const struct hf_subne
 /* False for unspecified, loopback, link-local, multicast and IPv4-mapped addresses. */
 bool hf_config_address_is_routable(const struct hf_subnet *address);
 
+bool hf_config_address_is_loopback(const char *address);
+
 /* Both arguments are texts. False if either is invalid. */
 bool hf_subnet_has(const char *subnet, const char *address);
 

@@ -1,6 +1,8 @@
 #include <string.h>
+#include <strings.h>
 
 #include "config/check.h"
+#include "config/member_settings.h"
 
 static void refuse(struct hf_reader *r, const struct hf_yaml *entry,
                    const struct hf_engine_owned *owned)
@@ -58,6 +60,37 @@ static void check_year(struct hf_reader *r, const struct hf_instance_spec *spec,
                  version, kind->name, kind->years[0].version, kind->years[0].year);
 }
 
+/* Why the instance cannot run with its wal_level, or NULL. */
+static const char *needs_more_wal(const struct hf_spec *spec, unsigned i)
+{
+    const struct hf_instance_spec *instance = &spec->instances[i];
+    const char *level = hf_settings_value(instance->engine.settings, "wal_level");
+    bool replicas =
+        hf_spec_is_group(instance) || instance->copies.follows || instance->copies.site[0];
+    if (!level || strncasecmp(level, "minimal\n", strlen("minimal\n")) != 0 ||
+        !(hf_engine(instance->engine.type)->is & HF_CAN_COPY))
+        return NULL;
+    for (unsigned k = 0; k < HF_INSTANCES_MAX; k++)
+        replicas |= spec->instances[k].name[0] && spec->instances[k].copies.follows == i + 1;
+    if (replicas)
+        return "replication";
+    return instance->ship != HF_SHIP_NO ? "backups" : NULL;
+}
+
+/* A conflict that the cluster already has must not block other changes. */
+static void check_wal_level(struct hf_reader *r, unsigned i, const struct hf_yaml *entry)
+{
+    const char *need = r->in_force ? NULL : needs_more_wal(r->spec, i);
+    uint16_t before = need && r->current
+                          ? hf_spec_find_instance(r->current, r->spec->instances[i].name)
+                          : HF_INSTANCE_NONE;
+    if (need && (before == HF_INSTANCE_NONE || !needs_more_wal(r->current, before)))
+        hf_fault(r, entry,
+                 "engine.settings: `wal_level: minimal` does not write enough WAL for %s.\n"
+                 "  Use replica or logical, or remove the setting.",
+                 need);
+}
+
 void hf_check_settings(struct hf_reader *r)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -78,6 +111,8 @@ void hf_check_settings(struct hf_reader *r)
                 hf_engine_owned(spec->engine.type, entry->key->text);
             if (owned)
                 refuse(r, entry, owned);
+            if (hf_engine_same_setting(entry->key->text, "wal_level"))
+                check_wal_level(r, i, entry);
         }
     }
 }

@@ -97,7 +97,7 @@ static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands
              !(commands && shipping->unpack[0]))
         hf_fault(r, yaml,
                  "no destination is configured for %s.\n"
-                 "  Add `shipping: {folder: /mnt/backup}` at the top level of the file%s.",
+                 "  Add `backup: {folder: /mnt/backup}` at the top level of the file%s.",
                  commands ? "base backups" : "archived WAL or binary logs",
                  commands ? ", or set shipping.unpack if you take base backups yourself" : "");
     else if (commands && by_commands > 1 &&

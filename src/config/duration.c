@@ -10,6 +10,7 @@
 
 #define DIGITS "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define DAY_MS INT64_C(86400000)
 #define TERM_MAX 16u /* of a number, and of its unit */
 
 static bool term(const char *number, size_t length, const char *unit, uint64_t *ret_ms)
@@ -107,11 +108,11 @@ static bool advise_clock(const char *text, struct hf_strbuf *out)
 /* A number alone: only the units with which the key would take it. */
 static bool advise_unit(const struct hf_key *key, const char *text, struct hf_strbuf *out)
 {
-    static const char *const units[] = {"ms", "s", "min", "h"};
-    const char *fits[4];
+    static const char *const units[] = {"ms", "s", "min", "h", "d"};
+    const char *fits[5];
     size_t count = 0, length = strspn(text, DIGITS ".,");
     uint64_t ms;
-    for (size_t u = 0; u < 4 && !text[length]; u++)
+    for (size_t u = 0; u < (key->max > DAY_MS ? 5U : 4U) && !text[length]; u++)
         if (term(text, length, units[u], &ms) && ms >= (uint64_t)key->min &&
             ms <= (uint64_t)key->max)
             fits[count++] = units[u];
@@ -123,7 +124,28 @@ static bool advise_unit(const struct hf_key *key, const char *text, struct hf_st
     return count > 0;
 }
 
+/* "3M", "6 months", "1y": only where the key allows that long a time. */
+static bool advise_calendar(const struct hf_key *key, const char *text, struct hf_strbuf *out)
+{
+    size_t length = strspn(text, DIGITS);
+    const char *unit = text + length + strspn(text + length, " ");
+    bool months = hf_word_in(strcasecmp, unit,
+                             (const char *const[]){"m", "mo", "mon", "month", "months", NULL});
+    bool years =
+        hf_word_in(strcasecmp, unit, (const char *const[]){"y", "yr", "year", "years", NULL});
+    long long count = length <= 4 ? strtoll(text, NULL, 10) : 0;
+    long long days = count * (months ? 30 : 365);
+    if ((!months && !years) || days <= 0 || days * DAY_MS > key->max)
+        return false;
+    hf_strbuf_addf(out, "Use %lldd (%s)", days, months ? "months of 30 days" : "years of 365 days");
+    if (strcasecmp(unit, "m") == 0)
+        hf_strbuf_addf(out, " or %lldmin (minutes)", count);
+    hf_strbuf_add(out, ".");
+    return true;
+}
+
 bool hf_duration_advise(const struct hf_key *key, const char *text, struct hf_strbuf *out)
 {
-    return advise_word(key, text, out) || advise_clock(text, out) || advise_unit(key, text, out);
+    return advise_word(key, text, out) || advise_clock(text, out) || advise_unit(key, text, out) ||
+           advise_calendar(key, text, out);
 }

@@ -88,12 +88,11 @@ static void off_fault(struct hf_reader *r, const struct hf_key *key, const struc
 static void read_nested(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
-    if (!key->alone || yaml->type != HF_YAML_SCALAR || hf_yaml_is_null(yaml))
-        hf_read_map(r, key->keys, yaml, entity);
-    else if (hf_key_find(key->keys, key->alone)->unlimited && hf_duration_is_off(yaml->text))
+    if (key->alone && hf_key_find(key->keys, key->alone)->unlimited &&
+        hf_duration_is_off(yaml->text))
         off_fault(r, key, yaml);
     else
-        hf_kind_read(r, hf_key_find(key->keys, key->alone), yaml, entity);
+        hf_read_map_of(r, key, yaml, entity);
 }
 
 static const struct hf_kind_row nested[] = {

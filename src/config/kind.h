@@ -60,6 +60,12 @@ bool hf_kind_copy(struct hf_reader *r, const struct hf_yaml *yaml, const char *t
 void hf_format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                     struct hf_strbuf *out);
 
+/* resolve.c */
+hf_key_reader hf_read_address, hf_read_node_address;
+
+/* Appends a list as the value of the server setting that is its key; false and an error. */
+bool hf_read_setting_list(struct hf_reader *r, const struct hf_yaml *list, struct hf_strbuf *out);
+
 /* Number of items in a list of maps. */
 unsigned hf_kind_count(const struct hf_key *key, const void *entity);
 

@@ -62,10 +62,11 @@ static bool read_setting(struct hf_reader *r, const struct hf_yaml *map,
     }
     if (setting_repeats(r, map, entry))
         return false;
-    const char *value = hf_read_scalar(r, entry);
-    if (!value)
+    hf_strbuf_addf(lines, "%s = ", name);
+    if (entry->type == HF_YAML_LIST ? !hf_read_setting_list(r, entry, lines)
+                                    : !hf_read_scalar(r, entry))
         return false;
-    hf_strbuf_addf(lines, "%s = %s\n", name, value);
+    hf_strbuf_addf(lines, "%s\n", entry->text); /* the text of a list is empty */
     return true;
 }
 

@@ -277,23 +277,6 @@ static void read_text(struct hf_reader *r, const struct hf_key *key, const struc
         (void)hf_kind_copy(r, yaml, text, hf_kind_field(key, entity), key->size);
 }
 
-static void read_address(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
-                         void *entity)
-{
-    const char *text = hf_read_scalar(r, yaml);
-    struct hf_subnet address;
-    if (!text)
-        return;
-    if (!hf_config_address_parse(text, &address)) {
-        hf_fault(r, yaml,
-                 "%s \"%.60s\" is not an IP address.\n"
-                 "  Use an address such as 10.77.0.11 or fd00:77::11, without a prefix length.",
-                 r->path, text);
-        return;
-    }
-    hf_address_print(&address, hf_kind_field(key, entity));
-}
-
 static void read_subnet(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
@@ -333,7 +316,8 @@ const struct hf_kind_row hf_kind_texts[] = {
     {HF_KIND_SERVER, read_text, hf_format_text, "host"},
     {HF_KIND_UNIT, read_text, hf_format_text, "systemd service"},
     {HF_KIND_AGENT, read_text, hf_format_text, "provider/type"},
-    {HF_KIND_ADDRESS, read_address, hf_format_text, "IP address"},
+    {HF_KIND_ADDRESS, hf_read_address, hf_format_text, "IP address"},
+    {HF_KIND_NODE_ADDRESS, hf_read_node_address, hf_format_text, "IP address or host name"},
     {HF_KIND_SUBNET, read_subnet, hf_format_text, "subnet"},
     {0},
 };

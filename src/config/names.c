@@ -119,8 +119,8 @@ static void read_names(struct hf_reader *r, const struct slots *slots)
     if (map->type != HF_YAML_MAP) {
         hf_fault(r, map,
                  "%s must be a map with one entry for each name.\n"
-                 "  Use the form `NAME: {...}` for each entry.",
-                 slots->plural);
+                 "  Use the form `NAME: %s` for each entry.",
+                 slots->plural, slots->max == HF_NODES_MAX ? "ADDRESS" : "{...}");
         return;
     }
     for (const struct hf_yaml *entry = map->nulls; entry; entry = entry->next)

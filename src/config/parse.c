@@ -6,7 +6,9 @@
 #include "config/check.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
+#include "config/hints.h"
 #include "config/poolers.h"
+#include "config/resolve.h"
 
 static void read_and_check(struct hf_reader *r)
 {
@@ -42,13 +44,15 @@ static int parse(struct hf_reader *r, const char *text, size_t length, struct hf
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     r->spec = spec;
     r->root = hf_yaml_root(document);
-    if (spec)
+    r->text = text;
+    r->length = length;
+    if (spec && !hf_refuse_patroni(r))
         read_and_check(r);
     if (!spec || r->failed)
         result = -ENOMEM;
     else if (errors->count > 0)
         result = HF_CONFIG_INVALID;
-    else
+    else if (ret_spec)
         hf_spec_assign(ret_spec, spec);
     free(spec);
     hf_yaml_free(document);
@@ -76,6 +80,19 @@ int hf_config_parse_in_force(const char *file_name, const char *text, size_t len
 {
     struct hf_reader reader = {.file_name = file_name, .errors = errors, .in_force = true};
     return parse(&reader, text, length, ret_spec);
+}
+
+int hf_config_resolve(const char *file_name, const char *text, size_t length,
+                      const struct hf_resolver *resolver, struct hf_strbuf *comments,
+                      struct hf_config_errors *errors)
+{
+    struct hf_reader reader = {.file_name = file_name,
+                               .errors = errors,
+                               .in_force = true,
+                               .resolver = resolver,
+                               .comments = comments};
+    int result = parse(&reader, text, length, NULL);
+    return result == HF_CONFIG_INVALID && !reader.unresolved ? 0 : result;
 }
 
 static void check_members(struct hf_reader *r, const struct hf_spec *members)

@@ -39,7 +39,9 @@ int hf_read_load(const char *file_name, const char *text, size_t length,
 
 static enum hf_engine_kind kind_of(const struct hf_yaml *instance)
 {
-    const struct hf_yaml *type = hf_yaml_get(hf_yaml_get(instance, "engine"), "type");
+    const struct hf_yaml *engine = hf_yaml_get(instance, "engine");
+    const struct hf_yaml *type =
+        engine && engine->type == HF_YAML_SCALAR ? engine : hf_yaml_get(engine, "type");
     return type ? hf_engine_find(type->text) : HF_ENGINE_KINDS;
 }
 
@@ -50,7 +52,7 @@ static void read_nodes(struct hf_reader *r)
         if (!r->nodes[i])
             continue;
         hf_reader_enter(r, "node", node->name);
-        hf_read_map(r, hf_node_keys, r->nodes[i], node);
+        hf_read_map_of(r, hf_key_find(hf_cluster_keys, "nodes"), r->nodes[i], node);
     }
 }
 

@@ -1,9 +1,11 @@
 #include "config/reader.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "config/errors.h"
+#include "config/hints.h"
 #include "config/kind.h"
 #include "config/text.h"
 
@@ -16,6 +18,48 @@ add(struct hf_reader *r, const struct hf_yaml *yaml, const char *format, ...)
     va_end(args);
 }
 
+/* Whether a message names the key, as in "replicas.required", "`backup: true`" or "timings.token".
+ */
+static bool mentions(const char *text, const char *name)
+{
+    for (const char *at = text; (at = strstr(at, name)) != NULL; at++) {
+        const char *after = at + strlen(name);
+        char before = (char)(at == text ? ' ' : at[-1]);
+        if (before == '`' || before == '.' ||
+            (before == ' ' && after[0] == '.' && islower((unsigned char)after[1])))
+            return true;
+    }
+    return false;
+}
+
+static bool quotes_former(const struct hf_reader *r, const char *text, const char *name)
+{
+    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k]; k++)
+        if (strcmp(r->former[k]->name, name) == 0 && strstr(text, r->former[k]->former))
+            return true;
+    return false;
+}
+
+/* Messages use the current names, which the reader would not find in an older file. */
+static void add_former_names(const struct hf_reader *r, char *text, size_t size)
+{
+    for (size_t k = 0; k < HF_READER_FORMER_MAX && r->former[k]; k++) {
+        const struct hf_key *key = r->former[k];
+        size_t used = strlen(text);
+        if (mentions(text, key->name) && !quotes_former(r, text, key->name))
+            (void)snprintf(text + used, size - used, "\n  This file uses the name `%s` for `%s`.",
+                           key->former, key->name);
+    }
+}
+
+static void note_former_name(struct hf_reader *r, const struct hf_key *key)
+{
+    size_t k = 0;
+    while (k + 1 < HF_READER_FORMER_MAX && r->former[k] && r->former[k] != key)
+        k++;
+    r->former[k] = key;
+}
+
 /* What nobody sees in the text is named: it is why a value that looks right is refused. */
 void hf_fault(struct hf_reader *r, const struct hf_yaml *yaml, const char *format, ...)
 {
@@ -25,6 +69,7 @@ void hf_fault(struct hf_reader *r, const struct hf_yaml *yaml, const char *forma
     va_start(args, format);
     (void)vsnprintf(error.text, sizeof(error.text), format, args);
     va_end(args);
+    add_former_names(r, error.text, sizeof(error.text));
     add(r, yaml, "%s%s%s%s", error.text, unseen ? "\n  The text contains " : "",
         unseen ? unseen : "", unseen ? ", which is invisible. Remove that character." : "");
 }
@@ -170,6 +215,11 @@ static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const st
                  name->text, before, name->text, name->text + before + 1);
         return;
     }
+    const char *hint = r->spec ? hf_hint_for_key(r->path, name->text) : NULL;
+    if (hint) {
+        hf_fault(r, name, "unknown key \"%.60s\".\n  %s", name->text, hint);
+        return;
+    }
     if (dotted(r, keys, name) || (r->spec && misplaced(r, keys, name)))
         return;
     if (nearest) {
@@ -234,6 +284,8 @@ static void read_entry(struct hf_reader *r, const struct hf_key *keys, const str
                  entry->key->text, engines_text(key, engines, sizeof(engines)));
     else {
         size_t length = path_push(r, entry->key->text);
+        if (strcmp(entry->key->text, key->name) != 0)
+            note_former_name(r, key);
         hf_kind_read(r, key, entry, entity);
         r->path[length] = '\0';
     }
@@ -282,4 +334,24 @@ void hf_read_map(struct hf_reader *r, const struct hf_key *keys, const struct hf
     for (const struct hf_key *key = keys; key->name; key++)
         if (is_wanted(r, key) && !hf_yaml_get(yaml, key->name))
             missing_key(r, key, yaml);
+}
+
+void hf_read_map_of(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                    void *entity)
+{
+    if (!key->alone || yaml->type != HF_YAML_SCALAR || hf_yaml_is_null(yaml)) {
+        hf_read_map(r, key->keys, yaml, entity);
+        return;
+    }
+    const struct hf_key *alone = hf_key_find(key->keys, key->alone);
+    size_t length = r->path[0] ? strlen(r->path) : path_push(r, alone->name);
+    hf_kind_read(r, alone, yaml, entity);
+    r->path[length] = '\0';
+    for (const struct hf_key *other = key->keys; other->name; other++)
+        if (other != alone && is_wanted(r, other))
+            hf_fault(r, yaml,
+                     "%s.%s is missing: %s.\n"
+                     "  Use a map, for example `%s: {%s: %.60s, %s: %s}`.",
+                     r->path, other->name, other->doc, key->name, alone->name, yaml->text,
+                     other->name, other->example);
 }

@@ -8,6 +8,9 @@
 #include "config/yaml.h"
 
 #define HF_READER_PATH_MAX 192
+#define HF_READER_FORMER_MAX 8
+
+struct hf_resolver;
 
 struct hf_reader {
     const char *file_name;
@@ -22,6 +25,12 @@ struct hf_reader {
     uint16_t format;                /* the state format in use; 0 = unknown */
     bool in_force;                  /* the text is what a cluster has */
     bool failed;                    /* no memory */
+    const char *text;               /* of the file */
+    size_t length;
+    const struct hf_resolver *resolver; /* NULL = host names are already resolved (resolve.h) */
+    struct hf_strbuf *comments;         /* receives the resolver's results */
+    bool unresolved;                    /* the resolver objected to an address */
+    const struct hf_key *former[HF_READER_FORMER_MAX]; /* keys written with their former names */
     const struct hf_yaml *root;
     const struct hf_yaml *nodes[HF_NODES_MAX]; /* where each slot stands, NULL = free */
     const struct hf_yaml *instances[HF_INSTANCES_MAX];
@@ -54,6 +63,10 @@ const struct hf_yaml *hf_read_list(struct hf_reader *r, const struct hf_yaml *ya
 /* Reads a map by its table into an entity. */
 void hf_read_map(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *yaml,
                  void *entity);
+
+/* The same for the map of a key, which can be a single value if the key has `alone`. */
+void hf_read_map_of(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                    void *entity);
 
 /* Reads the whole tree: names first, so that references find their slots, then the bodies. */
 void hf_read_spec(struct hf_reader *r);

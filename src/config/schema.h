@@ -19,24 +19,25 @@
 
 /* What a value is; each kind has a row in kind.c. */
 enum hf_kind {
-    HF_KIND_NAME,    /* a-z, 0-9, _ and -, a letter first: part of paths, cgroups and keys */
-    HF_KIND_WORD,    /* letters, digits, _ . - */
-    HF_KIND_TEXT,    /* printable UTF-8 */
-    HF_KIND_PATH,    /* absolute, without . and .. */
-    HF_KIND_DEVICE,  /* a path below /dev */
-    HF_KIND_VOLUME,  /* the same, or an NFS export */
-    HF_KIND_STORE,   /* a path, an S3 URL or an rclone remote */
-    HF_KIND_OPTIONS, /* mount options */
-    HF_KIND_HOST,    /* a host name */
-    HF_KIND_SERVER,  /* a host name, or an address of either family */
-    HF_KIND_UNIT,    /* a systemd service */
-    HF_KIND_AGENT,   /* an OCF agent: provider/type */
-    HF_KIND_ADDRESS, /* IPv4 or IPv6 */
-    HF_KIND_SUBNET,  /* address/prefix */
-    HF_KIND_URL,     /* http or https; may hold a secret */
-    HF_KIND_API_KEY, /* of PagerDuty; a secret */
-    HF_KIND_HEADER,  /* of HTTP; its value is a secret */
-    HF_KIND_MAIL,    /* up to max addresses, stored with ", " between them */
+    HF_KIND_NAME,         /* a-z, 0-9, _ and -, a letter first: part of paths, cgroups and keys */
+    HF_KIND_WORD,         /* letters, digits, _ . - */
+    HF_KIND_TEXT,         /* printable UTF-8 */
+    HF_KIND_PATH,         /* absolute, without . and .. */
+    HF_KIND_DEVICE,       /* a path below /dev */
+    HF_KIND_VOLUME,       /* the same, or an NFS export */
+    HF_KIND_STORE,        /* a path, an S3 URL or an rclone remote */
+    HF_KIND_OPTIONS,      /* mount options */
+    HF_KIND_HOST,         /* a host name */
+    HF_KIND_SERVER,       /* a host name, or an address of either family */
+    HF_KIND_UNIT,         /* a systemd service */
+    HF_KIND_AGENT,        /* an OCF agent: provider/type */
+    HF_KIND_ADDRESS,      /* IPv4 or IPv6 */
+    HF_KIND_NODE_ADDRESS, /* the same, or a host name (resolve.h) */
+    HF_KIND_SUBNET,       /* address/prefix */
+    HF_KIND_URL,          /* http or https; may hold a secret */
+    HF_KIND_API_KEY,      /* of PagerDuty; a secret */
+    HF_KIND_HEADER,       /* of HTTP; its value is a secret */
+    HF_KIND_MAIL,         /* up to max addresses, stored with ", " between them */
     HF_KIND_NUMBER,
     HF_KIND_DURATION,  /* stored in ms */
     HF_KIND_CPU,       /* millicores */
@@ -83,10 +84,10 @@ struct hf_key {
     const char *const *choices; /* ends with NULL */
     bool boolean;               /* choice: false means the first choice, and true the second */
     const struct hf_key *keys;  /* map, list: the nested table */
-    const char *alone;          /* map: a single value in its place is the value of this key */
-    size_t count_offset;        /* list, relation: a uint8_t, or a uint16_t if max needs that */
-    size_t stride;              /* list: bytes of an item */
-    unsigned engines;           /* the key is for those with one of these traits; 0 = all */
+    const char *alone;   /* map, node: a single value in its place is the value of this key */
+    size_t count_offset; /* list, relation: a uint8_t, or a uint16_t if max needs that */
+    size_t stride;       /* list: bytes of an item */
+    unsigned engines;    /* the key is for those with one of these traits; 0 = all */
     enum hf_config_effect effect;
     const char *unset;   /* what holds when it is not stated and no default value stands for it */
     const char *varies;  /* for the reference: a default that depends on other keys */

@@ -295,6 +295,7 @@ const struct hf_key hf_cluster_keys[] = {
      .required = true,
      .max = HF_NODES_MAX,
      .keys = hf_node_keys,
+     .alone = "public",
      .doc = "hosts that form the cluster, by node name"},
     {.name = "witness",
      .kind = HF_KIND_MAP,
@@ -390,7 +391,7 @@ static const struct hf_key capacity_keys[] = {
 
 const struct hf_key hf_node_keys[] = {
     {.name = "public",
-     .kind = HF_KIND_ADDRESS,
+     .kind = HF_KIND_NODE_ADDRESS,
      .required = true,
      NODE(public_address),
      .effect = HF_EFFECT_REJOIN,
@@ -398,7 +399,7 @@ const struct hf_key hf_node_keys[] = {
      .example = "10.77.0.11",
      .doc = "the node's own IP address in the public network"},
     {.name = "private",
-     .kind = HF_KIND_ADDRESS,
+     .kind = HF_KIND_NODE_ADDRESS,
      .shown = true,
      NODE(private_address),
      .effect = HF_EFFECT_REJOIN,

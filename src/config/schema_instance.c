@@ -414,6 +414,7 @@ const struct hf_key hf_instance_keys[] = {
      .kind = HF_KIND_MAP,
      .required = true,
      .keys = engine_keys,
+     .alone = "type",
      .doc = "the database server or service that the instance runs"},
     {.name = "storage",
      .kind = HF_KIND_CHOICE,

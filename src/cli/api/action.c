@@ -26,6 +26,8 @@ static json_t *take_fields(struct hf_api_command *command)
     bool keep_secrets = false;
     if (!refusal && hf_json_is(command->request, "verb", "apply"))
         refusal = take_flag(command->request, "keep_secrets", &keep_secrets);
+    if (!refusal && hf_json_is(command->request, "verb", "apply"))
+        refusal = hf_api_resolve(command->request);
     if (!refusal && keep_secrets)
         refusal = hf_api_keep_secrets(command->request);
     if (!refusal && hf_control_parse(command->request, &command->parsed, &error) < 0)

@@ -64,6 +64,8 @@ json_t *hf_api_action(const json_t *request);
 
 /* apply.c */
 json_t *hf_api_apply(struct hf_api_command *command);
+/* Resolves the host names in the text of an apply request. Returns NULL or an error. */
+json_t *hf_api_resolve(json_t *request);
 
 /* secrets.c: restores masked secrets in the text of an apply request. Returns NULL or an error. */
 json_t *hf_api_keep_secrets(json_t *request);

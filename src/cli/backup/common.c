@@ -6,6 +6,7 @@
 
 #include "base/cut.h"
 #include "cli/backup/backup.h"
+#include "cli/host_name.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 #include "daemon/words/orders.h"
@@ -16,7 +17,7 @@ int hf_backup_cluster_order(const char *verb, const char *file, json_t **ret)
     struct hf_spec *spec = NULL;
     json_auto_t *reply = NULL;
     size_t length = 0;
-    char *text = file ? hf_read_file(verb, file, &length, "") : NULL;
+    char *text = file ? hf_read_cluster_file(verb, file, &length, "") : NULL;
     int code = text ? HF_EXIT_OK : HF_EXIT_FILE;
     if (!file)
         code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &reply);

@@ -390,6 +390,7 @@ int hf_admit_installed(const char *verb, const char *name, const char *text, siz
     if (parsed) {
         warn_archive_command(verb, before, after);
         warn_key(verb, before, after);
+        hf_spec_print_doubts(verb, before, text, length);
     }
     if (!parsed || !names_news(before, after)) {
         free(before);

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/warning_code.h"
 #include "cli/answer.h"
+#include "cli/host_name.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 #include "config/config.h"
@@ -27,10 +28,12 @@ int hf_plan_from_text(const char *file_name, const char *text, size_t length, co
 int hf_plan_from_file(const char *name, struct hf_plan_input *input)
 {
     size_t length = 0;
-    char *text = hf_read_file("plan", name, &length, "");
+    char *text = hf_read_cluster_file("plan", name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
     int code = hf_plan_from_text(hf_read_file_name(name), text, length, NULL, input);
+    if (code == HF_EXIT_OK)
+        hf_spec_print_doubts("plan", NULL, text, length);
     free(text);
     return code;
 }

@@ -12,6 +12,7 @@
 
 #include "cli/diagnose/diagnose.h"
 #include "cli/exits.h"
+#include "cli/host_name.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 #include "cli/validate/source.h"
@@ -237,7 +238,7 @@ int hf_inspect_facts(const char *file)
     int code = HF_EXIT_OK;
     char *text = NULL;
     if (file) {
-        text = hf_read_file("inspect", file, &length, "");
+        text = hf_read_cluster_file("inspect", file, &length, "");
         code = !text ? HF_EXIT_FILE : HF_EXIT_OK;
         if (text && length > 0) /* nothing: as without a file */
             code = hf_spec_as_it_is("inspect", hf_read_file_name(file), text, length, &spec);

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
+#include "cli/host_name.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 #include "validate/facts.h"
@@ -114,7 +115,7 @@ static int take_file(struct hf_validate_source *source, const char *name)
 static int spec_of_file(struct hf_validate_source *source, const char *name)
 {
     size_t length = 0;
-    char *text = hf_read_file(source->verb, name, &length, "");
+    char *text = hf_read_cluster_file(source->verb, name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
     int code = hf_spec_of_text(source->verb, hf_read_file_name(name), text, length, &source->spec);

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "cli/answer.h"
+#include "cli/host_name.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
@@ -15,7 +16,8 @@ int verb_apply(int argc, char **argv)
     if (code != 0)
         return code;
     size_t length = 0;
-    char *text = hf_read_file("apply", options.arguments[0], &length, "nothing was changed.\n");
+    char *text =
+        hf_read_cluster_file("apply", options.arguments[0], &length, "nothing was changed.\n");
     if (!text)
         return HF_EXIT_FILE;
     struct hf_apply_text what = {.verb = "apply",

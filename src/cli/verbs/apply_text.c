@@ -8,6 +8,7 @@
 #include "cli/plan/admit.h"
 #include "cli/progress.h"
 #include "cli/result.h"
+#include "cli/spec_text.h"
 #include "cli/validate/settings.h"
 #include "cli/verbs/apply_members.h"
 #include "cli/verbs/apply_replicas.h"
@@ -125,8 +126,10 @@ static int dry_run_alone(const struct hf_apply_text *what)
 {
     json_t *admission = NULL;
     int code = hf_admit_file_alone(what->options, what->text, what->length, &admission);
-    if (code == HF_EXIT_OK)
+    if (code == HF_EXIT_OK) {
+        hf_spec_print_doubts(what->verb, NULL, what->text, what->length);
         hf_settings_tell(what->verb, what->text, what->length);
+    }
     if (code == HF_EXIT_OK && what->options->json) {
         json_t *reply = json_pack("{s:{s:n}}", "data", "changes");
         code = answer(what->options, reply, admission);

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "cli/answer.h"
+#include "cli/host_name.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
@@ -29,7 +30,7 @@ struct differences {
 static int of_file(const char *name, const struct hf_spec *current, struct side *ret)
 {
     size_t length = 0;
-    char *text = hf_read_file(VERB, name, &length, "");
+    char *text = hf_read_cluster_file(VERB, name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
     ret->name = hf_read_file_name(name);

@@ -16,6 +16,7 @@
 #include "base/durable_file.h"
 #include "base/json.h"
 #include "cli/answer.h"
+#include "cli/host_name.h"
 #include "cli/read_file.h"
 #include "cli/verbs/apply_text.h"
 #include "cli/verbs/config_versions.h"
@@ -191,6 +192,8 @@ static int edit_and_apply(struct draft *draft, const char *editor, const struct 
         return code ? code : print_cancelled(options->json);
     if (save(draft, &text) != HF_EXIT_OK)
         return HF_EXIT_REFUSED;
+    if (code == HF_EXIT_OK && !hf_host_names_resolve(draft->path, &text))
+        return HF_EXIT_FILE;
     const struct hf_apply_text what = {.verb = VERB,
                                        .options = options,
                                        .name = draft->path,

@@ -17,6 +17,7 @@
 #include "base/match.h"
 #include "base/pages.h"
 #include "cli/answer.h"
+#include "cli/host_name.h"
 #include "cli/operation/operation.h"
 #include "cli/plan/admit.h"
 #include "cli/read_file.h"
@@ -483,7 +484,7 @@ static int parse_and_run(int argc, char **argv, bool adopts)
     const char *path = command.options.arguments[1];
     *file = (struct hf_apply_text){
         .verb = argv[0], .options = &command.options, .name = hf_read_file_name(path)};
-    char *text = hf_read_file(file->verb, path, &file->length, "nothing was changed.\n");
+    char *text = hf_read_cluster_file(file->verb, path, &file->length, "nothing was changed.\n");
     if (!text)
         return HF_EXIT_FILE;
     file->text = text;

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/endpoint/show.h"
+#include "cli/host_name.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
@@ -15,7 +16,7 @@
 static int spec_of_file(const char *name, struct hf_spec **ret)
 {
     size_t length = 0;
-    char *text = hf_read_file("databases", name, &length, "");
+    char *text = hf_read_cluster_file("databases", name, &length, "");
     if (!text)
         return HF_EXIT_FILE;
     int code = hf_spec_of_text("databases", hf_read_file_name(name), text, length, ret);

@@ -66,6 +66,8 @@ static void test_examples(void **state)
     assert_int_equal(spec->nodes[2].role, HF_ROLE_PASSIVE);
     parse_file("examples/two-node.yaml");
     assert_int_equal(spec->instances[0].engine.type, HF_ENGINE_MARIADB);
+    parse_file("examples/replicated.yaml");
+    assert_int_equal(spec->instances[0].ship, HF_SHIP_FOLDER);
     parse_file("examples/sqlserver.yaml");
     assert_string_equal(spec->instances[1].engine.unit, "/etc/holdfast/tracking.login");
     parse_file("examples/bts-prod.yaml");

@@ -29,6 +29,22 @@ static int parse(const char *top, const char *own)
     return hf_config_parse("f", text, strlen(text), NULL, &spec, &errors);
 }
 
+static int parse_text(const char *whole)
+{
+    return hf_config_parse("f", whole, strlen(whole), NULL, &spec, &errors);
+}
+
+/* One instance on shared disks, with this engine map. */
+static int parse_engine(const char *type, const char *settings)
+{
+    (void)snprintf(text, sizeof(text),
+                   "cluster: c\nnodes: {a: 10.0.0.1}\ninstances:\n  i:\n"
+                   "    disks: [{device: /dev/x, mount: /srv/i}]\n"
+                   "    engine: {type: %s, data: /srv/i/data, settings: {%s}}\n",
+                   type, settings);
+    return parse_text(text);
+}
+
 static void export_of(const char *top, const char *own, struct hf_strbuf *out)
 {
     if (parse(top, own) != 0)
@@ -57,6 +73,9 @@ static void new_names_are_exported_as_released(void **unused)
         {"backup: /mnt/b", "backup: true", "shipping: {folder: /mnt/b}", "ship: folder"},
         {BACKUP, "backup: On", "shipping: {folder: /mnt/b}", "ship: folder"},
         {"", "backup: off", "", ""},
+        {"", "address: 10.0.0.9/24", "", "address: 10.0.0.9"},
+        {"", "address: {ip: 10.9.0.9/16}", "", "address: 10.9.0.9"},
+        {"", "replicas: {reader_address: 10.0.0.9/24}", "", "copies: {reader_address: 10.0.0.9}"},
         {"", "backup: false", "", ""},
     };
     for (size_t k = 0; k < COUNT(cases); k++) {
@@ -84,6 +103,25 @@ static void errors_quote_the_file(void **unused)
         {"", "backup: {folder: /mnt/b}", "Use `backup: true` here"},
         {"", "backup: true", "f:9:13: instance orders: no destination"},
         {"backup: {folder: here}", "backup: true", "backup.folder \"here\" is not"},
+        {"", "address: 10.0.0.9/16",
+         "its network under `networks` is 10.0.0.0/24.\n  Use /24, or omit"},
+        {"", "address: 10.0.0.9/33", "is not an IP address"},
+        {"", "address: vip.example.com", "is not an IP address"},
+        {"", "vip: 10.0.0.9", "`address: 10.77.0.101`"},
+        {"", "parameters: {a: 1}", "engine.settings"},
+        {"", "DATA_DIR: /srv", "engine.data"},
+        {"", "pg_hba: [a, b]", "Edit pg_hba.conf"},
+        {"", "ssl: true", "`tls: required`"},
+        {"", "synchronous_mode: true", "replicas.commit"},
+        {"", "tags: {nofailover: true}", "promote: false"},
+        {"timings: {ttl: 30}", "", "timings.failover_delay"},
+        {"etcd3: {host: a}", "", "store the cluster state themselves"},
+        {"marks: {ttl: 30}", "", "Valid keys here"},
+        {"backup: {keep: 14}", "", "Use 14s, 14min, 14h or 14d."},
+        {"backup: {keep: 3M}", "", "Use 90d (months of 30 days) or 3min (minutes)."},
+        {"backup: {keep: 1 year}", "", "Use 365d (years of 365 days)."},
+        {"", "copies: {required: 1, commit: all}\n    ship: folder",
+         "This file uses the name `ship` for `backup`."},
         {"", "copys: {required: 1}", "Did you mean `replicas`?"},
     };
     for (size_t k = 0; k < COUNT(cases); k++) {
@@ -103,12 +141,100 @@ static void lookups_find_either_name(void **unused)
     assert_non_null(strstr(out.data, "copies: {commit: all}"));
 }
 
+static void lists_in_settings(void **unused)
+{
+    (void)unused;
+    static const char *const cases[][3] = {
+        {"postgresql", "shared_preload_libraries: [a, $libdir/b]",
+         "shared_preload_libraries = a,$libdir/b\n"},
+        {"postgresql", "shared_preload_libraries: []", "shared_preload_libraries = \n"},
+        {"postgresql", "search_path: [$user, public, App, 'a\"b', 'c, d', '\"E\"']",
+         "search_path = \"$user\", public, \"App\", \"a\"\"b\", \"c, d\", \"E\"\n"},
+        {"postgresql", "DateStyle: [ISO, MDY]", "DateStyle = ISO,MDY\n"},
+        {"postgresql", "dynamic_library_path: [/opt/a, $libdir]",
+         "dynamic_library_path = /opt/a:$libdir\n"},
+        {"mariadb", "plugin-load-add: [a, b=b.so]", "plugin-load-add = a;b=b.so\n"},
+        {"mariadb", "loose_server_audit_events: [CONNECT, QUERY]",
+         "loose_server_audit_events = CONNECT,QUERY\n"},
+    };
+    for (size_t k = 0; k < COUNT(cases); k++) {
+        assert_int_equal(parse_engine(cases[k][0], cases[k][1]), 0);
+        assert_string_equal(spec.instances[0].engine.settings, cases[k][2]);
+    }
+    assert_int_equal(parse_engine("mariadb", "replicate_do_db: [a, b]"), HF_CONFIG_INVALID);
+    expect_error("replicate_do_db must be a single value");
+    assert_int_equal(parse_engine("postgresql", "search_path: [a, [b]]"), HF_CONFIG_INVALID);
+    expect_error("each entry of search_path");
+}
+
+static void short_forms(void **unused)
+{
+    (void)unused;
+    assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.0.1/24, b: 10.0.0.2}"), 0);
+    assert_string_equal(spec.nodes[0].public_address, "10.0.0.1");
+    assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.1}"), HF_CONFIG_INVALID);
+    expect_error("node a: public \"10.0.1\" is not an IP address");
+    assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.0.1}\n"
+                                "instances: {i: {storage: replicated, engine: postgresql}}"),
+                     HF_CONFIG_INVALID);
+    expect_error("engine.data is missing");
+    expect_error("`engine: {type: postgresql, data: /srv/msgbox/data}`");
+}
+
+static void host_names_are_not_looked_up(void **unused)
+{
+    (void)unused;
+#define NAMED "cluster: c\nnodes: {a: {public: localhost, private: localhost}}"
+#define RESOLVED "\n# holdfast resolved: a "
+    assert_int_equal(parse_text(NAMED RESOLVED "public localhost 10.0.0.1"), HF_CONFIG_INVALID);
+    expect_error("f:2:41: node a: the host name localhost has not been resolved");
+    assert_int_equal(parse_text(NAMED RESOLVED "public localhost 10.0.0.9" RESOLVED
+                                               "public localhost 10.0.0.1" RESOLVED
+                                               "private localhost fd00::1"),
+                     0);
+    assert_string_equal(spec.nodes[0].public_address, "10.0.0.1");
+    assert_string_equal(spec.nodes[0].private_address, "fd00::1");
+}
+
+static void a_patroni_file_gets_one_error(void **unused)
+{
+    (void)unused;
+    assert_int_equal(parse_text("scope: orders\nname: db1\nrestapi: {listen: '0.0.0.0:8008'}\n"
+                                "bootstrap: {dcs: {ttl: 30}}\npostgresql: {data_dir: /srv}\n"),
+                     HF_CONFIG_INVALID);
+    expect_error("docs/how-to/migrate-from-patroni.md");
+}
+
+static void minimal_wal_is_refused_unless_in_force(void **unused)
+{
+    (void)unused;
+    static struct hf_spec current;
+    static const char replicated[] =
+        "cluster: c\nnodes: {a: 10.0.0.1, b: 10.0.0.2}\ninstances: {i: {storage: replicated, "
+        "engine: {type: postgresql, data: /srv/i, settings: {WAL_level: Minimal}}}}";
+    assert_int_equal(parse_engine("postgresql", "wal_level: minimal"), 0);
+    (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "    backup: true\n" BACKUP);
+    assert_int_equal(parse_text(text), HF_CONFIG_INVALID);
+    expect_error("not write enough WAL for backups");
+    assert_int_equal(parse_text(replicated), HF_CONFIG_INVALID);
+    expect_error("not write enough WAL for replication");
+    assert_int_equal(
+        hf_config_parse_in_force("f", replicated, strlen(replicated), &current, &errors), 0);
+    assert_int_equal(hf_config_parse("f", replicated, strlen(replicated), &current, &spec, &errors),
+                     0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_names_are_exported_as_released),
         cmocka_unit_test(errors_quote_the_file),
         cmocka_unit_test(lookups_find_either_name),
+        cmocka_unit_test(lists_in_settings),
+        cmocka_unit_test(short_forms),
+        cmocka_unit_test(host_names_are_not_looked_up),
+        cmocka_unit_test(a_patroni_file_gets_one_error),
+        cmocka_unit_test(minimal_wal_is_refused_unless_in_force),
     };
     return cmocka_run_group_tests_name("config spelling", tests, NULL, NULL);
 }
