@@ -175,10 +175,10 @@ static int look_up(const struct wanted *wanted, char ret[HF_ADDRESS_MAX], struct
     return EAI_FAIL;
 }
 
-bool hf_host_name_here(const char *name, const char *subnet, char ret[HF_ADDRESS_MAX],
-                       struct hf_strbuf *why)
+bool hf_host_name_here(const char *name, const char *subnet, const char *member,
+                       char ret[HF_ADDRESS_MAX], struct hf_strbuf *why)
 {
-    return look_up(&(struct wanted){name, subnet, "", true}, ret, why) == 0;
+    return look_up(&(struct wanted){name, subnet, member, true}, ret, why) == 0;
 }
 
 struct session {

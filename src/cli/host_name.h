@@ -8,10 +8,10 @@
 #include "base/strbuf.h"
 #include "core/limits.h"
 
-/* This host's address that has the name, within `subnet` unless that is "". False after appending
- * "what is wrong.\n  what to do" to `why`, to follow the name. */
-bool hf_host_name_here(const char *name, const char *subnet, char ret[HF_ADDRESS_MAX],
-                       struct hf_strbuf *why);
+/* This host's address that has the name, within `subnet` and equal to `member` unless those are "".
+ * False after appending "what is wrong.\n  what to do" to `why`, to follow the name. */
+bool hf_host_name_here(const char *name, const char *subnet, const char *member,
+                       char ret[HF_ADDRESS_MAX], struct hf_strbuf *why);
 
 /* Appends the addresses of the host names in a cluster.yaml to its text (config/resolve.h).
  * Returns false after printing the errors on standard error. */

@@ -66,8 +66,10 @@
 
 #define SETTING_UP                                                                                 \
     {"--node", NULL, "NAME", "this node's name in the cluster"},                                   \
-        {"--public", NULL, "ADDRESS", "this node's IP address in the public network"},             \
-        {"--private", NULL, "ADDRESS", "this node's IP address in the private network, if any"},   \
+        {"--public", NULL, "ADDRESS",                                                              \
+         "this node's IP address or host name in the public network"},                             \
+        {"--private", NULL, "ADDRESS",                                                             \
+         "this node's IP address or host name in the private network, if any"},                    \
         {"--timeout", NULL, "S", "wait at most S seconds for the node to be up (default 60)"},     \
         IF_NEEDED("this host already has these names and addresses; start its cluster services "   \
                   "if they are stopped"),                                                          \

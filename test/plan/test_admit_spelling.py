@@ -84,7 +84,8 @@ class HostNames(Case):
         self.same(NAMED + "# holdfast resolved: db2 public db2.test 10.77.0.99\n", cluster())
 
     def test_an_unknown_name(self):
-        self.refused(cluster(db2="nobody.test"), "standard input:4:17: node db2: the host name nobody.test does not resolve")
+        self.refused(cluster(db2="nobody.test"),
+                     "standard input:4:17: node db2: the host name nobody.test does not resolve")
         self.refused(cluster(db2="nobody.test"), "the IP address of this member, 10.77.0.12.", running=cluster())
 
     def test_another_address_than_the_members(self):
@@ -108,6 +109,18 @@ class HostNames(Case):
         self.refused(cluster("db1.test"), "db1.test resolves to the loopback address 127.0.1.1")
         self.refused(cluster(db2="db2.test"), "db2.test resolves to the loopback address 127.0.1.1", running=cluster())
         self.refused(cluster("localhost"), "localhost resolves to the loopback address 127.0.0.1", running=cluster())
+
+    def test_init_and_join(self):
+        Path("/etc/hosts").write_text("127.0.1.1 db1\n10.88.0.11 both.test\n10.77.0.11 both.test\n" + HOSTS)
+        for verb in (["init", "--cluster", "prod"], ["join"]):
+            def message(*options, verb=verb):
+                return self.holdfast(*verb, "--node", "db1", "--dry-run", "--force", "--public", *options, text="")[2]
+
+            for name in ("db1.test", "both.test"):
+                self.assertIn("10.77.0.11 and 10.77.0.11 are both in", message(name, "--private", "10.77.0.11"))
+            self.assertIn("no network interface of this node has the address 10.77.0.12", message("db2.test"))
+            self.assertIn("db1 resolves to the loopback address 127.0.1.1", message("db1"))
+            self.assertIn("nobody.test does not resolve", message("db1.test", "--private", "nobody.test"))
 
     def test_api(self):
         class Daemon(test_api.Daemon):
@@ -138,7 +151,8 @@ class Others(Case):
         self.refused(plain.replace("0.100", "0.100/16"), "its network on this node is 10.77.0.0/24", running=cluster())
 
     def test_other_nodes_get_the_released_spelling(self):
-        more = "backup: /mnt/b\ntimings: {failover_delay: 1s}\n" + ORDERS + "    backup: true\n    replicas: {required: 2}\n"
+        more = "backup: /mnt/b\ntimings: {failover_delay: 1s}\n" + ORDERS
+        more += "    backup: true\n    replicas: {required: 2}\n"
         self.holdfast("apply", "-", "--dry-run", text=NAMED + more, running=cluster())
         (text,) = self.sent("facts")
         for line in ("shipping: {folder: /mnt/b}", "timings: {patience: 1s}", "ship: folder", "copies: {required: 2}",
@@ -147,7 +161,8 @@ class Others(Case):
 
     def test_members_are_not_reported_as_unchecked(self):
         health = "    health: {level: 5, checks: [{name: one, query: SELECT 1}]}\n"
-        _, _, err = self.holdfast("apply", "-", "--dry-run", text=cluster(more=ORDERS + health), running=cluster(more=ORDERS))
+        _, _, err = self.holdfast("apply", "-", "--dry-run", text=cluster(more=ORDERS + health),
+                                  running=cluster(more=ORDERS))
         self.assertEqual(err.count("health checks were not run"), 1, err)
         self.assertNotIn("nothing to check", err)
 
@@ -158,7 +173,8 @@ class Others(Case):
             self.assertIn(warning, self.holdfast("apply", "-", "--dry-run", text=text)[2])
             self.assertIn(warning, self.holdfast("apply", "-", text=text, running=cluster())[2])
             self.assertNotIn(warning, self.holdfast("apply", "-", text=text, running=text)[2])
-        self.assertEqual(self.holdfast("plan", "-", text=cluster(more="backup: /mnt/b\n" + ORDERS + "    backup: true\n"))[2], "")
+        backed_up = cluster(more="backup: /mnt/b\n" + ORDERS + "    backup: true\n")
+        self.assertEqual(self.holdfast("plan", "-", text=backed_up)[2], "")
 
 
 def main():
@@ -167,8 +183,10 @@ def main():
         if os.geteuid() != 0 or subprocess.run([*unshare, "true"], check=False).returncode:
             print("root and namespaces are needed")
             return SKIP
-        return subprocess.run([*unshare, sys.executable, *sys.argv], env={**os.environ, INSIDE: "1"}, check=False).returncode
-    for command in ("hostname db1", "ip link set lo up", "ip address add 10.77.0.11/24 dev lo", "ip address add 10.77.1.11/24 dev lo"):
+        return subprocess.run([*unshare, sys.executable, *sys.argv],
+                              env={**os.environ, INSIDE: "1"}, check=False).returncode
+    for command in ("hostname db1", "ip link set lo up",
+                    "ip address add 10.77.0.11/24 dev lo", "ip address add 10.77.1.11/24 dev lo"):
         subprocess.run(command.split(), check=True)
     test_admit.HOLDFAST = sys.argv.pop(1)
     with tempfile.TemporaryDirectory() as folder:

@@ -1,8 +1,11 @@
 #include <getopt.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/host_name.h"
 #include "cli/setup/setup.h"
+#include "config/resolve.h"
 
 #define TIMEOUT_S 60u
 
@@ -126,4 +129,36 @@ int hf_setup_options_read(int argc, char **argv, struct hf_setup_options *ret,
     }
     *ret = o;
     return check_complete(ret, init, error);
+}
+
+static bool resolve(const char *verb, const char **address, const char *subnet, const char *member,
+                    char resolved[HF_ADDRESS_MAX])
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP why;
+    struct hf_subnet network;
+    char masked[HF_ADDRESS_MAX] = "";
+    hf_strbuf_init(&why);
+    if (!hf_config_is_host_name(*address))
+        return true;
+    if (hf_subnet_parse(subnet, &network)) {
+        (void)hf_subnet_mask(&network);
+        hf_subnet_print(&network, masked);
+    }
+    if (!hf_host_name_here(*address, masked, member, resolved, &why)) {
+        (void)fprintf(stderr, "holdfast %s: the host name %s %s\n", verb, *address, why.data);
+        return false;
+    }
+    *address = resolved;
+    return true;
+}
+
+bool hf_setup_options_resolve(const char *verb, struct hf_setup_options *o)
+{
+    /* A node that is set up can also hold virtual IP addresses. */
+    struct hf_node_file node;
+    bool member = !o->force && hf_node_file_read(HF_NODE_FILE_PATH, &node, NULL) == 0;
+    return resolve(verb, &o->public_address, o->public_subnet, member ? node.public_address : "",
+                   o->resolved[0]) &&
+           resolve(verb, &o->private_address, o->private_subnet, member ? node.private_address : "",
+                   o->resolved[1]);
 }

@@ -14,6 +14,7 @@
 
 #include "base/error.h"
 #include "base/strbuf.h"
+#include "core/limits.h"
 #include "daemon/join/node_file.h"
 #include "daemon/join/token.h"
 
@@ -27,11 +28,15 @@ struct hf_setup_options {
     const char *token_file; /* "": standard input or the terminal */
     unsigned timeout_s;
     bool force, if_needed, dry_run, json;
+    char resolved[2][HF_ADDRESS_MAX]; /* the two addresses, if they were given as host names */
 };
 
 /* options.c: reads the options of the verb argv[0] ("init" or "join"). 0, or -EINVAL. */
 int hf_setup_options_read(int argc, char **argv, struct hf_setup_options *ret,
                           struct hf_error *error);
+
+/* Replaces host names in --public and --private with addresses. False after printing why not. */
+bool hf_setup_options_resolve(const char *verb, struct hf_setup_options *o);
 
 /* token_option.c: from a file, a pipe, or a terminal without showing it. Never from argv. */
 int hf_setup_token_read(const char *token_file, struct hf_join_token *ret, struct hf_error *error);

@@ -88,6 +88,8 @@ int hf_setup_init(int argc, char **argv, bool guided)
         fprintf(stderr, "%s\n", error.text);
         return HF_EXIT_USAGE;
     }
+    if (!hf_setup_options_resolve(argv[0], &options))
+        return HF_EXIT_REFUSED;
     if (hf_setup_is_repeat(&options))
         return hf_setup_repeat(argv[0], &options);
     int rc = hf_setup_check(&options, &subnets, &error);
