@@ -15,6 +15,8 @@
 bool hf_config_is_host_name(const char *text)
 {
     const char *label = text;
+    if (strcmp(text, "FILL-IN") == 0) /* the placeholder of `holdfast import` */
+        return false;
     for (const char *c = text; *c; c++) {
         if (*c == '.' ? c == label : !hf_text_alnum(*c) && (c == label || !strchr("-_", *c)))
             return false;

@@ -172,6 +172,8 @@ static void short_forms(void **unused)
     (void)unused;
     assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.0.1/24, b: 10.0.0.2}"), 0);
     assert_string_equal(spec.nodes[0].public_address, "10.0.0.1");
+    assert_int_equal(parse_text("cluster: c\nnodes: {a: FILL-IN}"), HF_CONFIG_INVALID);
+    expect_error("\"FILL-IN\" is not an IP address");
     assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.1}"), HF_CONFIG_INVALID);
     expect_error("node a: public \"10.0.1\" is not an IP address");
     assert_int_equal(parse_text("cluster: c\nnodes: {a: 10.0.0.1}\n"
