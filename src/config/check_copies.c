@@ -58,7 +58,7 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
     const struct hf_instance_spec *copy = &r->spec->instances[i],
                                   *source = &r->spec->instances[root];
     static const char *const of_source[] = {"required",       "preferred",    "credentials",
-                                            "patience",       "follows_site", "site",
+                                            "failover_delay", "follows_site", "site",
                                             "reader_address", "commit"};
     if (root == i || source->copies.follows) {
         hf_fault(r, follows_at(r, i),

@@ -177,7 +177,7 @@ void hf_check_shipping(struct hf_reader *r)
     }
     hf_reader_enter(r, "", "");
     check_repository(r);
-    check_place(r, "shipping", "folder", shipping->folder);
+    check_place(r, "backup", "folder", shipping->folder);
     check_place(r, "marks", "scratch", shipping->scratch);
     check_command(r, "archive", shipping->archive, "%ipf", "p");
     check_command(r, "fetch", shipping->fetch, "%ipf", "fp");

@@ -1,7 +1,8 @@
 /* Changes in words. */
+#include <stdio.h>
 #include <string.h>
 
-#include "config/config.h"
+#include "config/schema.h"
 
 void hf_config_effect_text(const struct hf_config_change *change, struct hf_strbuf *out)
 {
@@ -96,6 +97,20 @@ const char *hf_config_entity_word(enum hf_config_entity entity)
     return "";
 }
 
+/* change->key has the released names, for programs. People get the current ones. */
+static void add_key(const struct hf_config_change *change, struct hf_strbuf *out)
+{
+    const struct hf_key *keys =
+        change->entity == HF_CONFIG_CLUSTER ? hf_cluster_keys : hf_instance_keys;
+    char path[HF_PATH_MAX], *rest = path;
+    (void)snprintf(path, sizeof(path), "%s", change->key);
+    for (const char *part; (part = strsep(&rest, ".")) != NULL;) {
+        const struct hf_key *key = keys ? hf_key_find(keys, part) : NULL;
+        hf_strbuf_addf(out, "%s%s", key ? key->name : part, rest ? "." : ": ");
+        keys = key ? key->keys : NULL;
+    }
+}
+
 void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "%s %s: ", hf_config_entity_word(change->entity), change->name);
@@ -107,7 +122,7 @@ void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf
         hf_strbuf_add(out, "removed");
         break;
     case HF_CONFIG_CHANGED:
-        hf_strbuf_addf(out, "%s: ", change->key);
+        add_key(change, out);
         if (!change->secret || strcmp(change->from, change->to) != 0)
             hf_strbuf_addf(out, "%s -> %s%s", change->from, change->to, change->secret ? "; " : "");
         if (change->secret)

@@ -139,6 +139,11 @@ class Diff(unittest.TestCase):
     def two(self, before, after, *args):
         return run("config", "diff", self.file("a.yaml", before), self.file("b.yaml", after), *args)
 
+    def test_json_keeps_the_released_name_of_a_key(self):
+        out = self.two(cluster_yaml(), cluster_yaml(extra="timings: {failover_delay: 1s}\n"), "--json")[1]
+        self.assertIn('"timings.patience"', out)
+        self.assertIn("timings.failover_delay: auto -> 1s", out)
+
     def test_same_meaning_is_no_difference(self):
         text = cluster_yaml()
         code, out, err = self.two(text, "# a comment\n" + text + "    priority: 10\n")

@@ -108,7 +108,7 @@ static void an_export_is_the_same_cluster(void **unused)
     again.instances[0].copies.required = 0;
     assert_int_equal(hf_config_diff(&again, &spec, collect, &changes), 0);
     assert_string_equal(changes.data,
-                        "instance a: copies.required: 0 -> 1 (nothing restarts)\ninstance b: "
+                        "instance a: replicas.required: 0 -> 1 (nothing restarts)\ninstance b: "
                         "added, as a replica of a (b will be started)\n");
 }
 
