@@ -49,6 +49,7 @@ config_sources = files(
   'schema_instance.c',
   'schema_shipping.c',
   'schema_poolers.c',
+  'schema_tls.c',
   'setting_list.c',
   'settings_file.c',
   'text.c',

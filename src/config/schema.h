@@ -104,6 +104,7 @@ extern const struct hf_key hf_instance_keys[];
 extern const struct hf_key hf_disk_keys[];
 extern const struct hf_key hf_copies_keys[], hf_member_keys[];
 extern const struct hf_key hf_shipping_keys[], hf_marks_keys[]; /* schema_shipping.c */
+extern const struct hf_key hf_certificate_keys[];               /* schema_tls.c */
 
 /* The key of a table by either of its names, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);

@@ -385,30 +385,6 @@ static const struct hf_key recovery_keys[] = {
     {0},
 };
 
-static const struct hf_key certificate_keys[] = {
-    {.name = "file",
-     .kind = HF_KIND_PATH,
-     INSTANCE(tls.certificate),
-     .unset = "issued by the cluster",
-     .example = "/etc/ssl/certs/orders.pem",
-     .doc = "PEM file on each possible owner with the server's certificate, followed by any "
-            "intermediate certificates"},
-    {.name = "key",
-     .kind = HF_KIND_PATH,
-     INSTANCE(tls.key),
-     .unset = "in certificate.file",
-     .example = "/etc/ssl/private/orders.key",
-     .doc = "PEM file on each possible owner with the private key, without a passphrase"},
-    {.name = "ca",
-     .kind = HF_KIND_PATH,
-     INSTANCE(tls.ca),
-     .unset = "only the cluster's authority",
-     .example = "/etc/ssl/certs/company-ca.pem",
-     .doc = "PEM file on each possible owner with the authorities that replicas trust: that of "
-            "your own certificate, or that of the other site"},
-    {0},
-};
-
 const struct hf_key hf_instance_keys[] = {
     {.name = "engine",
      .kind = HF_KIND_MAP,
@@ -463,7 +439,7 @@ const struct hf_key hf_instance_keys[] = {
             "rejects clients without TLS. `off` leaves TLS to the server's own configuration"},
     {.name = "certificate",
      .kind = HF_KIND_MAP,
-     .keys = certificate_keys,
+     .keys = hf_certificate_keys,
      .engines = HF_HAS_TLS,
      .doc = "your own certificate, instead of one from the cluster's authority"},
     {.name = "databases",

@@ -122,7 +122,7 @@ static void errors_quote_the_file(void **unused)
         {"backup: {keep: 1 year}", "", "Use 365d (years of 365 days)."},
         {"", "copies: {required: 1, commit: all}\n    ship: folder",
          "This file uses the name `ship` for `backup`."},
-        {"", "copys: {required: 1}", "Did you mean `replicas`?"},
+        {"", "copiez: {required: 1}", "Did you mean `replicas`?"},
     };
     for (size_t k = 0; k < COUNT(cases); k++) {
         assert_int_equal(parse(cases[k][0], cases[k][1]), HF_CONFIG_INVALID);
