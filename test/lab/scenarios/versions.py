@@ -1,6 +1,7 @@
 """Earlier versions of the configuration: on every node, also one that was away, and the way back."""
 
 import json
+import re
 
 from support.answers import has_line, mentions
 from support.world import expect, wait_until
@@ -60,3 +61,24 @@ def test_apply_names_what_is_missing(world):
         expect(refused.rc == 1 and all(has_line(refused.err, f"db{n}", what) for n in (1, 2, 3)),
                f"the {name} is named, and where: {refused}")
     expect(_versions(world, "db1")["version"] == before, "nothing was changed")
+
+
+def test_host_names_are_stored_as_addresses(world):
+    """The names exist only in a hosts file that the command sees and the daemon does not."""
+    before, at = world.cluster.run("db1", "export"), _versions(world, "db1")["version"]
+    node = world.node("db1")
+    node.put("".join(f"10.77.0.1{n} db{n}.test\n" for n in (1, 2, 3)), "/root/hosts")
+    node.put("hosts: files\n", "/root/nsswitch.conf")
+
+    def holdfast(*argv, stdin):
+        script = 'for f in hosts nsswitch.conf; do mount --bind /root/$f /etc/$f || exit; done; exec holdfast "$@"'
+        return json.loads(node.run(["unshare", "--mount", "sh", "-c", script, "-", *argv], stdin=stdin.encode()).out)
+
+    named, count = re.subn(r"public: 10\.77\.0\.1(\d)\b", r"public: db\1.test", before)
+    expect(count == 3, f"three nodes have names: {named}")
+    expect(holdfast("apply", "-", "--json", stdin=named)["changes"] == [], "the names change nothing")
+    changed = named + "quarantine: {period: 2h}\n"
+    answer = holdfast("api", stdin=json.dumps({"verb": "apply", "text": changed, "yes": True}) + "\n")
+    expect(answer["ok"] and len(answer["data"]["changes"]) == 1, f"the API applies one change: {answer}")
+    expect(".test" not in world.cluster.run("db1", "export"), "the cluster stores addresses")
+    world.cluster.run("db1", "config", "rollback", str(at))
