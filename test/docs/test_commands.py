@@ -49,9 +49,9 @@ READ = {
 }
 # Pages with procedures that no test runs as written. Try them in the lab after a change.
 NOT_RUN = {f"{name}.md" for name in """
-    alerts backup backup-and-replica connect console drill encrypt-backups host-guard install integration-platform
-    mariadb migrate-from-pacemaker node-maintenance object-storage postgresql promote-replica storage switchover tls
-    load-balancer tune-failover upgrade-database witness""".split()}
+    alerts backup backup-and-replica console drill encrypt-backups host-guard install load-balancer mariadb
+    migrate-from-pacemaker networks node-maintenance object-storage plan-capacity postgresql promote-replica storage
+    switchover tls tune-failover upgrade-database witness""".split()}
 # Typed with the test's own names and options, in these words.
 ALIKE = {
     "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),

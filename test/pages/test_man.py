@@ -87,9 +87,9 @@ class Man(unittest.TestCase):
         root = Path(__file__).resolve().parents[2]
         with tempfile.TemporaryDirectory() as directory:
             subprocess.run([root / "pages/reference.py", PAGES / "tables.json", directory], check=True, timeout=60)
-            generated = {page.name: page.read_bytes() for page in Path(directory).iterdir()}
-        self.assertIn("commands.md", generated)
-        stale = [name for name, text in generated.items() if text != (root / "docs/reference" / name).read_bytes()]
+            generated = {str(page.relative_to(directory)): page.read_bytes() for page in Path(directory).glob("*/*")}
+        self.assertLessEqual({"reference/commands.md", "reference/api.md", "how-to/host-guard.md"}, set(generated))
+        stale = [name for name, text in generated.items() if text != (root / "docs" / name).read_bytes()]
         self.assertEqual(stale, [], "run tools/update-reference")
 
     def test_no_warning(self):
