@@ -147,6 +147,12 @@ def hung(lab: Lab, node: str, program: str) -> Iterator[None]:
         yield
 
 
+def server_frozen(lab: Lab, node: str, instance: str) -> Fault:
+    """Like `hung`, but SIGCONT does not end it."""
+    file = f"/sys/fs/cgroup/holdfast.slice/{instance}/cgroup.freeze"
+    return _between(lab, node, f"echo 1 > {file}", f"[ ! -e {file} ] || echo 0 > {file}")
+
+
 def service_stopped(lab: Lab, node: str, service: str) -> Fault:
     return _between(lab, node, ["systemctl", "stop", service], ["systemctl", "start", service])
 

@@ -130,7 +130,9 @@ def test_replicated_stall_mariadb_disk(world):
 
 
 def test_replicated_stall_mariadb_server(world):
-    _mariadb(world, _hung_with_daemon(world, "mariadbd"))
+    """The restarted daemon resumes a stopped server, which would end the fault at about the time of the failover."""
+    _mariadb(world, lambda node: faults.together(faults.hung(world.lab, node, "holdfastd"),
+                                                 faults.server_frozen(world.lab, node, f"orders@{node}")))
 
 
 @contextmanager
