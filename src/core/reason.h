@@ -380,7 +380,13 @@
       "operation %d has passed its point of no return")                                            \
     X(OPERATION_JOB_FAILED, "operation-job-failed", "a step of the operation failed on %n")        \
     X(OPERATION_UNAVAILABLE, "operation-unavailable", "%i is not available for the operation")     \
-    X(OPERATION_FAILOVER, "operation-failover", "the primary of %i changed during the operation")
+    X(OPERATION_FAILOVER, "operation-failover", "the primary of %i changed during the operation")  \
+    X(ELECTION_ABSENT, "election-absent", "the member on %n did not report its log position")      \
+    X(ELECTION_BEHIND, "election-behind", "the member on %n had received less log than %m")        \
+    X(ELECTION_TIED, "election-tied",                                                              \
+      "the member on %n had the same data as %m, which comes first in the order of owners")        \
+    X(ELECTION_FORMER, "election-former",                                                          \
+      "the member on %n had the same data as %m, which was the primary before")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

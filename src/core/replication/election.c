@@ -220,6 +220,41 @@ static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
     return sets;
 }
 
+static enum hf_reason_code why_not_elected(const struct ballot *ballot, unsigned k, unsigned winner)
+{
+    const struct hf_replication *g = ballot->g;
+    const struct hf_state *state = &g->core->state;
+    uint16_t i = g->members[k];
+    if (!state->nodes[node_of(g, i)].up)
+        return HF_REASON_NODE_DOWN;
+    if (state->spec.instances[i].copies.never_promoted)
+        return HF_REASON_NEVER_PROMOTED;
+    if (!(ballot->detached >> k & 1))
+        return ballot->rule.members >> k & 1 ? HF_REASON_ELECTION_ABSENT : HF_REASON_COPY_NOT_SAFE;
+    if (ballot->position[k] < ballot->position[winner])
+        return HF_REASON_ELECTION_BEHIND;
+    if (!has_every_commit(ballot, k))
+        return HF_REASON_COPY_NOT_SAFE;
+    return winner == g->root->lead ? HF_REASON_ELECTION_FORMER : HF_REASON_ELECTION_TIED;
+}
+
+/* Records for `holdfast why` why each other replica lost, unless the winner was requested. */
+static void note_losers(const struct ballot *ballot, unsigned winner, struct hf_change *change)
+{
+    const struct hf_replication *g = ballot->g;
+    if (g->root->asked && g->root->successor == g->members[winner])
+        return;
+    for (unsigned k = 1; k < g->count && change->rejection_count < HF_REJECTIONS_MAX; k++) {
+        if (k == winner || k == g->root->lead)
+            continue;
+        uint8_t node = node_of(g, g->members[k]);
+        struct hf_reason reason = hf_reason_node(why_not_elected(ballot, k, winner), node);
+        reason.node2 = node_of(g, g->members[winner]);
+        reason.instance = g->members[reason.code == HF_REASON_NEVER_PROMOTED ? 0 : k];
+        change->rejections[change->rejection_count++] = (struct hf_rejection){node, reason};
+    }
+}
+
 bool hf_decide_election(const struct hf_replication *g)
 {
     const struct hf_state *state = &g->core->state;
@@ -240,5 +275,6 @@ bool hf_decide_election(const struct hf_replication *g)
                               proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNPROVED, g->leader);
     change.number = first_rule(&ballot, winner);
     change.key = ballot.position[winner];
+    note_losers(&ballot, winner, &change);
     return hf_replication_propose(g, &change, false);
 }

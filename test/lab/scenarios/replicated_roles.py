@@ -123,6 +123,10 @@ def test_roles_lagging_replica_loses_the_election(world):
         world.in_node("db1", f"ip rule delete {rule}")
         expect(orders.wait_healthy() != "db2", "the preferred db2 lacks a commit and is not promoted")
         expect(orders.sql("SELECT n FROM later") == "1", "the commit that only db3 confirmed survives")
+        decided = next(step for step in world.cluster.ask("db3", "why", "orders")["timeline"]
+                       if step["kind"] == "decided")
+        expect(("db2", "election-behind") in [(one["node"], one["code"]) for one in decided["rejected"]],
+               f"why says that db2 was behind: {decided}")
 
 
 def test_roles_preferred_replica_regains_its_place(world):
