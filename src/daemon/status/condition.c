@@ -6,7 +6,9 @@
 #include "base/error.h"
 #include "base/finding_wire.h"
 #include "base/json.h"
+#include "daemon/status/members.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -30,8 +32,10 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
     if (starts) {
         struct hf_finding found = hf_finding_get(one, "text", 0);
         ret->code = HF_WARNING_ENGINE_STARTS;
-        (void)snprintf(ret->text, sizeof(ret->text), "%s is starting on %s: %.256s", spec->name,
-                       node, found.text);
+        bool builds = hf_is_replica_member(input->state, instance) &&
+                      strcmp(hf_member_state(input, instance), "building") == 0;
+        (void)snprintf(ret->text, sizeof(ret->text), "%s is %s on %s: %.256s", spec->name,
+                       builds ? "being built" : "starting", node, found.text);
         bool waits = found.code == HF_FINDING_START_BLOCKED;
         (void)snprintf(ret->hint, sizeof(ret->hint), "%s",
                        waits ? "Startup continues automatically once the cause is fixed."

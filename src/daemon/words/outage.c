@@ -37,6 +37,10 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
         past->undated_ms = record->wall_ms;
         return false;
     }
+    if (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_ADOPT) {
+        past->served = false; /* older records in this slot can be those of a removed instance */
+        return false;
+    }
     bool offline = wanted && record->reason.code == HF_REASON_REQUESTED_OFFLINE;
     if (offline && past->wanted_ms)
         past->lost_ms = past->wanted_ms;

@@ -375,6 +375,34 @@ static void the_end_of_a_failover_names_a_later_outage(void **unused)
     hf_book_free(book);
 }
 
+static void a_replica_without_data_is_being_built(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    enter(DB3, HF_RECOVERING);
+    json_auto_t *report = json_pack("{s:{s:{s:b, s:s}}}", "conditions", "orders@db3", "starts", 1,
+                                    "text", "connecting");
+    notes[DB3] = report;
+    input.notes = notes;
+    assert_non_null(strstr(advice("engine-starts", "text"), "orders@db3 is starting on db3"));
+    state->instances[slot(DB3)].copy.made = false;
+    assert_non_null(strstr(advice("engine-starts", "text"), "orders@db3 is being built on db3"));
+    notes[DB3] = NULL;
+}
+
+static void a_new_instance_inherits_no_outage(void **unused)
+{
+    (void)unused;
+    enter(DB1, HF_ONLINE); /* a removed instance that had the same slot */
+    enter(DB1, HF_STRANDED);
+    input.wall_ms += 600000;
+    decide(DB1, HF_COPY_ADOPT, HF_REASON_ADOPTED, 0);
+    enter(DB1, HF_ONLINE);
+    struct hf_outage outage = hf_last_outage(state, slot(DB1));
+    assert_false(outage.failed);
+    assert_int_equal(outage.ms, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -395,6 +423,8 @@ int main(void)
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
         TEST(an_open_incident_hides_no_promotion),
         TEST(the_end_of_a_failover_names_a_later_outage),
+        TEST(a_replica_without_data_is_being_built),
+        TEST(a_new_instance_inherits_no_outage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
