@@ -11,7 +11,8 @@
  * @typedef {{severity: Severity, code: string?, text?: string?, available?: boolean, checking?: boolean}} Health
  *
  * @typedef {{name: string, state: string, role: string, site: string?, public: string, drained: boolean,
- *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>, capacity?: {counts: Amounts?}}} Node
+ *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>,
+ *     capacity?: {counts: Amounts?, used?: Amounts?}}} Node
  * @typedef {{bytes: number?, ms: number?, apply_bytes?: number?, apply_ms?: number?}} Lag
  * @typedef {{role: string, safe: boolean, leader: string, turn: string?, wanted: number, safe_copies: number,
  *     source?: string, lag?: Lag?, streams?: boolean?, story?: {time_ms: number, text: string}[],
@@ -64,7 +65,8 @@
  * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,
  *     text: string, reason: Reason?, choice: Reason?, by?: string, planned?: boolean, outage_ms?: number,
  *     blocked_ms?: number,
- *     phases?: Phase[], how?: string, version?: Version, promotion?: {planned: boolean, replaces: string?},
+ *     phases?: Phase[], how?: string, version?: Version,
+ *     promotion?: {planned: boolean, replaces: string?, from?: string?, node?: string?},
  *     member?: string, replica?: boolean, generation?: number}} Entry
  * @typedef {{cluster: string, kept: number, ever: number, records: Entry[], before?: number?,
  *     complete_since_ms?: number}} History

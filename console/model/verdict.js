@@ -1,6 +1,7 @@
 // Presents the daemon's health verdict as one sentence and one colour.
 
 import { count, listed, moment, verb } from "../lib/words.js";
+import { isConsequence, namesOf, problemsOf, sentences } from "./problems.js";
 import { Question } from "./question.js";
 import { isLive, isSure, state } from "./state.js";
 
@@ -12,6 +13,7 @@ const LINES_MOST = 4;
 /** @type {Record<Severity, Tone>} */
 export const TONES = { ok: "good", warning: "warn", critical: "bad" };
 const UNDER_WAY = ["acquiring", "mounting", "recovering", "stopping"];
+const NODE_FAILED = /^(node-lost|daemon-lost|heartbeat-stopped)$/;
 
 /** @type {Question<Plan>} */
 const singles = new Question("plan", 60_000);
@@ -37,6 +39,17 @@ export function toneOf({ phase, awaited, copy, health }) {
     return health.severity === "critical" && !health.code && changing ? "busy" : TONES[health.severity];
 }
 
+/** A server that runs but cannot serve is not called online. @param {Instance} instance */
+export function sayPhase(instance) {
+    return instance.phase === "online" && toneOf(instance) === "bad" ? "unavailable" : instance.phase;
+}
+
+/** Beside the rows of its replicas, an instance does not repeat that one of them is down. @param {Instance} instance */
+export function toneOfPrimary(instance) {
+    const { health, members, primary } = instance, own = members?.find(one => one.name === primary)?.health;
+    return toneOf(own && health?.severity === "warning" && !health.code ? { ...instance, health: own } : instance);
+}
+
 /** Its role among copies, and how safe; "" if it has none. @param {Instance} instance */
 export function sayRole({ name, copy, members, primary, wanted }) {
     if (members)
@@ -52,13 +65,19 @@ export function sayRole({ name, copy, members, primary, wanted }) {
 /** Why it would not go on elsewhere if its node failed; "" if it would. @param {Instance} instance */
 export function hindrance({ name, owner, next }) {
     const loss = singleLosses().data?.losses.find(one => one.lost[0] === owner);
-    return loss && !loss.quorum ? "would stop: no quorum"
-        : !next || loss?.left_out.some(one => one.instance === name) ? "would have no failover target" : "";
+    return loss && !loss.quorum ? "quorum would be lost"
+        : !next || loss?.left_out.some(one => one.instance === name) ? `no node could take over ${name}` : "";
 }
 
 /** @param {Loss} loss @returns {Tone} */
 export function toneOfLoss(loss) {
     return !loss.quorum ? "bad" : !loss.carried || loss.slowly ? "warn" : "good";
+}
+
+/** The warnings in order, and the failures that would not be tolerated. @param {Status} status */
+export function problems({ warnings }) {
+    const { data, fresh } = singleLosses();
+    return problemsOf(warnings, fresh && data ? data.losses.filter(loss => toneOfLoss(loss) !== "good") : []);
 }
 
 /** "If db1 fails, ..." @param {Loss} loss */
@@ -91,36 +110,50 @@ function said(tone, word, title, lines = []) {
 }
 
 /** @param {Status} status */
-function ofUnsure({ self, cluster }) {
-    if (!isLive())
-        return said("none", "Unknown", "The current cluster state is unknown",
-            [`This page shows the state at ${moment(state.heardMs)}.`]);
-    const what = self.state === "joining" ? "is still joining" : `has ${self.state}`;
-    return said(self.state === "joining" ? "none" : "bad", self.state === "joining" ? "Joining" : "No quorum",
-        `${self.name} ${what}`, [`It has ${cluster.votes} of ${count(cluster.expected, "vote")}. It cannot run ` +
-            "instances and does not know the state of the other nodes."]);
+function ofUnsure({ self, cluster, nodes }) {
+    if (!isLive()) {
+        return said("none", "Unknown",
+            state.failure?.code === "no-daemon" ? "holdfastd is not responding" : "The connection is lost",
+            [`The state shown is from ${moment(state.heardMs)} and may be out of date.`]);
+    }
+    const known = `The state shown is the last that ${self.name} knows`
+        + `${cluster.decided_ms ? `, from ${moment(cluster.decided_ms)}` : ""}.`;
+    if (self.state === "joining")
+        return said("none", "Joining", `${self.name} is still joining the cluster`, [known]);
+    const unseen = self.state === "no quorum" ? nodes.filter(node => node.state === "not seen") : [];
+    const cause = unseen.length ? `cannot reach ${listed(unseen.map(node => node.name))}. It ` : "";
+    return said("bad", "No quorum", `${self.name} has ${self.state}`,
+        [`${self.name} ${cause}has ${cluster.votes} of ${count(cluster.expected, "vote")}, so it cannot start `
+            + "instances or make changes.", known]);
 }
 
 /** @param {Status} status */
-function ofCritical({ instances, warnings, health }) {
+function ofCritical(status) {
+    const { instances, nodes, warnings, health } = status;
     const down = instances.filter(one => one.health?.severity === "critical");
     const names = `${listed(down.map(one => one.name), 3)} ${verb(down, "is", "are")}`;
-    const lines = [...warnings.filter(one => one.severity === "critical").map(one => `${one.text}.`),
+    const texts = [...warnings.filter(one => one.severity === "critical").map(one => one.text),
         ...down.filter(one => !one.health?.code).map(({ name, phase, owner, reason, awaited }) => awaited
-            ? `${name}: ${awaited.text}.`
-            : `${name} is ${phase}${owner ? ` on ${owner}` : ""}${reason ? `: ${reason.text}` : ""}.`)];
+            ? `${name}: ${awaited.text}`
+            : `${name} is ${phase}${owner ? ` on ${owner}` : ""}${reason ? `: ${reason.text}` : ""}`)];
+    const lost = nodes.filter(({ name, state }) => state === "down"
+        && !texts.some(text => text.includes(`${name} is down`) || text.includes(`${name} stopped responding`)));
+    const lines = sentences([...texts, ...lost.map(node => `${node.name} is down`)], namesOf(status));
     if (health?.code || down.some(one => toneOf(one) !== "busy"))
         return said("bad", "Unavailable", `${down.length ? names : "The cluster is"} unavailable`, lines);
-    return down.every(one => one.awaited) ? said("busy", "Waiting", `${names} on an unresponsive node`, lines)
-        : said("busy", "Changing", `${names} starting or moving`, lines);
+    if (down.every(one => one.awaited))
+        return said("busy", "Waiting", `${names} on an unresponsive node`, lines);
+    const failover = down.every(one => NODE_FAILED.test(one.reason?.code ?? ""));
+    return said("busy", "Changing", `${names} ${failover ? "failing over" : "starting or moving"}`, lines);
 }
 
 /** The plan only adds detail. @param {Status} status */
-function ofWarning({ warnings, health }) {
-    const { data, fresh } = singleLosses();
-    const losses = fresh && data ? sayLosses(data.losses.filter(loss => toneOfLoss(loss) !== "good")) : [];
-    return said("warn", "At risk", "The cluster needs attention",
-        [...losses, ...(warnings.length ? warnings : [health]).map(one => `${one?.text}.`)]);
+function ofWarning(status) {
+    const { warnings, losses } = problems(status), names = namesOf(status);
+    const texts = status.warnings.length ? warnings.filter(one => !isConsequence(one)).map(one => one.text)
+        : [status.health?.text ?? ""];
+    return said("warn", "At risk", "The cluster needs attention", [...sentences(texts, names), ...sayLosses(losses),
+        ...sentences(warnings.filter(isConsequence).map(one => one.text), names)]);
 }
 
 /** @param {Status} status */

@@ -6,7 +6,7 @@ import { refresh } from "../model/follow.js";
 import { Question } from "../model/question.js";
 import { change, isSure, may, redraw, state } from "../model/state.js";
 import { fewOf, sayLosses } from "../model/verdict.js";
-import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js";
+import { advice, button, choice, icon, note, quiet, refusal, scroller } from "./bits.js";
 
 /** @import { Preview, Role, Verdict } from "../model/documents.js" */
 
@@ -155,7 +155,7 @@ function foretold({ admission, clients, changes, notes, warnings = [], text, los
     return [
         changes && h("section", { key: "changes" }, h("h3", null, "What changes"),
             changes.length ? list("Changes", changes) : quiet("The file matches the active configuration."),
-            warnings.map(({ text, hint }) => note("warn", `${text}. ${hint ?? ""}`))),
+            warnings.map(({ text, hint }) => note("warn", `${text}. `, advice(hint ?? "")))),
         h("section.clients", { key: "clients" }, h("h3", null, "What clients will notice"),
             clients.length ? list("Clients", clients.map(one => `${one.text}.`))
                 : h("p", null, "Nothing: no instance stops, starts or moves."),

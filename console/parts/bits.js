@@ -10,6 +10,8 @@ import { change } from "../model/state.js";
  * @import { Tone } from "../model/verdict.js"
  */
 
+/** A command in backticks, or after a colon. The quoted names in SQL, such as `db`.`table`, do not match. */
+const COMMAND = /(?<=^|[\s(])`([^`\n]+)`(?!\.?[`\w])|(?<=: )(holdfast .*?)(?=\. [A-Z]|\.?$)/m;
 const RING = "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18";
 const ICONS = {
     good: `${RING}M8 12.3l2.8 2.8l5.2-5.8`,
@@ -47,9 +49,14 @@ export function quiet(text) {
     return h("p.quiet", null, text);
 }
 
-/** @param {Content[]} content */
-export function remedy(...content) {
-    return h("p.remedy", null, h("b", null, "What to do "), ...content);
+/** A hint with its commands in code type. Every part is a text node. @param {string} hint */
+export function advice(hint) {
+    return hint.split(COMMAND).map((part, n) => part && (n % 3 ? h("code.command", null, part) : part));
+}
+
+/** @param {string} hint */
+export function remedy(hint) {
+    return h("p.remedy", null, h("b", null, "What to do "), advice(hint));
 }
 
 /** @param {number} version of the configuration */
@@ -131,7 +138,7 @@ export function said({ detail, log }) {
 /** @param {Failure} failure */
 export function refusal(failure) {
     return note("bad", h("p.lines", { class: failure.code === "bad-file" && "code" }, failure.message), said(failure),
-        passedOver(failure.rejected), failure.hint && h("p.lines", null, failure.hint));
+        passedOver(failure.rejected), failure.hint && h("p.lines", null, advice(failure.hint)));
 }
 
 /** In place of an answer that is not there. @param {{failure: Failure?}} answer @param {boolean} asked */

@@ -1,8 +1,7 @@
 // What surrounds every screen: where to go, how the cluster is, and through whom the page knows.
 
 import { h } from "../lib/dom.js";
-import { count, listed, moment, verb } from "../lib/words.js";
-import { inCockpit } from "../link/cockpit.js";
+import { count, listed, verb } from "../lib/words.js";
 import { endDraft, unsaved } from "../model/draft.js";
 import { explore, refresh } from "../model/follow.js";
 import { change, isLive, isSure, state } from "../model/state.js";
@@ -19,7 +18,8 @@ import { plan } from "../screens/plan.js";
 import { trouble, troubleCount } from "../screens/trouble.js";
 import { why } from "../screens/why.js";
 import { askFirst } from "./action.js";
-import { badge, button, note, remedy } from "./bits.js";
+import { healthBanner, unknownBanner } from "./banner.js";
+import { badge, button, note } from "./bits.js";
 
 /** @import { Status } from "../model/documents.js" */
 
@@ -47,41 +47,31 @@ export function title() {
     return status ? `${headline(status).word} · ${status.cluster.name} · ${present().name} · Holdfast` : "Holdfast";
 }
 
-/** @param {Status} status */
-function connection({ self, cluster, nodes, warnings }) {
-    const { failure } = state;
-    const others = inCockpit && ` Cockpit on another node (${listed(nodes.map(node => node.name)
-        .filter(name => name !== self.name))}) may have the current state.`;
-    if (!isLive())
-        return note("bad", h("b", null, failure?.code === "no-daemon" ? "holdfastd is not responding. "
-            : "The connection is lost. "), `The state shown is from ${moment(state.heardMs)} and may be out of date. `,
-        "The page is trying to reconnect", others ? [".", others] : ": do not reload it.");
-    const hint = warnings.find(one => one.code === "no-quorum" || one.code === "no-corosync")?.hint;
-    return !cluster.current && note("bad",
-        h("p", null, h("b", null, `${self.name} is not an active cluster member (${self.state}). `),
-            "This is its last known state", cluster.decided_ms ? `, from ${moment(cluster.decided_ms)}.` : ".",
-            others || " This browser cannot reach a node with a newer state."),
-        remedy(hint ?? `If this persists, run on ${self.name}: holdfast status; journalctl -u holdfastd -n 50`));
+/** For as long as another node answers, whatever else is wrong. @param {Status} status */
+function detour({ self, nodes }) {
+    const { home, link } = state;
+    const reported = nodes.some(node => node.name === home.name && /^(down|not seen)$/.test(node.state));
+    return isLive() && home.trouble && home.name !== self.name && [`This page is now connected to ${self.name}. `,
+        `Do not reload: its URL points to ${home.name}${reported ? "" : `, which ${home.trouble}`}. `,
+        link?.visit && button(`Open the console of ${self.name}`, () => link.visit?.(state.route.join("/")))];
 }
 
-/** For as long as another node answers, whatever else is wrong. @param {Status} status */
-function detour({ self }) {
-    const { home, link } = state;
-    return isLive() && home.trouble && home.name !== self.name && note("busy",
-        h("b", null, `${home.name} ${home.trouble}. `),
-        `This page is now connected to ${self.name}. Do not reload: its URL points to ${home.name}. `,
-        link?.visit && button(`Open the console of ${self.name}`, () => link.visit?.(state.route.join("/"))));
+/** @param {Status} status */
+function connection(status) {
+    const words = detour(status);
+    return isSure() ? [words && note("busy", words), wayOut(status)] : unknownBanner(status, words);
 }
 
 /** Said before it is needed. @param {Status} status */
 function wayOut({ self, nodes }) {
     const up = new Set(nodes.filter(node => node.state === "up" && node.name !== self.name).map(node => node.name));
     const peers = state.peers.filter(peer => up.has(peer.name)), shut = peers.filter(peer => peer.reached === false);
-    if (!isSure() || !shut.length || peers.some(peer => peer.reached) || state.home.trouble)
+    if (!shut.length || peers.some(peer => peer.reached) || state.home.trouble)
         return null;
     return note("warn", h("b", null, `If ${self.name} fails, this page will lose its connection. `),
         `The browser cannot reach ${listed(shut.map(peer => peer.name))}. It probably does not trust `,
-        `${verb(shut, "its certificate", "their certificates")} yet: open `,
+        `${verb(shut, "its certificate", "their certificates")} yet. Import `, h("code", null, "/etc/holdfast/ca.crt"),
+        " into the browser, or open ",
         shut.slice(0, LINKS_MOST).map(({ name, url }, n) => [n > 0 && " or ",
             h("a", { href: `${url}/liveness`, target: "_blank", rel: "noopener" }, name)]),
         " and accept the certificate. Otherwise, check the firewall and that holdfast-web is running there. ",
@@ -125,7 +115,8 @@ export function frame(status) {
         top(status),
         h("main", { tabindex: -1, class: `on-${screen.path}${stale ? " stale" : ""}` },
             h("h1.unseen", null, screen.name),
-            h("div.connection", { role: "alert" }, connection(status), detour(status), wayOut(status)),
+            screen.show === now && isSure() && healthBanner(status),
+            h("div.connection", { key: "connection", role: "alert" }, connection(status)),
             h("div.screen", { key: screen.path },
                 screen.show !== maintenance && maintenanceNotices(status),
                 screen.show !== operations && operationNotices(status), screen.show(status))),

@@ -44,6 +44,6 @@ export function membersCard({ members, copy }, actions) {
         { key: member.name }, h("b", null, member.node),
         h("span", null, memberBadge(member), " ", memberDetail(member),
             member.state === "failed" && member.reason && quiet(member.reason.text),
-            member.role === "primary" && copy?.rule && quiet(copy.rule.text)),
+            member.role === "primary" && copy?.rule && quiet(`Commit rule: ${copy.rule.text}`)),
         h("div.tools", null, actions(member))))));
 }

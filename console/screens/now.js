@@ -1,13 +1,12 @@
 // Now: how the cluster is, who runs what, and the way each instance would go if its node failed.
 
 import { h } from "../lib/dom.js";
-import { count, duration, matches } from "../lib/words.js";
+import { count, duration, matches, size } from "../lib/words.js";
 import { replicationGroups } from "../model/replication.js";
-import { change, isLive, isSure } from "../model/state.js";
-import { headline, hindrance, sayRole, toneOf } from "../model/verdict.js";
-import { badge, button, card, facts, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
+import { change, isSure } from "../model/state.js";
+import { hindrance, sayPhase, sayRole, toneOf, toneOfPrimary } from "../model/verdict.js";
+import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
 import { instanceButtons, nodeButton, switchoverButton, wordsOfNode } from "../parts/commands.js";
-import { latest } from "../parts/latest.js";
 import { memberBadge, memberDetail, sayLag } from "../parts/members.js";
 
 /** @import { Instance, Member, Node, Status } from "../model/documents.js" */
@@ -20,30 +19,25 @@ const RANK = { bad: 0, busy: 1, warn: 2, good: 3, none: 3 };
 
 const view = { search: "", node: "", most: 50 };
 
-/** @param {Status} status */
-function summary(status) {
-    const { tone, title, lines } = headline(status), { cluster, nodes, instances, warnings } = status;
-    const witness = cluster.witness_disk ?? cluster.witness_host;
-    return h(`section.headline.${tone}`, { "aria-label": "Cluster health" }, icon(tone),
-        h("div.words", null, h("h2", null, title), lines.map(line => h("p", null, line)),
-            isLive() && (tone === "warn" || tone === "bad" || warnings.length > 0) && h("p", null,
-                h("a", { href: "#/trouble" }, "What to do")),
-            isSure() && latest(status)),
-        isSure() && facts({
-            "Available": `${instances.filter(one => one.health?.available ?? one.phase === "online").length}`
-                + ` of ${instances.length}`,
-            "Nodes up": `${nodes.filter(node => node.state === "up").length} of ${nodes.length}`,
-            "Votes": `${cluster.votes} of ${cluster.expected}`,
-            "Witness": witness ? (witness.answers ? "reachable" : "unreachable") : null }));
+/** @param {number} milli */
+function cores(milli) {
+    return Number((milli / 1000).toFixed(1));
 }
 
-/** What its instances count for, of what it has. @param {Node} node @param {(Instance | Member)[]} own */
-function meters(node, own) {
+/**
+ * The share of its capacity that its instances count for. Until their demand is known, its current use, which only
+ * the connected node reports, or else its capacity. @param {Node} node @param {(Instance | Member)[]} own
+ */
+function meters({ capacity }, own) {
     return /** @type {const} */ ([["CPU", "cpu_milli"], ["Memory", "memory_bytes"]]).map(([label, field]) => {
-        const has = node.capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
-        const known = has && (!own.length || needs.some(Boolean));
-        return known ? meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has)
-            : quiet(`${label}: ${has ? "usage" : "capacity"} not measured yet`);
+        const has = capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
+        if (!has)
+            return quiet(`${label}: capacity not measured yet`);
+        if (!own.length || needs.some(Boolean))
+            return meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has);
+        const used = capacity?.used?.[field], cpu = label === "CPU";
+        const whole = cpu ? count(cores(has), "core") : size(has);
+        return quiet(`${label}: ${used ? `${cpu ? cores(used) : size(used)} of ${whole} in use` : whole}`);
     });
 }
 
@@ -69,7 +63,7 @@ function tile(node, { instances, cluster, nodes }) {
 
 /**
  * Where it is on its way to, or would go; or why it would not.
- * @param {Instance} instance @returns {{to: string?, text: string}}
+ * @param {Instance} instance @returns {{to: string?, text: string, risk?: boolean}}
  */
 function wayOf(instance) {
     const { target, next, phase, recovery_ms, recovery_assumed, awaited } = instance;
@@ -78,9 +72,21 @@ function wayOf(instance) {
     if (!isSure() || phase !== "online")
         return { to: null, text: "" };
     const text = instance.maintenance ? "failover suspended"
-        : awaited ? "its node is not responding" : hindrance(instance);
+        : awaited ? "its node is not responding" : "";
+    if (!text && hindrance(instance))
+        return { to: null, text: `no failover if ${instance.owner} fails`, risk: true };
     const expected = recovery_ms ? ` · ${duration(recovery_ms)}${recovery_assumed ? " (assumed)" : ""}` : "";
     return text ? { to: null, text } : { to: next, text: `next${expected}` };
+}
+
+/** @param {Instance} instance */
+function phaseBadge(instance) {
+    return badge(toneOfPrimary(instance), sayPhase(instance));
+}
+
+/** A risk is grey, so that it is not taken for a present fault. @param {ReturnType<wayOf>} way */
+function obstacle({ text, risk }) {
+    return h("span.stuck", { class: risk && "risk" }, text);
 }
 
 /** One cell a node, and an arrow across them. @param {Instance} instance @param {ReturnType<wayOf>} way
@@ -88,7 +94,7 @@ function wayOf(instance) {
 function acrossNodes(instance, way, nodes) {
     const from = nodes.findIndex(node => node.name === (instance.owner ?? instance.last_owner));
     const to = nodes.findIndex(node => node.name === way.to), low = Math.min(from, to), high = Math.max(from, to);
-    const state = [badge(toneOf(instance), instance.phase), !way.to && way.text && h("span.stuck", null, way.text)];
+    const state = [phaseBadge(instance), !way.to && way.text && obstacle(way)];
     if (from < 0)
         return h("td.nowhere", { colspan: nodes.length }, "Not running: ", state,
             h("span.quiet", null, instance.reason?.text));
@@ -113,10 +119,10 @@ function memberRow(instance, member, columns) {
 /** Where the nodes are too many for that, or the screen too small. @param {Instance} instance
  * @param {ReturnType<wayOf>} way */
 function inWords(instance, way) {
-    return [h("td", { "data-on": instance.owner }, h("span.owner", null, badge(toneOf(instance), instance.phase)),
+    return [h("td", { "data-on": instance.owner }, h("span.owner", null, phaseBadge(instance)),
         instance.owner && h("b.on", null, instance.owner)),
     h("td", { "data-on": way.to }, way.to ? h("span.goes", null, icon("arrow"), h("b", null, way.to),
-        h("span.next", null, way.text)) : way.text ? h("span.stuck", null, way.text)
+        h("span.next", null, way.text)) : way.text ? obstacle(way)
         : !instance.owner && h("span.quiet", null, instance.reason?.text))];
 }
 
@@ -150,14 +156,14 @@ function table({ nodes, instances }) {
                 .map(name => h("th.place", { scope: "col" }, name)),
             h("th.acts", { scope: "col" }, h("span.unseen", null, "Actions")))),
         h("tbody", null, found.slice(0, view.most).map(row))), more(view, found.length),
-    wide && isSure() && h("p.legend", null, "The node marked “next” is the instance's failover target. ",
-        "The time is the estimated outage.")];
+    wide && found.some(one => wayOf(one).to) && h("p.legend", null,
+        "The node marked “next” is the instance's failover target. The time is the estimated outage.")];
 }
 
 /** @param {Status} status */
 export function now(status) {
     const many = status.nodes.length > MANY_NODES;
-    return [summary(status),
+    return [
         h("ul.tiles", { "aria-label": "Nodes", class: many && "brief" }, status.nodes.map(node => tile(node, status))),
         card("Instances", [view.node && button(`Only on ${view.node} ✕`, () => change(view, { node: "" })),
             (status.instances.length >= SEARCH_FROM || view.search)

@@ -3,15 +3,17 @@
 import { h } from "../lib/dom.js";
 import { ago, matches, moment } from "../lib/words.js";
 import { isRollback, keptVersions } from "../model/past.js";
-import { change, isSure } from "../model/state.js";
-import { allLosses, fewOf, headline, sayLosses, singleLosses, toneOfLoss } from "../model/verdict.js";
+import { capitalized, isConsequence, membershipWarning, namesOf } from "../model/problems.js";
+import { change, isLive, isSure } from "../model/state.js";
+import { allLosses, fewOf, headline, problems, sayLosses } from "../model/verdict.js";
 import { icon, more, note, passedOver, quiet, remedy, said, searchField, versionLink, whyLink } from "../parts/bits.js";
 import { nodeButton, onlineButton } from "../parts/commands.js";
 
-/** @import { Instance, Status, Warning } from "../model/documents.js" */
+/** @import { Instance, Loss, Status, Warning } from "../model/documents.js" */
 
 const TRIED_AGAIN = new Set(["stranded", "failed", "offline", "start-failed"]);
 const RESUMED = /drained|quarantined/;
+const IN_THE_PLAN = /^(last-vote|no-next|not-carried)$/;
 const BEFORE_MS = 900_000;  // so long before a trouble a change is worth a look
 const SAME_MS = 1000;
 
@@ -20,10 +22,6 @@ const view = { search: "", most: 50 };
 /** @param {Warning} warning */
 function isCritical({ severity }) {
     return severity === "critical";
-}
-
-function notCarried() {
-    return singleLosses().data?.losses.filter(loss => toneOfLoss(loss) !== "good") ?? [];
 }
 
 /** @param {Status} status */
@@ -61,26 +59,30 @@ function changedBefore({ name }, sinceMs) {
     fewOf(changes).map(line => h("p.change", null, line)));
 }
 
-/** @param {Warning} warning @param {Status} status */
-function ofWarning(warning, status) {
+function planLink() {
+    return h("a", { href: "#/plan" }, "See the plan");
+}
+
+/** @param {Warning} warning @param {Status} status @param {Set<string>} names */
+function ofWarning(warning, status, names) {
     const { code, text, hint, since_ms, retry_ms } = warning;
     const instance = status.instances.find(one => one.name === warning.instance);
     const key = [code, warning.node, warning.member ?? warning.instance].join();
     const node = RESUMED.test(code) && status.nodes.find(one => one.name === warning.node);
-    return item(key, isCritical(warning) ? "bad" : "warn", text,
+    return item(key, isCritical(warning) ? "bad" : "warn", capitalized(text, names),
         since_ms ? quiet(`Since ${moment(since_ms)} (${ago(since_ms, status.time_ms)})`
             + (retry_ms ? `; next retry at ${moment(retry_ms)}.` : ".")) : null,
         said(warning), passedOver(warning.rejected),
         instance && TRIED_AGAIN.has(code) && changedBefore(instance, since_ms || instance.since_ms),
         remedy(hint ?? stepFor(warning)),
-        (instance || node) && h("div.tools", null, node && nodeButton(node),
+        (instance || node || IN_THE_PLAN.test(code)) && h("div.tools", null, node && nodeButton(node),
             instance && [TRIED_AGAIN.has(code) && onlineButton(instance),
-                whyLink(instance.name, `Why: ${instance.name}`)]));
+                whyLink(instance.name, `Why: ${instance.name}`)],
+            IN_THE_PLAN.test(code) && planLink()));
 }
 
-/** @param {Status} status */
-function ofPlan({ nodes }) {
-    const losses = notCarried();
+/** @param {Status} status @param {Loss[]} losses */
+function ofPlan({ nodes }, losses) {
     if (!losses.length)
         return null;
     const { data, fresh, failure } = allLosses();
@@ -90,20 +92,23 @@ function ofPlan({ nodes }) {
         fewOf(sayLosses(losses), 6).map(line => h("p", null, line)),
         remedy([away && "Bring back the nodes that are down or drained", ...changes].filter(Boolean).join("; or: ")
             || (fresh || failure ? "Open Plan to see which capacity to add." : "Calculating…")),
-        h("div.tools", null, h("a", { href: "#/plan" }, "See the plan")));
+        h("div.tools", null, planLink()));
 }
 
 /** @param {Status} status */
 export function trouble(status) {
-    const { tone, title } = headline(status);
-    if (!troubleCount(status))
-        return note(tone, h("b", null, isSure() ? "There are no warnings. " : "No warnings are known. "), title, ".");
-    const found = status.warnings.filter(one => matches(view.search, [one.text, one.code]))
-        .sort((a, b) => Number(isCritical(b)) - Number(isCritical(a)));
-    const items = found.slice(0, view.most).map(one => ofWarning(one, status));
-    const grave = found.filter(isCritical).length;
+    const { tone, title } = headline(status), { warnings, losses } = problems(status), names = namesOf(status);
+    if (!troubleCount(status)) {
+        return isSure() ? note(tone, h("b", null, "There are no warnings. "), title, ".")
+            : quiet("No warnings are known.");
+    }
+    const inBanner = isLive() && !isSure() && membershipWarning(status);
+    const found = warnings.filter(one => one !== inBanner && matches(view.search, [one.text, one.code]));
+    const items = found.slice(0, view.most).map(one => ofWarning(one, status, names));
+    const causes = found.filter(one => isCritical(one) || !isConsequence(one)).length;
     return [(status.warnings.length >= 10 || view.search) && h("div.tools", null,
         searchField("Search warnings", view.search, search => change(view, { search }))),
-    h("ul.stack", null, items.slice(0, grave), !view.search && ofPlan(status), items.slice(grave)),
+    h("ul.stack", null, items.slice(0, causes), !view.search && ofPlan(status, losses), items.slice(causes)),
+    inBanner && warnings.length === 1 && quiet("No other warnings are known."),
     more(view, found.length)];
 }

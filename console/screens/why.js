@@ -2,11 +2,13 @@
 
 import { h } from "../lib/dom.js";
 import { ago, duration, moment } from "../lib/words.js";
-import { takeoversOf } from "../model/past.js";
+import { sayMove, takeoversOf } from "../model/past.js";
+import { capitalized, namesOf, sentences } from "../model/problems.js";
 import { Question } from "../model/question.js";
 import { isLive, state } from "../model/state.js";
-import { hindrance, toneOf } from "../model/verdict.js";
-import { awaited, badge, card, choice, note, passedOver, quiet, remedy, said, scroller } from "../parts/bits.js";
+import { hindrance, sayPhase, toneOf } from "../model/verdict.js";
+import { advice, awaited, badge, card, choice, note, passedOver, quiet, remedy, said, scroller }
+    from "../parts/bits.js";
 import { instanceButtons, operationButtons, rebuildButton } from "../parts/commands.js";
 import { membersCard } from "../parts/members.js";
 
@@ -47,17 +49,17 @@ function timeline({ timeline: steps, outage_ms, planned, fenced, failover, fence
         fenced && quiet(`${fenced.node} can no longer write its disks: fenced by ${fenced.by}.`));
 }
 
-/** @param {Why} why @param {Instance} instance */
-function choices({ timeline: steps, nodes }, instance) {
+/** @param {Why} why @param {Instance} instance @param {Status} status */
+function choices({ timeline: steps, nodes }, instance, status) {
     const hindered = instance.phase === "online" && instance.next && hindrance(instance);
-    const but = hindered && ` for a move; if ${instance.owner} failed, ${instance.name} ${hindered}`;
+    const but = hindered && ` for a move; if ${instance.owner} failed, ${hindered}`;
     const decided = steps.find(step => step.kind === "decided");
     const list = h("ul.reasons", null, nodes.map(({ node, role, reason, hint }) => h("li", { key: node },
         h("b", null, node), h("span", null, ROLES.get(role) ?? reason?.text, role === "next" && but,
-            hint && quiet(hint)))));
+            hint && h("p.quiet", null, advice(hint))))));
     return h("div.columns", null,
-        decided && card("Node selection", null, h("p", null, decided.text, "."),
-            passedOver(decided.rejected) ?? quiet("No node was rejected.")),
+        decided && card("Node selection", null, h("p", null, capitalized(decided.text, namesOf(status)), "."),
+            passedOver(decided.rejected)),
         nodes.length > 0 && card("Node eligibility", null, nodes.length > 10 ? scroller("Nodes", list) : list));
 }
 
@@ -72,11 +74,12 @@ function failures({ failures = [] }) {
 /** @param {string} instance */
 function earlier(instance) {
     const takeovers = takeoversOf(records.get({ instance, count: 512 }).data?.records ?? [])
-        .filter(one => one.end.outage_ms);
+        .filter(one => one.end.outage_ms && !one.first);
     const shown = takeovers.slice(0, EARLIER_MOST), longest = Math.max(...shown.map(one => one.end.outage_ms ?? 0));
     return shown.length > 1 && card("Recent outages", null, h("ol.timeline.earlier", null,
         shown.map(({ start, end }) => h("li", null, h("span.at", null, moment(end.time_ms)),
-            h("span.what", null, start?.text ?? end.text, start?.reason && quiet(start.reason.text)),
+            h("span.what", null, start?.promotion ? sayMove(start) : (start ?? end).text,
+                start?.reason && quiet(start.reason.text)),
             h("span.lane", null, bar(0, end.outage_ms ?? 0, longest, "whole"),
                 end.phases?.map(({ name, at_ms, took_ms }) => took_ms ? bar(at_ms - took_ms, took_ms, longest,
                     KINDS.get(name) ?? name, `${name}: ${duration(took_ms)}`) : null)),
@@ -85,16 +88,20 @@ function earlier(instance) {
 
 /** @param {Why} why @param {Instance} instance @param {Status} status */
 function lead(why, instance, status) {
-    const target = instance.recovery_target;
+    const target = instance.recovery_target, story = why.copy?.story ?? [];
+    const title = status.cluster.current ? why.what : `Last known state of ${instance.name}`;
     return h("section.card.lead", { "aria-label": instance.name },
-        h("header", null, h("h2", null, why.what), badge(toneOf(instance), instance.phase),
+        h("header", null, h("h2", null, title), badge(toneOf(instance), sayPhase(instance)),
             h("div.tools", null, instanceButtons(instance), operationButtons(instance))),
         why.because && h("p", null, h("b", null, "Reason: "), why.because.text, "."),
         instance.since_ms > 0 && quiet(`Since ${moment(instance.since_ms)} (${ago(instance.since_ms, status.time_ms)})`
             + `, generation ${instance.generation}.`),
-        why.copy?.story?.map(({ time_ms, text }) => h("p", null, time_ms > 0 && `${moment(time_ms)}: `, `${text}.`)),
+        story.filter(one => one.time_ms).map(({ time_ms, text }) => h("p", null, `${moment(time_ms)}: ${text}.`)),
+        sentences(story.filter(one => !one.time_ms).map(one => one.text), namesOf(status))
+            .map(line => h("p", null, line)),
         instance.awaited && note("warn", `${instance.awaited.text}.`),
-        instance.phase === "online" && target && quiet(`${instance.name}: ${target.text}. ${target.hint ?? ""}`),
+        instance.phase === "online" && target
+            && h("p.quiet", null, `${instance.name}: ${target.text}. `, advice(target.hint ?? "")),
         why.condition && note("warn", why.condition), why.size_waits && note("warn", why.size_waits), said(why),
         why.retry_ms > 0 && quiet(`The next retry is at ${moment(why.retry_ms)}.`),
         why.hint && remedy(why.hint));
@@ -114,5 +121,5 @@ export function why(status) {
     return [picker, !data || answer.failure ? awaited(answer, isLive())
         : [lead(data, instance, status),
             membersCard(instance, member => member.role !== "primary" && rebuildButton(member.name, name)),
-            timeline(data), choices(data, instance), failures(data), earlier(name)]];
+            timeline(data), choices(data, instance, status), failures(data), earlier(name)]];
 }

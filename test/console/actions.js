@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { duration } from "../../console/lib/words.js";
-import { confirm, downloaded, focusIsOn, go, LAPTOP, PHONE, press, runsOn, says, sees, WALL } from "./browser.js";
+import { confirm, expectOnce, downloaded, focusIsOn, go, LAPTOP, PHONE, press, runsOn, says, sees, WALL }
+    from "./browser.js";
 import { api, apply, instance, loginLink, ownWarnings, run, status, YAML } from "./lab.js";
 
 const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
@@ -89,7 +90,7 @@ export default {
         assert.deepEqual(warnings.map(one => one.code).sort(), ["no-next", "node-drained"]);
         for (const { text, hint } of warnings)
             await sees(page.locator(".warning", { hasText: text }), hint);
-        await sees(page.locator(".warning", { hasText: "would not be tolerated" }), /drained; or: \w/);
+        await expectOnce(page, /db1 is drained/, /if db2 fails/);
         await browser.examine(page, "trouble", { ...BOTH, sizes: [PHONE, LAPTOP, WALL] });
         await press(page, "Resume db1");
         await foretells(page, "Nothing: no instance stops", "sufficient");

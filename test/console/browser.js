@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
-import { DEADLINE_MS, loginLink } from "./lab.js";
+import { DEADLINE_MS, loginLink, until } from "./lab.js";
 
 export const PHONE = { width: 360, height: 740 }, LAPTOP = { width: 1366, height: 768 };
 export const WALL = { width: 2560, height: 1440 };
@@ -126,6 +126,29 @@ export function sees(within, text) {
 /** The word at the top of every screen. */
 export function says(page, word) {
     return page.locator(".top .state").getByText(word, { exact: true }).waitFor();
+}
+
+/** The banner of the screen: its title, and then a pattern for each line. */
+export async function expectBanner(page, patterns) {
+    const banner = page.getByRole("region", { name: "Cluster health" });
+    let lines = [];
+    await until("the banner has these lines", async () => {
+        lines = await banner.locator("h2, p").allTextContents();
+        return lines.length === patterns.length && patterns.every((pattern, n) => pattern.test(lines[n]));
+    }).catch(() => assert.fail(`the banner is\n${lines.join("\n")}\nand not\n${patterns.join("\n")}`));
+    assert.equal(await banner.count(), 1);
+}
+
+/** Each pattern matches the visible text of the screen exactly once, and in this order. */
+export async function expectOnce(page, ...patterns) {
+    const text = await page.locator("main").innerText();
+    const places = patterns.map(pattern => {
+        const found = [...text.matchAll(new RegExp(pattern, "gi"))];
+        assert.equal(found.length, 1, `${pattern} in\n${text}`);
+        return found[0].index;
+    });
+    assert.deepEqual(places, [...places].sort((a, b) => a - b), `the order of ${patterns} in\n${text}`);
+    assert(!text.includes("`"), `a backtick in\n${text}`);
 }
 
 export function runsOn(page, instance, node) {

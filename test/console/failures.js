@@ -1,14 +1,31 @@
 // When things fail, the page goes on through another node or says that it cannot; it is never green by mistake.
 
 import assert from "node:assert/strict";
-import { createHash, X509Certificate } from "node:crypto";
-import { confirm, go, green, LAPTOP, PHONE, press, runsOn, says, sees, wouldGoTo } from "./browser.js";
-import { api, apply, ask, instance, run, YAML } from "./lab.js";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { connect } from "node:tls";
+import { confirm, expectBanner, expectOnce, go, green, LAPTOP, PHONE, press, runsOn, says, sees, wouldGoTo }
+    from "./browser.js";
+import { api, apply, ask, asUser, instance, NODES, put, run, until, YAML } from "./lab.js";
 
 const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
+const DATA = "/var/lib/postgresql/sales";
+const REPLICATED = `${YAML.slice(0, YAML.indexOf("instances:"))}instances:
+  sales:
+    engine: {type: postgresql, data: ${DATA}, port: 5441}
+    storage: replicated
+    owners: {preferred: [db1, db2, db3]}
+    copies: {required: 1}
+`;
+/** In the banner while db1 is down. */
+const ONE_NODE_DOWN = [/^db1 is down: /, /^One more node failure would stop all instances: 2 of 3 votes/];
 
-async function keyOf(node) {
-    const { publicKey } = new X509Certificate(await run(node, "cat /var/lib/holdfast-web/certificate.pem"));
+/** The hash of the key that the console at this address presents. */
+async function keyOf(host) {
+    const socket = connect({ host, port: 5412, rejectUnauthorized: false });
+    await once(socket, "secureConnect");
+    const { publicKey } = socket.getPeerX509Certificate();
+    socket.destroy();
     return createHash("sha256").update(publicKey.export({ type: "spki", format: "der" })).digest("base64");
 }
 
@@ -26,9 +43,40 @@ async function expectNothingGreen(page) {
     assert.equal(await page.locator(".acts button:enabled").count(), 0, "no action is offered");
 }
 
+/** Overview and Warnings name the failed node, and then the risk to quorum. */
+async function expectCauseThenRisk(page) {
+    const risk = /quorum is lost|quorum requires|no quorum/;
+    await expectOnce(page, /failed over/, /db1 is down|db1 is not responding/, risk, /now connected to/);
+    await go(page, "Warnings");
+    await expectOnce(page, /db1 is down|db1 is not responding/, risk);
+    await go(page, "Overview");
+}
+
+function synchronized() {
+    return until("both replicas are synchronized", async () => (await instance("sales"))
+        .members.filter(one => one.synchronized && one.state === "streaming").length === 2);
+}
+
+function psql(node, statement) {
+    return asUser("postgres", "psql", "-h", `/run/holdfast/sales@${node}`, "-p", "5441", "-Atc", statement);
+}
+
+async function whileReplicasHang(replicas, test) {
+    const pids = [];
+    for (const node of replicas)
+        pids.push((await run(node, psql(node, "SELECT pid FROM pg_stat_wal_receiver"))).trim());
+    const signal = name => Promise.all(replicas.map((node, n) => run(node, `kill -${name} ${pids[n]}`)));
+    await signal("STOP");
+    try {
+        await test();
+    } finally {
+        await signal("CONT");
+    }
+}
+
 export default {
     async certificates_that_are_not_trusted(browser) {
-        const page = await browser.login("otto", "db1", { trusts: await keyOf("db1") });
+        const page = await browser.login("otto", "db1", { trusts: await keyOf("10.77.0.11") });
         await sees(page, "If db1 fails, this page will lose its connection");
         assert.equal(await page.getByRole("alert").getByRole("link", { name: "db3" }).getAttribute("href"),
             "https://10.77.0.13:5412/liveness");
@@ -46,7 +94,7 @@ export default {
         const page = await ready(browser);
         assert.equal(await page.getByRole("alert").textContent(), "");
         await run("db1", "systemctl stop holdfastd");
-        await sees(page, /db1 cannot reach its holdfastd\. This page is now connected to db[23]/);
+        await sees(page, /now connected to db[23]\. Do not reload: its URL points to db1/);
         await run("db1", "systemctl start holdfastd");
         await sees(page, "connected to db1");
         await says(page, "Protected");
@@ -59,7 +107,7 @@ export default {
         }).observe(document.body, { subtree: true, characterData: true }));
         await hang("STOP");
         try {
-            await sees(page, /db1 is not responding\. This page is now connected to db[23]/);
+            await sees(page, /now connected to db[23]\. Do not reload: its URL points to db1, which is not responding/);
             assert.match(await page.evaluate(() => globalThis.overdue), /^Unknown/, "said before it is given up");
         } finally {
             await hang("CONT");
@@ -71,7 +119,7 @@ export default {
         const page = await browser.login("otto", "db3");
         await page.waitForFunction(() => performance.getEntriesByName("https://10.77.0.12:5412/api/v1/peers").length);
         await run("db3", "systemctl stop corosync");
-        await sees(page, /db3 is not an active cluster member\. This page is now connected to db[12]/);
+        await sees(page, /now connected to db[12]\. Do not reload: its URL points to db3/);
         await says(page, "At risk");
     },
 
@@ -80,13 +128,15 @@ export default {
         const page = await ready(browser);
         await wouldGoTo(page, "msgbox", "db3");
         await ask("off", "db1");
-        await sees(page, /db1 is not responding\. This page is now connected to db[23]/);
+        await sees(page, /This page is now connected to db[23]/);
         await runsOn(page, "msgbox", "db3");
         await runsOn(page, "jobs", "db2");
         await sees(page.locator("[data-node=db1]"), "down");
-        await sees(page.locator(".headline.warn"), "If db2 or db3 fails, quorum is lost");
-        for (const text of ["msgbox failed over db1 -> db3", "jobs failed over db1 -> db2"])
-            await sees(page.locator(".last"), text);
+        const online = /^(msgbox came online on db3|jobs came online on db2) .*after an outage of/;
+        await expectBanner(page, [/^jobs and msgbox failed over from db1$/, online, online, ...ONE_NODE_DOWN,
+            /^jobs has no node to fail over to/, /^What to do$/]);
+        await expectCauseThenRisk(page);
+        await sees(page.locator("[data-instance=msgbox]"), "no failover if db3 fails");
         await browser.examine(page, "failed-over", BOTH);
 
         const [tab] = await Promise.all([page.waitForEvent("popup"), page.getByText("Open the console of").click()]);
@@ -94,7 +144,7 @@ export default {
         assert.match(tab.url(), /^https:\/\/10\.77\.0\.1[23]:5412\/#\/now$/);
         await tab.close();
 
-        await page.getByRole("link", { name: "msgbox", exact: true }).click();
+        await page.locator(".headline").getByRole("link", { name: "msgbox", exact: true }).click();
         const { because, timeline } = await api({ verb: "why", instance: "msgbox" });
         await sees(page, because.text);
         const { rejected } = timeline.find(step => step.kind === "decided");
@@ -103,7 +153,7 @@ export default {
             await sees(page.getByRole("region", { name: "Node selection" }), text);
         await sees(page, "without service");
         await sees(page.getByRole("region", { name: "Node eligibility" }),
-            "if db3 failed, msgbox would stop: no quorum");
+            "if db3 failed, quorum would be lost");
         await sees(page.getByRole("region", { name: "Timeline" }), "Fencing, ");
         await browser.examine(page, "failed-over-why");
 
@@ -123,18 +173,69 @@ export default {
         assert.equal(await page.locator(".record", { hasText: "db1 is up" }).count(), 0);
     },
 
+    async failures_of_a_replicated_instance(browser) {
+        for (const name of ["jobs", "reports", "main", "msgbox"])
+            await api({ verb: "offline", instance: name, yes: true, follow: true });
+        await apply(YAML.slice(0, YAML.indexOf("instances:")));
+        for (const node of NODES)
+            await run(node, `rm -rf ${DATA} ${DATA}.*`);
+        await put("db1", "/root/sales.yaml", REPLICATED);
+        await run("db1", "holdfast create sales /root/sales.yaml --yes");
+        await synchronized();
+        const page = await ready(browser);
+        await expectBanner(page, [/^All instances are available/, /^sales started on db1 (just now|.* ago)$/]);
+        await browser.examine(page, "replicated-new");
+
+        await whileReplicasHang(["db2", "db3"], async () => {
+            await run("db1", ["sh", "-c", 'setsid "$@" </dev/null >/dev/null 2>&1 &', "-",
+                ...psql("db1", "CREATE TABLE blocked ()")]);
+            await expectBanner(page, [/^sales is unavailable$/,
+                /^Commits on sales are blocked .*sales@db2.*\. The same applies to sales@db3\.$/, /^What to do$/,
+                /^sales started/]);
+            await sees(page.locator("[data-instance=sales] .badge.bad"), "unavailable");
+            await browser.examine(page, "replicated-blocked", BOTH);
+        });
+        await says(page, "Protected");
+        await synchronized();
+
+        await ask("off", "db1");
+        await expectBanner(page, [/^sales failed over from db1 to db[23]$/, /^sales came online .*after an outage of/,
+            ...ONE_NODE_DOWN, /^What to do$/]);
+        await expectCauseThenRisk(page);
+        const { owner } = await instance("sales"), other = owner === "db2" ? "db3" : "db2";
+        await sees(page.locator("[data-instance=sales] .badge.good"), "online");
+        await sees(page.locator("[data-instance=sales] .risk"), `no failover if ${owner} fails`);
+        await browser.examine(page, "replicated-failed-over", BOTH);
+        await go(page, "Why");
+        await sees(page.getByRole("region", { name: "Node selection" }),
+            new RegExp(`the member on ${other} had (the same data as|received less log than) ${owner}`));
+        await browser.examine(page, "replicated-failed-over-why");
+
+        await ask("on", "db1");
+        await go(page, "Overview");
+        await expectBanner(page, [/^sales failed over/, /^sales came online/, /^Reason: db1 /, /^All instances are/]);
+        await browser.examine(page, "replicated-recovered");
+    },
+
     async no_quorum(browser) {
         const page = await ready(browser), alert = page.getByRole("alert");
         for (const node of ["db1", "db3"])
             await ask("off", node);
         await says(page, "No quorum");
-        await sees(alert, "db2 is not an active cluster member (no quorum)");
-        await sees(alert, "db1 is not responding. This page is now connected to db2. Do not reload");
-        await sees(alert.locator(".remedy"), "Start more nodes");
+        const banner = [/^db2 has no quorum$/, /^db2 cannot reach db1 and db3\. It has 1 of 3 votes/,
+            /^The state shown/, /^What to do Start more nodes/, /now connected to db2\. Do not reload/];
+        await expectBanner(page, banner);
+        assert.equal(await page.locator(".headline, .note").count(), 1);
+        await sees(alert.locator("code"), "corosync-quorumtool -s");
+        await expectOnce(page, /no quorum/, /Start more nodes/);
         await expectNothingGreen(page);
-        await browser.examine(page, "no-quorum", { schemes: ["light", "dark"] });
+        await browser.examine(page, "no-quorum", BOTH);
         await go(page, "Warnings");
-        await sees(page, "Start more nodes");
+        await expectBanner(page, banner);
+        await expectOnce(page, /no quorum/, /Start more nodes/);
+        await go(page, "Why");
+        await sees(page, "Last known state of");
+        await expectOnce(page, /no quorum/);
         await go(page, "Plan");
         await sees(page, "No node can provide this information now");
         await expectNothingGreen(page);

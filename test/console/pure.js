@@ -1,9 +1,11 @@
-// What needs no browser: the difference of texts, and tables for spreadsheets.
+// What needs no browser: the difference of texts, tables for spreadsheets, and the order of problems.
 
 import assert from "node:assert/strict";
 import { csv } from "../../console/lib/csv.js";
 import { diff } from "../../console/lib/diff.js";
 import { merge } from "../../console/lib/merge.js";
+import { takeoversOf } from "../../console/model/past.js";
+import { problemsOf, sentences } from "../../console/model/problems.js";
 
 /** Every text of up to so many lines of a, b or c. */
 function texts(length) {
@@ -49,6 +51,43 @@ export default {
             for (const b of texts(3).map(text))
                 for (const [mine, theirs] of [[a, b], [b, a], [b, b]])
                     assert.deepEqual(merge(a, mine, theirs), { text: b, overruled: [] });
+    },
+
+    only_the_first_start_is_no_outage() {
+        const record = (kind, code, more) => ({ instance: "a", kind, reason: code && { code }, time_ms: 1, ...more });
+        const online = record("phase", null, { outage_ms: 5 });
+        const failover = [record("assign", "node-lost"), online];
+        const firsts = (...records) => takeoversOf(records).map(one => [one.first, one.offlineMs]);
+        assert.deepEqual(firsts(record("wanted", "requested-offline"), record("copy", "adopted"),
+            record("assign", "waits-for"), online, ...failover), [[false, 0], [true, 0]]);
+    },
+
+    problems_are_ordered_and_not_repeated() {
+        const warnings = (...codes) => codes.map(code => ({ code, instance: "a",
+            severity: code === "stranded" ? "critical" : "warning" }));
+        const fatal = { quorum: false, left_out: [] };
+        const [onlyA, both] = [["a"], ["a", "b"]].map(names =>
+            ({ quorum: true, left_out: names.map(instance => ({ instance })) }));
+        for (const [given, untolerated, codes, losses] of [
+            [["last-vote", "disk-fills", "node-drained", "node-down", "stranded"], [fatal],
+                ["stranded", "node-down", "node-drained", "disk-fills", "last-vote"], []],
+            [["node-down"], [fatal], ["node-down"], [fatal]], [["no-next"], [onlyA, both], ["no-next"], [both]],
+            [["not-carried"], [both], [], [both]], [["not-carried"], [], ["not-carried"], []]])
+            assert.deepEqual(problemsOf(warnings(...given), untolerated), { warnings: warnings(...codes), losses });
+    },
+
+    sentences_that_differ_in_one_name_are_joined() {
+        const names = new Set(["db1", "db2", "db3", "main", "jobs", "main@db1", "main@db2"]);
+        for (const [texts, lines] of [
+            [["db1 is down: db1 is off", "db2 is down: db2 is off", "db3 is down: db3 is off"],
+                ["db1 is down: db1 is off. The same applies to db2 and db3."]],
+            [["commits wait for main@db1, which hangs", "commits wait for main@db2, which hangs"],
+                ["Commits wait for main@db1, which hangs. The same applies to main@db2."]],
+            [["main fails on db1", "jobs fails on db2", "main fails on db3", "jobs fails on db1"],
+                ["main fails on db1. The same applies to db3.", "jobs fails on db2.", "jobs fails on db1."]],
+            [["main lags by 5 s", "main lags by 6 s", "main lags by 6 s"], ["main lags by 5 s.", "main lags by 6 s."]],
+            [["holdfastd is old", "wal_level is low"], ["holdfastd is old.", "wal_level is low."]]])
+            assert.deepEqual(sentences(texts, names), lines);
     },
 
     csv_has_no_formula() {

@@ -1,8 +1,8 @@
 // Each screen tells what the command line tells; in every size, in light and dark, and by the keyboard alone.
 
 import assert from "node:assert/strict";
-import { downloaded, focusIsOn, go, green, LAPTOP, PHONE, press, runsOn, says, sees, tabTo, WALL, wouldGoTo }
-    from "./browser.js";
+import { downloaded, expectBanner, expectOnce, focusIsOn, go, green, LAPTOP, PHONE, press, runsOn, says, sees, tabTo,
+    WALL, wouldGoTo } from "./browser.js";
 import { api, apply, HOME, instance, status, YAML } from "./lab.js";
 
 const EVERY_WAY = { sizes: [PHONE, LAPTOP, WALL], schemes: ["light", "dark"] };
@@ -52,12 +52,16 @@ export default {
             const json = { ok: true, data: await status("db1") }, { nodes, instances } = json.data;
             Object.assign(nodes[2], { state: "down", quarantined: true });
             instances.forEach(one => one.demand = { counts: null });
+            nodes[0].capacity.used = { cpu_milli: 1340, memory_bytes: 3 * 2 ** 30 };
             await route.fulfill({ json: { ...json, self: { name: "db1", state: "member" } } });
         });
         await page.reload();
         await sees(page.locator("[data-node=db3]"), "quarantined");
         await sees(page.locator("[data-node=db3]"), "down");
-        await sees(page.locator("[data-node=db1]"), "CPU: usage not measured yet");
+        for (const [node, lines] of [["db1", ["CPU: 1.3 of 16 cores in use", "Memory: 3 GiB of 64 GiB in use"]],
+            ["db2", ["CPU: 16 cores", "Memory: 64 GiB"]]])
+            assert.deepEqual((await page.locator(`[data-node=${node}] .meters p`).allTextContents())
+                .map(line => line.replaceAll("\u00a0", " ")), lines);
         await page.unrouteAll({ behavior: "wait" });
     },
 
@@ -87,10 +91,49 @@ export default {
             data.warnings = [{ code, severity, text: `text of ${code}`, instance: data.instances[0].name }];
             await page.route("**/api/v1/status", route => route.fulfill({ json: { ok: true, data } }));
             await page.reload();
-            await sees(page.locator(`.headline.${tone}`), `text of ${code}`);
+            await sees(page.locator(`.headline.${tone}`), `Text of ${code}`);
             await page.locator(`[data-instance=${data.instances[0].name}] .badge.${tone}`).waitFor();
             await page.unrouteAll({ behavior: "wait" });
         }
+    },
+
+    async banner_leads_with_the_newest_event(browser) {
+        const page = await browser.login(), real = await status("db1"), hour = 3_600_000;
+        const show = async (ageMs, downSinceMs, patterns) => {
+            const data = structuredClone(real), since_ms = real.time_ms - downSinceMs, time_ms = real.time_ms - ageMs;
+            data.last = { instance: "main", time_ms, text: "main failed over db3 -> db2",
+                planned: false, outage_ms: 2500, reason: { code: "node-lost", text: "db3 stopped responding" } };
+            data.health = { severity: downSinceMs ? "warning" : "ok" };
+            data.warnings = downSinceMs ? [{ code: "node-down", text: "db3 is down: it has no power" }] : [];
+            Object.assign(data.nodes[2], downSinceMs && { state: "down", since_ms });
+            const history = { records: [
+                { instance: "main", kind: "assign", from: "db3", node: "db2", planned: false, time_ms },
+                { instance: "main", kind: "phase", outage_ms: 2500, time_ms }] };
+            await page.route("**/api/v1/status", route => route.fulfill({ json: { ok: true, data } }));
+            await page.route("**/api/v1/history", route => route.fulfill({ json: { ok: true, data: history } }));
+            await page.reload();
+            await expectBanner(page, patterns);
+            await page.unrouteAll({ behavior: "wait" });
+        };
+        const failover = [/^main failed over from db3 to db2$/, /^main came online on db2 .*outage of 2\.5.s\.$/];
+        const footnote = /^main failed over from db3 to db2 .* ago; down for 2\.5.s$/;
+        await show(hour / 2, 0, [...failover, /^Reason: db3 stopped responding\.$/, /^All instances are available/]);
+        await show(2 * hour, 0, [/^All instances are available/, footnote]);
+        await show(2 * hour, 3 * hour, [...failover, /^db3 is down: it has no power\.$/, /^What to do$/]);
+        await show(hour / 2, hour / 4, [/^db3 is down$/, /^It has no power\.$/, /^What to do$/, footnote]);
+    },
+
+    async advice_shows_commands_as_code(browser) {
+        const page = await browser.login(), data = await status("db1");
+        data.warnings = [{ code: "x", text: "a table has no key", severity: "warning",
+            hint: "Try `<blink>a</blink> -b`. Alter `db`.`t`, or run: holdfast why main. Otherwise: wait" }];
+        await page.route("**/api/v1/status", route => route.fulfill({ json: { ok: true, data } }));
+        await go(page, "Warnings");
+        await page.reload();
+        await sees(page, "Try <blink>a</blink> -b. Alter `db`.`t`, or run: holdfast why main. Otherwise: wait");
+        assert.deepEqual(await page.locator(".remedy code").allTextContents(),
+            ["<blink>a</blink> -b", "holdfast why main"]);
+        await page.unrouteAll({ behavior: "wait" });
     },
 
     async plan_and_amber(browser) {
@@ -115,9 +158,12 @@ export default {
         const failing = losses.filter(loss => !loss.carried);
         assert(failing.length);
         await go(page, "Overview");
-        for (const { lost, left_out } of failing)
-            await sees(page.locator(".headline.warn"), new RegExp(`If ${lost[0]} fails, .*${left_out[0].instance}`));
-        await sees(page.locator(`[data-instance=${failing[0].left_out[0].instance}]`), "would have no failover target");
+        for (const { lost } of failing) {
+            const risk = new RegExp(`if ${lost[0]} fails,`, "i");
+            await sees(page.locator(".headline.warn"), risk);
+            await expectOnce(page, risk);
+        }
+        await sees(page.locator(`[data-instance=${failing[0].left_out[0].instance}]`), "no failover if");
         await browser.examine(page, "amber", { schemes: ["light", "dark"] });
     },
 
