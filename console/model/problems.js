@@ -34,8 +34,11 @@ export function membershipWarning({ warnings }) {
 export function problemsOf(warnings, untolerated) {
     const lastVote = warnings.some(one => one.code === "last-vote");
     const noTarget = new Set(warnings.filter(one => one.code === "no-next").map(one => one.instance));
-    const losses = untolerated.filter(({ quorum, left_out }) =>
-        !(quorum ? left_out.length && left_out.every(one => noTarget.has(one.instance)) : lastVote));
+    const losses = untolerated.flatMap(loss => {
+        const left_out = loss.left_out.filter(one => !noTarget.has(one.instance));
+        const stated = loss.quorum ? loss.left_out.length && !left_out.length : lastVote;
+        return stated ? [] : [{ ...loss, left_out }];
+    });
     return { losses, warnings: warnings.filter(one => !(losses.length && one.code === "not-carried"))
         .sort((a, b) => rank(a) - rank(b)) };
 }

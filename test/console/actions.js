@@ -90,7 +90,8 @@ export default {
         assert.deepEqual(warnings.map(one => one.code).sort(), ["no-next", "node-drained"]);
         for (const { text, hint } of warnings)
             await sees(page.locator(".warning", { hasText: text }), hint);
-        await expectOnce(page, /db1 is drained/, /if db2 fails/);
+        await sees(page.locator(".warning", { hasText: "would not be tolerated" }), /drained; or: \w/);
+        await expectOnce(page, /db1 is drained/, /main cannot run/, /jobs (cannot run|has no node)/);
         await browser.examine(page, "trouble", { ...BOTH, sizes: [PHONE, LAPTOP, WALL] });
         await press(page, "Resume db1");
         await foretells(page, "Nothing: no instance stops", "sufficient");

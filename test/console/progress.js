@@ -43,7 +43,7 @@ function withPage(browser, role, test) {
     };
     return withStubCluster(YAML, async link => {
         const page = await browser.open(link);
-        await page.getByRole("link", { name: "orders", exact: true }).click();
+        await page.locator("[data-instance=orders]").getByRole("link").click();
         await test(page, page.getByRole("dialog"), cluster);
     }, answer);
 }

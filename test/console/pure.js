@@ -66,12 +66,12 @@ export default {
         const warnings = (...codes) => codes.map(code => ({ code, instance: "a",
             severity: code === "stranded" ? "critical" : "warning" }));
         const fatal = { quorum: false, left_out: [] };
-        const [onlyA, both] = [["a"], ["a", "b"]].map(names =>
+        const [onlyA, onlyB, both] = [["a"], ["b"], ["a", "b"]].map(names =>
             ({ quorum: true, left_out: names.map(instance => ({ instance })) }));
         for (const [given, untolerated, codes, losses] of [
             [["last-vote", "disk-fills", "node-drained", "node-down", "stranded"], [fatal],
                 ["stranded", "node-down", "node-drained", "disk-fills", "last-vote"], []],
-            [["node-down"], [fatal], ["node-down"], [fatal]], [["no-next"], [onlyA, both], ["no-next"], [both]],
+            [["node-down"], [fatal], ["node-down"], [fatal]], [["no-next"], [onlyA, both], ["no-next"], [onlyB]],
             [["not-carried"], [both], [], [both]], [["not-carried"], [], ["not-carried"], []]])
             assert.deepEqual(problemsOf(warnings(...given), untolerated), { warnings: warnings(...codes), losses });
     },

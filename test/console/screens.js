@@ -158,8 +158,8 @@ export default {
         const failing = losses.filter(loss => !loss.carried);
         assert(failing.length);
         await go(page, "Overview");
-        for (const { lost } of failing) {
-            const risk = new RegExp(`if ${lost[0]} fails,`, "i");
+        for (const { lost, left_out: [{ instance: name }] } of failing) {
+            const risk = new RegExp(`If ${lost[0]} fails, .*${name}|${name} has no node to fail over to`);
             await sees(page.locator(".headline.warn"), risk);
             await expectOnce(page, risk);
         }
