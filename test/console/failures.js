@@ -6,19 +6,12 @@ import { once } from "node:events";
 import { connect } from "node:tls";
 import { confirm, expectBanner, expectOnce, go, green, LAPTOP, PHONE, press, runsOn, says, sees, wouldGoTo }
     from "./browser.js";
-import { api, apply, ask, asUser, instance, NODES, put, run, until, YAML } from "./lab.js";
+import { api, apply, ask, instance, run, YAML } from "./lab.js";
 
 const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
-const DATA = "/var/lib/postgresql/sales";
-const REPLICATED = `${YAML.slice(0, YAML.indexOf("instances:"))}instances:
-  sales:
-    engine: {type: postgresql, data: ${DATA}, port: 5441}
-    storage: replicated
-    owners: {preferred: [db1, db2, db3]}
-    copies: {required: 1}
-`;
 /** In the banner while db1 is down. */
-const ONE_NODE_DOWN = [/^db1 is down: /, /^One more node failure would stop all instances: 2 of 3 votes/];
+export const ONE_NODE_DOWN = [/^db1 is down: /,
+    /^One more node failure would stop all instances: 2 of 3 votes/];
 
 /** The hash of the key that the console at this address presents. */
 async function keyOf(host) {
@@ -30,7 +23,7 @@ async function keyOf(host) {
 }
 
 /** Logged in through db1, and it has found the others. */
-async function ready(browser) {
+export async function ready(browser) {
     const page = await browser.login("otto");
     await says(page, "Protected");
     await page.waitForFunction(() => performance.getEntriesByName("https://10.77.0.12:5412/api/v1/peers").length);
@@ -44,34 +37,12 @@ async function expectNothingGreen(page) {
 }
 
 /** Overview and Warnings name the failed node, and then the risk to quorum. */
-async function expectCauseThenRisk(page) {
+export async function expectCauseThenRisk(page) {
     const risk = /quorum is lost|quorum requires|no quorum/;
     await expectOnce(page, /failed over/, /db1 is down|db1 is not responding/, risk, /now connected to/);
     await go(page, "Warnings");
     await expectOnce(page, /db1 is down|db1 is not responding/, risk);
     await go(page, "Overview");
-}
-
-function synchronized() {
-    return until("both replicas are synchronized", async () => (await instance("sales"))
-        .members.filter(one => one.synchronized && one.state === "streaming").length === 2);
-}
-
-function psql(node, statement) {
-    return asUser("postgres", "psql", "-h", `/run/holdfast/sales@${node}`, "-p", "5441", "-Atc", statement);
-}
-
-async function whileReplicasHang(replicas, test) {
-    const pids = [];
-    for (const node of replicas)
-        pids.push((await run(node, psql(node, "SELECT pid FROM pg_stat_wal_receiver"))).trim());
-    const signal = name => Promise.all(replicas.map((node, n) => run(node, `kill -${name} ${pids[n]}`)));
-    await signal("STOP");
-    try {
-        await test();
-    } finally {
-        await signal("CONT");
-    }
 }
 
 export default {
@@ -171,50 +142,6 @@ export default {
         await sees(page.locator(".record .what"), "db1 is up");
         await page.getByRole("combobox", { name: "Show" }).selectOption("commands");
         assert.equal(await page.locator(".record", { hasText: "db1 is up" }).count(), 0);
-    },
-
-    async failures_of_a_replicated_instance(browser) {
-        for (const name of ["jobs", "reports", "main", "msgbox"])
-            await api({ verb: "offline", instance: name, yes: true, follow: true });
-        await apply(YAML.slice(0, YAML.indexOf("instances:")));
-        for (const node of NODES)
-            await run(node, `rm -rf ${DATA} ${DATA}.*`);
-        await put("db1", "/root/sales.yaml", REPLICATED);
-        await run("db1", "holdfast create sales /root/sales.yaml --yes");
-        await synchronized();
-        const page = await ready(browser);
-        await expectBanner(page, [/^All instances are available/, /^sales started on db1 (just now|.* ago)$/]);
-        await browser.examine(page, "replicated-new");
-
-        await whileReplicasHang(["db2", "db3"], async () => {
-            await run("db1", ["sh", "-c", 'setsid "$@" </dev/null >/dev/null 2>&1 &', "-",
-                ...psql("db1", "CREATE TABLE blocked ()")]);
-            await expectBanner(page, [/^sales is unavailable$/,
-                /^Commits on sales are blocked .*sales@db2.*\. The same applies to sales@db3\.$/, /^What to do$/,
-                /^sales started/]);
-            await sees(page.locator("[data-instance=sales] .badge.bad"), "unavailable");
-            await browser.examine(page, "replicated-blocked", BOTH);
-        });
-        await says(page, "Protected");
-        await synchronized();
-
-        await ask("off", "db1");
-        await expectBanner(page, [/^sales failed over from db1 to db[23]$/, /^sales came online .*after an outage of/,
-            ...ONE_NODE_DOWN, /^What to do$/]);
-        await expectCauseThenRisk(page);
-        const { owner } = await instance("sales"), other = owner === "db2" ? "db3" : "db2";
-        await sees(page.locator("[data-instance=sales] .badge.good"), "online");
-        await sees(page.locator("[data-instance=sales] .risk"), `no failover if ${owner} fails`);
-        await browser.examine(page, "replicated-failed-over", BOTH);
-        await go(page, "Why");
-        await sees(page.getByRole("region", { name: "Node selection" }),
-            new RegExp(`the member on ${other} had (the same data as|received less log than) ${owner}`));
-        await browser.examine(page, "replicated-failed-over-why");
-
-        await ask("on", "db1");
-        await go(page, "Overview");
-        await expectBanner(page, [/^sales failed over/, /^sales came online/, /^Reason: db1 /, /^All instances are/]);
-        await browser.examine(page, "replicated-recovered");
     },
 
     async no_quorum(browser) {

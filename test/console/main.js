@@ -4,7 +4,7 @@ import { Browser } from "./browser.js";
 import { ask, close, restore } from "./lab.js";
 
 const FILES = ["pure", "availability", "screens", "actions", "people", "text", "cockpit", "large", "failures",
-    "progress", "operations"];
+    "progress", "operations", "replicated"];
 const WITHOUT_CLUSTER = ["pure", "availability", "large", "progress"];
 const { only, pictures } = JSON.parse(process.argv[2]);
 let passed = 0, failed = 0;
