@@ -47,8 +47,8 @@ enum hf_engine_trait {
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
  * is left out where no database is listed, what is in <> for a copy, which takes no writes.
  * With several hosts, %a and %h are lists, and text in () is included. %l is %h for one host and %a
- * for several. %{A|B} is A for one host and B for several. %t stands for `tls` if the instance has
- * TLS, and in that, %c for the file with the CA certificate.
+ * for several. %{A|B} is A for one host and B for several. If the instance has TLS, `tls`
+ * replaces %t and all that follows it; in `tls`, %c is the file with the CA certificate.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */

@@ -1,5 +1,6 @@
 /* tls.c - the default of an instance's `tls`, and its rules. */
 #include "config/check.h"
+#include "config/member_settings.h"
 #include "core/format.h"
 
 /* Only the daemon knows the format in use, so other readers get `off` for a new instance. */
@@ -11,6 +12,14 @@ static enum hf_tls default_mode(const struct hf_reader *r, const struct hf_insta
     if (i != HF_INSTANCE_NONE)
         return hf_spec_tls(r->current, &r->current->instances[i])->mode ? HF_TLS_ON : HF_TLS_OFF;
     return r->format >= HF_FORMAT_FOURTH ? HF_TLS_ON : HF_TLS_OFF;
+}
+
+static bool turns_tls_off(const char *settings)
+{
+    static const char *const off[] = {"off", "false", "no", "0", NULL};
+    const char *value = hf_settings_value(settings, "ssl");
+    return (value && hf_settings_match(value, off)) ||
+           hf_settings_value(settings, "skip_ssl");
 }
 
 static void check_instance(struct hf_reader *r, unsigned i)
@@ -28,6 +37,10 @@ static void check_instance(struct hf_reader *r, unsigned i)
         hf_fault(r, files, "certificate.key is set without certificate.file.\n  Set both.");
     } else if (!mode) {
         instance->tls.mode = default_mode(r, instance);
+    } else if (instance->tls.mode == HF_TLS_REQUIRED && turns_tls_off(instance->engine.settings)) {
+        hf_fault(r, mode,
+                 "engine.settings turns TLS off, so `tls: required` would reject all clients.\n"
+                 "  Remove `ssl` from engine.settings.");
     } else if (!instance->tls.mode && (instance->tls.certificate[0] || instance->tls.ca[0])) {
         hf_fault(r, files,
                  "`certificate` has no effect with `tls: off`.\n"

@@ -175,7 +175,7 @@ struct path {
 
 static struct path own_file(const char *state, bool key)
 {
-    struct path path;
+    struct path path = {""};
     hf_cut(path.text, sizeof(path.text), "%s/%s.pem", state, key ? "key" : "certificate");
     return path;
 }

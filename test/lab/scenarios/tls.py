@@ -102,6 +102,12 @@ def test_tls_switch_postgresql(world):
                                        f"'cat - pg_hba.conf > {DATA}/new && mv {DATA}/new pg_hba.conf'")
         orders.admin(orders.primary(), "SELECT pg_reload_conf()")
         orders.wait_served("plain", served=False)
+    orders.admin(orders.primary(), "ALTER SYSTEM SET ssl = off")
+    orders.admin(orders.primary(), "SELECT pg_reload_conf()")
+    wait_until(lambda: "ssl" not in world.lab[orders.primary()].run(f"cat {DATA}/postgresql.auto.conf").out,
+               DEADLINE_S, "the setting that locks all clients out is reset")
+    orders.wait_served()
+    orders.wait_verification("full")
     world.cluster.apply(orders.configure("tls: on"))
     orders.wait_served("plain")
     with orders.load("plain"):
@@ -122,6 +128,10 @@ def test_tls_switch_mariadb(world):
     orders.wait_served()
     orders.wait_verification("full")
     expect(orders.ask("SELECT 1", "plain").returncode and orders.primary() != primary, "the switch is complete")
+    orders.run("maintenance", "on", "orders")
+    wait_until(lambda: all(option in world.lab[replica].run("cat /run/holdfast/orders*/manual.cnf", check=False).out
+                           for option in ("tls.pem", "require")), DEADLINE_S, "a manual start keeps TLS")
+    orders.run("maintenance", "off", "orders")
 
 
 def _own_certificate(world, engine):

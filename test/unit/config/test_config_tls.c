@@ -79,7 +79,8 @@ static void contradictions_are_refused(void **state)
 {
     static const char *const refused[] = {
         ORDERS("tls: off, certificate: {file: /etc/a.pem}"), ORDERS("certificate: {key: /etc/k}"),
-        ORDERS("") REPLICA("tls: on"), SHARED("a", "sqlserver", "tls: on")};
+        ORDERS("") REPLICA("tls: on"), SHARED("a", "sqlserver", "tls: on"),
+        SHARED("a", "postgresql, settings: {ssl: Off}", "tls: required")};
     (void)state;
     for (size_t n = 0; n < sizeof(refused) / sizeof(refused[0]); n++) {
         assert_int_equal(parse(HF_FORMAT_FOURTH, refused[n], NULL, &spec), HF_CONFIG_INVALID);

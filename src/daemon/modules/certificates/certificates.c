@@ -299,8 +299,7 @@ static void warn_instance(struct hf_host *host, uint16_t root, json_t *warnings)
     }
     if (problem) {
         (void)json_object_set_new(problem, "instance", json_string(spec->name));
-        hf_warning_hint(problem, "With your own certificate, set certificate.ca to its authority. "
-                                 "See docs/how-to/tls.md.");
+        hf_warning_hint(problem, "See docs/how-to/tls.md.");
     }
 }
 

@@ -150,6 +150,8 @@ void hf_mariadb_config_compare(struct hf_mariadb *own, const struct hf_driver_re
                                MYSQL *source, struct hf_strbuf *out)
 {
     json_auto_t *primary = hf_mariadb_source_pairs(source, compared);
+    if (request->tls.required) /* each server's own check then restores it */
+        (void)json_object_del(primary, "require_secure_transport");
     struct comparison comparison = {.engine = &request->engine, .primary = primary, .out = out};
     own->each = compare_cell;
     own->user = &comparison;

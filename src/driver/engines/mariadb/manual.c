@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/cut.h"
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/tls.h"
 
 #define OPTION_FILE "manual.cnf"
 
@@ -25,7 +25,8 @@ static void write_options(const struct hf_driver_request *request)
     hf_strbuf_init(&file);
     if (hf_process_find_user(request->engine.user, &user) < 0 ||
         hf_mariadb_command(request, "mariadbd", &command, &error) < 0 ||
-        hf_mariadb_give_secrets(request, &user, &command) < 0)
+        hf_mariadb_give_secrets(request, &user, &command) < 0 ||
+        !hf_mariadb_tls_options(request, &command))
         return;
     const char *defaults = hf_server_argument(&command, "--defaults-file=");
     if (defaults)
@@ -48,6 +49,10 @@ void hf_mariadb_check_manual(const struct hf_driver_request *request, struct hf_
     reply->inspect.needs_restart = hf_manual_was_captured(request->instance);
     if (request->op != HF_OP_ENGINE_MANUAL)
         return;
+    if (pid <= 0 && request->tls.on) {
+        json_auto_t *options = hf_mariadb_configured(&request->engine);
+        hf_mariadb_tls_provide(request, options);
+    }
     write_options(request);
     if (pid <= 0 || !hf_server_running_command(pid, &running)) {
         hf_cut(reply->text, sizeof(reply->text),

@@ -158,7 +158,8 @@ static int add_access(struct hf_server_start *start)
     bool relative = name[0] && name[0] != '/';
     (void)snprintf(theirs, sizeof(theirs), "%s%s%s", relative ? engine->data : "",
                    relative ? "/" : "", name);
-    if (!hf_mariadb_tls_start(start->request, options, &start->command))
+    hf_mariadb_tls_provide(start->request, options);
+    if (!hf_mariadb_tls_options(start->request, &start->command))
         return -E2BIG;
     if (!options || (name[0] && hf_theirs_access(engine->user, theirs, R_OK) < 0))
         return 0;

@@ -39,19 +39,25 @@ static bool note_required(const struct hf_driver_request *request, bool required
     return was;
 }
 
-bool hf_mariadb_tls_start(const struct hf_driver_request *request, const json_t *options,
-                          struct hf_server_command *command)
+void hf_mariadb_tls_provide(const struct hf_driver_request *request, const json_t *options)
 {
     struct hf_driver_served unused = {0}; /* the next check reports any problem */
+    if (provides(request, options))
+        (void)hf_tls_install(request, &unused);
+    else
+        (void)hf_tls_remove(request);
+    (void)note_required(request, request->tls.required);
+}
+
+bool hf_mariadb_tls_options(const struct hf_driver_request *request,
+                            struct hf_server_command *command)
+{
     struct hf_tls_path path = hf_tls_server_file(request);
     bool fits = true;
-    if (!provides(request, options))
-        (void)hf_tls_remove(request);
-    else if (hf_tls_install(request, &unused) >= 0)
+    if (request->tls.on && hf_theirs_access(request->engine.user, path.text, R_OK) == 0)
         fits = hf_server_add(command, "--ssl") &&
                hf_server_add(command, "--ssl-cert=%s", path.text) &&
                hf_server_add(command, "--ssl-key=%s", path.text);
-    (void)note_required(request, request->tls.required);
     return fits &&
            (!request->tls.required || hf_server_add(command, "--require-secure-transport=ON"));
 }

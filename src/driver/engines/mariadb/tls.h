@@ -7,10 +7,11 @@
 
 #define HF_MARIADB_TLS_REQUIRED 3159U /* ER_SECURE_TRANSPORT_REQUIRED */
 
-/* Provides the certificate, and adds the options for it. `options` are the configured ones. Returns
- * whether the command has room. */
-bool hf_mariadb_tls_start(const struct hf_driver_request *request, const json_t *options,
-                          struct hf_server_command *command);
+/* Provides the certificate of a server that is not running. `options` are the configured ones. */
+void hf_mariadb_tls_provide(const struct hf_driver_request *request, const json_t *options);
+/* Adds the options for that certificate. Returns whether the command has room. */
+bool hf_mariadb_tls_options(const struct hf_driver_request *request,
+                            struct hf_server_command *command);
 
 /* Renews the certificate of a running server, applies `tls: required`, and lists what needs a
  * restart. Returns whether the server has answered. */

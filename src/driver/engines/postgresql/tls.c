@@ -2,8 +2,8 @@
  * tls.c - gives PostgreSQL its certificate, and rejects clients without TLS.
  *
  * The settings are in the profile, so a reload applies them. ALTER SYSTEM overrides them, which is
- * reported. `tls: required` is a pair of rules at the top of pg_hba.conf. They are added only while
- * the server offers TLS, because they would otherwise lock everyone out.
+ * reported. `tls: required` is a pair of rules at the top of pg_hba.conf. They lock everyone out of
+ * a server without TLS, so they are added only while it offers TLS, and `ssl = off` is then reset.
  */
 #include "driver/engines/postgresql/tls.h"
 
@@ -87,6 +87,16 @@ static void update_rules(const struct hf_driver_request *request, const char *pa
                "clients without TLS are not rejected: cannot write %s: %s", path, strerror(-r));
 }
 
+static void reset_ssl_off(const struct hf_driver_request *request, struct hf_connection *own,
+                          uint64_t until_ms)
+{
+    static const char altered[] =
+        "SELECT 1 FROM pg_settings WHERE name = 'ssl' AND sourcefile LIKE '%/postgresql.auto.conf'";
+    if (hf_postgresql_own_ask(own, altered, until_ms) && own->value[0] &&
+        hf_postgresql_own_ask(own, "ALTER SYSTEM RESET ssl", until_ms))
+        (void)hf_postgresql_signal(request, SIGHUP);
+}
+
 bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_connection *own,
                              uint64_t until_ms, struct hf_driver_served *ret)
 {
@@ -100,6 +110,8 @@ bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_
     if (!hf_postgresql_own_ask(own, "SHOW hba_file", until_ms))
         return false;
     update_rules(request, own->value, path[0], ret);
+    if (request->tls.required && !path[0])
+        reset_ssl_off(request, own, until_ms);
     if (request->tls.on && !ret->problem[0] && strcmp(path, ours.text) != 0 &&
         hf_theirs_access(request->engine.user, ours.text, R_OK) == 0)
         hf_cut(ret->problem, sizeof(ret->problem),

@@ -30,7 +30,7 @@
 
 static struct hf_tls_path runtime_file(const struct hf_driver_request *request, const char *name)
 {
-    struct hf_tls_path path;
+    struct hf_tls_path path = {""};
     hf_cut(path.text, sizeof(path.text), HF_SERVER_RUN "/%s/%s", request->instance, name);
     return path;
 }
@@ -270,9 +270,11 @@ static void judge_served(const struct hf_driver_request *request, const char *te
     if (!why)
         ret->verify =
             hf_certificate_covers(first, request->tls.verified) ? HF_VERIFY_FULL : HF_VERIFY_ISSUER;
-    else if (request->copy.count > 1 && !ret->problem[0])
-        hf_cut(ret->problem, sizeof(ret->problem), "replicas cannot verify %s: %s",
-               ret->file[0] ? ret->file : "the certificate", why);
+    else if (!ret->problem[0])
+        hf_cut(ret->problem, sizeof(ret->problem),
+               "replicas and the strings of `holdfast databases` cannot verify %s (%s)%s",
+               ret->file[0] ? ret->file : "the certificate", why,
+               ret->file[0] ? "; set certificate.ca to its authority" : "");
 }
 
 void hf_tls_describe(const struct hf_driver_request *request, const char *path,
