@@ -77,7 +77,7 @@ def test_host_names_are_stored_as_addresses(world):
     named, count = re.subn(r"public: 10\.77\.0\.1(\d)\b", r"public: db\1.test", before)
     expect(count == 3, f"three nodes have names: {named}")
     expect(holdfast("apply", "-", "--json", stdin=named)["changes"] == [], "the names change nothing")
-    changed = named + "quarantine: {period: 2h}\n"
+    changed = named.replace("    address: 10.77.0.102\n", "    address: 10.77.0.102\n    priority: 33\n", 1)
     answer = holdfast("api", stdin=json.dumps({"verb": "apply", "text": changed, "yes": True}) + "\n")
     expect(answer["ok"] and len(answer["data"]["changes"]) == 1, f"the API applies one change: {answer}")
     expect(".test" not in world.cluster.run("db1", "export"), "the cluster stores addresses")
