@@ -43,6 +43,7 @@ int hf_sqlserver_examine(const struct hf_driver_request *request, enum hf_examin
         hf_sqlserver_state_login(request, out);
         hf_sqlserver_state_edition(request, out);
         hf_sqlserver_state_memory(request, out);
+        hf_sqlserver_state_tls(request, out);
         return 0;
     case HF_EXAMINE_LOGIN:
         hf_server_examine_login(request, out);

@@ -14,6 +14,7 @@
 
 void hf_sqlserver_state_login(const struct hf_driver_request *request, struct hf_strbuf *out);
 void hf_sqlserver_state_edition(const struct hf_driver_request *request, struct hf_strbuf *out);
+void hf_sqlserver_state_tls(const struct hf_driver_request *request, struct hf_strbuf *out);
 void hf_sqlserver_state_memory(const struct hf_driver_request *request, struct hf_strbuf *out);
 
 /* Whether a boolean setting is on, in engine.settings or else in the node's mssql.conf. */

@@ -17,6 +17,7 @@
 
 #include "base/encoding.h"
 #include "base/engine.h"
+#include "base/stated.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/server/credentials.h"
@@ -183,6 +184,15 @@ void hf_sqlserver_folders_check(const struct hf_driver_request *request, struct 
         hf_sqlserver_outside(request, value, path, sizeof(path));
         hf_server_named_place(request, HF_FINDING_OTHER, keys[k], path, out);
     }
+}
+
+void hf_sqlserver_state_tls(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    char value[PATH_MAX];
+    stated_or_nodes(request, "network.forceencryption", value);
+    if (!hf_sqlserver_is_true(value))
+        hf_strbuf_add(out, HF_STATED_TLS HF_STATED_MISSING
+                      "`network.forceencryption: 1`, `network.tlscert` and `network.tlskey`\n");
 }
 
 /* ---- Memory ---- */
