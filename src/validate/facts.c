@@ -62,6 +62,12 @@ static void put_stated_poolers(json_t *facts, const struct hf_facts_source *sour
         put(facts, "stated_poolers", source->poolers(source->user, spec));
 }
 
+static void put_dependents(json_t *facts, const struct hf_facts_source *source,
+                           const struct hf_spec *spec)
+{
+    put(facts, "dependents", hf_facts_dependents(source, spec));
+}
+
 static void put_repository(json_t *facts, const struct hf_facts_source *source,
                            const struct hf_spec *spec)
 {
@@ -95,10 +101,8 @@ static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
 {
     put(facts, "platform", hf_facts_platform(source));
     put(facts, "updates", hf_facts_updates(source, spec));
-    if (!spec)
-        return;
-    put(facts, "poolers", hf_facts_poolers(source, spec));
-    put(facts, "dependents", hf_facts_dependents(source, spec));
+    if (spec)
+        put(facts, "poolers", hf_facts_poolers(source, spec));
 }
 
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
@@ -108,6 +112,7 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
                                       {.put = put_fencing},
                                       {.put = put_examined},
                                       {.put = put_examined_too},
+                                      {.put = put_dependents},
                                       {0},
                                       {0}};
     size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) - 2 : 0;

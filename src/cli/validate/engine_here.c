@@ -11,8 +11,8 @@
 #include "driver/engines/server/tls.h"
 #include "driver/fit.h"
 
-#define EACH_MS 3000u   /* a server that hangs must not take the time of all */
-#define CHECKS_MS 8000u /* more than one of them may take */
+#define EACH_MS 3000u /* a server that hangs must not take the time of all */
+#define LONG_MS 8000u /* for several health checks, or to run the server's program */
 
 #define COPY(to, from) (void)snprintf(to, sizeof(to), "%s", from)
 
@@ -54,7 +54,8 @@ static void examine(const struct hf_driver_request *request, enum hf_examination
     struct hf_strbuf HF_STRBUF_CLEANUP lines;
     hf_strbuf_init(&lines);
     uint64_t now_ms = hf_monotonic_ms();
-    uint64_t most_ms = now_ms + (what == HF_EXAMINE_CHECKS ? CHECKS_MS : EACH_MS);
+    uint64_t most_ms =
+        now_ms + (what == HF_EXAMINE_CHECKS || what == HF_EXAMINE_SETTINGS ? LONG_MS : EACH_MS);
     uint64_t end_ms = until_ms && until_ms < most_ms ? until_ms : most_ms;
     if (now_ms >= end_ms || hf_engine_examine(request, what, end_ms, &lines) != 0)
         return;
