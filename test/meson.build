@@ -437,6 +437,9 @@ test('history', python, args: [files('history/test_history.py'), holdfast.full_p
 test('validate', python, args: [files('validate/test_validate.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 
+test('readiness', python, args: [files('validate/test_readiness.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 120)
+
 test('neighbours', python, args: [files('validate/test_neighbours.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 

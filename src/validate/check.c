@@ -94,7 +94,7 @@ int hf_check_run(const struct hf_check *check, const struct hf_validate_input *i
     struct hf_run run = {.in = input, .spec = input->spec, .out = ret};
     look(&run, check);
     if (ret->n_seen == 0)
-        hf_saw(&run, HF_RESULT_NOT_RUN, "", "nothing to check");
+        hf_no_need(&run, "nothing to check");
     if (run.failed)
         hf_outcome_release(ret);
     return run.failed ? -ENOMEM : 0;
@@ -121,7 +121,7 @@ static bool repeats(const struct hf_outcome *out)
     return false;
 }
 
-static void add_seen(struct hf_run *run, enum hf_result result, const char *node,
+static void add_seen(struct hf_run *run, enum hf_result result, bool inapplicable, const char *node,
                      const char *format, va_list args)
 {
     struct hf_outcome *out = run->out;
@@ -132,7 +132,7 @@ static void add_seen(struct hf_run *run, enum hf_result result, const char *node
     }
     out->seen = more;
     struct hf_seen *seen = &more[out->n_seen++];
-    *seen = (struct hf_seen){.result = result, .about = run->about};
+    *seen = (struct hf_seen){.result = result, .inapplicable = inapplicable, .about = run->about};
     (void)snprintf(seen->node, sizeof(seen->node), "%s", node);
     (void)vsnprintf(seen->text, sizeof(seen->text), format, args);
     hf_encoding_clean(seen->text); /* it has what files and programs of a node say */
@@ -151,7 +151,7 @@ void hf_saw(struct hf_run *run, enum hf_result result, const char *node, const c
 {
     va_list args;
     va_start(args, format);
-    add_seen(run, result, node, format, args);
+    add_seen(run, result, false, node, format, args);
     va_end(args);
 }
 
@@ -178,6 +178,31 @@ void hf_no_need(struct hf_run *run, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    add_seen(run, HF_RESULT_NOT_RUN, "", format, args);
+    add_seen(run, HF_RESULT_NOT_RUN, true, "", format, args);
     va_end(args);
+}
+
+void hf_no_need_on(struct hf_run *run, const char *node, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    add_seen(run, HF_RESULT_NOT_RUN, true, node, format, args);
+    va_end(args);
+}
+
+bool hf_outcome_applies(const struct hf_outcome *outcome)
+{
+    for (size_t k = 0; k < outcome->n_seen; k++)
+        if (!outcome->seen[k].inapplicable)
+            return true;
+    return false;
+}
+
+enum hf_result hf_outcome_applicable_result(const struct hf_outcome *outcome)
+{
+    enum hf_result worst = hf_outcome_applies(outcome) ? HF_RESULT_PASS : HF_RESULT_NOT_RUN;
+    for (size_t k = 0; k < outcome->n_seen; k++)
+        if (!outcome->seen[k].inapplicable && outcome->seen[k].result > worst)
+            worst = outcome->seen[k].result;
+    return worst;
 }

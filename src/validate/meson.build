@@ -25,6 +25,7 @@ validate_sources = files(
   'firewall.c',
   'firewall_iptables.c',
   'firewall_nft.c',
+  'readiness.c',
   'rules.c',
   'rules_addresses.c',
   'rules_capacity.c',

@@ -31,8 +31,10 @@ __attribute__((format(printf, 4, 5))) void hf_saw(struct hf_run *run, enum hf_re
  * once. */
 __attribute__((format(printf, 2, 3))) void hf_advise(struct hf_run *run, const char *format, ...);
 
-/* The check has nothing to look at here, and why. */
+/* The check does not apply, and why. A check that applies and cannot run uses hf_saw. */
 __attribute__((format(printf, 2, 3))) void hf_no_need(struct hf_run *run, const char *format, ...);
+__attribute__((format(printf, 3, 4))) void hf_no_need_on(struct hf_run *run, const char *node,
+                                                         const char *format, ...);
 
 /* A value by its path ("node.file.id"); NULL when it is not there. */
 const json_t *hf_fact(const json_t *facts, const char *path);

@@ -124,8 +124,7 @@ static void compare(struct hf_run *run, unsigned n, const char *what, uint64_t s
                     json_int_t there, enum hf_result less)
 {
     if (stated == 0)
-        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "no capacity is configured for %s",
-               what);
+        hf_no_need_on(run, hf_node_name(run, n), "no capacity is configured for %s", what);
     else if (there <= 0)
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "%s: cannot determine the actual capacity", what);

@@ -44,9 +44,9 @@ static void compare_arrays(struct hf_run *run, const struct hf_instance_spec *co
                "instance %s uses different storage targets from its primary %s", copy->name,
                source->name);
     else
-        hf_no_need(run,
-                   "instance %s: cannot identify the storage arrays of the replica and its primary",
-                   copy->name);
+        hf_saw(run, HF_RESULT_NOT_RUN, "",
+               "instance %s: cannot identify the storage arrays of the replica and its primary",
+               copy->name);
 }
 
 static void each_copy(struct hf_run *run,

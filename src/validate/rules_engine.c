@@ -349,8 +349,8 @@ static void data(struct hf_run *run)
             hf_no_need(run, "the data directory of instance %s has no version file",
                        instance->name);
         else if (!seen)
-            hf_no_need(run, "the data directory of instance %s is not mounted on any node",
-                       instance->name);
+            hf_saw(run, HF_RESULT_NOT_RUN, "",
+                   "the data directory of instance %s is not mounted on any node", instance->name);
     }
 }
 

@@ -61,6 +61,9 @@ static bool tell(struct hf_run *run, const struct hf_instance_spec *instance, un
                found.text[0] ? found.text : "?");
         if (is == HF_RESULT_FAIL)
             advise(run, hf_engine(instance->engine.type), what, found.code);
+        else if (is == HF_RESULT_WARNING && strcmp(what, "durable") == 0)
+            hf_advise(run, "Install that package on every node, then run `holdfast restart %s`.",
+                      instance->name);
     }
     if (texts && json_array_size(texts) == 0)
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s: %s", instance->name, fine);
@@ -79,7 +82,9 @@ static void try_settings(struct hf_run *run, const struct hf_instance_spec *inst
     if (!tell(run, instance, n, "settings", HF_RESULT_FAIL, "the server accepts all settings") &&
         is_database(instance))
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-               "instance %s: cannot check the settings with the database server", instance->name);
+               "instance %s: cannot check the settings, because the database server is "
+               "not installed or did not respond in time",
+               instance->name);
 }
 
 void hf_rule_engine_settings(struct hf_run *run)
@@ -101,8 +106,8 @@ static void tell_where_mounted(struct hf_run *run, const char *what, enum hf_res
         if (!seen && hf_spec_is_group(instance))
             hf_no_need(run, "instance %s has no shared disks", instance->name);
         else if (!seen)
-            hf_no_need(run, "instance %s is not running on any of the checked nodes",
-                       instance->name);
+            hf_saw(run, HF_RESULT_NOT_RUN, "",
+                   "instance %s is not running on any of the checked nodes", instance->name);
     }
     if (!any)
         hf_no_need(run, "no database servers are configured");
@@ -163,8 +168,8 @@ static void try_login(struct hf_run *run, const struct hf_instance_spec *instanc
     }
     hf_compare_logins(run, instance, taken);
     if (!tried)
-        hf_no_need(
-            run,
+        hf_saw(
+            run, HF_RESULT_NOT_RUN, "",
             "instance %s is not running on any of the checked nodes, so its login was not tested",
             instance->name);
 }
@@ -187,10 +192,10 @@ static void try_checks(struct hf_run *run, const struct hf_instance_spec *instan
         tried |=
             tell(run, instance, n, "checks", HF_RESULT_FAIL, "the server passes all health checks");
     if (!tried)
-        hf_no_need(run,
-                   "instance %s is not responding on any of the checked nodes, so its health "
-                   "checks were not run",
-                   instance->name);
+        hf_saw(run, HF_RESULT_NOT_RUN, "",
+               "instance %s is not responding on any of the checked nodes, so its health "
+               "checks were not run",
+               instance->name);
 }
 
 void hf_rule_engine_checks(struct hf_run *run)
@@ -266,8 +271,8 @@ static void durable_now(struct hf_run *run, const struct hf_instance_spec *insta
         seen |= tell(run, instance, n, "durable", HF_RESULT_FAIL,
                      "commits are durable on the running server");
     if (!seen && only_server_tells(instance))
-        hf_no_need(
-            run,
+        hf_saw(
+            run, HF_RESULT_NOT_RUN, "",
             "instance %s: durability can only be checked on a running server, and none was queried",
             instance->name);
 }

@@ -29,7 +29,8 @@ static void one_top(struct hf_run *run, const struct hf_instance_spec *instance,
                (unsigned)mode);
     }
     if (!seen)
-        hf_no_need(run, "%s is not mounted on any of the checked nodes", disk->mount);
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "%s is not mounted on any of the checked nodes",
+               disk->mount);
 }
 
 void hf_rule_mount_owner(struct hf_run *run)

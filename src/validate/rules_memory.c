@@ -171,7 +171,7 @@ static void lost_unit(struct hf_run *run, const struct hf_instance_spec *instanc
 void hf_rule_engine_memory(struct hf_run *run)
 {
     if (!run->in->configured) {
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
         return;
     }
     hf_each_with(run, hf_all_nodes(run), "system.memory_mib", one_node);

@@ -72,8 +72,8 @@ void hf_rule_pooler(struct hf_run *run, unsigned n, const json_t *facts)
     const char *node = hf_node_name(run, n);
     const json_t *poolers = hf_fact(facts, "poolers");
     if (json_array_size(poolers) == 0)
-        hf_saw(run, HF_RESULT_NOT_RUN, node,
-               "no PgBouncer configured in /etc/pgbouncer connects to an instance");
+        hf_no_need_on(run, node,
+                      "no PgBouncer configured in /etc/pgbouncer connects to an instance");
     for (size_t k = 0; k < json_array_size(poolers); k++) {
         const json_t *one = json_array_get(poolers, k);
         json_int_t retry_ms = hf_fact_number(one, "retry_ms", -1);
@@ -95,7 +95,7 @@ void hf_rule_stated_poolers(struct hf_run *run, unsigned n, const json_t *facts)
     if (!poolers && run->spec->cluster.pooler_count)
         hf_saw(run, HF_RESULT_NOT_RUN, node, "the connection poolers were not checked");
     else if (!poolers)
-        hf_saw(run, HF_RESULT_NOT_RUN, node, "no connection poolers are configured");
+        hf_no_need_on(run, node, "no connection poolers are configured");
     for (size_t p = 0; p < json_array_size(poolers); p++) {
         const json_t *one = json_array_get(poolers, p), *findings = hf_fact(one, "findings");
         if (json_array_size(findings) == 0)

@@ -202,7 +202,7 @@ static void two_networks(struct hf_run *run)
 {
     bool both = hf_spec_has_private(run->spec);
     if (!run->in->configured)
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
     else
         hf_saw(run, both ? HF_RESULT_PASS : HF_RESULT_WARNING, "", "%s",
                both ? "a public and a private network are configured"
@@ -214,7 +214,9 @@ static void one_apart(struct hf_run *run, unsigned n, const json_t *facts)
     const struct hf_node_spec *node = &run->spec->nodes[n];
     const json_t *public = hf_fact_interface(facts, node->public_address, NULL);
     const json_t *private = hf_fact_interface(facts, node->private_address, NULL);
-    if (!public || !private)
+    if (run->in->configured && !node->private_address[0])
+        hf_no_need_on(run, node->name, "this node has no private address");
+    else if (!public || !private)
         hf_saw(run, HF_RESULT_NOT_RUN, node->name,
                "this node does not have both a public and a private address");
     else

@@ -22,7 +22,7 @@ static void votes(struct hf_run *run)
     bool witness = has_witness(run);
     unsigned all = nodes + witness;
     if (!run->in->configured)
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
     else if (nodes < 2)
         hf_saw(run, HF_RESULT_WARNING, "",
                "the cluster has only one node, so failover is not possible");
@@ -177,7 +177,7 @@ static void consensus(struct hf_run *run)
 {
     const struct hf_cluster_spec *cluster = &run->spec->cluster;
     if (!run->in->configured)
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
     else if (!cluster->consensus_ms)
         hf_saw(run, HF_RESULT_PASS, "", "the consensus timeout is 1.2 times the token timeout");
     else
@@ -194,7 +194,7 @@ static void patience(struct hf_run *run)
     struct hf_strbuf HF_STRBUF_CLEANUP doubt;
     hf_strbuf_init(&doubt);
     if (!run->in->configured)
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
     else if (hf_config_doubts_patience(run->spec, &doubt))
         hf_saw(run, HF_RESULT_WARNING, "", "%s", doubt.data);
     else
@@ -207,7 +207,7 @@ static void one_token(struct hf_run *run, unsigned n, const json_t *facts)
     json_int_t has = hf_fact_number(facts, CONF ".totem.token", 0);
     json_int_t wants = (json_int_t)run->spec->cluster.token_ms;
     if (!run->in->configured)
-        hf_no_need(run, "no configuration was given");
+        hf_saw(run, HF_RESULT_NOT_RUN, "", "no configuration was given");
     else if (has != wants && is_judged(run, facts) && hf_fact_text(facts, "timings.refused")[0])
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "Corosync rejects the configured timings");

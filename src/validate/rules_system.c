@@ -177,7 +177,7 @@ static void one_watchdog_time(struct hf_run *run, unsigned n, const json_t *fact
     json_int_t most = hf_fact_number(dog, "max_timeout", 0);
     json_int_t wanted = (json_int_t)run->spec->cluster.watchdog_ms / 1000;
     if (!dog)
-        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "no watchdog device was found");
+        hf_no_need_on(run, hf_node_name(run, n), "no watchdog device was found");
     else if (rounding(run, n))
         hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n), "%s", rounding(run, n));
     else
@@ -194,10 +194,11 @@ static void one_armed(struct hf_run *run, unsigned n, const json_t *facts)
     if (!known || strcmp(hf_fact_text(known, "state"), "up") != 0)
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "holdfastd is not running, so it cannot arm the watchdog");
+    else if (!dog)
+        hf_no_need_on(run, hf_node_name(run, n), "no watchdog device was found");
     else if (!state[0])
-        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "%s",
-               dog ? "the kernel does not report whether the watchdog is armed"
-                   : "no watchdog device was found");
+        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
+               "the kernel does not report whether the watchdog is armed");
     else
         hf_saw(run, strcmp(state, "active") == 0 ? HF_RESULT_PASS : HF_RESULT_WARNING,
                hf_node_name(run, n), "%s is %s", hf_fact_text(dog, "name"), state);

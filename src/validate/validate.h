@@ -30,6 +30,7 @@ struct hf_seen {
     enum hf_result result;
     char node[HF_NAME_MAX]; /* "" = of the cluster, or the configuration */
     char text[HF_SEEN_MAX];
+    bool inapplicable; /* not-run because there is nothing to check */
     struct hf_seen_about {
         char instance[HF_NAME_MAX]; /* "" = none */
         bool companion;             /* concerns a companion service of the instance */
@@ -40,6 +41,7 @@ struct hf_seen {
 struct hf_validate_input {
     const struct hf_spec *spec; /* without a configuration: names of nodes only */
     bool configured;            /* the specification was stated, not made up from the facts */
+    bool from_file;             /* it is not the configuration in force */
     const json_t *facts[HF_NODES_MAX]; /* by slot; NULL = none: see missing */
     const char *missing[HF_NODES_MAX]; /* why there are none; NULL = "the node was not queried" */
     const json_t *status;              /* answer of the daemon's `status`; NULL = no cluster runs */
@@ -102,6 +104,12 @@ struct hf_outcome {
     struct hf_seen *seen;         /* owned; hf_outcome_release */
     char advice[2 * HF_SEEN_MAX]; /* for just what was seen; "" = that of the check */
 };
+
+/* Whether there was anything to check. A check that applies and could not run counts. */
+bool hf_outcome_applies(const struct hf_outcome *outcome);
+
+/* The worst result of the findings that apply; not-run if none does. */
+enum hf_result hf_outcome_applicable_result(const struct hf_outcome *outcome);
 
 /* What to do about it. */
 const char *hf_outcome_advice(const struct hf_outcome *outcome);

@@ -242,6 +242,17 @@ class Validate(unittest.TestCase):
         self.found(seen, login=r"^warning db1: .*run CHECKPOINT.*USE \[a]]b].*\nwarning db1: .*USE \[it's new].*$")
         self.found(judge(facts("db1"), self.db2))
 
+    def test_production_needs_forced_encryption(self):
+        for settings, expected in (("servername: DB1", True), ("servername: DB1, network.forceencryption: 1", False)):
+            write(NODES / "1.json", json.dumps(facts("db1", settings=settings)))
+            done = subprocess.run([HOLDFAST, "validate", "--json", configuration(settings=settings), "--facts",
+                                   NODES / "1.json"], stdout=subprocess.PIPE, timeout=SOON_S)
+            readiness = json.loads(done.stdout)["readiness"]
+            fixes = {item["code"]: item["fix"] for item in readiness["missing"]}
+            self.assertEqual("network.forceencryption: 1" in fixes.get("tls", ""), expected, fixes)
+            self.assertNotIn("backups", fixes)
+            self.assertEqual([note["code"] for note in readiness["notes"]], ["own-backups"])
+
     def test_a_year_is_no_version(self):
         for year, said in ((2022, "Use 16."), (2019, "Use 15."), (2021, "as 16 for 2022")):
             path = configuration()

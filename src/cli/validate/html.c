@@ -2,6 +2,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/output/page.h"
 #include "cli/validate/show.h"
 
@@ -30,7 +31,7 @@ static void seen(const struct hf_outcome *outcome, struct hf_strbuf *out)
 static void row(const struct hf_outcome *outcome, struct hf_strbuf *out)
 {
     const struct hf_check *check = outcome->check;
-    const char *word = hf_result_word(outcome->result);
+    const char *word = hf_result_word(hf_outcome_applicable_result(outcome));
     bool bad = outcome->result >= HF_RESULT_WARNING;
     hf_strbuf_addf(out, "<tr%s>", outcome->result == HF_RESULT_FAIL ? " class=\"fails\"" : "");
     cell("", check->id, out);
@@ -48,6 +49,28 @@ static void row(const struct hf_outcome *outcome, struct hf_strbuf *out)
         hf_strbuf_add(out, "</p>");
     }
     hf_strbuf_add(out, "</td></tr>\n");
+}
+
+static void list_items(const json_t *items, const char *word, struct hf_strbuf *out)
+{
+    for (size_t k = 0; k < json_array_size(items); k++) {
+        const json_t *item = json_array_get(items, k);
+        hf_strbuf_addf(out, "<p><b>%s (%s):</b> ", word, hf_json_text(item, "code"));
+        hf_html_text(hf_json_text(item, "text"), out);
+        hf_strbuf_add(out, "<br>");
+        hf_html_text(hf_json_text(item, "fix"), out);
+        hf_strbuf_add(out, "</p>\n");
+    }
+}
+
+static void verdict(const json_t *readiness, struct hf_strbuf *out)
+{
+    hf_strbuf_addf(out, "<p class=\"verdict%s\">",
+                   hf_json_bool(readiness, "ready") ? "" : " fails");
+    hf_validate_say_verdict(readiness, out);
+    hf_strbuf_add(out, "</p>\n");
+    list_items(json_object_get(readiness, "missing"), "Missing", out);
+    list_items(json_object_get(readiness, "notes"), "Note", out);
 }
 
 static void heading(const struct hf_validate_report *report, struct hf_strbuf *out)
@@ -78,19 +101,24 @@ void hf_validate_html(const struct hf_validate_report *report, struct hf_strbuf 
     hf_page_begin("Validation of ",
                   report->input->configured ? report->input->spec->cluster.name : "this node", out);
     heading(report, out);
+    if (report->readiness)
+        verdict(report->readiness, out);
+    const struct hf_check *last = NULL;
     for (size_t k = 0; k < report->n_outcomes; k++) {
         const struct hf_check *check = report->outcomes[k].check;
         size_t length = hf_check_category(check);
-        bool first = k == 0 || strncmp(check->id, report->outcomes[k - 1].check->id, length + 1);
-        if (first)
+        if (!hf_validate_lists(report, &report->outcomes[k]))
+            continue;
+        if (!last || strncmp(check->id, last->id, length + 1) != 0)
             hf_strbuf_addf(out,
                            "%s<h2>%.*s</h2>\n"
                            "<div "
                            "class=\"scroll\"><table><tr><th>Check</th><th>Result</"
                            "th><th>Requirement</th></tr>\n",
-                           k ? "</table></div>\n" : "", (int)length, check->id);
+                           last ? "</table></div>\n" : "", (int)length, check->id);
         row(&report->outcomes[k], out);
+        last = check;
     }
-    hf_strbuf_add(out, report->n_outcomes ? "</table></div>\n" : "");
+    hf_strbuf_add(out, last ? "</table></div>\n" : "");
     hf_page_end(out);
 }

@@ -21,6 +21,7 @@ static json_t *of_outcome(const struct hf_outcome *outcome)
     }
     (void)json_object_set_new(json, "advice", json_string(hf_outcome_advice(outcome)));
     (void)json_object_set_new(json, "result", json_string(hf_result_word(outcome->result)));
+    (void)json_object_set_new(json, "applies", json_boolean(hf_outcome_applies(outcome)));
     (void)json_object_set_new(json, "seen", list);
     return json;
 }
@@ -57,6 +58,7 @@ json_t *hf_validate_json(const struct hf_validate_report *report)
     (void)json_object_set_new(json, "nodes", of_nodes(input));
     (void)json_object_set_new(json, "summary", summary);
     (void)json_object_set_new(json, "checks", checks);
+    (void)json_object_set(json, "readiness", report->readiness ? report->readiness : json_null());
     return json;
 }
 

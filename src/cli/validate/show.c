@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
+
 #define WORD_WIDTH 9
 #define SEEN_SHOWN 8u /* lines of a check before the rest is only counted */
 
@@ -58,7 +60,8 @@ static void show_seen(const struct hf_terminal *terminal, const struct hf_valida
     for (int level = HF_RESULT_FAIL; level > HF_RESULT_PASS; level--) {
         for (size_t k = 0; k < outcome->n_seen; k++) {
             const struct hf_seen *seen = &outcome->seen[k];
-            if ((int)seen->result != level || repeats_missing(input, seen))
+            if ((int)seen->result != level || repeats_missing(input, seen) ||
+                (seen->inapplicable && hf_outcome_applies(outcome)))
                 continue;
             if (shown++ >= SEEN_SHOWN) {
                 left++;
@@ -76,18 +79,19 @@ static void show_seen(const struct hf_terminal *terminal, const struct hf_valida
 static void show_outcome(const struct hf_terminal *terminal, const struct hf_validate_input *input,
                          const struct hf_outcome *outcome, struct hf_strbuf *out)
 {
-    const char *word = hf_result_word(outcome->result);
+    enum hf_result result = hf_outcome_applicable_result(outcome);
+    const char *word = hf_result_word(result);
     const struct hf_check *check = outcome->check;
     hf_strbuf_add(out, "  ");
-    hf_terminal_add(terminal, out, colour_of(outcome->result), word);
+    hf_terminal_add(terminal, out, colour_of(result), word);
     blanks(out, WORD_WIDTH - hf_terminal_columns(word));
     hf_strbuf_addf(out, "%s: ", check->id);
     hf_terminal_wrap(terminal, out, WORD_WIDTH + 4 + hf_terminal_columns(check->id), WORD_WIDTH + 2,
                      check->title);
-    if (outcome->result == HF_RESULT_PASS)
+    if (result == HF_RESULT_PASS)
         return;
     show_seen(terminal, input, outcome, out);
-    if (outcome->result == HF_RESULT_NOT_RUN)
+    if (result == HF_RESULT_NOT_RUN)
         return;
     detail(terminal, "why: ", check->why, out);
     detail(terminal, "fix: ", hf_outcome_advice(outcome), out);
@@ -108,14 +112,71 @@ static void show_category(const struct hf_terminal *terminal, const struct hf_ch
     hf_strbuf_add(out, "\n");
 }
 
+bool hf_validate_lists(const struct hf_validate_report *report, const struct hf_outcome *outcome)
+{
+    return !report->readiness || hf_outcome_applies(outcome);
+}
+
 void hf_validate_say_summary(const struct hf_validate_report *report, struct hf_strbuf *out)
 {
-    hf_strbuf_addf(out, "%zu check%s: %u passed, %u failed, %u with warnings, %u not run",
-                   report->n_outcomes, report->n_outcomes == 1 ? "" : "s",
-                   report->count[HF_RESULT_PASS], report->count[HF_RESULT_FAIL],
-                   report->count[HF_RESULT_WARNING], report->count[HF_RESULT_NOT_RUN]);
+    unsigned count[HF_RESULTS] = {0};
+    size_t listed = 0;
+    for (size_t k = 0; k < report->n_outcomes; k++) {
+        if (!hf_validate_lists(report, &report->outcomes[k]))
+            continue;
+        count[hf_outcome_applicable_result(&report->outcomes[k])]++;
+        listed++;
+    }
+    hf_strbuf_addf(out, "%zu check%s: %u passed, %u failed, %u with warnings, %u not run", listed,
+                   listed == 1 ? "" : "s", count[HF_RESULT_PASS], count[HF_RESULT_FAIL],
+                   count[HF_RESULT_WARNING], count[HF_RESULT_NOT_RUN]);
+    if (listed < report->n_outcomes)
+        hf_strbuf_addf(out, "; %zu omitted as not applicable", report->n_outcomes - listed);
     if (report->alone)
         hf_strbuf_add(out, "; only this node was checked");
+}
+
+void hf_validate_say_verdict(const json_t *readiness, struct hf_strbuf *out)
+{
+    size_t count = json_array_size(json_object_get(readiness, "missing"));
+    if (count)
+        hf_strbuf_addf(out, "Not ready for production: %zu requirement%s not met.", count,
+                       count == 1 ? " is" : "s are");
+    else
+        hf_strbuf_add(out, "Ready for production.");
+}
+
+static void show_items(const struct hf_terminal *terminal, const json_t *items, const char *word,
+                       struct hf_strbuf *out)
+{
+    for (size_t k = 0; k < json_array_size(items); k++) {
+        const json_t *item = json_array_get(items, k);
+        const char *code = hf_json_text(item, "code");
+        hf_strbuf_addf(out, "  %-*s%s: ", WORD_WIDTH, word, code);
+        hf_terminal_wrap(terminal, out, WORD_WIDTH + 4 + hf_terminal_columns(code), WORD_WIDTH + 2,
+                         hf_json_text(item, "text"));
+        detail(terminal, "fix: ", hf_json_text(item, "fix"), out);
+    }
+}
+
+static void show_readiness(const struct hf_terminal *terminal, const json_t *readiness,
+                           struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP verdict;
+    const json_t *missing = json_object_get(readiness, "missing");
+    const json_t *notes = json_object_get(readiness, "notes");
+    hf_strbuf_init(&verdict);
+    if (json_array_size(missing) || json_array_size(notes)) {
+        hf_strbuf_add(out, "\n");
+        hf_terminal_add(terminal, out, HF_BOLD, "production");
+        hf_strbuf_add(out, "\n");
+        show_items(terminal, missing, "missing", out);
+        show_items(terminal, notes, "note", out);
+        hf_strbuf_add(out, "\n");
+    }
+    hf_validate_say_verdict(readiness, &verdict);
+    hf_terminal_add(terminal, out, json_array_size(missing) ? HF_YELLOW : HF_GREEN, verdict.data);
+    hf_strbuf_add(out, "\n");
 }
 
 /* Nodes that nobody looked at, once, ahead of all that did not run because of it. */
@@ -151,14 +212,18 @@ void hf_validate_show(const struct hf_validate_report *report, const struct hf_t
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     show_missing(report, terminal, out);
+    const struct hf_check *last = NULL;
     for (size_t k = 0; k < report->n_outcomes; k++) {
         const struct hf_check *check = report->outcomes[k].check;
-        if (k == 0 || !same_category(check, report->outcomes[k - 1].check)) {
+        if (!hf_validate_lists(report, &report->outcomes[k]))
+            continue;
+        if (!last || !same_category(check, last)) {
             if (out->length)
                 hf_strbuf_add(out, "\n");
             show_category(terminal, check, out);
         }
         show_outcome(terminal, report->input, &report->outcomes[k], out);
+        last = check;
     }
     hf_validate_say_summary(report, &text);
     hf_strbuf_add(out, "\n");
@@ -168,6 +233,8 @@ void hf_validate_show(const struct hf_validate_report *report, const struct hf_t
                                                        : HF_GREEN,
                     text.data);
     hf_strbuf_add(out, "\n");
+    if (report->readiness)
+        show_readiness(terminal, report->readiness, out);
 }
 
 void hf_validate_list(const struct hf_terminal *terminal, struct hf_strbuf *out)

@@ -11,12 +11,19 @@ struct hf_validate_report {
     size_t n_outcomes;
     const struct hf_outcome *outcomes; /* in the order of the checks */
     unsigned count[HF_RESULTS];        /* of each result */
-    bool alone;                        /* this node was looked at in the place of its cluster */
+    json_t *readiness; /* validate/readiness.h; NULL = only some checks ran, and none is omitted */
+    bool alone;        /* this node was looked at in the place of its cluster */
 };
 
 /* A check a line; what did not pass with what was seen, why it matters, and what to do. */
 void hf_validate_show(const struct hf_validate_report *report, const struct hf_terminal *terminal,
                       struct hf_strbuf *out);
+
+/* Whether the text and the page list the check. */
+bool hf_validate_lists(const struct hf_validate_report *report, const struct hf_outcome *outcome);
+
+/* "Ready for production." or "Not ready for production: ..." */
+void hf_validate_say_verdict(const json_t *readiness, struct hf_strbuf *out);
 
 /* "3 of 106 checks failed, ..." */
 void hf_validate_say_summary(const struct hf_validate_report *report, struct hf_strbuf *out);

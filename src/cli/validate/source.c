@@ -121,6 +121,7 @@ static int spec_of_file(struct hf_validate_source *source, const char *name)
     int code = hf_spec_of_text(source->verb, hf_read_file_name(name), text, length, &source->spec);
     source->proposed = source->text = text;
     source->proposed_length = length;
+    source->input.from_file = true;
     source->input.configured = code == HF_EXIT_OK;
     return code;
 }

@@ -9,6 +9,7 @@
 #include "cli/validate/show.h"
 #include "cli/validate/source.h"
 #include "cli/verbs.h"
+#include "validate/readiness.h"
 
 /* ---- Which checks ---- */
 
@@ -133,12 +134,17 @@ static int validate(const struct hf_options *options, struct hf_validate_source 
     bool ran = outcomes && run_checks(options, progress, &report, outcomes) == 0;
     hf_progress_end(progress);
     report.outcomes = outcomes;
+    if (ran && !options->only) {
+        report.readiness = hf_readiness(report.input, outcomes, report.n_outcomes);
+        ran = report.readiness != NULL;
+    }
     if (ran)
         code = answer(options, &report);
     else
         (void)fprintf(stderr, "holdfast validate: out of memory\n");
     for (size_t k = 0; k < report.n_outcomes; k++)
         hf_outcome_release(&outcomes[k]);
+    json_decref(report.readiness);
     free(outcomes);
     return code;
 }

@@ -1,0 +1,269 @@
+/* readiness.c - the requirements for production use (readiness.h). */
+#include "validate/readiness.h"
+
+#include "base/stated.h"
+#include "validate/family.h"
+#include "validate/rules.h"
+
+#define EDIT "With `holdfast config edit`, "
+
+struct readiness {
+    struct hf_run run;
+    json_t *missing, *notes;
+};
+
+/* Warnings of these checks mean that a step of the installation guide was skipped. */
+static const char *const essential[] = {
+    "identity.remove-ipc", "system.holdfastd", "system.corosync", "system.other-manager",
+    "system.engine-unit",  "system.watchdog",  "engine.durable",
+};
+
+/* Takes over text and fix. */
+static void add(struct readiness *r, json_t *list, const char *code,
+                const struct hf_instance_spec *instance, json_t *text, json_t *fix)
+{
+    json_t *item = json_pack("{s:s, s:s?, s:o, s:o}", "code", code, "instance",
+                             instance ? instance->name : NULL, "text", text, "fix", fix);
+    r->run.failed |= json_array_append_new(list, item) < 0;
+}
+
+/* ---- The checks ---- */
+
+static bool is_essential(const struct hf_check *check)
+{
+    for (size_t k = 0; k < sizeof(essential) / sizeof(essential[0]); k++)
+        if (strcmp(check->id, essential[k]) == 0)
+            return true;
+    return false;
+}
+
+static void require_check(struct readiness *r, const struct hf_outcome *outcome)
+{
+    if (outcome->result < (is_essential(outcome->check) ? HF_RESULT_WARNING : HF_RESULT_FAIL))
+        return;
+    const struct hf_seen *seen = outcome->seen;
+    while (seen->result != outcome->result)
+        seen++;
+    add(r, r->missing, outcome->check->id, NULL,
+        json_sprintf("%s%s%s", seen->node, seen->node[0] ? ": " : "", seen->text),
+        json_string(hf_outcome_advice(outcome)));
+}
+
+/* ---- The cluster ---- */
+
+static void require_all_checked(struct readiness *r)
+{
+    const struct hf_validate_input *input = r->run.in;
+    if (!input->status || !input->configured) {
+        add(r, r->missing, "no-cluster", NULL, json_string("no running cluster was checked"),
+            json_string("Create the cluster with `holdfast init`, then run `holdfast validate` as "
+                        "root on one of its nodes."));
+        return;
+    }
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (input->spec->nodes[n].name[0] && !input->facts[n])
+            add(r, r->missing, "not-checked", NULL,
+                json_sprintf("node %s was not checked", input->spec->nodes[n].name),
+                json_string("Run `holdfast validate` again when `holdfast status` shows the node "
+                            "as up."));
+}
+
+static void require_votes(struct readiness *r)
+{
+    const struct hf_cluster_spec *cluster = &r->run.spec->cluster;
+    int votes = __builtin_popcountll(hf_all_nodes(&r->run)) +
+                (cluster->witness_disk[0] || cluster->witness_host[0]);
+    if (votes < 3)
+        add(r, r->missing, "nodes", NULL,
+            json_sprintf("the cluster has only %d vote%s, so a node failure ends quorum", votes,
+                         votes == 1 ? "" : "s"),
+            json_string("Run `holdfast node add NAME` until there are three nodes, or two nodes "
+                        "and a `witness`."));
+}
+
+static void require_alerts(struct readiness *r)
+{
+    const struct hf_alerts_spec *alerts = &r->run.spec->cluster.alerts;
+    if (!alerts->webhook[0] && !alerts->mail[0] && !alerts->command[0])
+        add(r, r->missing, "alerts", NULL, json_string("no alerts are configured"),
+            json_string(EDIT "set `alerts.webhook`, `alerts.mail` or `alerts.command`. Then run "
+                             "`holdfast alerts test`."));
+}
+
+/* ---- Each database instance ---- */
+
+static bool is_promoted_automatically(const struct hf_instance_spec *primary,
+                                      const struct hf_copies_spec *replica)
+{
+    return !replica->delay_ms && !replica->asynchronous && !replica->never_promoted &&
+           (primary->copies.required || primary->copies.preferred);
+}
+
+static void require_failover(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    const struct hf_spec *spec = r->run.spec;
+    bool replicated = hf_spec_is_group(instance);
+    uint64_t nodes = replicated ? 0 : hf_spec_possible(spec, instance);
+    for (const struct hf_instance_spec *other = spec->instances;
+         other < spec->instances + HF_INSTANCES_MAX; other++)
+        if (hf_are_kin(spec, instance, other) &&
+            is_promoted_automatically(instance, &other->copies))
+            nodes |= hf_spec_possible(spec, other);
+    if (__builtin_popcountll(nodes) >= 2)
+        return;
+    add(r, r->missing, "failover", instance,
+        json_sprintf(replicated ? "instance %s has no replica that is promoted automatically"
+                                : "instance %s has no second node to fail over to",
+                     instance->name),
+        json_string(replicated ? EDIT "list at least two nodes with synchronous members in "
+                                      "`owners.possible`, and keep `replicas.preferred` above 0."
+                               : EDIT "list at least two nodes in `owners.possible`."));
+}
+
+/* The check engine.durable also passes on the configuration alone. */
+static void require_server_checked(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    HF_EACH_INSTANCE(&r->run, i, other)
+    {
+        for (unsigned n = 0; n < HF_NODES_MAX && hf_source_of(r->run.spec, other) == instance; n++)
+            if (hf_fact(json_object_get(hf_fact(r->run.in->facts[n], "examined"), other->name),
+                        "durable"))
+                return;
+    }
+    add(r, r->missing, "not-checked", instance,
+        json_sprintf("no running server of instance %s was checked", instance->name),
+        json_string("Run `holdfast validate` again when `holdfast status` shows the instance as "
+                    "online."));
+}
+
+/* For an engine without the key `tls`, the driver reports the setting that a node lacks. */
+static void require_own_tls(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const char *setting = hf_stated(&r->run, instance, n, HF_STATED_TLS, HF_STATED_MISSING);
+        if (!setting)
+            continue;
+        add(r, r->missing, "tls", instance,
+            json_sprintf("instance %s does not require TLS of clients on %s", instance->name,
+                         hf_node_name(&r->run, n)),
+            json_sprintf(EDIT "set %s in `engine.settings`. Then run `holdfast restart %s`.",
+                         setting, instance->name));
+        return;
+    }
+}
+
+static void require_tls(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    /* In a file, `off` may stand for a default that only the daemon knows. */
+    if (instance->tls.mode == HF_TLS_OFF && !r->run.in->from_file)
+        add(r, r->missing, "tls", instance,
+            json_sprintf("instance %s has `tls: off`", instance->name),
+            json_string(EDIT "set `tls: on` on the instance. When its clients use the strings "
+                             "from `holdfast databases`, set `tls: required`."));
+    else if (instance->tls.mode != HF_TLS_REQUIRED)
+        add(r, r->missing, "tls", instance,
+            json_sprintf("instance %s does not require TLS of clients", instance->name),
+            json_string(EDIT "set `tls: required` on the instance. Its clients must use TLS "
+                             "first; `holdfast databases` prints the connection strings."));
+    if (instance->copies.site[0] && !instance->tls.ca[0])
+        add(r, r->missing, "site-tls", instance,
+            json_sprintf("instance %s does not verify the certificate of the other site",
+                         instance->name),
+            json_string("Copy the other site's /etc/holdfast/ca.crt to every node, under another "
+                        "name. " EDIT "set `certificate.ca` on the instance to that file."));
+}
+
+static void require_base_backup(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    const json_t *found =
+        hf_fact_find(r->run.in->status, "shipping.instances", "name", instance->name);
+    const char *fault = hf_fact_text(found, "fault");
+    /* A site reports its backups only while it is the primary. */
+    bool other_site = instance->copies.site[0] && json_is_null(hf_fact(found, "bases"));
+    if (fault[0])
+        add(r, r->missing, "archiving", instance,
+            json_sprintf("log archiving of instance %s is failing: %s", instance->name, fault),
+            json_string("Run `holdfast status`, which also shows a pending restart."));
+    else if (!hf_fact_number(found, "base_ms", 0) && !other_site &&
+             !(instance->ship == HF_SHIP_COMMANDS && r->run.spec->cluster.shipping.unpack[0]))
+        add(r, r->missing, "base-backup", instance,
+            json_sprintf("instance %s has no base backup yet", instance->name),
+            json_sprintf("Run `holdfast backup %s`.", instance->name));
+}
+
+/* Returns whether Holdfast stores data of the instance in the repository. */
+static bool require_backups(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    const struct hf_engine *engine = hf_engine(instance->engine.type);
+    if (!(engine->is & HF_IS_SHIPPED)) {
+        add(r, r->notes, "own-backups", instance,
+            json_sprintf("Holdfast does not back up %s", engine->name),
+            json_sprintf("Check your own backups of instance %s.", instance->name));
+        return false;
+    }
+    if (instance->ship == HF_SHIP_NO) {
+        add(r, r->missing, "backups", instance,
+            json_sprintf("instance %s has no backups", instance->name),
+            json_sprintf(EDIT "set the repository in `backup.folder`, and `backup: folder` on the "
+                              "instance. Then run `holdfast restart %s`.",
+                         instance->name));
+        return false;
+    }
+    if (r->run.in->status)
+        require_base_backup(r, instance);
+    if (instance->ship == HF_SHIP_FOLDER)
+        return true;
+    bool own_bases = r->run.spec->cluster.shipping.unpack[0];
+    add(r, r->notes, "own-backups", instance,
+        json_sprintf("your backup tool stores the %s of instance %s",
+                     own_bases ? "base backups and logs" : "logs", instance->name),
+        json_string("Check that the tool has them, and that it encrypts them."));
+    return !own_bases;
+}
+
+static void require_instances(struct readiness *r)
+{
+    bool any = false, stored = false;
+    HF_EACH_INSTANCE(&r->run, i, instance)
+    {
+        unsigned traits = hf_engine(instance->engine.type)->is;
+        any = true;
+        if (!(traits & HF_IS_DATABASE) || instance->copies.follows)
+            continue;
+        if (r->run.in->status)
+            require_server_checked(r, instance);
+        require_failover(r, instance);
+        if (traits & HF_HAS_TLS)
+            require_tls(r, instance);
+        else
+            require_own_tls(r, instance);
+        stored |= require_backups(r, instance);
+    }
+    if (!any)
+        add(r, r->missing, "instances", NULL, json_string("no instances are configured"),
+            json_string("Run `holdfast create NAME cluster.yaml`."));
+    if (stored && !r->run.spec->cluster.shipping.key[0])
+        add(r, r->missing, "backup-encryption", NULL, json_string("the backups are not encrypted"),
+            json_string("Run `age-keygen -o /etc/holdfast/backup.key`, and copy the key to every "
+                        "node and to a safe place. " EDIT "set `backup.encryption_key` to that "
+                        "file."));
+}
+
+json_t *hf_readiness(const struct hf_validate_input *input, const struct hf_outcome *outcomes,
+                     size_t count)
+{
+    json_auto_t *missing = json_array();
+    json_auto_t *notes = json_array();
+    struct readiness r = {{.in = input, .spec = input->spec}, missing, notes};
+    require_all_checked(&r);
+    for (size_t k = 0; k < count; k++)
+        require_check(&r, &outcomes[k]);
+    if (input->configured) {
+        require_votes(&r);
+        require_instances(&r);
+        require_alerts(&r);
+    }
+    return r.run.failed ? NULL
+                        : json_pack("{s:b, s:O, s:O}", "ready", json_array_size(missing) == 0,
+                                    "missing", missing, "notes", notes);
+}

@@ -1,0 +1,145 @@
+#!/usr/bin/python3
+"""The production verdict of `holdfast validate`, and the checks that its text omits.
+
+    test_readiness.py HOLDFAST
+"""
+
+import json
+import sys
+import tempfile
+import unittest
+
+import test_validate
+from support_cli import Page
+from test_validate import FAILED, HERE, YAML, check
+
+ALERTS = "alerts: {webhook: 'https://example.org/hook'}\n"
+KEY = ", encryption_key: /etc/holdfast/backup.key"
+NODES = "".join(f"  db{n}: {{public: 10.77.0.1{n}}}\n" for n in (1, 2, 3))
+READY = (f"cluster: sound\nnodes:\n{NODES}{ALERTS}shipping: {{folder: 's3://backups/sound'{KEY}}}\n"
+         "instances:\n  msgbox:\n    engine: {type: postgresql, version: 15, data: /srv/msgbox/data}\n"
+         "    storage: replicated\n    tls: required\n    ship: folder\n")
+
+
+class Readiness(unittest.TestCase):
+    path, files = test_validate.Validate.path, test_validate.Validate.files
+    gathered, in_cluster = test_validate.Validate.gathered, test_validate.Validate.in_cluster
+
+    def setUp(self):
+        test_validate.Validate.setUp(self)
+        self.status = json.loads((HERE / "facts.json").read_text())["status"]
+        self.backups = {"name": "msgbox", "bases": 1, "base_ms": 1700000000000, "fault": None}
+        self.status["shipping"] = {"instances": [self.backups]}
+        self.all_facts, self.facts = self.facts, self.facts[:3]
+
+    def run_on(self, text, *args):
+        """The nodes' Corosync configuration is made to match the nodes of the text."""
+        facts = json.loads(json.dumps([one for one in self.facts if f"  {one['node']['name']}:" in text]))
+        for one in facts:
+            conf = one["corosync"]["conf"]
+            conf["nodes"] = [{**node, "ring0_addr": f"10.77.0.1{node['nodeid']}", "ring1_addr": ""}
+                             for node in conf["nodes"] if f"  {node['name']}:" in text]
+            one.update(repository={"keys": ["abc"]}, poolers=[], local_data={"msgbox": {"type": "ext4", "mount": "/"}})
+        self.addCleanup((folder := tempfile.TemporaryDirectory()).cleanup)
+        self.folder = folder
+        return self.in_cluster(*args, status=self.status, export={"text": text}, facts=self.gathered(facts))
+
+    def missing(self, text=READY):
+        code, out, err = self.run_on(text, "--json")
+        self.assertIn(code, (0, FAILED), err)
+        self.readiness = json.loads(out)["readiness"]
+        self.assertEqual(self.readiness["ready"], not self.readiness["missing"])
+        return {item["code"]: f"{item['text']} {item['fix']}" for item in self.readiness["missing"]}
+
+    def test_ready(self):
+        self.assertEqual(self.missing(), {})
+        code, out, _ = self.run_on(READY)
+        self.assertEqual((code, out.splitlines()[-1]), (0, "Ready for production."))
+
+    def test_each_requirement_alone(self):
+        for old, new, code, words in (
+                ("tls: required", "tls: off", "tls", "has `tls: off`"),
+                ("tls: required", "tls: on", "tls", "set `tls: required`"),
+                ("    ship: folder\n", "", "backups", "holdfast restart msgbox"),
+                (KEY, "", "backup-encryption", "age-keygen"),
+                (ALERTS, "", "alerts", "holdfast alerts test"),
+                ("  db3: {public: 10.77.0.13}\n", "", "nodes", "only 2 votes"),
+                ("    ship:", "    copies: {required: 0, preferred: 0}\n    ship:", "failover", "no replica")):
+            with self.subTest(code=code, new=new):
+                missing = self.missing(READY.replace(old, new))
+                self.assertEqual([one for one in missing if "." not in one], [code])
+                self.assertIn(words, missing[code])
+
+    def test_missing_requirements_do_not_change_the_exit_code(self):
+        page = self.path("report.html")
+        code, out, _ = self.run_on(READY.replace(ALERTS, "").replace(KEY, ""), "--html", page)
+        verdict = "Not ready for production: 2 requirements are not met."
+        self.assertEqual((code, out.splitlines()[-1]), (0, verdict))
+        self.assertIn("  missing  alerts: no alerts are configured\n           fix: ", out)
+        self.assertIn(verdict, Page(page.read_text()).text)
+        self.assertIn("no alerts are configured", Page(page.read_text()).text)
+
+    def test_state_of_the_backups(self):
+        self.backups.update(bases=0, base_ms=0)
+        self.assertIn("holdfast backup msgbox", self.missing()["base-backup"])
+        self.backups.update(fault="the bucket does not exist")
+        self.assertIn("the bucket does not exist", self.missing()["archiving"])
+
+    def test_own_backup_tool_is_a_note(self):
+        self.backups.update(bases=0, base_ms=0)
+        commands = "folder: /mnt/backup, archive: put %p, fetch: get %f %p, unpack: restore %d"
+        text = READY.replace(f"folder: 's3://backups/sound'{KEY}", commands).replace("ship: folder", "ship: commands")
+        self.assertEqual(self.missing(text), {})
+        self.assertEqual([note["code"] for note in self.readiness["notes"]], ["own-backups"])
+
+    def test_module_and_unchecked_server(self):
+        examined = self.facts[0]["examined"]["msgbox"]
+        examined["durable"] = ["warning: the module holdfast_commit is not loaded"]
+        self.assertRegex(self.missing()["engine.durable"], "holdfast_commit.*holdfast restart msgbox")
+        del examined["durable"]
+        self.assertEqual(list(self.missing()), ["not-checked"])
+
+    def test_failed_check_and_unchecked_node(self):
+        self.facts[1]["interfaces"][0]["mtu"] = 1400
+        self.assertEqual(list(self.missing()), ["network.mtu"])
+        del self.facts[1]
+        self.assertIn("node db2 was not checked", self.missing()["not-checked"])
+
+    def test_shared_disks(self):
+        self.facts = self.all_facts
+        site = "    copies: {site: 10.88.0.131, credentials: /etc/holdfast/copies.login}\n    tls: required\n"
+        text = YAML.read_text().replace("    network_name:", site + "    network_name:")
+        self.assertIn("certificate.ca", self.missing(text)["site-tls"])
+        self.assertNotIn("failover", self.missing(text))
+        text = text.replace("    tls: required\n", "    tls: required\n    certificate: {ca: /etc/holdfast/other.crt}\n")
+        missing = self.missing(text.replace("{preferred: [db1, db3]}", "{possible: [db1]}", 1))
+        self.assertNotIn("site-tls", missing)
+        self.assertIn("instance msgbox has no second node", missing["failover"])
+
+    def test_without_a_cluster_nothing_is_ready(self):
+        _, out, _ = test_validate.holdfast("validate", YAML, *self.files(), "--json")
+        self.assertEqual(json.loads(out)["readiness"]["missing"][0]["code"], "no-cluster")
+
+    def test_text_omits_only_checks_that_do_not_apply(self):
+        del self.facts[0]["dependents"]
+        page = self.path("report.html")
+        answer = json.loads(self.run_on(READY, "--json")[1])
+        out = self.run_on(READY, "--html", page)[1]
+        self.assertEqual([check(answer, "storage.size")[key] for key in ("result", "applies")], ["not-run", False])
+        self.assertEqual(sum(answer["summary"].values()), len(answer["checks"]))
+        for shown in (out, Page(page.read_text()).text):
+            self.assertIn("system.start-limit", shown)
+            for omitted in ("storage.size", "no shared disks", "system.pooler:", "quorum.witness:"):
+                self.assertNotIn(omitted, shown)
+            self.assertIn(f"{sum(not one['applies'] for one in answer['checks'])} omitted as not applicable", shown)
+
+    def test_selected_checks_are_all_shown_without_a_verdict(self):
+        out = self.run_on(READY, "--only", "storage.size")[1]
+        self.assertIn("no shared disks are configured", out)
+        self.assertNotIn("production", out)
+        self.assertIsNone(json.loads(self.run_on(READY, "--only", "storage.size", "--json")[1])["readiness"])
+
+
+if __name__ == "__main__":
+    test_validate.HOLDFAST = sys.argv.pop(1)
+    unittest.main()
