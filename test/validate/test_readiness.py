@@ -111,7 +111,7 @@ class Readiness(unittest.TestCase):
         text = YAML.read_text().replace("    network_name:", site + "    network_name:")
         self.assertIn("certificate.ca", self.missing(text)["site-tls"])
         self.assertNotIn("failover", self.missing(text))
-        text = text.replace("    tls: required\n", "    tls: required\n    certificate: {ca: /etc/holdfast/other.crt}\n")
+        text = text.replace("    tls: required\n", "    tls: required\n    certificate: {ca: /etc/other.crt}\n")
         missing = self.missing(text.replace("{preferred: [db1, db3]}", "{possible: [db1]}", 1))
         self.assertNotIn("site-tls", missing)
         self.assertIn("instance msgbox has no second node", missing["failover"])
