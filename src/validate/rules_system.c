@@ -315,8 +315,8 @@ const struct hf_check hf_checks_system[] = {
     {"system.selinux", "SELinux does not restrict the cluster",
      "Holdfast has no SELinux policy and does not label its disks. A confined server can be denied "
      "access to its data, socket or port, which may first show at a failover.",
-     "Move each instance to each node, and check `ausearch -m avc -ts recent` for denials. Label "
-     "the paths and ports with `semanage`, or set SELINUX=permissive in /etc/selinux/config.",
+     "Move each instance to each node, and check `ausearch -m avc -ts recent` for denials. If "
+     "there are none, no change is needed. Otherwise label the paths and ports with `semanage`.",
      .node = hf_rule_selinux, .section = "platform.selinux"},
     {"system.network-manager", "NetworkManager does not interfere with the cluster's addresses",
      "Corosync needs the node's addresses at all times. A virtual IP address in a connection "
