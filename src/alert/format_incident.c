@@ -7,6 +7,7 @@
 
 #define OPEN_MS 900000  /* holdfastd repeats an open alert every minute */
 #define BRIEF_MS 300000 /* longer than the usual group_wait, or nobody would be notified */
+#define WORSE "-worse"
 
 static json_t *timestamp(int64_t wall_ms)
 {
@@ -30,24 +31,33 @@ static const char *severity_of(const json_t *message)
 }
 
 static json_t *pagerduty_event(const json_t *order, const json_t *message, const char *action,
-                               json_t *payload)
+                               const char *suffix, json_t *payload)
 {
-    return json_pack("{s:s, s:s, s:s, s:o*}", "routing_key", hf_json_text(order, "routing_key"),
-                     "event_action", action, "dedup_key", hf_json_text(message, "trouble"),
+    return json_pack("{s:s, s:s, s:s+, s:o*}", "routing_key", hf_json_text(order, "routing_key"),
+                     "event_action", action, "dedup_key", hf_json_text(message, "trouble"), suffix,
                      "payload", payload);
 }
 
+/* PagerDuty only logs a trigger for an open alert, so `worse` needs its own key to notify anyone.
+ */
 json_t *hf_alert_pagerduty(const json_t *order, const json_t *message)
 {
     if (hf_json_is(message, "kind", "over"))
-        return json_pack("[o]", pagerduty_event(order, message, "resolve", NULL));
+        return json_pack("[o, o]", pagerduty_event(order, message, "resolve", "", NULL),
+                         pagerduty_event(order, message, "resolve", WORSE, NULL));
     json_t *payload =
         json_pack("{s:s, s:s, s:s, s:o, s:s, s:O}", "summary", hf_json_text(message, "subject"),
                   "source", hf_json_text(message, "cluster"), "severity", severity_of(message),
                   "timestamp", timestamp(hf_json_int(message, "since_ms")), "class",
                   hf_json_text(message, "code"), "custom_details", message);
-    return json_pack("[o, o*]", pagerduty_event(order, message, "trigger", payload),
-                     is_brief(message) ? pagerduty_event(order, message, "resolve", NULL) : NULL);
+    json_t *resolution = NULL;
+    if (is_brief(message))
+        resolution = pagerduty_event(order, message, "resolve", "", NULL);
+    else if (hf_json_is(message, "kind", "eased"))
+        resolution = pagerduty_event(order, message, "resolve", WORSE, NULL);
+    const char *suffix = hf_json_is(message, "kind", "worse") ? WORSE : "";
+    return json_pack("[o, o*]", pagerduty_event(order, message, "trigger", suffix, payload),
+                     resolution);
 }
 
 /* The labels identify an alert, so they contain nothing that depends on the sending node. */

@@ -135,9 +135,17 @@ class Formats(unittest.TestCase):
 
     def test_an_incident_is_one_alert_until_it_is_resolved(self):
         for service in ("pagerduty", "alertmanager"):
-            for fields, expected in (({}, ["critical"]), ({"kind": "worse"}, ["critical"]), (EASED, ["warning"]),
+            for fields, expected in (({}, ["critical"]), (EASED, ["warning"]),
                                      ({"trouble": "demo-8"}, ["critical", "warning"]), (OVER, ["critical"]),
                                      ({**OVER, "trouble": "demo-8", "since_ms": 4000000000000}, [])):
+                self.send(service, **fields)
+                self.assertEqual(self.firing(), expected, (service, fields))
+
+    def test_an_incident_that_gets_worse_notifies_again(self):
+        """PagerDuty notifies only for a new dedup_key."""
+        for service, worse in (("pagerduty", ["critical"] * 2), ("alertmanager", ["critical"])):
+            for fields, expected in (({}, ["critical"]), ({"kind": "worse"}, worse), (EASED, ["warning"]), (OVER, []),
+                                     ({}, ["critical"]), ({"kind": "worse"}, worse), (OVER, [])):
                 self.send(service, **fields)
                 self.assertEqual(self.firing(), expected, (service, fields))
 
