@@ -58,17 +58,18 @@ CREATE = {
                 cryptsetup close new; vgchange -an inside below; cryptsetup close outer""",
     "files": """mkdir -p /srv/export /var/lib/nfs/v4recovery; mount -t tmpfs -o mode=755 export /srv/export
                 mkdir -p /srv/export/files/wal /srv/export/wal; unpack /srv/export/files /srv/export/wal
+                ln -s wal /srv/export/link
                 modprobe nfsd; mount -t nfsd nfsd /proc/fs/nfsd; touch /var/lib/nfs/etab
                 exportfs -i -o rw,sync,fsid=0,root_squash,no_subtree_check 10.77.2.0/24:/srv/export
                 rpc.mountd -N 2 -N 3; rpc.nfsd -N 3 --lease-time 10 --grace-time 10 4""",
 }
-# The nested mount comes first on purpose.
+# The nested mount comes first on purpose. Nodes list the export /link under the name of its target.
 DISKS = {
     "lvm": ("/dev/mapper/vg--lvm-wal, mount: /srv/lvm/wal", "/dev/vg-lvm/data, mount: /srv/lvm"),
     "parts": (f"$LUN4-part2, mount: /srv/parts/wal, key_file: {KEY}", "$LUN4-part1, mount: /srv/parts"),
     "crypt": (f"/dev/below/wal, mount: /srv/crypt/wal, key_file: {KEY}", "/dev/inside/data, mount: /srv/crypt",
               f"$LUN5, key_file: {KEY}"),
-    "files": (f"{FILER}:/wal, mount: /srv/files/wal, type: nfs", f"{FILER}:/files, mount: /srv/files, type: nfs"),
+    "files": (f"{FILER}:/link, mount: /srv/files/wal, type: nfs", f"{FILER}:/files, mount: /srv/files, type: nfs"),
 }
 INSTANCE = """  {name}:
     engine: {{type: postgresql, data: /srv/{name}/data}}

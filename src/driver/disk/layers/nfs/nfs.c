@@ -39,11 +39,36 @@ static int run_mount(const struct hf_driver_disk *disk, const char *directory,
                         prepare, until_ms, output);
 }
 
+/* The kernel lists the path that the server resolved, which differs behind a link or a referral. */
+static void remember_source(const struct hf_driver_disk *disk)
+{
+    struct hf_mounts mounts;
+    char place[PATH_MAX], both[2 * HF_DRIVER_PATH_MAX] = "";
+    hf_mount_place(disk->mount, place, sizeof(place));
+    (void)hf_mounts_read(0, &mounts);
+    for (size_t k = 0; k < mounts.count; k++)
+        if (strcmp(mounts.list[k].path, place) == 0)
+            (void)snprintf(both, sizeof(both), "%s\n%s", disk->device, mounts.list[k].source);
+    hf_mounts_free(&mounts);
+    hf_layer_remember("nfs-source", disk->mount, both);
+}
+
+static bool is_source(const struct hf_driver_disk *disk, const char *source)
+{
+    char both[2 * HF_DRIVER_PATH_MAX], remembered[sizeof(both)];
+    (void)snprintf(both, sizeof(both), "%s\n%s", disk->device, source);
+    return strcmp(source, disk->device) == 0 ||
+           (hf_layer_recall("nfs-source", disk->mount, remembered, sizeof(remembered)) &&
+            strcmp(remembered, both) == 0);
+}
+
 static bool mount_export(const struct hf_driver_disk *disk, struct hf_driver_reply *reply)
 {
     char output[HF_DRIVER_TEXT_MAX];
-    if (run_mount(disk, disk->mount, NULL, HF_CHILD_FOREVER, output) == 0)
+    if (run_mount(disk, disk->mount, NULL, HF_CHILD_FOREVER, output) == 0) {
+        remember_source(disk);
         return true;
+    }
     hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot mount %s on %s: %s", disk->device, disk->mount,
                   output);
     return false;
@@ -56,7 +81,7 @@ static bool find_in(pid_t pid, const struct hf_driver_disk *disk, const char *pl
     (void)hf_mounts_read(pid, &mounts);
     for (size_t k = 0; k < mounts.count && !found; k++) {
         const struct hf_mount *entry = &mounts.list[k];
-        found = strcmp(entry->path, place) == 0 && strcmp(entry->source, disk->device) == 0;
+        found = strcmp(entry->path, place) == 0 && is_source(disk, entry->source);
         if (found)
             *ret = entry->number;
     }
