@@ -104,13 +104,14 @@ class Lab:
     # -- up and down
 
     def up(self, nodes, luns=2, lun_size="1G", install=None, mem=None, say=lambda text: None,
-           on_host=False, paths=1, arrays=1, with_systemd=False):
+           on_host=False, paths=1, arrays=1, with_systemd=False, apparmor=False):
         """Boot N nodes and the array with a witness and `luns` data disks; return when ready.
 
         on_host: nodes that are namespaces on the machine's own kernel, see native.py.
         paths: 2 = a second storage network, and udev and multipathd in the nodes.
         arrays: 2 = array2 as well, with as many data disks, whose numbers go on after the first one's.
         with_systemd: Debian 13 nodes with systemd as pid 1 and without Holdfast, see systemd.py.
+        apparmor: the nodes' kernels enable AppArmor, without any profile.
         """
         most = places.NATIVE_LUNS_MAX if on_host else places.LUNS_MAX
         if not 1 <= nodes <= 64 or not 0 <= luns <= most:
@@ -127,6 +128,8 @@ class Lab:
         begin = time.monotonic()
         guard.leave_on_sigterm()
         chosen = kernel.native() if on_host else kernel.prepare(retry=False)
+        if apparmor:
+            chosen.arguments += ["apparmor=1", "security=apparmor"]
         with guard.one_at_a_time(self.name):
             if self.is_up():
                 raise LabError(f"lab {self.name} is up already: `lab down` ends it")

@@ -45,7 +45,7 @@ class ReplicatedWorld(World):
 
     def bring_up(self, bare: bool = False) -> None:
         """Node N has LUN N. One more LUN is free for a shared disk."""
-        self.lab.up(self.size, luns=self.size + 1, lun_size=self.disk_size, install=self.install, on_host=True)
+        self._lab_up()
         try:
             if self.own_disks:
                 self._create_disks()
@@ -55,6 +55,9 @@ class ReplicatedWorld(World):
             keep(self.lab, "bring-up")
             self.lab.down()
             raise
+
+    def _lab_up(self) -> None:
+        self.lab.up(self.size, luns=self.size + 1, lun_size=self.disk_size, install=self.install, on_host=True)
 
     def _create_disks(self) -> None:
         for lun, node in enumerate(self.lab.nodes, 1):
@@ -90,6 +93,15 @@ class ReplicatedPairWorld(ReplicatedWorld):
         self.host.start()
         self.host.certify(self.cluster.name)
         super().form_cluster()
+
+
+class AppArmorWorld(ReplicatedWorld):
+    """The nodes have their own kernels, in which AppArmor is enabled."""
+
+    own_disks = False
+
+    def _lab_up(self) -> None:
+        self.lab.up(self.size, luns=1, install=self.install, apparmor=True)
 
 
 class Replicated:

@@ -61,6 +61,8 @@ static bool tell(struct hf_run *run, const struct hf_instance_spec *instance, un
                found.text[0] ? found.text : "?");
         if (is == HF_RESULT_FAIL)
             advise(run, hf_engine(instance->engine.type), what, found.code);
+        else if (is == HF_RESULT_WARNING && strcmp(what, "lacks") == 0)
+            hf_advise(run, HF_MEND_LACK);
         else if (is == HF_RESULT_WARNING && strcmp(what, "durable") == 0)
             hf_advise(run, "Install that package on every node, then run `holdfast restart %s`.",
                       instance->name);

@@ -18,7 +18,7 @@ AREAS = {
     "nodes": ("setup* removal replacing*", "node_remove_and_back"),
     "planning": ("demand drill validate", "drill_from_another_node"),
     "engines": ("engines companions", "ocf_agent"),
-    "mariadb": ("mariadb copies_mariadb*", "copy_of_mariadb"),
+    "mariadb": ("mariadb mariadb_apparmor copies_mariadb*", "copy_of_mariadb"),
     "sqlserver": ("sqlserver*", "sqlserver_move_and_drain"),
     "replicas": ("copies* arrays sites", "copy_takes_the_place_of_a_lost_disk"),
     "replicated": ("replicated*", "replicated_power_cut"),

@@ -124,7 +124,8 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
 {
     if (new_agents(before, after) || hf_admit_new_disks(before, after) ||
         hf_admit_must_try(before, after) || new_addresses(before, after) ||
-        new_repository(before, after))
+        new_repository(before, after) ||
+        strcmp(before->cluster.shipping.scratch, after->cluster.shipping.scratch) != 0)
         return true;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *is = &after->instances[i];
@@ -134,7 +135,7 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
         if (!is->name[0])
             continue;
         if (!was || was->engine.type != is->engine.type ||
-            was->engine.version != is->engine.version ||
+            was->engine.version != is->engine.version || (is->ship && !was->ship) ||
             strcmp(was->engine.unit, is->engine.unit) != 0 ||
             strcmp(was->engine.bindir, is->engine.bindir) != 0 ||
             strcmp(was->copies.credentials, is->copies.credentials) != 0 ||
@@ -211,7 +212,7 @@ static void tell_doubts(const struct hf_admit_text *file, const struct hf_valida
     const struct hf_check *all = hf_checks(&count);
     for (size_t c = 0; c < count; c++) {
         struct hf_outcome outcome = {0};
-        if (strcmp(all[c].id, "engine.memory") != 0 ||
+        if ((strcmp(all[c].id, "engine.memory") != 0 && strcmp(all[c].id, "engine.needs") != 0) ||
             hf_check_run(&all[c], &source->input, &outcome) != 0)
             continue;
         for (const struct hf_seen *seen = outcome.seen; seen < outcome.seen + outcome.n_seen;

@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "daemon/words/reply.h"
 #include "driver/engines/examine.h"
+#include "driver/engines/server/apparmor.h"
 #include "driver/engines/server/tls.h"
 #include "driver/fit.h"
 
@@ -47,6 +48,14 @@ void hf_engine_request(const struct hf_instance_spec *spec, struct hf_driver_req
     }
 }
 
+static void add_findings(struct hf_strbuf *lines, json_t *facts, const char *key)
+{
+    for (char *rest = lines->data, *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (line[0] &&
+            json_array_append_new(json_object_get(facts, key), hf_control_text(line)) == 0)
+            (void)hf_finding_attach(facts, key, hf_strbuf_tag_of(lines, line));
+}
+
 /* Sets facts[key] to the list of findings, unless the check cannot run. */
 static void examine(const struct hf_driver_request *request, enum hf_examination what,
                     uint64_t until_ms, json_t *facts, const char *key)
@@ -64,10 +73,16 @@ static void examine(const struct hf_driver_request *request, enum hf_examination
         hf_tls_examine(request, &lines);
     }
     (void)json_object_set_new(facts, key, json_array());
-    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL;)
-        if (line[0] &&
-            json_array_append_new(json_object_get(facts, key), hf_control_text(line)) == 0)
-            (void)hf_finding_attach(facts, key, hf_strbuf_tag_of(&lines, line));
+    add_findings(&lines, facts, key);
+}
+
+static void examine_restores(const struct hf_driver_request *request, const char *scratch,
+                             uint64_t until_ms, json_t *facts)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lines;
+    hf_strbuf_init(&lines);
+    hf_apparmor_check_restores(request, scratch, until_ms, &lines);
+    add_findings(&lines, facts, "lacks");
 }
 
 /* "# msgbox reads hba_file /etc/..." (daemon/modules/facts) */
@@ -93,9 +108,10 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
         [HF_EXAMINE_LOGIN] = "login",       [HF_EXAMINE_RIGHTS] = "rights",
         [HF_EXAMINE_CHECKS] = "checks"};
     struct hf_driver_request request;
+    const struct hf_facts_request *asked = user;
     json_t *said = json_object();
     hf_engine_request(spec, &request);
-    read_needs(user, spec->name, request.needs, sizeof(request.needs));
+    read_needs(asked->text, spec->name, request.needs, sizeof(request.needs));
     hf_engine_examine_together(&request, true);
     for (unsigned what = 0; what < sizeof(words) / sizeof(words[0]); what++) {
         if (what == HF_EXAMINE_CHECKS) /* these have sessions of their own, and may count them */
@@ -104,6 +120,8 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
             examine(&request, (enum hf_examination)what, until_ms, said, words[what]);
     }
     hf_engine_examine_together(&request, false);
+    if (spec->ship != HF_SHIP_NO)
+        examine_restores(&request, asked->spec->cluster.shipping.scratch, until_ms, said);
     return said;
 }
 

@@ -227,7 +227,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .is_virtual = hf_machine_is_virtual(),
                                      .storage_only =
                                          text && strstr(text, HF_EXAMINE_STORAGE) == text,
-                                     .user = (void *)(uintptr_t)text};
+                                     .user = &(struct hf_facts_request){spec, text}};
     return hf_facts_collect(&source, spec);
 }
 

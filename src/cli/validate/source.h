@@ -63,8 +63,13 @@ json_t *hf_volume_here(void *user, const struct hf_spec *spec, uint16_t instance
  * their nodes in its comments; NULL = that is not known. */
 json_t *hf_facts_here(const struct hf_spec *spec, const char *text);
 
-/* What speaks against an instance's engine here (engine_here.c), as facts.h wants it; user: that
- * text. */
+struct hf_facts_request {
+    const struct hf_spec *spec;
+    const char *text;
+};
+
+/* What speaks against an instance's engine here (engine_here.c), as facts.h wants it; user: a
+ * struct hf_facts_request with those arguments. */
 json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t until_ms);
 
 /* Describes an instance's engine and mount points for a driver. */

@@ -16,6 +16,7 @@
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/server/apparmor.h"
 #include "driver/engines/server/needs.h"
 #include "driver/engines/server/slips.h"
 #include "driver/engines/server/version.h"
@@ -55,6 +56,10 @@ static int ask_program(const struct hf_driver_request *request,
     if (!text)
         return -ENOMEM;
     int r = hf_server_ask_program(command, request->engine.user, until_ms, text, HELP_MAX);
+    if (r > 0) { /* it may have been unable to read my.cnf */
+        struct hf_apparmor apparmor = hf_apparmor_of(request, until_ms);
+        hf_apparmor_check_server(&apparmor, request, hf_examined_for_people(request), out);
+    }
     if (r >= 0)
         hf_mariadb_add_errors(text, out);
     if (r >= 0 && out->length == before)
@@ -218,6 +223,8 @@ static int lacks(const struct hf_driver_request *request, uint64_t until_ms, str
                                         "secure_file_priv",
                                         "file_key_management_filename",
                                         NULL};
+    struct hf_apparmor apparmor = hf_apparmor_of(request, until_ms);
+    hf_apparmor_check_server(&apparmor, request, hf_examined_for_people(request), out);
     hf_server_needs(request, names, out);
     hf_server_version_lacks(request, hf_mariadb_version, until_ms, out);
     char pool[32];

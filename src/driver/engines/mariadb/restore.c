@@ -16,8 +16,10 @@
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/server/apparmor.h"
 
 #define LOOK_MS 50u
+#define PROFILE_MS 5000u
 #define BINLOG_INFO "mariadb_backup_binlog_info"
 
 struct span {
@@ -147,13 +149,26 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
     return argv;
 }
 
+static int explain_exit(struct hf_ship *ship)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP denied;
+    struct hf_apparmor apparmor =
+        hf_apparmor_find(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, NULL).path, ship->user,
+                         hf_monotonic_ms() + PROFILE_MS);
+    hf_strbuf_init(&denied);
+    hf_apparmor_check_directory(&apparmor, "the restored data", ship->into, &denied);
+    int r = hf_ship_server_failed(ship);
+    struct hf_error logged = ship->error;
+    return denied.length ? hf_ship_fail(ship, "%s%s", denied.data, logged.text) : r;
+}
+
 int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database)
 {
     int r;
     (void)port;
     while ((r = hf_mariadb_ship_open(ship, ship->into, database)) == -ENOTCONN) {
         if (hf_ship_server_ended(ship))
-            return hf_ship_server_failed(ship);
+            return explain_exit(ship);
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
     return r;

@@ -21,6 +21,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/tls.h"
+#include "driver/engines/server/apparmor.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/command.h"
@@ -272,7 +273,14 @@ static void note_replayed(struct hf_server_start *start)
 
 static void reason(const struct hf_server_start *start, char *ret, size_t size)
 {
-    hf_mariadb_log_reason(start->log, start->log_offset, ret, size);
+    struct hf_strbuf HF_STRBUF_CLEANUP denied;
+    struct hf_apparmor apparmor = hf_apparmor_of(start->request, hf_monotonic_ms() + ASK_MS);
+    hf_strbuf_init(&denied);
+    hf_apparmor_check_server(&apparmor, start->request, false, &denied);
+    if (denied.length)
+        (void)snprintf(ret, size, "%.*s", (int)strcspn(denied.data, "\n"), denied.data);
+    else
+        hf_mariadb_log_reason(start->log, start->log_offset, ret, size);
 }
 
 void hf_mariadb_start(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

@@ -1,4 +1,5 @@
 driver_sources += files(
+  'apparmor.c',
   'checks.c',
   'copy.c',
   'copy_contact.c',
