@@ -21,7 +21,7 @@ from .world import expect, wait_until
 NODE = "db3"
 COMMAND_S = 600
 REST_S = 0.2
-NEW_VERSION = Path("/var/cache/holdfast-engines/postgresql-17")
+NEW_VERSION = Path("/var/cache/holdfast-engines/postgresql-17-debian")
 NODE_STATE = "/etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /var/lib/holdfast/*"
 EXAMPLE_TIME = "2026-12-28 14:03:07+01"
 

@@ -122,9 +122,10 @@ def scenarios(full: bool) -> Iterator[Job]:
         if full and "/differential/" in name:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
         tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
-        engine = ("tools/install-engine", "postgresql-17") if "/life_cycle" in name else ()
+        upgrades = "/life_cycle" in name or "/marks_ranges/" in name
+        engine = ("tools/install-engine", "postgresql-17-debian") if upgrades else ()
         if "operations_upgrade_of_a_subscriber" in tests:
-            engine = ("sh", "-c", "tools/install-engine postgresql-17 && tools/install-engine postgresql-18")
+            engine = ("sh", "-ec", "for v in 17-debian 17 18; do tools/install-engine postgresql-$v; done")
         yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else engine)
 
 

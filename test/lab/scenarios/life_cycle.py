@@ -61,10 +61,14 @@ def _single(world, instance, engine=""):
 
 def _interrupt(life, command, path):
     """Kills the command as soon as the path exists on the owner, which is no longer serving."""
-    pid = life.world.in_node(NODE, f"setsid holdfast {command} --yes >/dev/null 2>&1 & echo $!").out.strip()
-    wait_until(lambda: life.members()[0]["phase"] != "online" and
-               life.world.in_node(life.instance.owners[:3], f"ls -d {path}", check=False).rc == 0,
-               COMMAND_S, f"{path} exists")
+    pid = life.world.in_node(NODE, f"setsid holdfast {command} --yes >/run/command.log 2>&1 & echo $!").out.strip()
+
+    def reached():
+        log = life.world.in_node(NODE, f"grep -qs '^State:.[^Z]' /proc/{pid}/status || cat /run/command.log").out
+        expect(not log, f"the command runs until {path} exists: {log}")
+        return (life.members()[0]["phase"] != "online" and
+                life.world.in_node(life.instance.owners[:3], f"ls -d {path}", check=False).rc == 0)
+    wait_until(reached, COMMAND_S, f"{path} exists")
     life.world.in_node(NODE, f"kill -KILL {pid}")
 
 

@@ -102,9 +102,12 @@ def test_layout_upgrade_postgresql(world):
     _run(life, f"mkdir {SPACE}/PG_17_1")
     refused(world, "PG_17_1", *UPGRADE, "--yes")
     _run(life, f"rmdir {SPACE}/PG_17_1")
-    world.in_node(NODE, f"setsid holdfast {' '.join(UPGRADE)} --yes >/dev/null 2>&1 &")
-    _run(life, f"until ls -d {SPACE}/PG_17_*; do sleep 0.05; done 2>/dev/null; "
-               "kill -STOP $(pidof pg_upgrade)")
+    _run(life, f"""setsid holdfast {' '.join(UPGRADE)} --yes >/run/command.log 2>&1 &
+        until ls -d {SPACE}/PG_17_* 2>/dev/null; do
+            grep -qs '^State:.[^Z]' /proc/$!/status || {{ cat /run/command.log >&2; false; }}
+            sleep 0.05
+        done
+        kill -STOP $(pidof pg_upgrade)""")
     expect(life.holdfast("operation", "abort")["operation"]["state"] == "undone", "the conversion is undone")
     _expect_postgresql(life, 15, 1)
 
