@@ -109,7 +109,7 @@ def scenarios(full: bool) -> Iterator[Job]:
     """Each job starts a new cluster: for one scenario, or in a full run for those of one file, in a fixed order."""
     groups = defaultdict(list)
     for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
-        if scenario["file"] == "engine_versions":
+        if scenario["file"].startswith("engine_versions"):
             continue
         area, nodes = area_of(scenario["file"]), "native" if scenario["native"] else "kernels"
         if full:
@@ -143,12 +143,14 @@ def without_cluster(server: str) -> Iterator[Job]:
 
 def engine_versions() -> Iterator[Job]:
     for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
-        if scenario["file"] == "engine_versions":
-            _, engine, *version = scenario["name"].split("_")
+        if scenario["file"].startswith("engine_versions"):
+            engine, *version = scenario["name"].partition("version_")[2].split("_")
+            shared = scenario["file"] == "engine_versions"
             server = f"{engine}-{'.'.join(version)}"
-            job = in_lab(f"engine-versions/{server}", "native", "test/lab/run", "--tolerant", scenario["name"])
+            job = in_lab(f"engine-versions/{server}{'' if shared else '/replicated'}", "native", "test/lab/run",
+                         "--tolerant", scenario["name"])
             yield replace(job, tests=[scenario["name"]], prepare=("tools/install-engine", server))
-            if engine == "postgresql":
+            if engine == "postgresql" and shared:
                 yield from without_cluster(server)
 
 
