@@ -65,7 +65,9 @@ static void put_stated_poolers(json_t *facts, const struct hf_facts_source *sour
 static void put_dependents(json_t *facts, const struct hf_facts_source *source,
                            const struct hf_spec *spec)
 {
-    put(facts, "dependents", hf_facts_dependents(source, spec));
+    struct hf_facts_source slow = *source;
+    slow.slow = true; /* systemd reports on every service, which takes seconds on a loaded node */
+    put(facts, "dependents", hf_facts_dependents(&slow, spec));
 }
 
 static void put_repository(json_t *facts, const struct hf_facts_source *source,

@@ -98,6 +98,7 @@ struct hf_facts_source {
     bool storage_only; /* no more is read than which node it is, and its disks */
     bool is_virtual;   /* this machine */
     uint64_t until_ms; /* set by hf_facts_collect: when the last program is ended */
+    bool slow;         /* one program may use all of that time */
 };
 
 /* Facts of this node. spec: whom to look for (engines' users, disks, the other nodes); NULL: less

@@ -52,7 +52,8 @@ static int finish(struct hf_child *child, uint64_t until_ms, struct hf_strbuf *o
 static uint64_t deadline(const struct hf_facts_source *source)
 {
     uint64_t until_ms = hf_monotonic_ms() + RUN_MS;
-    return source->until_ms && source->until_ms < until_ms ? source->until_ms : until_ms;
+    return source->until_ms && (source->slow || source->until_ms < until_ms) ? source->until_ms
+                                                                             : until_ms;
 }
 
 int hf_facts_run(const struct hf_facts_source *source, const char *const argv[],
