@@ -29,6 +29,9 @@ struct hf_mariadb_upkeep {
     char host[256], definition[2048]; /* of an administrator's account, as last seen */
 };
 
+/* Appends the hash of mysql_native_password. */
+void hf_mariadb_hash_password(const char *password, struct hf_strbuf *out);
+
 /* Appends one line of SQL that creates or repairs the account if necessary. The session must have
  * run HF_MARIADB_SESSION. */
 void hf_mariadb_account_sql(const struct hf_mariadb_account *account, struct hf_strbuf *out);

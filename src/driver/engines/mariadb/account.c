@@ -26,7 +26,7 @@
 #define ACCESS "CAST(IFNULL(JSON_VALUE(Priv, '$.access'), 0) AS UNSIGNED)"
 
 /* Only the hash is sent, so that no query log contains the password. */
-static void add_hash(const char *password, struct hf_strbuf *out)
+void hf_mariadb_hash_password(const char *password, struct hf_strbuf *out)
 {
     unsigned char once[SHA1_BYTES] = {0};
     unsigned char twice[SHA1_BYTES] = {0};
@@ -46,7 +46,7 @@ static void add_attributes(const struct hf_mariadb_account *account, struct hf_s
         hf_strbuf_add(out, ", 'max_questions', 0, 'max_updates', 0, 'max_connections', 0, "
                            "'max_user_connections', 0, 'plugin', 'mysql_native_password', "
                            "'authentication_string', '");
-        add_hash(account->password, out);
+        hf_mariadb_hash_password(account->password, out);
         hf_strbuf_add(out, "'");
     }
     hf_strbuf_add(out, ")");
