@@ -1,5 +1,5 @@
 /*
- * backup_jobs.c - runs what `holdfast backup`, `restore` and `upgrade` need outside an operation.
+ * backup_jobs.c - runs the jobs of `backup`, `restore`, `upgrade` and `create` outside operations.
  *
  * The text of the command backup-job is a JSON object with an "id", which is sent to all nodes.
  * With "job", "member", "nodes" and "request", it starts holdfast-ship on those nodes. With
@@ -89,7 +89,7 @@ static void run(struct job *job)
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
     json_auto_t *known =
-        json_pack("[s, s, s, s, s]", "tidy", "flush", "installed", "check", "base");
+        json_pack("[s, s, s, s, s, s]", "tidy", "flush", "installed", "check", "base", "login");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);
