@@ -96,7 +96,7 @@ def check_init_refusals(first):
 
 def check_init(first):
     expect(verbs(first, "init", "--cluster", "test", *own(1)), 0, "syncing", "db1 is up",
-           "10.99.0.0/24", "10.99.1.0/24", "holdfast token")
+           "10.99.0.0/24", "10.99.1.0/24", "holdfast node add", "holdfast create")
     assert b"authkey400" in state(first)
     assert first.run(["cat", "/etc/holdfast/node"]) == (
         b"id: 1\nname: db1\ncluster: test\npublic: 10.99.0.1\nprivate: 10.99.1.1\n")

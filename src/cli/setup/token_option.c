@@ -33,7 +33,7 @@ static int read_terminal(int fd, char *text, size_t room)
         return -errno;
     struct termios silent = before;
     silent.c_lflag &= ~(tcflag_t)ECHO;
-    fprintf(stderr, "join token (from `holdfast token` on a cluster node; input is hidden): ");
+    fprintf(stderr, "join token (from `holdfast node add` on a cluster node; input is hidden): ");
     (void)tcsetattr(fd, TCSAFLUSH, &silent);
     int rc = read_line(fd, text, room);
     (void)tcsetattr(fd, TCSAFLUSH, &before);

@@ -61,12 +61,13 @@ static int set_up(const struct hf_setup_options *o, struct hf_error *error)
 static void print_next(const struct hf_setup_options *o, const struct hf_setup_subnets *subnets)
 {
     bool private = o->private_address[0] != '\0';
-    printf("\nNext steps:\n"
-           "  1. For each additional node, run `holdfast token` here, then on the new node:\n"
-           "     holdfast join --node NAME --public ADDRESS%s\n"
-           "  2. Write cluster.yaml, starting with:\n"
-           "       cluster: %s\n",
-           private ? " --private ADDRESS" : "", o->cluster);
+    printf(
+        "\nNext steps:\n"
+        "  1. For each additional node, run `holdfast node add NAME` here, then on the new node:\n"
+        "     holdfast join --node NAME --public ADDRESS%s\n"
+        "  2. Describe all nodes and your instance in cluster.yaml, starting with:\n"
+        "       cluster: %s\n",
+        private ? " --private ADDRESS" : "", o->cluster);
     if (private || o->public_subnet[0])
         printf("       networks:\n"
                "         public:  {subnet: %s}\n",
@@ -75,7 +76,7 @@ static void print_next(const struct hf_setup_options *o, const struct hf_setup_s
         printf("         private: {subnet: %s}\n", subnets->private_subnet);
     printf("       nodes:\n"
            "         %s: {public: %s%s%s}\n"
-           "  3. holdfast apply cluster.yaml\n",
+           "  3. holdfast create INSTANCE cluster.yaml --database NAME --user NAME\n",
            o->node, o->public_address, private ? ", private: " : "", o->private_address);
 }
 
