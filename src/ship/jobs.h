@@ -28,6 +28,10 @@ int hf_job_check(struct hf_ship *ship, json_t *ret);
 /* A member's "job" in an operation. README.md lists the further fields of the order. */
 int hf_job_operation(struct hf_ship *ship, json_t *ret);
 
+/* For `holdfast create`: adds the request's "database" and "user" on a primary. Without the "hash"
+ * of a password, it only reports what is missing. */
+int hf_job_login(struct hf_ship *ship, json_t *ret);
+
 /* Saves "text" as cluster.yaml in the backup directory. */
 int hf_job_configuration(struct hf_ship *ship, json_t *ret);
 

@@ -17,19 +17,13 @@
 static const struct {
     const char *word;
     int (*run)(struct hf_ship *ship, json_t *ret);
-} jobs[] = {{"look", hf_job_look},
-            {"tidy", hf_job_tidy},
-            {"part", hf_job_part},
-            {"record", hf_job_record},
-            {"list", hf_job_list},
-            {"drill", hf_job_drill},
-            {"backlog", hf_job_backlog},
-            {"flush", hf_job_flush},
-            {"check", hf_job_check},
-            {"operation", hf_job_operation},
-            {"installed", hf_job_installed},
-            {"configuration", hf_job_configuration},
-            {"base", hf_job_base}};
+} jobs[] = {{"look", hf_job_look},           {"tidy", hf_job_tidy},
+            {"part", hf_job_part},           {"record", hf_job_record},
+            {"list", hf_job_list},           {"drill", hf_job_drill},
+            {"backlog", hf_job_backlog},     {"flush", hf_job_flush},
+            {"check", hf_job_check},         {"operation", hf_job_operation},
+            {"installed", hf_job_installed}, {"configuration", hf_job_configuration},
+            {"base", hf_job_base},           {"login", hf_job_login}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)

@@ -9,6 +9,7 @@ ship_lib_sources = files(
   'drill.c',
   'external.c',
   'lineage.c',
+  'login.c',
   'look.c',
   'part.c',
   'range.c',

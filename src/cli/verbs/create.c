@@ -27,7 +27,7 @@
 #include "cli/validate/source.h"
 #include "cli/verbs.h"
 #include "cli/verbs/create_check.h"
-#include "cli/verbs/status_poll.h"
+#include "cli/verbs/create_login.h"
 #include "config/config.h"
 #include "core/operation/operation.h"
 #include "daemon/words/disks.h"
@@ -49,6 +49,7 @@ struct command {
     struct hf_progress progress;
     struct hf_ship_path config_path, wal_path;
     struct hf_provision job;
+    struct hf_create_login login;
 };
 
 static volatile sig_atomic_t interrupted;
@@ -137,6 +138,9 @@ static bool describe_job(struct command *command)
         job->mode = command->adopts ? HF_PROVISION_IN_PLACE : HF_PROVISION_CREATE;
     if (job->mode == HF_PROVISION_REPLICA && command->adopts)
         return hf_provision_fail(job, "%s is a replica; add it with `holdfast create`",
+                                 instance->name);
+    if (job->mode == HF_PROVISION_REPLICA && command->login.database)
+        return hf_provision_fail(job, "%s is a replica; use --database on its primary",
                                  instance->name);
     if (command->from && (!from.text[0] || strlen(from.text) >= HF_DRIVER_PATH_MAX))
         return hf_provision_fail(job, "--from needs a path of 1 to %u bytes",
@@ -284,55 +288,45 @@ static int apply(struct command *command)
     return code;
 }
 
-static int check_online(void *name, const json_t *status, struct hf_error *now)
-{
-    const json_t *instance = hf_status_server(status, name);
-    hf_error_set(now, "waiting for the instance to start");
-    if (hf_json_is(instance, "phase", "online") || (instance && !hf_json_bool(instance, "wanted")))
-        return HF_EXIT_OK;
-    return hf_json_is(instance, "phase", "failed") ? HF_EXIT_REFUSED : HF_NOT_YET;
-}
-
-static int wait_online(struct command *command)
-{
-    struct hf_error now;
-    char *name = command->job.target.instance;
-    uint64_t until_ms = hf_monotonic_ms() + (uint64_t)command->options.timeout_s * 1000;
-    int code = hf_status_poll(check_online, name, until_ms, &now);
-    if (code == HF_EXIT_OK)
-        return code;
-    (void)hf_provision_fail(&command->job, "instance %s exists, but %s\n  Run `holdfast why %s`.",
-                            name, code == HF_EXIT_REFUSED ? "failed to start" : "is not online yet",
-                            name);
-    (void)refuse(command);
-    return code;
-}
-
 static int finish(struct command *command, bool existed)
 {
     const char *name = command->job.target.instance;
     bool dry_run = command->options.dry_run;
-    int code = dry_run || command->options.no_wait ? HF_EXIT_OK : wait_online(command);
+    struct hf_create_login *login = &command->login;
+    int code = dry_run || command->options.no_wait
+                   ? HF_EXIT_OK
+                   : hf_create_wait_online(&command->job, command->options.timeout_s);
+    if (code != HF_EXIT_OK) {
+        (void)refuse(command);
+        return code;
+    }
+    code = hf_create_login_run(login, &command->options, &command->job, existed || !dry_run);
     if (code != HF_EXIT_OK)
         return code;
+    bool changes = !existed || login->changes;
     hf_progress_end(&command->progress);
     if (dry_run)
-        hf_result_would_change(!existed);
+        hf_result_would_change(changes);
     if (command->options.json) {
         json_auto_t *reply =
-            json_pack("{s:{s:b, s:b, s:s, s:O, s:o}}", "data", "changed", !existed && !dry_run,
+            json_pack("{s:{s:b, s:b, s:s, s:O, s:o}}", "data", "changed", changes && !dry_run,
                       "dry_run", dry_run, "instance", name, "steps", command->steps, "changes",
                       command->changes ? json_incref(command->changes) : json_array());
+        (void)json_object_update(json_object_get(reply, "data"), login->result);
         return hf_answer_print_json(reply);
     }
     for (size_t n = 0; dry_run && n < json_array_size(command->changes); n++)
         (void)printf("  %s\n", json_string_value(json_array_get(command->changes, n)));
     if (existed)
-        (void)printf("nothing to change: instance %s already exists.\n", name);
+        (void)printf("%sinstance %s already exists%s.\n",
+                     changes ? "" : "nothing to change: ", name,
+                     changes && dry_run ? "; nothing was changed" : "");
     else
         (void)printf("%s %s %s%s.\n", name, dry_run ? "would be" : "was",
                      command->adopts ? "adopted" : "created",
                      dry_run ? "; nothing was changed" : "");
+    if (hf_json_text(login->result, "connection")[0])
+        (void)printf("Connection string: %s\n", hf_json_text(login->result, "connection"));
     return HF_EXIT_OK;
 }
 
@@ -466,11 +460,14 @@ static int run_locked(struct command *command)
 static int parse_and_run(int argc, char **argv, bool adopts)
 {
     struct command command = {.adopts = adopts, .progress = hf_progress_begin()};
-    const struct hf_own_option own[] = {{"no-format", &command.no_format, NULL},
-                                        {"waldir", NULL, &command.waldir},
-                                        {adopts ? "from" : NULL, NULL, &command.from},
-                                        {"config", NULL, &command.config},
-                                        {0}};
+    struct hf_create_login *login = &command.login;
+    const struct hf_own_option own[] = {
+        {"no-format", &command.no_format, NULL},
+        {"waldir", NULL, &command.waldir},
+        {adopts ? "from" : "database", NULL, adopts ? &command.from : &login->database},
+        {adopts ? "config" : "user", NULL, adopts ? &command.config : &login->user},
+        {adopts ? NULL : "password-file", NULL, &login->password_file},
+        {0}};
     struct hf_apply_text *file = &command.file;
     int code = hf_options_parse_own(argc, argv,
                                     HF_OPTION_DRY_RUN | HF_OPTION_NO_WAIT | HF_OPTION_TIMEOUT |
@@ -489,9 +486,12 @@ static int parse_and_run(int argc, char **argv, bool adopts)
         return HF_EXIT_FILE;
     file->text = text;
     command.steps = json_array();
-    code = hf_spec_of_text(file->verb, file->name, text, file->length, &command.spec);
+    code = hf_create_login_prepare(login, &command.options);
+    if (code == HF_EXIT_OK)
+        code = hf_spec_of_text(file->verb, file->name, text, file->length, &command.spec);
     if (code == HF_EXIT_OK)
         code = run_locked(&command);
+    hf_create_login_release(login);
     json_decref(command.steps);
     json_decref(command.changes);
     free(command.spec);

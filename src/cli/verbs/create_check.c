@@ -1,7 +1,10 @@
 #include "cli/verbs/create_check.h"
 
+#include "base/clock.h"
 #include "base/theirs.h"
+#include "cli/exits.h"
 #include "cli/setup/disks.h"
+#include "cli/verbs/status_poll.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
 #include "validate/facts.h"
@@ -199,4 +202,26 @@ bool hf_create_check_nodes(struct hf_provision *job, const struct hf_apply_text 
     source.spec = NULL;
     hf_validate_release(&source);
     return good;
+}
+
+static int check_online(void *name, const json_t *status, struct hf_error *now)
+{
+    const json_t *instance = hf_status_server(status, name);
+    hf_error_set(now, "waiting for the instance to start");
+    if (hf_json_is(instance, "phase", "online") || (instance && !hf_json_bool(instance, "wanted")))
+        return HF_EXIT_OK;
+    return hf_json_is(instance, "phase", "failed") ? HF_EXIT_REFUSED : HF_NOT_YET;
+}
+
+int hf_create_wait_online(struct hf_provision *job, int timeout_s)
+{
+    struct hf_error now;
+    char *name = job->target.instance;
+    uint64_t until_ms = hf_monotonic_ms() + (uint64_t)timeout_s * 1000;
+    int code = hf_status_poll(check_online, name, until_ms, &now);
+    if (code != HF_EXIT_OK)
+        (void)hf_provision_fail(job, "instance %s exists, but %s\n  Run `holdfast why %s`.", name,
+                                code == HF_EXIT_REFUSED ? "failed to start" : "is not online yet",
+                                name);
+    return code;
 }

@@ -1,4 +1,4 @@
-/* create_check.h - what `create` and `adopt` check against the cluster before any change. */
+/* create_check.h - what `create` and `adopt` check against the cluster. */
 #ifndef HF_CLI_CREATE_CHECK_H
 #define HF_CLI_CREATE_CHECK_H
 
@@ -26,5 +26,9 @@ bool hf_create_check_unmanaged(struct hf_provision *job, const struct hf_spec *c
 /* Checks that no node uses the instance's disks. */
 bool hf_create_check_nodes(struct hf_provision *job, const struct hf_apply_text *file,
                            struct hf_spec *spec, uint16_t slot);
+
+/* Waits until the instance is online, unless it was taken offline. Returns an exit code, and sets
+ * job->error after a failure. */
+int hf_create_wait_online(struct hf_provision *job, int timeout_s);
 
 #endif

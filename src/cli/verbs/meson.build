@@ -11,6 +11,7 @@ cli_sources += files(
   'confirm_fenced.c',
   'create.c',
   'create_check.c',
+  'create_login.c',
   'database_set.c',
   'databases.c',
   'demand.c',

@@ -41,6 +41,10 @@ struct hf_provision {
     bool acquired, mounted;
 };
 
+struct hf_application {
+    const char *database, *user, *hash;
+};
+
 struct hf_provisioner {
     const char *vital_file; /* the server cannot start if it cannot open or create this file */
     int stop_signal;
@@ -54,6 +58,13 @@ struct hf_provisioner {
     /* Empties the target and marks it as incomplete. */
     bool (*clear)(struct hf_provision *job);
     bool (*import_config)(struct hf_provision *job);
+
+    /* The application's login. The first appends the form in which the server stores a password,
+     * or nothing after a failure. The second is connected to the primary. It sets "user",
+     * "database" and "grant" in ret to whether each was missing, and adds them unless hash is "".
+     */
+    void (*hash_password)(const char *password, struct hf_strbuf *out);
+    int (*add_login)(struct hf_ship *ship, const struct hf_application *wanted, json_t *ret);
 };
 
 /* Leaves the data ready for the first start, and the disks unmounted. */

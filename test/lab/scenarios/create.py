@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from support import database
 from support.adoption import CONFIG, HOME, Original, add_mariadb_user
 from support.cluster import YAML
+from support.logins import OPTIONS, Logins
 from support.replicated import ADDRESS, DEADLINE_S
 from support.world import expect, wait_until
 
@@ -79,7 +80,12 @@ def test_create_refuses_used_disks(world):
 
 def test_create_postgresql(world):
     _describe(world, wal=True)
-    options = ("--waldir", f"{MOUNT}-wal/wal/")
+    options = ("--waldir", f"{MOUNT}-wal/wal/", *OPTIONS)
+    for wrong in (("--user", "app"), ("--database", "x" * 64), ("--database", "a\nb"), ("--database", "holdfast_local"),
+                  ("--database", "shop", "--no-wait")):
+        _refused(world, "create", "orders", YAML, *wrong, code=2)
+    for file in (YAML, "/dev/null", "/nonexistent"):
+        _refused(world, "create", "orders", YAML, "--database", "shop", "--password-file", file, code=7)
     _refused(world, "create", "orders", YAML, "--waldir", "/var/tmp/wal")
     expect("--from" in _refused(world, "adopt", "orders", YAML, "--dry-run"), "a blank disk has nothing to adopt")
     planned = _create(world, *options, "--dry-run")
@@ -89,6 +95,8 @@ def test_create_postgresql(world):
     expect(not _create(world, *options)["changed"], "a second run changes nothing")
     world.cluster.run("db1", "move", "orders", "db2")
     world.in_node("db2", f"test $(readlink {DATA}/pg_wal) = {MOUNT}-wal/wal")
+    expect(planned["password"] is None and ADDRESS in done["connection"], f"the result has a connection string: {done}")
+    Logins(world, "postgresql").expect_owner(done["password"])
     world.cluster.run("db1", "offline", "orders", "--yes")
     world.cluster.run("db1", "apply", "-", stdin=world.yaml)
     _refused(world, "create", "orders", YAML, *options)
@@ -101,7 +109,7 @@ def test_create_two_instances_from_one_file(world):
     yaml = _describe(world, SMALL_MARIADB, MOUNT, more=(
         "    apart_from: [other]\n  other:\n    engine: {type: postgresql, data: /srv/other/data}\n"
         f"    disks: [{{device: {world.lab.device(2)}, mount: /srv/other}}]\n    address: 10.77.0.102\n"))
-    _create(world)
+    Logins(world, "mariadb").expect_owner(_create(world, *OPTIONS)["password"])
     expect([one["name"] for one in world.cluster.status()["instances"]] == ["orders"], "only one instance is added")
     expect(_mariadb(world, "db1", "SELECT @@datadir") == [f"{MOUNT}/"], "the server runs")
     world.in_node("db1", f"mkfs.ext4 -q {world.lab.device(2)}")
@@ -149,6 +157,7 @@ def test_adopt_stopped_server_and_create_replica(world):
     world.lab["db1"].put(
         f"{yaml}  other:\n    engine: {{type: postgresql, data: /srv/other/data, follows: orders}}\n"
         f"    disks: [{{device: {world.lab.device(2)}, mount: /srv/other}}]\n    address: 10.77.0.102\n", YAML)
+    _refused(world, "create", "other", YAML, "--database", "shop")
     expect(_steps(_create(world, name="other")) == ["scan", "format"], "a replica needs only a file system")
     expect(database.sql(world.lab, "10.77.0.102", "SELECT pg_is_in_recovery()") == "t", "the replica runs")
 

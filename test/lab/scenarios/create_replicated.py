@@ -1,9 +1,10 @@
 """`holdfast create` and `holdfast adopt` with replicated storage."""
 
 from support import database
-from support.adoption import Original
+from support.adoption import Original, add_mariadb_user
 from support.cluster import YAML
-from support.replicated import DATA, DEADLINE_S, Replicated
+from support.logins import OPTIONS, Logins
+from support.replicated import DATA, Replicated
 from support.world import expect
 
 CLUSTER = "replicated"
@@ -45,6 +46,26 @@ def test_create_replicated(world):
     done = world.cluster.attempt("db2", "create", "orders", YAML)
     expect(done.rc == 1 and "db3" in done.err, f"another node's database is found: {done}")
     world.in_node("db3", f"rm -r {DATA}")
-    world.cluster.run("db2", "create", "orders", YAML, timeout=2 * DEADLINE_S)
+    logins = Logins(world, "postgresql")
+    password = logins.create("db2", *OPTIONS)["password"]
     expect(orders.wait_healthy() == "db2", "the primary is where the command ran")
     expect(not world.cluster.ask("db2", "create", "orders", YAML)["changed"], "a second run changes nothing")
+    orders.run("move", "orders", "db3")
+    logins.expect_owner(password)
+    logins.expect_additions("db2", password)
+
+
+def test_create_replicated_mariadb(world):
+    """The login is replicated, and the command also works on a node without a member."""
+    orders, logins = Replicated(world, more="    owners: {possible: [db1, db2]}\n"), Logins(world, "mariadb")
+    add_mariadb_user(world)
+    engine = "type: mariadb, settings: {innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M}"
+    for node in world.lab.nodes:
+        node.put(orders.yaml().replace("type: postgresql", engine), YAML)
+        node.run(f"install -d -o mysql {DATA}")
+    password = logins.create("db1", *OPTIONS)["password"]
+    orders.wait_healthy()
+    orders.run("move", "orders", "db2")
+    logins.expect_owner(password)
+    logins.expect_additions("db3", password)
+    expect(logins.attempt("db3", "--database", "shop", "--user", "root").rc == 1, "a local account is not opened")

@@ -12,7 +12,9 @@
 #include "base/cut.h"
 #include "base/match.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/shipper.h"
 
 #define CONTROL_FILE "aria_log_control"
 #define PACKAGE_DATA "/var/lib/mysql"
@@ -205,6 +207,71 @@ static bool import_config(struct hf_provision *job)
                                        strerror(-r));
 }
 
+/* Runs a statement in which %u is the user, %h the hash, %d the database as a string, %i as an
+ * identifier, and %p as the pattern of a GRANT, where _ and % are wildcards. */
+static int ask(struct hf_ship *ship, const struct hf_application *wanted, const char *pattern,
+               json_t *rows)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    for (const char *at = pattern; *at; at++) {
+        if (*at != '%' || !at[1] || !strchr("uhdip", at[1])) {
+            hf_strbuf_add_bytes(&sql, at, 1);
+        } else if (*++at == 'i' || *at == 'p') {
+            hf_strbuf_add(&sql, "`");
+            for (const char *c = wanted->database; *c; c++) {
+                hf_strbuf_add_bytes(&sql, "\\", *at == 'p' && strchr("_%\\", *c));
+                hf_strbuf_add_bytes(&sql, "`", *c == '`');
+                hf_strbuf_add_bytes(&sql, c, 1);
+            }
+            hf_strbuf_add(&sql, "`");
+        } else {
+            const char *other = *at == 'h' ? wanted->hash : wanted->database;
+            hf_mariadb_quote(*at == 'u' ? wanted->user : other, &sql);
+        }
+    }
+    return hf_strbuf_ok(&sql) ? hf_mariadb_ship_ask(ship, sql.data, rows)
+                              : hf_ship_fail(ship, "out of memory");
+}
+
+/* The first value is NULL without an account of that name, and 0 if none is for all hosts. */
+static const char missing_sql[] =
+    "SELECT (SELECT MAX(Host = '%') FROM mysql.global_priv WHERE User = %u), "
+    "EXISTS (SELECT 1 FROM information_schema.schemata "
+    "WHERE BINARY schema_name = IF(@@lower_case_table_names, LOWER(%d), %d)), "
+    "EXISTS (SELECT 1 FROM mysql.db WHERE User = %u AND Host = '%' "
+    "AND IF(@@lower_case_table_names, LOWER(%d), %d) LIKE Db), @@character_set_server";
+
+static int add_login(struct hf_ship *ship, const struct hf_application *wanted, json_t *ret)
+{
+    static const char *const own[] = {"mysql", "information_schema", "performance_schema", "sys",
+                                      NULL};
+    json_auto_t *rows = json_array();
+    if (hf_word_in(strcasecmp, wanted->database, own))
+        return hf_ship_fail(ship, "%s is a system database; choose another name", wanted->database);
+    int r = ask(ship, wanted, "SET sql_mode = 'NO_AUTO_CREATE_USER', sql_log_bin = 1", NULL);
+    if (r < 0 || (r = ask(ship, wanted, missing_sql, rows)) < 0)
+        return r;
+    if (hf_ship_cell(rows, 0, 0)[0] == '0')
+        return hf_ship_fail(ship, "the login %s exists only for certain hosts; choose another name",
+                            wanted->user);
+    bool user = !hf_ship_cell(rows, 0, 0)[0], database = hf_ship_cell(rows, 0, 1)[0] == '0';
+    bool grant = user || hf_ship_cell(rows, 0, 2)[0] == '0';
+    (void)json_object_update_new(
+        ret, json_pack("{s:b, s:b, s:b}", "user", user, "database", database, "grant", grant));
+    if (!wanted->hash[0])
+        return 0;
+    if (database) /* naming the character set would discard a configured collation */
+        r = ask(ship, wanted,
+                strcmp(hf_ship_cell(rows, 0, 3), "utf8mb4") == 0
+                    ? "CREATE DATABASE %i"
+                    : "CREATE DATABASE %i CHARACTER SET utf8mb4",
+                NULL);
+    if (r == 0 && user)
+        r = ask(ship, wanted, "CREATE USER %u@'%' IDENTIFIED BY PASSWORD %h", NULL);
+    return r == 0 && grant ? ask(ship, wanted, "GRANT ALL ON %p.* TO %u@'%'", NULL) : r;
+}
+
 const struct hf_provisioner hf_mariadb_provisioner = {
     .vital_file = CONTROL_FILE,
     .stop_signal = SIGTERM,
@@ -214,4 +281,6 @@ const struct hf_provisioner hf_mariadb_provisioner = {
     .check_stopped = check_stopped,
     .clear = clear,
     .import_config = import_config,
+    .hash_password = hf_mariadb_hash_password,
+    .add_login = add_login,
 };

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/shipper.h"
 
 #define MAIN_FILE "postgresql.conf"
 
@@ -139,6 +140,68 @@ static bool import_config(struct hf_provision *job)
                                      &job->error) == 0;
 }
 
+/* libpq normalizes the password as its clients do. It needs a connection object for that, but no
+ * server: "=" is not a valid connection string. */
+static void hash_password(const char *password, struct hf_strbuf *out)
+{
+    PGconn *unconnected = PQconnectStart("=");
+    char *hash = PQencryptPasswordConn(unconnected, password, "", "scram-sha-256");
+    if (hash)
+        hf_strbuf_add(out, hash);
+    PQfreemem(hash);
+    PQfinish(unconnected);
+}
+
+/* Returns the database's owner, and a statement for each missing part. */
+static const char missing_sql[] =
+    "SELECT (SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = $1::text), "
+    "(SELECT format('CREATE ROLE %I LOGIN PASSWORD ', $2::text) "
+    "WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = $2)), "
+    "(SELECT format('CREATE DATABASE %I OWNER %I', $1, $2) "
+    "WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = $1))";
+
+static int add_missing(struct hf_ship *ship, const struct hf_application *wanted,
+                       const PGresult *missing, json_t *ret)
+{
+    const char *owner = PQgetvalue(missing, 0, 0), *role = PQgetvalue(missing, 0, 1);
+    const char *database = PQgetvalue(missing, 0, 2);
+    if (owner[0] && strcmp(owner, wanted->user) != 0)
+        return hf_ship_fail(ship,
+                            "the database %s belongs to %s; choose another name, or change its "
+                            "owner with ALTER DATABASE",
+                            wanted->database, owner);
+    (void)json_object_update_new(
+        ret, json_pack("{s:b, s:b}", "user", role[0] != '\0', "database", database[0] != '\0'));
+    if (!wanted->hash[0])
+        return 0;
+    char *hash = PQescapeLiteral(ship->connection, wanted->hash, strlen(wanted->hash));
+    int r = hash ? 0 : hf_ship_fail(ship, "%s", PQerrorMessage(ship->connection));
+    if (r == 0 && role[0])
+        r = hf_postgresql_ship_ask(ship, hf_ship_path("%s%s", role, hash).text, NULL);
+    PQfreemem(hash);
+    return r == 0 && database[0] ? hf_postgresql_ship_ask(ship, database, NULL) : r;
+}
+
+static int add_login(struct hf_ship *ship, const struct hf_application *wanted, json_t *ret)
+{
+    /* The hash stays out of the server log. */
+    int r = hf_postgresql_ship_ask(
+        ship,
+        "SELECT pg_catalog.set_config(name, value, false) FROM (VALUES ('search_path', "
+        "'pg_catalog'), ('log_statement', 'none'), ('log_min_duration_statement', '-1'), "
+        "('log_min_error_statement', 'panic')) settings(name, value)",
+        NULL);
+    if (r < 0)
+        return r;
+    PGresult *missing =
+        PQexecParams(ship->connection, missing_sql, 2, NULL,
+                     (const char *const[]){wanted->database, wanted->user}, NULL, NULL, 0);
+    r = PQntuples(missing) == 1 ? add_missing(ship, wanted, missing, ret)
+                                : hf_ship_fail(ship, "%s", PQerrorMessage(ship->connection));
+    PQclear(missing);
+    return r;
+}
+
 const struct hf_provisioner hf_postgresql_provisioner = {
     .vital_file = "global/pg_control",
     .stop_signal = SIGINT,
@@ -148,4 +211,6 @@ const struct hf_provisioner hf_postgresql_provisioner = {
     .check_stopped = check_stopped,
     .clear = clear,
     .import_config = import_config,
+    .hash_password = hash_password,
+    .add_login = add_login,
 };
