@@ -42,13 +42,14 @@ def _install() -> None:
 class Bucket:
     """While it is open, it also watches all command lines on the host for the secrets."""
 
-    def __init__(self, world: Any) -> None:
+    def __init__(self, world: Any, with_files: bool = True) -> None:
+        """with_files: the nodes get the key and the credentials."""
         _install()
-        self.world = world
+        self.world, self.with_files = world, with_files
         self.directory = Path(tempfile.mkdtemp(dir=world.folder))
         self.secret = secrets.token_hex(20)
         self.key = subprocess.run(["age-keygen"], capture_output=True, text=True, check=True).stdout
-        self.secrets = (self.secret, self.key.split()[-1])
+        self.secrets: tuple[str, ...] = (self.secret, self.key.split()[-1])
         self.config = (f"[lab]\ntype = s3\nprovider = Minio\nendpoint = http://{ADDRESS}\nenv_auth = false\n"
                        f"access_key_id = {ACCESS_KEY}\nsecret_access_key = {self.secret}\n")
         self.server: subprocess.Popen[bytes] | None = None
@@ -60,7 +61,8 @@ class Bucket:
         (self.directory / "rclone.conf").write_text(self.config)
         self.start()
         self.rclone("mkdir", f"lab:{BUCKET}")
-        self.distribute()
+        if self.with_files:
+            self.distribute()
         self.watcher.start()
         return self
 

@@ -99,6 +99,10 @@ class EmptyWorld(SystemdWorld):
     def _lab_up(self) -> None:
         self.lab.up(self.size, with_systemd=True)
 
+    def undo_preparation(self) -> None:
+        """Like new machines, the nodes then have no watchdog, and Debian's PostgreSQL service runs."""
+        self.on_all("rm /etc/modules; rmmod softdog; test ! -e /dev/watchdog; systemctl enable --now postgresql")
+
 
 CLUSTERS = {"tutorial": (3, YAML), "systemd": (3, YAML), "released-systemd": (3, YAML)}
 WORLDS = {"tutorial": TutorialWorld, "systemd": SystemdWorld, "released-systemd": EmptyWorld}

@@ -9,6 +9,7 @@ sys.dont_write_bytecode = True
 REPOSITORY = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(REPOSITORY / "lab")]
 
+from support import production  # noqa: E402
 from support.transcript import Command, fits, rewritten, steps  # noqa: E402
 
 PAGE = """text
@@ -60,6 +61,15 @@ class Pages(unittest.TestCase):
         commands = [s for s in guide if isinstance(s, Command)]
         self.assertGreater(len(commands), 20)
         self.assertTrue(all(c.node in ("db1", "db2", "db3", "every") for c in commands))
+
+    def test_the_replicated_tutorial_stays_short(self):
+        text = production.PAGE.read_text(encoding="utf-8")
+        short = production.short_version(text)
+        self.assertEqual(15, production.count_commands(text))
+        self.assertEqual(8, production.count_commands(short))
+        self.assertEqual(text.count("\n"), short.count("\n"))
+        for step in steps(short):
+            self.assertNotRegex(getattr(step, "text", ""), "backup|alerts")
 
 
 if __name__ == "__main__":
