@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Ansible role names the variable that is wrong. Only its variable checks run, and they contact no host."""
+"""The Ansible role can be installed, and names the variable that is wrong. These tests contact no host."""
 
 import json
 import os
@@ -38,6 +38,12 @@ class Variables(unittest.TestCase):
             {"holdfast_config": CONFIG, "holdfast_package_file": "files/holdfast.rpm", "holdfast_timeout": "300",
              "holdfast_apply_options": ["--yes"]}]))
 
+    def test_both_names_of_the_backup_section(self):
+        secrets = {"holdfast_backup_key": "AGE-SECRET-KEY-1", "holdfast_backup_credentials": "[default]\na = b"}
+        section = {"encryption_key": "/etc/key", "credentials": "/etc/credentials"}
+        self.assertEqual([None, None], check([{"holdfast_config": {**CONFIG, name: section}, **secrets}
+                                              for name in ("backup", "shipping")]))
+
     def test_missing_or_incomplete_configuration(self):
         for error in check([{}, {"holdfast_config": "cluster.yaml"}, {"holdfast_config": {"cluster": "prod"}}]):
             self.assertRegex(error, "^Set holdfast_config")
@@ -45,12 +51,26 @@ class Variables(unittest.TestCase):
     def test_only_the_wrong_variable_is_named(self):
         mistakes = {"holdfast_hosts": "db1.case0,db2", "holdfast_node_name": "pg1", "holdfast_timeout": "5min",
                     "holdfast_package_file": "holdfast.tar.gz", "holdfast_apply_options": "--yes",
-                    "holdfast_module_packages": "holdfast-postgresql-17"}
+                    "holdfast_module_packages": "holdfast-postgresql-17", "holdfast_extra_packages": "postgresql",
+                    "holdfast_disabled_services": "postgresql", "holdfast_backup_key": "AGE-SECRET-KEY-1",
+                    "holdfast_backup_credentials": "[default]", "holdfast_test_alerts": True,
+                    "holdfast_instances": [{"name": "orders", "database": "shop"}]}
         errors = check([{"holdfast_config": CONFIG, name: value} for name, value in mistakes.items()])
         self.assertEqual([[name] for name in mistakes], [re.findall(r"holdfast_\w+", error) for error in errors])
 
     def test_missing_inventory_group(self):
         self.assertRegex(check([{"holdfast_config": CONFIG}], group="databases")[0], "^Add .* inventory group")
+
+
+class Galaxy(unittest.TestCase):
+    def test_a_tar_file_of_the_role_can_be_installed(self):
+        with tempfile.TemporaryDirectory() as directory:
+            subprocess.run(["tar", "-czf", "holdfast.tar.gz", "-C", ROLES, "holdfast"], cwd=directory, check=True)
+            subprocess.run(["ansible-galaxy", "role", "install", "-p", "roles", "holdfast.tar.gz,,holdfast"],
+                           cwd=directory, env={**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": directory},
+                           stdin=subprocess.DEVNULL, capture_output=True, check=True)
+            for file in ROLES.rglob("*.yml"):
+                self.assertEqual(file.read_text(), Path(directory, "roles", file.relative_to(ROLES)).read_text())
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import os
 import re
+import secrets
 import shutil
 import subprocess
 import tempfile
@@ -10,6 +11,7 @@ from pathlib import Path
 
 from support import REPOSITORY, database
 from support.cluster import TOLERANT
+from support.production import production
 from support.systemd_world import package
 from support.world import expect
 
@@ -18,9 +20,10 @@ PLAY_S = 1200
 TOKEN = re.compile(r"hf1-\w+-\w+-")
 
 
-def _write_project(directory):
+def _write_project(directory, files=("inventory", "site.yml")):
     page = (REPOSITORY / "docs/how-to/ansible.md").read_text(encoding="utf-8")
-    for name, block in zip(("inventory", "site.yml"), re.findall(r"```\S+\n(.*?) *```", page, re.DOTALL), strict=True):
+    for name, block in zip(files, re.findall(r"```(?:ini|jinja)\n(.*?) *```", page, re.DOTALL)):
+        (directory / name).parent.mkdir(exist_ok=True)
         (directory / name).write_text(textwrap.dedent(block))
     shutil.copy(package(), directory / "holdfast.deb")
     shutil.copy(next(package().parent.glob("holdfast-postgresql-17_*.deb")), directory / "holdfast-postgresql-17.deb")
@@ -86,3 +89,25 @@ def test_systemd_ansible(world):
         journals = world.on_all("journalctl --output=export | tr -cd '[:print:]\\n'")
         for log in ((directory / "log").read_text(), *journals):
             expect(not TOKEN.search(log), "no join token is logged")
+
+
+def test_systemd_ansible_production(world):
+    """The role builds the cluster of the replicated tutorial."""
+    world.undo_preparation()
+    with production(world) as site, tempfile.TemporaryDirectory() as name:
+        directory, password = Path(name), f"it's \"$HOME\" \\ {secrets.token_hex(8)}"
+        _write_project(directory, ("inventory", "site.yml", "group_vars/holdfast.yml"))
+        for file, text in (("cluster.yaml", site.document("cluster.yaml")), ("backup.key", site.bucket.key),
+                           ("backup.credentials", site.document("backup.credentials")), ("app.password", password)):
+            (directory / file).write_text(text)
+        expect(_play(world, directory, "--diff") == ["db1", "db2", "db3"], "the first run changes every node")
+        expect(_play(world, directory) == [], "the second run changes nothing")
+        expect(_play(world, directory, "--check", "--limit", "db2") == [], "check mode predicts no change")
+        key = site.bucket.key.split()[-1]
+        site.expect_ready(password, key)
+        journals = world.on_all("journalctl --output=export | tr -cd '[:print:]\\n'")
+        for log in ((directory / "log").read_text(), *journals):
+            expect(not any(word in log for word in (password[-16:], key, site.bucket.secret)), "no secret is logged")
+        primary = site.orders.primary()
+        world.lab.power_off(primary)
+        site.expect_failover(primary)

@@ -3,14 +3,14 @@
 - name: Apply the configuration
   ansible.builtin.command:
     argv: "{{ ['holdfast', 'apply', '-'] + _holdfast_options + holdfast_apply_options }}"
-    stdin: "{{ holdfast_config | to_json | from_json | to_nice_yaml(sort_keys=false) if holdfast_config is mapping else holdfast_config }}"
+    stdin: "{{ _holdfast_text }}"
   delegate_to: "{{ _holdfast_seed }}"
   run_once: true
   register: _holdfast_apply
   check_mode: false
   changed_when: >-
     _holdfast_apply.rc == 0 and
-    (_holdfast_apply.stdout | from_json).get('would_change' if ansible_check_mode else 'changed', true)
+    (_holdfast_apply.stdout | from_json).get(_holdfast_changed, true)
   failed_when: false
   no_log: true
 

@@ -29,3 +29,19 @@
         error: holdfast_apply_options must be a list, for example ['--yes'].
       - valid: "{{ holdfast_timeout | string is match('[1-9][0-9]*$') }}"
         error: holdfast_timeout must be a number of seconds, for example 300.
+      - valid: "{{ holdfast_extra_packages is sequence and holdfast_extra_packages is not string }}"
+        error: holdfast_extra_packages must be a list, for example ['postgresql', 'age', 'rclone'].
+      - valid: "{{ holdfast_disabled_services is sequence and holdfast_disabled_services is not string }}"
+        error: holdfast_disabled_services must be a list, for example ['postgresql'].
+      - valid: "{{ not holdfast_backup_key or ('AGE-SECRET-KEY-' in holdfast_backup_key and _holdfast_backup.encryption_key is defined) }}"
+        error: holdfast_backup_key must be the output of age-keygen, and needs backup.encryption_key in the configuration.
+      - valid: "{{ not holdfast_backup_credentials or _holdfast_backup.credentials is defined }}"
+        error: holdfast_backup_credentials needs backup.credentials in the configuration.
+      - valid: "{{ not holdfast_test_alerts | bool or 'alerts' in _holdfast_config }}"
+        error: holdfast_test_alerts needs an `alerts` section in the configuration.
+      - valid: >-
+          {{ holdfast_instances is sequence and holdfast_instances | reject('mapping') | list == []
+             and holdfast_instances | rejectattr('name', 'defined') | list == []
+             and holdfast_instances | selectattr('database', 'defined') | rejectattr('password', 'string') | list == [] }}
+        error: >-
+          holdfast_instances must be a list of mappings with a name. An entry with a database also needs a password, as a string.

@@ -9,3 +9,9 @@ _holdfast_members: "{{ _holdfast_node_files.results | selectattr('stat.exists') 
 # The host that issues join tokens and applies the configuration.
 _holdfast_seed: "{{ (_holdfast_members + holdfast_hosts) | first }}"
 _holdfast_package: "/var/cache/{{ _holdfast_source | basename }}"
+_holdfast_backup: "{{ _holdfast_config.get('backup', _holdfast_config.get('shipping')) }}"
+# The configuration can contain secrets, such as webhook URLs.
+_holdfast_text: "{{ holdfast_config | to_json | from_json | to_nice_yaml(sort_keys=false) if holdfast_config is mapping else holdfast_config }}"
+_holdfast_changed: "{{ 'would_change' if ansible_check_mode else 'changed' }}"
+# Loops use an index, because Ansible prints their items.
+_holdfast_instance: "{{ holdfast_instances[_holdfast_index] }}"
