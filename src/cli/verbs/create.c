@@ -391,7 +391,7 @@ static int add_instance(struct command *command, struct hf_strbuf *selected)
                           command->file.text, command->file.length, selected))
         return refuse(command);
     if (!command->options.yes &&
-        !hf_create_check_rest(&command->job, command->current, command->spec)) {
+        !hf_create_check_rest(&command->job, command->current, &command->file)) {
         (void)refuse(command);
         return HF_EXIT_NOT_CONFIRMED;
     }

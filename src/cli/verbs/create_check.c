@@ -1,9 +1,12 @@
 #include "cli/verbs/create_check.h"
 
+#include <stdlib.h>
+
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "cli/exits.h"
 #include "cli/setup/disks.h"
+#include "cli/spec_text.h"
 #include "cli/verbs/status_poll.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
@@ -72,12 +75,19 @@ static void list_unrelated(const struct hf_config_change *change, void *out)
 }
 
 bool hf_create_check_rest(struct hf_provision *job, const struct hf_spec *current,
-                          const struct hf_spec *spec)
+                          const struct hf_apply_text *file)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP changes;
+    struct hf_spec *spec = NULL;
     hf_strbuf_init(&changes);
-    if (hf_config_diff(current, spec, list_unrelated, &changes) < 0)
-        return hf_provision_fail(job, "out of memory");
+    /* Some defaults, such as that of `tls`, depend on the current configuration. */
+    bool compared =
+        hf_spec_of_change(file->verb, file->name, file->text, file->length,
+                          current->cluster.name[0] ? current : NULL, &spec) == HF_EXIT_OK &&
+        hf_config_diff(current, spec, list_unrelated, &changes) >= 0;
+    free(spec);
+    if (!compared)
+        return hf_provision_fail(job, "cannot compare the file with the current configuration");
     return !changes.length ||
            hf_provision_fail(
                job,

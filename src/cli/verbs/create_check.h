@@ -12,9 +12,9 @@
 bool hf_create_select(struct hf_provision *job, const struct hf_spec *current, struct hf_spec *spec,
                       uint16_t slot, const char *text, size_t length, struct hf_strbuf *out);
 
-/* Checks that spec changes nothing in current, other than relations and replication settings. */
+/* Checks that the file changes nothing in current but relations and replication settings. */
 bool hf_create_check_rest(struct hf_provision *job, const struct hf_spec *current,
-                          const struct hf_spec *spec);
+                          const struct hf_apply_text *file);
 
 /* Checks that an existing instance is the one that the command asks for. */
 bool hf_create_check_existing(struct hf_provision *job, const struct hf_instance_spec *existing,
