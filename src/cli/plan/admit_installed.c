@@ -363,6 +363,8 @@ static void warn_archive_command(const char *verb, const struct hf_spec *before,
         if (!is->name[0] || is->ship != HF_SHIP_FOLDER || is->engine.type != HF_ENGINE_POSTGRESQL)
             continue;
         uint16_t was = hf_spec_find_instance(before, is->name);
+        if (was == HF_INSTANCE_NONE && strcmp(verb, "create") == 0) /* its database is new */
+            continue;
         if (was == HF_INSTANCE_NONE || before->instances[was].ship != HF_SHIP_FOLDER)
             (void)fprintf(stderr,
                           "holdfast %s: warning: `ship: folder` replaces any archive_command of %s "

@@ -41,6 +41,10 @@ def test_adopt_replicated_mariadb(world):
 
 def test_create_replicated(world):
     orders = Replicated(world)
+    world.lab["db2"].put(orders.yaml() + "    backup: true\nbackup: {folder: /var/tmp}\n", YAML)
+    warned = ["archive_command" in world.cluster.attempt("db2", *command, YAML, "--dry-run").err
+              for command in (["apply"], ["create", "orders"])]
+    expect(warned == [True, False], f"a new database has no archive_command to warn about: {warned}")
     world.lab["db2"].put(orders.yaml(), YAML)
     database.unpack(world.lab["db3"], DATA)
     done = world.cluster.attempt("db2", "create", "orders", YAML)
