@@ -33,7 +33,8 @@ def check(cases, group="holdfast"):
 
 class Variables(unittest.TestCase):
     def test_valid_variables_pass(self):
-        self.assertEqual([None, None], check([
+        self.assertEqual([None] * 3, check([
+            {"holdfast_config": "cluster: prod\nnodes: {db1: db1.example.com}\n"},
             {"holdfast_config": "cluster: prod\nnodes:\n  db1: {public: 10.77.0.11}\n"},
             {"holdfast_config": CONFIG, "holdfast_package_file": "files/holdfast.rpm", "holdfast_timeout": "300",
              "holdfast_apply_options": ["--yes"]}]))

@@ -19,7 +19,7 @@
     _holdfast_rules:
       - valid: "{{ holdfast_hosts is not string and inventory_hostname in holdfast_hosts }}"
         error: Add {{ inventory_hostname }} to the inventory group `holdfast`, or set holdfast_hosts to a list of all nodes.
-      - valid: "{{ _holdfast_config.nodes[holdfast_node_name].public is defined }}"
+      - valid: "{{ _holdfast_node.public is defined }}"
         error: The configuration has no nodes.{{ holdfast_node_name }}.public. Add it, or set holdfast_node_name for this host.
       - valid: "{{ holdfast_package_file is string and holdfast_package_file is search('^$|[.](deb|rpm)$') }}"
         error: holdfast_package_file must be a .deb or .rpm file, or an empty string.

@@ -1,6 +1,7 @@
 ---
 _holdfast_config: "{{ holdfast_config if holdfast_config is mapping else holdfast_config | string | from_yaml }}"
-_holdfast_node: "{{ _holdfast_config.nodes[holdfast_node_name] }}"
+_holdfast_entry: "{{ _holdfast_config.nodes.get(holdfast_node_name) }}"
+_holdfast_node: "{{ {'public': _holdfast_entry} if _holdfast_entry is string and _holdfast_entry else _holdfast_entry }}"
 _holdfast_options: "{{ ['--json', '--timeout', holdfast_timeout | string] + (['--dry-run'] if ansible_check_mode else []) }}"
 _holdfast_identity: >-
   {{ ['--if-needed', '--node', holdfast_node_name, '--public', _holdfast_node.public]
