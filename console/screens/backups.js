@@ -91,7 +91,7 @@ export function backups({ shipping, instances, time_ms }) {
     if (!isSure())
         return awaited({ failure: null }, false);
     const advice = ["To enable backups, set ", h("code", null, "ship"), " for an instance and ",
-        h("code", null, "shipping.folder"), " in the configuration."];
+        h("code", null, "backup.folder"), " in the configuration."];
     if (!shipping)
         return note("none", "Holdfast does not back up any instance. ", advice);
     const covered = new Set(shipping.instances.map(one => one.name));

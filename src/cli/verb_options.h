@@ -92,7 +92,7 @@
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \
              "else; the other site is not known to be running; commits will block during the "     \
-             "rebuild (copies.required); or if this is the only synchronized replica"},            \
+             "rebuild (replicas.required); or if this is the only synchronized replica"},          \
             {"--dry-run", NULL, NULL, "show what would be discarded, without changing anything"},  \
             WAITING, FORCE(CWD_ON_DISK "or if "), JSON_DATA)
 

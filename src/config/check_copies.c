@@ -76,7 +76,7 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
     for (unsigned k = 0; k < sizeof(of_source) / sizeof(of_source[0]); k++) {
         if (hf_yaml_get(hf_yaml_get(r->instances[i], "copies"), of_source[k]))
             hf_fault(r, copies_at(r, i, of_source[k]),
-                     "copies.%s cannot be set on a replica.\n"
+                     "replicas.%s cannot be set on a replica.\n"
                      "  Set it on the primary, %s; it then applies to all replicas.",
                      of_source[k], source->name);
     }
@@ -131,27 +131,27 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
     unsigned nodes = (unsigned)__builtin_popcountll(hf_spec_nodes(r->spec));
     if (spec->site_copy && !spec->site[0])
         hf_fault(r, copies_at(r, i, "follows_site"),
-                 "copies.follows_site requires copies.site.\n"
-                 "  Set copies.site to the instance's virtual IP address at the other site.");
+                 "replicas.follows_site requires replicas.site.\n"
+                 "  Set replicas.site to the instance's virtual IP address at the other site.");
     if (spec->site[0] && hf_spec_has_address(source, spec->site))
         hf_fault(r, copies_at(r, i, "site"),
-                 "copies.site is this instance's own address.\n"
-                 "  Set copies.site to the instance's virtual IP address at the other site.");
+                 "replicas.site is this instance's own address.\n"
+                 "  Set replicas.site to the instance's virtual IP address at the other site.");
     if (spec->required > prompt)
-        hf_fault(
-            r, copies_at(r, i, "required"),
-            "copies.required is %u, but the number of non-delayed replicas in this cluster is %u.\n"
-            "  Add an instance with `engine: {follows: %s}`, or lower copies.required.",
-            spec->required, prompt, source->name);
+        hf_fault(r, copies_at(r, i, "required"),
+                 "replicas.required is %u, but the number of non-delayed replicas in this cluster "
+                 "is %u.\n"
+                 "  Add an instance with `engine: {follows: %s}`, or lower replicas.required.",
+                 spec->required, prompt, source->name);
     else if (spec->required && (unsigned)spec->required + spec->asynchronous > synchronous)
-        hf_fault(
-            r, copies_at(r, i, "required"),
-            "copies.required is %u, but `synchronous: false` leaves too few replicas to wait for.\n"
-            "  Remove copies.synchronous, or lower copies.required.",
-            spec->required);
+        hf_fault(r, copies_at(r, i, "required"),
+                 "replicas.required is %u, but `synchronous: false` leaves too few replicas to "
+                 "wait for.\n"
+                 "  Remove replicas.synchronous, or lower replicas.required.",
+                 spec->required);
     if (spec->reader[0] && copies && !prompt)
         hf_fault(r, copies_at(r, i, "reader_address"),
-                 "copies.reader_address needs a replica without copies.delay.\n"
+                 "replicas.reader_address needs a replica without replicas.delay.\n"
                  "  Add an instance with `engine: {follows: %s}`, or remove the key.",
                  source->name);
     const char *one_copy = hf_engine(source->engine.type)->one_copy;
@@ -180,7 +180,7 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
         hf_fault(r, r->instances[i],
                  "synchronous replication is not supported with two nodes and a witness host: the "
                  "witness host cannot record that a replica is no longer synchronized.\n"
-                 "  Use a witness disk, a third node, or `copies: {preferred: 0}`.");
+                 "  Use a witness disk, a third node, or `replicas: {preferred: 0}`.");
 }
 
 static void check_rule(struct hf_reader *r, unsigned i)
@@ -188,7 +188,7 @@ static void check_rule(struct hf_reader *r, unsigned i)
     const struct hf_instance_spec *one = &r->spec->instances[i];
     if (one->copies.quorum && !hf_replicated_allows_quorum(one))
         hf_fault(r, copies_at(r, i, "commit"),
-                 "`commit: quorum` is not supported %s.\n  Remove copies.commit.",
+                 "`commit: quorum` is not supported %s.\n  Remove replicas.commit.",
                  hf_spec_is_group(one)
                      ? "for this engine, which has only one replica"
                      : "on shared disks, where a replica is promoted without an election");

@@ -45,7 +45,7 @@ static void check_command(struct hf_reader *r, const char *key, const char *comm
         if (!c[1] || !strchr(letters, c[1])) {
             hf_fault(
                 r, yaml,
-                "shipping.%s contains an unknown %% placeholder.\n"
+                "backup.%s contains an unknown %% placeholder.\n"
                 "  The valid placeholder letters are \"%s\". Use %%%% for a literal percent sign.",
                 key, letters + 1);
             return;
@@ -53,12 +53,12 @@ static void check_command(struct hf_reader *r, const char *key, const char *comm
     for (; command[0] && *needed; needed++)
         if (!strstr(command, (char[]){'%', *needed, '\0'}))
             hf_fault(r, yaml,
-                     "shipping.%s must contain the placeholder %%%c.\n"
+                     "backup.%s must contain the placeholder %%%c.\n"
                      "  See `man holdfast-marks` for examples.",
                      key, *needed);
     if (has_secret(command))
         hf_fault(r, yaml,
-                 "shipping.%s appears to contain a secret, which every user on a node could read.\n"
+                 "backup.%s appears to contain a secret, which every user on a node could read.\n"
                  "  Move the secret to the backup tool's configuration file or to a script.",
                  key);
 }
@@ -75,9 +75,9 @@ static void check_settings(struct hf_reader *r, const struct hf_instance_spec *i
             if (hf_engine_same_setting(line, engine->shipping[s]))
                 hf_fault(
                     r, yaml,
-                    "the setting %s is managed by Holdfast when archiving (`ship`) is enabled.\n"
+                    "the setting %s is managed by Holdfast when archiving (`backup`) is enabled.\n"
                     "  Remove it from engine.settings. To use a custom archive command, set "
-                    "shipping.archive.",
+                    "backup.archive.",
                     line);
     }
 }
@@ -91,20 +91,20 @@ static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands
     hf_reader_enter(r, "instance", instance->name);
     if (commands && (!shipping->archive[0] || !shipping->fetch[0]))
         hf_fault(r, yaml,
-                 "`ship: commands` requires an archive command and a fetch command.\n"
-                 "  Set shipping.archive and shipping.fetch at the top level of the file.");
+                 "`backup: commands` requires an archive command and a fetch command.\n"
+                 "  Set backup.archive and backup.fetch at the top level of the file.");
     else if (!shipping->folder[0] && !hf_yaml_get(hf_yaml_get(r->root, "shipping"), "folder") &&
              !(commands && shipping->unpack[0]))
         hf_fault(r, yaml,
                  "no destination is configured for %s.\n"
                  "  Add `backup: {folder: /mnt/backup}` at the top level of the file%s.",
                  commands ? "base backups" : "archived WAL or binary logs",
-                 commands ? ", or set shipping.unpack if you take base backups yourself" : "");
+                 commands ? ", or set backup.unpack if you take base backups yourself" : "");
     else if (commands && by_commands > 1 &&
              (!strstr(shipping->archive, "%i") || !strstr(shipping->fetch, "%i")))
         hf_fault(r, yaml,
                  "the archived log files would have the same names as those of another instance.\n"
-                 "  Add %%i (the instance name) to shipping.archive and shipping.fetch.");
+                 "  Add %%i (the instance name) to backup.archive and backup.fetch.");
     check_settings(r, instance, yaml);
 }
 
@@ -116,7 +116,7 @@ static void check_copy(struct hf_reader *r, unsigned i)
     if (copy->ship != HF_SHIP_NO)
         hf_fault(
             r, hf_check_at(r->instances[i], "ship"),
-            "`ship` cannot be set on a replica.\n"
+            "`backup` cannot be set on a replica.\n"
             "  Set it on %s; whichever instance is the current primary then archives the logs.",
             source->name);
     else if (source->ship != HF_SHIP_NO)
@@ -139,26 +139,26 @@ static void check_repository(struct hf_reader *r)
     shipping->remote = shipping->folder[0] && shipping->folder[0] != '/';
     if (shipping->endpoint[0] && strncmp(shipping->folder, "s3://", strlen("s3://")) != 0)
         hf_fault(r, at(r, "shipping", "endpoint"),
-                 "shipping.endpoint requires an s3:// URL in shipping.folder.\n"
+                 "backup.endpoint requires an s3:// URL in backup.folder.\n"
                  "  An rclone remote has its endpoint in the rclone configuration.");
     else if (!is_endpoint(shipping->endpoint))
         hf_fault(r, at(r, "shipping", "endpoint"),
-                 "shipping.endpoint is not the URL of a server.\n"
+                 "backup.endpoint is not the URL of a server.\n"
                  "  Use a URL such as https://s3.example.com:9000, and put the access key in the "
-                 "file shipping.credentials.");
+                 "file backup.credentials.");
     if (shipping->credentials[0] && !shipping->remote)
         hf_fault(r, at(r, "shipping", "credentials"),
-                 "shipping.credentials requires object storage in shipping.folder.\n"
+                 "backup.credentials requires object storage in backup.folder.\n"
                  "  Use s3://BUCKET/PREFIX, or REMOTE:PATH for an rclone remote.");
     if (shipping->key[0] && !shipping->folder[0])
         hf_fault(r, at(r, "shipping", "encryption_key"),
-                 "shipping.encryption_key applies only to shipping.folder, which is not set.\n"
+                 "backup.encryption_key applies only to backup.folder, which is not set.\n"
                  "  Configure encryption in your own backup tool.");
     if (shipping->compression == HF_COMPRESSION_NONE &&
         (shipping->remote || shipping->key[0] || shipping->rate_mbit))
         hf_fault(r, at(r, "shipping", "compression"),
-                 "object storage, shipping.encryption_key and shipping.rate require compression.\n"
-                 "  Remove shipping.compression.");
+                 "object storage, backup.encryption_key and backup.rate require compression.\n"
+                 "  Remove backup.compression.");
 }
 
 void hf_check_shipping(struct hf_reader *r)
@@ -185,9 +185,9 @@ void hf_check_shipping(struct hf_reader *r)
     if (shipping->mark_ms && (!shipped || !shipping->folder[0]))
         hf_fault(r, at(r, "marks", "every"), "marks.every: %s",
                  shipped ? "restore points require an archive directory.\n"
-                           "  Set shipping.folder."
+                           "  Set backup.folder."
                          : "restore points require at least one instance with archiving enabled.\n"
-                           "  Add `ship: folder` to the instances that you want to back up.");
+                           "  Add `backup: folder` to the instances that you want to back up.");
     if (shipping->drill_ms && (!shipping->mark_ms || !shipping->scratch[0]))
         hf_fault(r, at(r, "marks", "drill"),
                  "restore tests (marks.drill) require scheduled restore points and a scratch "

@@ -45,7 +45,8 @@ struct hf_config_errors {
  * where there is none. Then out gets a sentence without its full stop. */
 bool hf_config_doubts_patience(const struct hf_spec *spec, struct hf_strbuf *out);
 #define HF_CONFIG_PATIENCE_ADVICE                                                                  \
-    "Reduce timings.patience, or remove it to use the default. If nodes really pause for that "    \
+    "Reduce timings.failover_delay, or remove it to use the default. If nodes really pause for "   \
+    "that "                                                                                        \
     "long, increase recovery.within."
 
 /*

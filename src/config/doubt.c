@@ -20,7 +20,7 @@ bool hf_config_doubts_patience(const struct hf_spec *spec, struct hf_strbuf *out
     }
     if (patience_ms <= (tightest ? least_ms / 2 : HF_CONFIG_WITHIN_MS))
         return false;
-    hf_strbuf_add(out, "the failover delay (timings.patience) is ");
+    hf_strbuf_add(out, "the failover delay (timings.failover_delay) is ");
     hf_unit_format(HF_KIND_DURATION, patience_ms, out);
     hf_strbuf_add(out, ": when a node fails, clients wait that long before the failover begins");
     if (!tightest)

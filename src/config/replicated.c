@@ -133,11 +133,12 @@ static void check_keys(struct hf_reader *r, unsigned i)
         {one->apart_count, "apart_from", "apart_from", "a member runs on every possible owner"},
         {one->together_count, "together_with", "together_with",
          "a member runs on every possible owner"},
-        {one->copies.delay_ms, "copies", "copies.delay", PER_MEMBER},
-        {one->copies.asynchronous, "copies", "copies.synchronous", PER_MEMBER},
-        {one->copies.never_promoted, "copies", "copies.promote", PER_MEMBER},
-        {one->copies.patience_ms, "copies", "copies.patience", "there is no array to wait for"},
-        {one->copies.site[0] || one->copies.site_copy, "copies", "copies.site",
+        {one->copies.delay_ms, "copies", "replicas.delay", PER_MEMBER},
+        {one->copies.asynchronous, "copies", "replicas.synchronous", PER_MEMBER},
+        {one->copies.never_promoted, "copies", "replicas.promote", PER_MEMBER},
+        {one->copies.patience_ms, "copies", "replicas.failover_delay",
+         "there is no array to wait for"},
+        {one->copies.site[0] || one->copies.site_copy, "copies", "replicas.site",
          "replication to another cluster needs shared disks"},
     };
     for (size_t k = 0; k < sizeof(rules) / sizeof(rules[0]); k++) {
@@ -184,14 +185,14 @@ static void check_roles(struct hf_reader *r, unsigned i)
                  "`delay`.");
     else if (group->copies.required >= roles.synchronous)
         hf_fault(r, hf_check_at(r->instances[i], "copies"),
-                 "copies.required is %u, but the number of replicas is %u%s.\n"
-                 "  Lower copies.required, or add a possible owner.",
+                 "replicas.required is %u, but the number of replicas is %u%s.\n"
+                 "  Lower replicas.required, or add a possible owner.",
                  group->copies.required, roles.synchronous - 1,
                  roles.synchronous < roles.all ? ", not counting asynchronous and delayed ones"
                                                : "");
     else if (group->copies.reader[0] && roles.delayed && roles.delayed + 1 == roles.all)
         hf_fault(r, hf_check_at(r->instances[i], "copies"),
-                 "copies.reader_address needs a replica without a delay.\n"
+                 "replicas.reader_address needs a replica without a delay.\n"
                  "  Add a possible owner, or remove the key.");
 }
 
@@ -267,7 +268,7 @@ static void check_member_names(struct hf_reader *r, unsigned i)
     if (group->storage != HF_STORAGE_REPLICATED) {
         hf_fault(r, map,
                  "`members` needs `storage: replicated`.\n"
-                 "  On shared disks, set a replica's role under its own `copies`.");
+                 "  On shared disks, set a replica's role under its own `replicas`.");
         return;
     }
     if (map->type != HF_YAML_MAP) {

@@ -314,7 +314,7 @@
     X(REQUESTED_ANEW, "requested-anew",                                                            \
       "an administrator requested a rebuild of the replica, which discards its data")              \
     X(NO_COPY, "no-copy", "%i is not a replica and has no replicas")                               \
-    X(NO_SITE, "no-site", "%i has no other site configured (copies.site)")                         \
+    X(NO_SITE, "no-site", "%i has no other site configured (replicas.site)")                       \
     X(COPY_NOT_MADE, "copy-not-made", "%i has not finished its initial copy of the data")          \
     X(COPY_NOT_SAFE, "copy-not-safe",                                                              \
       "%i might be missing acknowledged commits; you must accept that loss to promote it")         \
@@ -333,7 +333,7 @@
       "%i is the current primary and its replicas depend on it; promote a replica that stays in "  \
       "the configuration, or remove the replicas too")                                             \
     X(CONFIG_NO_PRIMARY, "config-no-primary",                                                      \
-      "cannot remove copies.site while %i is not the primary; run 'holdfast promote %i' first")    \
+      "cannot remove replicas.site while %i is not the primary; run 'holdfast promote %i' first")  \
     X(ASKS_SITE, "asks-other-site",                                                                \
       "the instance is restarting to check that the other site was not promoted")                  \
     X(COPY_CRASH_UNSAFE, "copy-crash-unsafe",                                                      \

@@ -31,7 +31,7 @@ int hf_job_base(struct hf_ship *ship, json_t *ret)
     if (strlen(name) < strlen("20261231") || strchr(name, '/') || !hf_archive_encodes(ship))
         return hf_ship_fail(ship, "the request is invalid");
     if (!hf_json_is(request, "key", hf_access_key_id().text))
-        return hf_ship_fail(ship, "its node has another shipping.encryption_key, or none");
+        return hf_ship_fail(ship, "its node has another backup.encryption_key, or none");
     int r = shipper->has_replayed(ship, request);
     for (; r == 0 && hf_left_ms(until_ms); r = shipper->has_replayed(ship, request))
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);

@@ -54,7 +54,7 @@ static int take_ownership(struct hf_ship *ship, const char *history)
         hf_owner_judge(owner, NULL, id, 0) < 0)
         return hf_ship_fail(ship,
                             "%s/" NAME " belongs to another cluster, which archives %s. Give this "
-                            "cluster its own name or shipping.folder",
+                            "cluster its own name or backup.folder",
                             home, instance);
     return hf_repo_write(ours, history, WRITER, true, &ship->error);
 }

@@ -139,7 +139,7 @@ static int open_archive(struct hf_ship *cluster, const char *name, struct archiv
 {
     archive->part = json_object_get(json_object_get(cluster->order, "archived"), name);
     if (!archive->part) {
-        (void)hf_ship_fail(cluster, "%s is not an instance with `ship` in cluster.yaml", name);
+        (void)hf_ship_fail(cluster, "%s is not an instance with `backup` in cluster.yaml", name);
         return -ENOENT;
     }
     archive->order = hf_order_marked(cluster->order, name, archive->part);
@@ -357,7 +357,7 @@ static int choose_base(struct archive *archive, uint64_t target_ms)
     struct hf_ship *ship = &archive->ship;
     uint64_t earliest_ms = 0;
     if (ship->by_commands)
-        return hf_ship_fail(ship, "an external archive (`ship: commands`) cannot be searched by "
+        return hf_ship_fail(ship, "an external archive (`backup: commands`) cannot be searched by "
                                   "time; name a restore point, or use your backup tool");
     for (size_t b = json_array_size(archive->bases); b-- > 0;) {
         const json_t *base = json_array_get(archive->bases, b);

@@ -141,7 +141,7 @@ static int back_up(struct hf_ship *ship, json_t *ret)
     if (!hf_json_bool(ship->order, "backed_up"))
         return 0;
     if (!hf_store_has_bases(ship))
-        return hf_ship_fail(ship, "shipping.unpack is set, so use your backup tool");
+        return hf_ship_fail(ship, "backup.unpack is set, so use your backup tool");
     while (hf_owner_check(ship) == -EAGAIN) { /* the lease of a lost cluster is running out */
         hf_process_sleep(hf_monotonic_ms() + LEASE_POLL_MS);
         hf_repo_refresh();

@@ -105,7 +105,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
             ship, "user %s does not exist on this node; install the database server", ship->user);
     if (ship->by_commands && !hf_json_text(ship->order, "fetch")[0])
         return hf_ship_fail(
-            ship, "the log was archived with `ship: commands`, but shipping.fetch is not set");
+            ship, "the log was archived with `backup: commands`, but backup.fetch is not set");
     if (!hf_store_has_bases(ship))
         return 0;
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
@@ -276,11 +276,11 @@ static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *
     (void)json_object_set_new(ret, "warnings", ship->warnings);
     (void)json_array_extend(ship->warnings, json_object_get(cut, "warnings"));
     if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
-        return hf_ship_fail(ship, "the base backup from shipping.unpack failed verification: %s",
+        return hf_ship_fail(ship, "the base backup from backup.unpack failed verification: %s",
                             ship->error.text);
     if (limit)
         hf_ship_warn(ship, "base-unverified",
-                     "cannot fully verify the base backup from shipping.unpack: %s. "
+                     "cannot fully verify the base backup from backup.unpack: %s. "
                      "Verify it with your backup tool.",
                      limit);
     if (json_object_get(cut, "marked_ms") && !hf_json_text(cut, "fingerprint")[0])

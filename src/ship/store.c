@@ -291,7 +291,7 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
                      hf_ship_string(hf_json_text(cut, "at")), "file",
                      hf_ship_string(hf_json_text(cut, "file")), "frozen_ms",
                      (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
-                     !own   ? "shipping.unpack"
+                     !own   ? "backup.unpack"
                      : base ? hf_json_text(base, "path")
                             : NULL,
                      "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines,

@@ -27,7 +27,7 @@
 #define REPLACED "was replaced by a different log after the restore point was created"
 #define INVALID "is truncated or corrupt"
 #define TWICE "has a second version with different contents"
-#define NO_KEY "is encrypted with a key that shipping.encryption_key does not have"
+#define NO_KEY "is encrypted with a key that backup.encryption_key does not have"
 #define NOT_ENCODED "is uncompressed, and can be restored only from a directory"
 #define UPLOAD_S 60  /* for which a remote file may be overtaken by a later one */
 #define EXPANSION 4U /* estimates the size of a decoded log file */

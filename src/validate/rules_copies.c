@@ -161,5 +161,5 @@ void hf_rule_copy_login(struct hf_run *run)
             judge_logins(run, instance);
     }
     if (!run->out->n_seen)
-        hf_saw(run, HF_RESULT_PASS, "", "no instance uses copies.credentials");
+        hf_saw(run, HF_RESULT_PASS, "", "no instance uses replicas.credentials");
 }

@@ -198,7 +198,7 @@ static void patience(struct hf_run *run)
     else if (hf_config_doubts_patience(run->spec, &doubt))
         hf_saw(run, HF_RESULT_WARNING, "", "%s", doubt.data);
     else
-        hf_saw(run, HF_RESULT_PASS, "", "the failover delay (timings.patience) is %s",
+        hf_saw(run, HF_RESULT_PASS, "", "the failover delay (timings.failover_delay) is %s",
                run->spec->cluster.patience_stated ? "short enough" : "auto");
 }
 
@@ -425,7 +425,7 @@ const struct hf_check hf_checks_quorum[] = {
      "Remove timings.consensus from cluster.yaml. The default is 1.2 times the token timeout.",
      .run = consensus},
     {"quorum.patience",
-     "The failover delay (timings.patience) leaves enough time for crash recovery",
+     "The failover delay (timings.failover_delay) leaves enough time for crash recovery",
      "A failed node cannot be distinguished from a paused one, so the full delay is added to every "
      "failover after a node failure.",
      HF_CONFIG_PATIENCE_ADVICE, .run = patience},

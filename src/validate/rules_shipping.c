@@ -30,7 +30,7 @@ void hf_rule_shipping_folder(struct hf_run *run)
     else if (run->spec->cluster.shipping.folder[0])
         hf_each_with(run, hf_all_nodes(run), "shipping", one_folder);
     else
-        hf_saw(run, HF_RESULT_PASS, "", "no archive directory (shipping.folder) is configured");
+        hf_saw(run, HF_RESULT_PASS, "", "no archive directory (backup.folder) is configured");
 }
 
 static void one_repository(struct hf_run *run, unsigned n, const json_t *facts)
@@ -69,6 +69,6 @@ void hf_rule_shipping_repository(struct hf_run *run)
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         with_keys |= (uint64_t)(hf_fact(run->in->facts[n], "repository.keys") != NULL) << n;
     if (with_keys)
-        hf_alike(run, with_keys, "the keys in shipping.encryption_key", HF_RESULT_FAIL, keys_of,
+        hf_alike(run, with_keys, "the keys in backup.encryption_key", HF_RESULT_FAIL, keys_of,
                  NULL);
 }

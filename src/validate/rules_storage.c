@@ -440,7 +440,7 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.copy-watches", "Each replica's nodes can access the disks of its primary",
      "A replica's node cannot detect a failure of the primary's disks unless it can access them. "
      "Automatic promotion then waits until the disks have failed on every node that may run the "
-     "primary. If copies.patience is set, the replica is not promoted automatically.",
+     "primary. If replicas.failover_delay is set, the replica is not promoted automatically.",
      "Connect the node to both arrays, and add it to the primary's `owners.possible`.",
      .run = hf_rule_copy_watches},
     {"storage.multipath", "Each disk uses multipath either on all nodes or on none",
@@ -498,7 +498,7 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.local-data", "Each member of a replicated instance has persistent local storage",
      "A member whose data disappears must be rebuilt, and members must not share a directory.",
      "Mount a local file system at or above engine.data on that node.", .run = hf_rule_local_data},
-    {"storage.shipping", "The archive directory (shipping.folder) is mounted on every node",
+    {"storage.shipping", "The archive directory (backup.folder) is mounted on every node",
      "After a failover to a node without the directory, archiving stops. WAL or binary logs then "
      "fill the instance's disk, and restore points cannot be created.",
      "Mount the shared archive directory on that node, and add it to /etc/fstab.",
@@ -506,7 +506,7 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.repository", "Every node can read the object storage and has the same backup keys",
      "After a failover to a node without them, archiving stops. A node with other keys cannot "
      "restore the backups.",
-     "Install rclone and age, and copy shipping.credentials and shipping.encryption_key to every "
+     "Install rclone and age, and copy backup.credentials and backup.encryption_key to every "
      "node, with the owner root and mode 0600.",
      .run = hf_rule_shipping_repository},
 };

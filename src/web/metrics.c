@@ -62,8 +62,8 @@ static const struct field of_lag[] = {
 static const struct field of_primary[] = {
     {"copies_safe", "safe_copies", 1, "Number of synchronized replicas of the primary."},
     {"copies_wanted", "wanted", 1,
-     "Configured number of synchronized replicas (the larger of copies.required and "
-     "copies.preferred, limited by the members' roles)."},
+     "Configured number of synchronized replicas (the larger of replicas.required and "
+     "replicas.preferred, limited by the members' roles)."},
     {"prepared_oldest_seconds", "prepared_ms", 1000,
      "Age of the oldest prepared transaction on a PostgreSQL primary with replicas."},
 };

@@ -33,11 +33,11 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
 {
     const json_t *part = json_object_get(json_object_get(order, "archived"), name);
     if (!part)
-        return hf_backup_fail(cluster->verb, "%s is not an instance with `ship` in cluster.yaml",
+        return hf_backup_fail(cluster->verb, "%s is not an instance with `backup` in cluster.yaml",
                               name);
     if (hf_json_is(part, "way", "commands") && hf_json_text(order, "unpack")[0])
-        return hf_backup_fail(
-            cluster->verb, "shipping.unpack is set, so use your backup tool to back up %s", name);
+        return hf_backup_fail(cluster->verb,
+                              "backup.unpack is set, so use your backup tool to back up %s", name);
     int code = hf_backup_open(cluster);
     if (code != HF_EXIT_OK)
         return code;
@@ -117,7 +117,7 @@ int verb_backup(int argc, char **argv)
                              : hf_backup_names(order);
     json_auto_t *report = json_pack("{s:[]}", "instances");
     if (!json_array_size(names))
-        return hf_backup_fail(argv[0], "no instance has backups; set `ship` in cluster.yaml");
+        return hf_backup_fail(argv[0], "no instance has backups; set `backup` in cluster.yaml");
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
         int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, &out);

@@ -137,7 +137,7 @@ static int prepare_time(struct hf_backup_cluster *cluster, json_t *order)
         (void)json_object_set_new(order, "only", hf_backup_names(order));
     const json_t *names = json_object_get(order, "only");
     if (!json_array_size(names))
-        return hf_backup_fail(VERB, "no instance has backups; set `ship` in cluster.yaml");
+        return hf_backup_fail(VERB, "no instance has backups; set `backup` in cluster.yaml");
     for (size_t n = 0; cluster->status && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         /* Otherwise `latest` would silently omit commits that the running server has. */

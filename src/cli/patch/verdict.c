@@ -73,7 +73,7 @@ static void say_not_carried(const struct judging *j, struct hf_strbuf *out)
             continue;
         hf_strbuf_addf(out, "while %s is drained, the loss of %s would ", j->name, c->name);
         if (c->quorum && c->n_left_out && c->left_out[0].why == HF_PLAN_FEW_REPLICAS)
-            hf_strbuf_addf(out, "block commits on %s (copies.required)",
+            hf_strbuf_addf(out, "block commits on %s (replicas.required)",
                            plan->input->instances[c->left_out[0].instance].name);
         else if (c->quorum && c->n_left_out)
             hf_strbuf_addf(out, "leave no node for %s",

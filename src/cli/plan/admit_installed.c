@@ -366,10 +366,11 @@ static void warn_archive_command(const char *verb, const struct hf_spec *before,
         if (was == HF_INSTANCE_NONE && strcmp(verb, "create") == 0) /* its database is new */
             continue;
         if (was == HF_INSTANCE_NONE || before->instances[was].ship != HF_SHIP_FOLDER)
-            (void)fprintf(stderr,
-                          "holdfast %s: warning: `ship: folder` replaces any archive_command of %s "
-                          "at its next start. To keep an existing archive, use `ship: commands`.\n",
-                          verb, is->name);
+            (void)fprintf(
+                stderr,
+                "holdfast %s: warning: `backup: folder` replaces any archive_command of %s "
+                "at its next start. To keep an existing archive, use `backup: commands`.\n",
+                verb, is->name);
     }
 }
 

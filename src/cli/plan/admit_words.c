@@ -101,7 +101,7 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
     if (plans->routine) {
         hf_strbuf_addf(out,
                        "  Until you resume %s, the failure of another member would block commits "
-                       "(copies.required). No acknowledged commit would be lost.\n",
+                       "(replicas.required). No acknowledged commit would be lost.\n",
                        action->options->arguments[0]);
         return;
     }
@@ -109,16 +109,17 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
         hf_strbuf_add(out, plans->stands_in
                                ? "  this member is the primary, and taking it offline causes no "
                                  "failover. To switch over first, run holdfast move.\n"
-                               : "  this member is needed for copies.required. While it is "
+                               : "  this member is needed for replicas.required. While it is "
                                  "offline, new commits might exist only on the primary's disk\n");
     if (plans->stands_in && !member)
         hf_strbuf_add(out, "  this instance was promoted and is now the primary, so clients of the "
                            "original primary would lose service. To switch back first, run "
                            "holdfast promote for the original primary.\n");
     if (plans->bares && !member)
-        hf_strbuf_add(out, "  this replica is needed for copies.required. While it is offline, the "
-                           "primary would not wait for it, so any new commits could be lost if the "
-                           "primary's storage array failed\n");
+        hf_strbuf_add(out,
+                      "  this replica is needed for replicas.required. While it is offline, the "
+                      "primary would not wait for it, so any new commits could be lost if the "
+                      "primary's storage array failed\n");
     for (unsigned k = 0; k < compared->n_worse && k < LOSSES_TOLD; k++)
         say_loss(plans->after, &compared->worse[k], out);
     if (compared->n_worse > LOSSES_TOLD)

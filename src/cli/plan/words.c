@@ -308,7 +308,7 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
         return;
     case HF_PLAN_FEW_REPLICAS:
         hf_strbuf_addf(
-            out, "commits would block, because copies.required is %u and fewer replicas remain",
+            out, "commits would block, because replicas.required is %u and fewer replicas remain",
             (unsigned)input->instances[left_out->instance].required);
         return;
     case HF_PLAN_NOT_SYNCHRONIZED:

@@ -80,7 +80,7 @@ void hf_show_patience(const json_t *data, const struct hf_terminal *terminal, st
             hf_time_ago(hf_json_int(data, "time_ms") - hf_json_int(patience, "pause_time_ms"))
                 .text);
     (void)snprintf(text, sizeof(text),
-                   "if %s stops responding, failover %s%s%s (timings.patience).%s%s",
+                   "if %s stops responding, failover %s%s%s (timings.failover_delay).%s%s",
                    hf_json_text(data, "owner"), ms > 0 ? "is delayed by " : "is not delayed",
                    ms > 0 ? hf_time_took(ms).text : "", because(hf_json_text(patience, "ground")),
                    takeover, pause);

@@ -61,7 +61,7 @@ static json_t *refuse_blocked_rebuild(const struct hf_copy_ask *ask)
                    ask->name, ask->name);
     return hf_control_errorf(
         hf_reason_word(HF_REASON_CONFIG_RUNNING), hint,
-        "cannot rebuild %s while commits wait for it (copies.required): they would block a "
+        "cannot rebuild %s while commits wait for it (replicas.required): they would block a "
         "physical backup of %s, and a dump cannot copy all of its tables",
         ask->name, ask->lead_name);
 }
@@ -91,7 +91,7 @@ static json_t *recopy(struct hf_copy_ask *ask)
                                   "the only remaining data.");
     if (needed)
         hf_strbuf_addf(&ask->text,
-                       " Because of copies.required, COMMITS ON %s WILL BLOCK until the rebuild "
+                       " Because of replicas.required, COMMITS ON %s WILL BLOCK until the rebuild "
                        "finishes, unless you take the replica offline first.",
                        ask->lead_name);
     bool last = copy->stand == HF_STAND_SAFE && hf_copies_safe(ask->state, ask->i, NULL) == 1;

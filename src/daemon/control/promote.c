@@ -73,7 +73,7 @@ static json_t *promote_site(struct hf_copy_ask *ask)
             &ask->text,
             " The other site is also a replica and has newer transactions; promote it instead.%s",
             ask->state->spec.instances[ask->i].copies.delay_ms
-                ? " This replica will fetch them if you restart it without copies.delay."
+                ? " This replica will fetch them if you restart it without replicas.delay."
                 : "");
     hf_strbuf_addf(&ask->text,
                    " THE OTHER SITE (%s) MUST BE OFF or demoted. If it is only unreachable, both "
@@ -121,10 +121,10 @@ static void say_blocked_commits(struct hf_copy_ask *ask)
     unsigned required = ask->state->spec.instances[members[0]].copies.required;
     if (running < awaited && running < required)
         hf_strbuf_add(&ask->text, " New commits will wait until enough replicas are running, or "
-                                  "until you lower copies.required.");
+                                  "until you lower replicas.required.");
     else if (ahead && running - ahead < required)
         hf_strbuf_add(&ask->text, " If the members with newer data are retained, new commits will "
-                                  "block until you rebuild them or lower copies.required.");
+                                  "block until you rebuild them or lower replicas.required.");
 }
 
 static json_t *promote_unsafe(struct hf_copy_ask *ask)

@@ -50,7 +50,7 @@ static void advise_on_retained(const struct of *of, const char *name, json_t *wa
         running += hf_copies_needed(of->state, of->members[k]) &&
                    of->state->instances[of->members[k]].phase == HF_ONLINE;
     (void)snprintf(hint, sizeof(hint),
-                   "To continue with less redundancy and keep that data, lower copies.required "
+                   "To continue with less redundancy and keep that data, lower replicas.required "
                    "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
                    "needed, also run: holdfast recopy %s",
                    required, running, name);
@@ -185,10 +185,10 @@ static bool warn_waits(const struct of *of)
         any = true;
         const char *why =
             of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT
-                ? "which is stopped with its data retained and is needed for copies.required"
+                ? "which is stopped with its data retained and is needed for replicas.required"
             : hf_copies_catching_up(of->input, of->members[k])
-                ? "which is catching up and is needed for copies.required"
-                : "which is not responding and is needed for copies.required";
+                ? "which is catching up and is needed for replicas.required"
+                : "which is not responding and is needed for replicas.required";
         json_t *warning = hf_warning(
             of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
             of->name, name,

@@ -141,10 +141,10 @@ static bool say_never(const struct hf_state *state, uint16_t i, struct hf_strbuf
     else if (state->spec.instances[i].copies.never_promoted)
         hf_strbuf_add(out, "the replica is not a failover candidate (`promote: false`)");
     else if (!hf_copy_wanted(state, i))
-        hf_strbuf_addf(
-            out,
-            "replication is asynchronous (%s sets neither copies.required nor copies.preferred)",
-            state->spec.instances[hf_copy_root(state, i)].name);
+        hf_strbuf_addf(out,
+                       "replication is asynchronous (%s sets neither replicas.required nor "
+                       "replicas.preferred)",
+                       state->spec.instances[hf_copy_root(state, i)].name);
     else
         return false;
     return true;

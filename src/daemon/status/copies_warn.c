@@ -133,11 +133,11 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                        "persists, erase and rebuild the replica: holdfast recopy %s",
                        of->name);
     else
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX,
-                       "The replica keeps retrying. Check the network, copies.credentials and the "
-                       "primary's access rules.%s%s",
-                       site ? " If the other site is lost, run: holdfast promote " : "",
-                       site ? of->name : "");
+        (void)snprintf(
+            ret, HF_ERROR_TEXT_MAX,
+            "The replica keeps retrying. Check the network, replicas.credentials and the "
+            "primary's access rules.%s%s",
+            site ? " If the other site is lost, run: holdfast promote " : "", site ? of->name : "");
 }
 
 static void warn_following(const struct of *of)
@@ -227,10 +227,10 @@ static bool warn_few_members(const struct of *of)
     (void)about(
         of,
         hf_warning(of->list, HF_WARNING_COPIES_FEW,
-                   "%s has %u replica%s that commits can wait for, but copies.required is %u%s",
+                   "%s has %u replica%s that commits can wait for, but replicas.required is %u%s",
                    of->name, replicas, replicas == 1 ? "" : "s", required,
                    replicas ? "" : ": new commits might exist only on the primary's disk"),
-        "Add a node as a synchronous member of the instance, or lower copies.required.");
+        "Add a node as a synchronous member of the instance, or lower replicas.required.");
     return true;
 }
 
@@ -267,7 +267,7 @@ static void warn_few(const struct of *of)
                             : ": if its disk fails now, no replica will be promoted automatically"),
         why.length
             ? why.data
-            : "Add a replica (engine.follows), or lower copies.preferred or copies.required.");
+            : "Add a replica (engine.follows), or lower replicas.preferred or replicas.required.");
 }
 
 static void warn_slots(const struct of *of)

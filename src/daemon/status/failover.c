@@ -78,7 +78,7 @@ static void add_words(const struct failover *one, const char *from, struct hf_st
     if (one->waited_ms)
         hf_strbuf_addf(out,
                        " %s%.1f s%s spent waiting for %s in case it was only paused: the failover "
-                       "delay (timings.patience) %s %g s, in addition to three heartbeats.",
+                       "delay (timings.failover_delay) %s %g s, in addition to three heartbeats.",
                        2 * one->waited_ms > one->took_ms ? "Most of the outage, " : "",
                        seconds(one->waited_ms),
                        2 * one->waited_ms > one->took_ms ? ", was" : " of the outage was", from,

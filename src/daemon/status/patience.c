@@ -78,7 +78,7 @@ static void awaited_text(const struct hf_status_input *input, uint8_t node, char
         (void)snprintf(why, sizeof(why), "is %g s", (double)cluster->patience_ms / 1000);
     (void)snprintf(text, room,
                    "%s is not responding and might be paused. The cluster has waited %.1f s and "
-                   "will fail over its instances after at most %.1f s (timings.patience %s)",
+                   "will fail over its instances after at most %.1f s (timings.failover_delay %s)",
                    input->state->spec.nodes[node].name, (double)waited_ms(input, node) / 1000,
                    (double)input->awaits_ms[node] / 1000, why);
 }
@@ -104,6 +104,6 @@ void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t 
                                  "fail over when the failover delay expires",
                                  input->state->spec.nodes[node].name);
     (void)json_object_set_new(warning, "node", hf_json_node(&input->state->spec, node));
-    hf_warning_hint(warning, "No action is needed. The delay is set by timings.patience and "
+    hf_warning_hint(warning, "No action is needed. The delay is set by timings.failover_delay and "
                              "usually lasts a few seconds.");
 }

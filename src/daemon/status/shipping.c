@@ -136,13 +136,14 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
                          hf_json_text(tidy, "fault")),
               "instance", name, "Holdfast retries automatically.");
     if (hf_json_text(look, "replaced_command")[0])
-        about(hf_warning(list, HF_WARNING_ARCHIVE_COMMAND_REPLACED,
-                         "%s: `ship` overrides the archive_command in %s, so the backups that rely "
-                         "on that command receive no WAL",
-                         name, hf_json_text(look, "replaced_command")),
-              "instance", name,
-              "To continue those backups, set `ship: commands` and put the command in "
-              "shipping.archive. Otherwise, remove the setting.");
+        about(
+            hf_warning(list, HF_WARNING_ARCHIVE_COMMAND_REPLACED,
+                       "%s: `backup` overrides the archive_command in %s, so the backups that rely "
+                       "on that command receive no WAL",
+                       name, hf_json_text(look, "replaced_command")),
+            "instance", name,
+            "To continue those backups, set `backup: commands` and put the command in "
+            "backup.archive. Otherwise, remove the setting.");
     const json_t *damaged = json_object_get(tidy, "damaged"), *first = json_array_get(damaged, 0);
     if (first)
         about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED, "%s: the backup file %s %s%s", name,
@@ -171,7 +172,7 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
         about(hf_warning(list, HF_WARNING_SHIPPING_ROOM,
                          "%s: the archive directory has only %s free", name,
                          hf_size((double)hf_json_int(look, "free_bytes")).text),
-              "instance", name, "Free up space in shipping.folder, or shorten shipping.keep.");
+              "instance", name, "Free up space in backup.folder, or shorten backup.keep.");
 }
 
 /* The member reports its backlog. If it cannot, the primary still sees the member's note. */

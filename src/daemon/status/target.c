@@ -30,7 +30,7 @@ static const struct miss {
      true},
     {"short",
      "failure detection, takeover and server startup leave too little time for crash recovery",
-     "Increase recovery.within, or set a shorter timings.patience: on virtual machines, the "
+     "Increase recovery.within, or set a shorter timings.failover_delay: on virtual machines, the "
      "automatic failover delay is at least 0.5 s. Detection also takes three times "
      "timings.heartbeat, or depends on timings.token if there is no disk heartbeat. "
      "For the time of each step, see `recovery` in holdfast status --json on the instance's node.",
@@ -47,7 +47,7 @@ static const struct miss {
      false},
     {"replica", "detecting the failure and promoting a replica take longer",
      "Increase recovery.within, or reduce the replicas' apply lag (UNAPPLIED in holdfast status). "
-     "Detection depends on timings.token and timings.patience.",
+     "Detection depends on timings.token and timings.failover_delay.",
      false},
     {"others", "another instance on the same node has a longer failover delay",
      "Set recovery.within for this instance to cap the failover delay of all instances on its "
@@ -192,7 +192,8 @@ static void add_words(const struct target *target, struct hf_strbuf *out)
     if (target->achievable_ms && strcmp(target->word, "over") != 0)
         hf_strbuf_addf(out, "; about %.1f s is achievable", (double)target->achievable_ms / 1000);
     if (target->patience_ms)
-        hf_strbuf_addf(out, "; timings.patience alone is %g s", (double)target->patience_ms / 1000);
+        hf_strbuf_addf(out, "; timings.failover_delay alone is %g s",
+                       (double)target->patience_ms / 1000);
     add_means(target, out);
     if (target->assumed)
         hf_strbuf_add(out,
@@ -216,7 +217,7 @@ static const char *hint_of(const struct target *target)
     if (file_hint(target->told))
         return file_hint(target->told);
     if (target->patience_ms)
-        return "Reduce or remove timings.patience, or increase recovery.within.";
+        return "Reduce or remove timings.failover_delay, or increase recovery.within.";
     return target->miss && !target->doubted ? target->miss->hint : NULL;
 }
 

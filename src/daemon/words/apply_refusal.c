@@ -19,9 +19,9 @@ static const char *changed_key(const struct hf_spec *from, const struct hf_spec 
     if (!hf_spec_same_addresses(&from->instances[root], &to->instances[root]))
         return "the primary's address";
     if (was->site_copy != is->site_copy)
-        return "copies.follows_site";
+        return "replicas.follows_site";
     if (strcmp(from->instances[root].copies.reader, to->instances[root].copies.reader) != 0)
-        return "copies.reader_address";
+        return "replicas.reader_address";
     if (strcmp(from->instances[i].engine.data, to->instances[i].engine.data) != 0)
         return "engine.data";
     return NULL;

@@ -36,7 +36,7 @@ static char *read_file(const char *key, const char *path, struct hf_error *error
     int r = hf_file_text(path, text, sizeof(text));
     if (r >= 0 && r <= (int)FILE_MAX)
         return text + (strncmp(text, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0);
-    hf_error_set(error, "cannot read %s (shipping.%s): %s. Copy the file to every node", path, key,
+    hf_error_set(error, "cannot read %s (backup.%s): %s. Copy the file to every node", path, key,
                  r < 0 ? strerror(-r) : "it is larger than 64 KiB");
     return NULL;
 }
@@ -115,12 +115,12 @@ static int load_credentials(const json_t *order, struct hf_error *error)
     if (path[0] && !text)
         return -EIO;
     if (s3 && hf_access_s3_config(hf_json_text(order, "endpoint"), text, &config, &cause) < 0) {
-        hf_error_set(error, "cannot use %s (shipping.credentials): %s", path, cause.text);
+        hf_error_set(error, "cannot use %s (backup.credentials): %s", path, cause.text);
         return -EINVAL;
     }
     if (json_object_set_new(loaded, "config", json_string(s3 ? config.data : text)) == 0)
         return 0;
-    hf_error_set(error, "cannot use %s (shipping.credentials): it is not UTF-8 text", path);
+    hf_error_set(error, "cannot use %s (backup.credentials): it is not UTF-8 text", path);
     return -EINVAL;
 }
 
@@ -143,7 +143,7 @@ static int load_keys(const char *path, struct hf_error *error)
     if (keys.length && json_object_set_new(loaded, "identities", json_string(keys.data)) == 0)
         return 0;
     hf_error_set(error,
-                 "%s (shipping.encryption_key) has no line that begins with " SECRET_KEY
+                 "%s (backup.encryption_key) has no line that begins with " SECRET_KEY
                  ". Create the file with `age-keygen -o`",
                  path);
     return -EINVAL;
@@ -184,7 +184,7 @@ static void derive_recipients(void)
         hf_ship_set_text(loaded, "key_fault", "encrypted backups require age; install the package");
     else
         hf_ship_set_text(loaded, "key_fault",
-                         hf_ship_path("%s (shipping.encryption_key) contains an invalid key; check "
+                         hf_ship_path("%s (backup.encryption_key) contains an invalid key; check "
                                       "it with `age-keygen -y`",
                                       hf_json_text(loaded, "key"))
                              .text);
@@ -193,7 +193,7 @@ static void derive_recipients(void)
 static const json_t *recipients(struct hf_error *error)
 {
     if (!hf_access_encrypts()) {
-        hf_error_set(error, "shipping.encryption_key is not set");
+        hf_error_set(error, "backup.encryption_key is not set");
         return NULL;
     }
     if (!json_object_get(loaded, "recipients") && !json_object_get(loaded, "key_fault"))

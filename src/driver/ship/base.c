@@ -243,7 +243,7 @@ struct hf_ship_path hf_base_explain_download(const struct hf_ship *ship, const j
     hf_strbuf_init(&home);
     hf_ship_quote(ship->home, &home);
     if (hf_access_encrypts() || hf_json_text(manifest, "key")[0])
-        hf_ship_add(lines, "# KEY is a copy of shipping.encryption_key that this user can read");
+        hf_ship_add(lines, "# KEY is a copy of backup.encryption_key that this user can read");
     if (!hf_ship_is_remote(ship->home))
         return hf_ship_path("%s", home.data);
     hf_ship_add(lines, "# download log and base/%s from %s to the directory " DOWNLOADED,

@@ -65,7 +65,7 @@ static int judge(struct hf_ship *ship, reader *read, json_t **ret_owner)
     else if (r < 0)
         (void)hf_ship_fail(ship,
                            "%s belongs to another cluster, whose primary was at %s. Give this "
-                           "cluster its own shipping.folder. If the other cluster no longer "
+                           "cluster its own backup.folder. If the other cluster no longer "
                            "exists, delete %s",
                            ship->home, hf_json_text(*ret_owner, "node"), path.text);
     return r;

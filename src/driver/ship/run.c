@@ -113,8 +113,8 @@ int hf_ship_shell(struct hf_ship *ship, const char *key, const char *folder,
             hf_strbuf_add_bytes(&line, c, 1);
     }
     if (!line.length || !hf_strbuf_ok(&line))
-        return hf_ship_fail(ship, "shipping.%s is not set in cluster.yaml", key);
-    return run_as(ship, hf_ship_path("shipping.%s", key).text, folder,
+        return hf_ship_fail(ship, "backup.%s is not set in cluster.yaml", key);
+    return run_as(ship, hf_ship_path("backup.%s", key).text, folder,
                   json_pack("[s, s, s]", "/bin/sh", "-c", line.data));
 }
 

@@ -262,7 +262,7 @@ def test_copy_set_up_with_slips(world):
            "chown -R postgres /mnt/data && umount /mnt"
     world.in_node("db3", late)
     world.cluster.apply(family.yaml(), "db1", "--force", "--yes")
-    wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status names the key to check")
+    wait_until(lambda: "replicas.credentials" in family.run("status"), SOON_S, "status names the key to check")
     kept = family.wait("orders-late", "is kept", role="kept", owner=None)
     expect(kept["reason"]["code"] == "copy-foreign", f"data that is no copy is not removed: {kept['reason']}")
     mended = wall_ms()

@@ -58,7 +58,7 @@ def test_copy_takes_a_new_password(world):
     family = Family(world).begin()
     with family.rows() as client:
         family.sql("ALTER ROLE copier PASSWORD 'another'")
-        family.wait_warning("copy-amiss", "orders-copy", "copies.credentials")
+        family.wait_warning("copy-amiss", "orders-copy", "replicas.credentials")
         family.put_login("another")
         family.run("move", "orders", "db3", "--yes")
         client.wait_rows(30, SOON_S)

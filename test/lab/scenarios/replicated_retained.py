@@ -218,7 +218,7 @@ def test_replicated_mariadb_retains_replica_writes(world):
     _mariadb(world, primary, LATER_ROW)
     wait_until(lambda: orders.members()[replica]["role"] == "kept", DEADLINE_S, "the replica is retained")
     _expect_retained(orders, replica)
-    expect("copies.required" in _wait_warning(world, "commits-wait")["hint"], "status names the key to lower")
+    expect("replicas.required" in _wait_warning(world, "commits-wait")["hint"], "status names the key to lower")
     world.cluster.apply(yaml + "    copies: {required: 0}\n", "db1", "--yes", "--no-wait")
     _follow_manual(world, "Extract rows from MariaDB", replica)
     _mariadb(world, primary, world.in_node(replica, "cat /root/invoices.sql").out)

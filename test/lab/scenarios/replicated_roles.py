@@ -153,7 +153,7 @@ def test_roles_export_applies_after_node_removal(world):
     _expect_export_applies(world)
     changed = world.cluster.run("db1", "export") + "    stop_timeout: 70s\n"
     world.cluster.run("db1", "apply", "-", "--yes", stdin=changed)
-    expect(orders.members("db1")["db1"]["copy"]["required"] == 2, "an unrelated change keeps copies.required")
+    expect(orders.members("db1")["db1"]["copy"]["required"] == 2, "an unrelated change keeps replicas.required")
     world.lab.power_on("db3")
     world.cluster.run("db3", "join", "--force", "--node", "db3", "--public", world.lab["db3"].address("public"),
                       stdin=world.cluster.run("db1", "node", "add", "db3"))

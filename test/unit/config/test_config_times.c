@@ -108,7 +108,7 @@ static void a_long_patience(void **unused)
          "all of the recovery time target, recovery.within, of a (5s)"},
         {"timings: {patience: 8s}", "recovery: 30s", NULL},
         {"timings: {patience: 8s}", "recovery: unlimited",
-         "the failover delay (timings.patience) is 8s: "},
+         "the failover delay (timings.failover_delay) is 8s: "},
         {"timings: {patience: 2s}", "recovery: unlimited", NULL},
     };
     for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {

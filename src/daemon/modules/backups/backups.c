@@ -414,7 +414,7 @@ static json_t *begin_list(struct hf_host *host, uint64_t connection,
         if (++list == backups->lists + LISTS)
             return hf_control_error("busy", "too many requests are reading the archive directory",
                                     "Try again. If the error persists, check whether the mount of "
-                                    "shipping.folder is hung.");
+                                    "backup.folder is hung.");
     json_t *input = hf_order_cluster(&hf_core_state(host->core)->spec);
     (void)json_object_update_new(
         input, json_pack("{s:s, s:i}", "mark", request->mark, "count", (int)request->count));
@@ -434,7 +434,7 @@ static void command(struct hf_host *host, uint64_t connection,
     else if (!hf_core_state(host->core)->spec.cluster.shipping.folder[0])
         refusal =
             hf_control_error("no-marks", "no archive directory is configured for restore points",
-                             "Set shipping.folder in cluster.yaml, and set `ship` for each "
+                             "Set backup.folder in cluster.yaml, and set `backup` for each "
                              "instance. See man holdfast-marks.");
     else if (!activate(host))
         refusal = hf_control_error("busy", "out of memory", NULL);

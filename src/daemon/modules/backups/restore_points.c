@@ -164,7 +164,7 @@ static void find_obstacle(const struct hf_restore_points *points, uint16_t i, ch
     else
         (void)snprintf(
             ret, size, "%s",
-            spec->ship == HF_SHIP_NO ? "log archiving is not enabled (`ship` in cluster.yaml)"
+            spec->ship == HF_SHIP_NO ? "log archiving is not enabled (`backup` in cluster.yaml)"
             : hf_backups_node(points->host, i) == HF_NODE_NONE ? "the instance is not online"
                                                                : "");
 }
@@ -200,7 +200,7 @@ static int choose(struct hf_restore_points *points, const char *only, struct hf_
                                   json_string(why[0] ? why : "the instance was not selected"));
     }
     hf_error_set(error,
-                 "a restore point requires 1 to %u instances that are online and have `ship` set "
+                 "a restore point requires 1 to %u instances that are online and have `backup` set "
                  "in cluster.yaml",
                  PARTS_MAX);
     return json_object_size(chosen) && json_object_size(chosen) <= PARTS_MAX ? 0 : -EINVAL;

@@ -177,7 +177,7 @@ static bool read_instances(struct hf_host *host, uint64_t connection,
         const char *problem = wish->count == HF_OPERATION_INSTANCES_MAX
                                   ? "is one instance too many for an operation"
                               : wish->kind == HF_OPERATION_BACKUP && root->ship == HF_SHIP_NO
-                                  ? "has no `ship` in cluster.yaml"
+                                  ? "has no `backup` in cluster.yaml"
                                   : NULL;
         for (unsigned n = 0; n < wish->count; n++)
             problem = hf_copy_root(state, wish->instances[n]) == hf_copy_root(state, i)

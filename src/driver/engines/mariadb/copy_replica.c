@@ -213,7 +213,7 @@ static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *
     explicit_bzero(statement.data, statement.length);
     /* Its words would quote the password. */
     if (!named && strstr(own->text, "MASTER_PASSWORD"))
-        return fail(own, "the password in copies.credentials is too long for replication");
+        return fail(own, "the password in replicas.credentials is too long for replication");
     return named;
 }
 

@@ -76,9 +76,10 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, un
         return HF_SOURCE_ADMITS;
     bool denied = mysql_errno(*ret) == ER_ACCESS_DENIED_ERROR;
     hf_error_set(error, "%s%s", mysql_error(*ret),
-                 denied ? "; check copies.credentials, and drop any anonymous account that matches "
-                          "before this login"
-                        : "");
+                 denied
+                     ? "; check replicas.credentials, and drop any anonymous account that matches "
+                       "before this login"
+                     : "");
     return denied ? HF_SOURCE_REFUSES : HF_SOURCE_SILENT;
 }
 

@@ -38,7 +38,7 @@ static const char obstacles[] =
     "SELECT CONCAT_WS('; ', "
     "IF(@@log_bin, NULL, 'the binary log is off (restart the primary with holdfast move)'), "
     "IF(@@encrypt_binlog, 'turn off encrypt_binlog', NULL), "
-    "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the login in copies.credentials needs "
+    "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the login in replicas.credentials needs "
     "GRANT " HF_MARIADB_PRIVILEGES " ON *.*')) FROM "
     "information_schema.user_privileges WHERE REPLACE(grantee, CHAR(39), '') = CURRENT_USER() AND "
     "privilege_type IN ('SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'BINLOG MONITOR', "

@@ -56,7 +56,7 @@ static enum hf_answer failed(struct hf_source *source, bool late)
     if (!strcmp(connection->sqlstate, "28000"))
         advice = "; add `host replication LOGIN SUBNET scram-sha-256` to the primary's pg_hba.conf";
     if (!strcmp(connection->sqlstate, "28P01") || strstr(connection->text, "no password supplied"))
-        advice = "; check the file named by copies.credentials";
+        advice = "; check the file named by replicas.credentials";
     if (!strcmp(connection->sqlstate, "42501"))
         advice = "; run ALTER ROLE ... REPLICATION";
     source->refuses = !late && advice[0];

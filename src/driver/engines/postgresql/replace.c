@@ -127,7 +127,7 @@ static int locations(struct hf_ship *ship, const json_t *request, json_t *ret)
      */
     if (hf_json_is(request, "action", "restore") && (in_backup || json_array_size(oids)) &&
         (ship->by_commands || !hf_json_text(request, "base")[0]))
-        return hf_ship_fail(ship, "the database has tablespaces and uses `ship: commands`");
+        return hf_ship_fail(ship, "the database has tablespaces and uses `backup: commands`");
     if (wal.text[0] &&
         json_object_set_new(
             ret, "pg_wal",

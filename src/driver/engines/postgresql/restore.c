@@ -223,8 +223,7 @@ static int lay_out(struct hf_ship *ship)
     if (json_object_get(ship->order, "action") &&
         hf_theirs_lstat(ship->user, hf_ship_path("%s/data/pg_wal", ship->into).text, &wal) == 0 &&
         S_ISLNK(wal.st_mode))
-        return hf_ship_fail(ship,
-                            "shipping.unpack must create pg_wal as a directory, not as a link");
+        return hf_ship_fail(ship, "backup.unpack must create pg_wal as a directory, not as a link");
     for (size_t s = 0; s < sizeof(stale) / sizeof(stale[0]); s++)
         (void)hf_theirs_unlink(ship->user, hf_ship_path("%s/data/%s", ship->into, stale[s]).text);
     int r = write_text(ship, "empty.conf", "");

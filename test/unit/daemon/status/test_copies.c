@@ -95,7 +95,7 @@ static void retained_data_is_reported_with_its_history(void **unused)
     assert_int_equal(json_integer_value(json_object_get(history, "position")), 4096);
     state->spec.instances[MSGBOX].copies.required = 1;
     state->instances[COPY].copy.stand = HF_STAND_NAMED;
-    HAS(warning("commits-wait"), "hint", "lower copies.required from 1 to 0");
+    HAS(warning("commits-wait"), "hint", "lower replicas.required from 1 to 0");
 }
 
 static void a_promotion_says_what_it_waits_for(void **unused)

@@ -224,7 +224,7 @@ static void no_offline_is_advised_if_a_retained_member_would_be_awaited(void **u
     decide(DB2, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_OUT);
     lose(DB3);
     assert_non_null(strstr(advice("commits-wait", "text"), "orders@db3"));
-    assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required from 1 to 0"));
+    assert_non_null(strstr(advice("commits-wait", "hint"), "lower replicas.required from 1 to 0"));
     assert_string_equal(advice("commits-wait", "command"), "");
 }
 

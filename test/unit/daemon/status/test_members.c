@@ -261,7 +261,7 @@ static void blocked_commits_have_a_way_out(void **unused)
     input.figures = figures;
     assert_non_null(strstr(advice("commits-wait", "hint"), "promote orders@db2 --failover"));
     state->instances[slot(DB2)].copy.role = HF_COPY_KEPT;
-    assert_non_null(strstr(advice("commits-wait", "hint"), "lower copies.required"));
+    assert_non_null(strstr(advice("commits-wait", "hint"), "lower replicas.required"));
     state->instances[slot(DB3)].wanted = false;
     state->instances[slot(DB3)].owner = HF_NODE_NONE;
     assert_non_null(strstr(advice("commits-wait", "hint"), "holdfast online orders@db3"));
@@ -361,7 +361,7 @@ static void a_sole_member_cannot_meet_the_requirement(void **unused)
     decide(DB1, HF_COPY_ADOPT, HF_REASON_NONE, 0);
     enter(DB1, HF_ONLINE);
     state->instances[ORDERS].copy.count = 1;
-    assert_non_null(strstr(advice("copies-few", "text"), "copies.required is 1"));
+    assert_non_null(strstr(advice("copies-few", "text"), "replicas.required is 1"));
     state->spec.instances[ORDERS].copies.required = 0;
     assert_false(warns("copies-few"));
 }

@@ -205,8 +205,8 @@ static void a_patience_that_takes_the_time(void **unused)
     (void)unused;
     state_patience(8000);
     look(5000, "{'recovery':{'msgbox':8800},'targets':{'msgbox':{'miss':'short'}}}");
-    both_say("timings.patience alone is 8 s", true);
-    both_say("Reduce or remove timings.patience", true);
+    both_say("timings.failover_delay alone is 8 s", true);
+    both_say("Reduce or remove timings.failover_delay", true);
 }
 
 static void an_owner_that_is_waited_for(void **unused)
@@ -223,7 +223,7 @@ static void an_owner_that_is_waited_for(void **unused)
     says(&w.status_text, "online, owner unresponsive", true);
     both_say("db3 is not responding and might be paused. The cluster has waited 2.5 s and will "
              "fail over its instances after at "
-             "most 8.3 s (timings.patience is 8 s)",
+             "most 8.3 s (timings.failover_delay is 8 s)",
              true);
 }
 
@@ -262,7 +262,7 @@ static void a_failover_beside_what_was_expected(void **unused)
          "The failover took 9.1 s from the last heartbeat, more than the target of 3 s (the "
          "default). The estimate was 9.0 s. Most of the outage, 8.3 s, was spent waiting for db1 "
          "in case "
-         "it was only paused: the failover delay (timings.patience) is configured as 8 s, in "
+         "it was only paused: the failover delay (timings.failover_delay) is configured as 8 s, in "
          "addition to three heartbeats.",
          true);
     says(&w.why_text, "longer than this instance's failover delay", false);

@@ -115,7 +115,7 @@ static void the_key_that_needs_offline_is_named(void **unused)
     const json_t *error = json_object_get(reply, "error");
     assert_string_equal(json_string_value(json_object_get(error, "code")), "config-running");
     assert_string_equal(json_string_value(json_object_get(error, "text")),
-                        "b must be offline to change copies.reader_address");
+                        "b must be offline to change replicas.reader_address");
     json_decref(reply);
 }
 
