@@ -36,7 +36,7 @@ static const struct hf_lifecycle_row rows[] = {
     {HF_ONLINE, HF_STOP, HF_STOPPING,
      "the instance is being moved or taken offline, or the node lost quorum"},
     {HF_ONLINE, HF_FAIL, HF_FAILED,
-     "the engine exited or hung, or the disk or its reservation was lost"},
+     "the engine exited or hung, a disk failed, or this node lost a disk reservation"},
     {HF_ONLINE, HF_RESTART, HF_RECOVERING, "an administrator requested a restart"},
     {HF_FAILED, HF_RESTART, HF_RECOVERING, "the engine is restarted on the same node"},
     {HF_FAILED, HF_STOP, HF_STOPPING, "this node releases the instance's resources"},

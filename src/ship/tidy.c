@@ -282,8 +282,8 @@ static uint64_t cutoff(struct hf_ship *ship, struct hf_error *fault)
     if (wall_ms > now_ms + keep_ms + DAY_MS)
         hf_error_set(
             fault,
-            "the system clock is %llu days ahead of the time recorded for backup expiry, so old "
-            "backups are kept. Check the clock; if it is correct, remove %s/" HF_SHIP_CLOCK,
+            "old backups are not deleted, because the system clock seems to have jumped %llu days "
+            "ahead. Check the clock; if it is correct, remove %s/" HF_SHIP_CLOCK,
             (unsigned long long)((wall_ms - now_ms) / DAY_MS), ship->home);
     return now_ms > keep_ms ? now_ms - keep_ms : 0;
 }

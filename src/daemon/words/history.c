@@ -91,7 +91,7 @@ static const char *copy_text(const struct hf_history_record *record)
         [HF_COPY_DEMOTE] = "demoted",
         [HF_COPY_VACATE] = "is no longer the primary",
         [HF_COPY_ADOPT] = "is the first primary",
-        [HF_COPY_RECHECK] = "is being compared with the primary",
+        [HF_COPY_RECHECK] = "is being checked to confirm that it is still synchronized",
         [HF_COPY_COMPARE] = "is being checked for commits that the primary lacks",
         [HF_COPY_REWIND] = "is being rewound",
         [HF_COPY_SURE] = "runs as primary without confirmation from the other site"};

@@ -103,9 +103,10 @@ void hf_server_places_check(struct hf_server_places *places, enum hf_finding_cod
     hf_encoding_clean(full); /* a newline would split the finding */
     hf_encoding_clean(real);
     hf_strbuf_addf(hf_strbuf_tag(places->out, missing ? HF_FINDING_DATA_MISSING : code),
-                   "%s %s %s%s outside the instance's disks: %s. Move it under %s\n", what, full,
+                   "%s %s %s%s outside the instance's disks%s. Move it under %s\n", what, full,
                    real[0] ? "points to " : "is", real[0] ? real : "",
-                   missing ? "it was left on a previous owner" : "a failover would lose it",
+                   missing ? " and is missing: it was left on a previous owner"
+                           : ": a failover would lose it",
                    places->mount);
 }
 

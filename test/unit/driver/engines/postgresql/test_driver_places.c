@@ -271,7 +271,7 @@ static void test_tablespace_with_tables(void **state)
         assert_int_equal(server_stop(&request, HF_STOP_KILL).status, HF_DRV_OK);
         expect_refusal(&request, "the tablespace", "/fast");
         shell("rm -r %s/fast", own);
-        expect_refusal(&request, "the tablespace", "was left on a previous owner");
+        expect_refusal(&request, "the tablespace", "is missing: it was left on a previous owner");
         shell("install -d -o " SERVER_USER " -m 700 %s/fast", own);
         expect_refusal(&request, "the tablespace", "/fast");
     }
