@@ -147,8 +147,8 @@ def configuration_page(tables: Record) -> Iterator[str]:
     introduction, sections = prose("cluster.yaml", 2)
     yield "# cluster.yaml"
     yield from introduction
-    yield ("[Configuration rules](configuration-rules.md) has an example file and explains the column "
-           "*On change*. A required key inside an optional map is required only if the map is present.")
+    yield ("[Configuration rules](configuration-rules.md) has an example file. The column *On change* is explained "
+           "[below](#what-a-change-does). A required key inside an optional map is required only if the map is present.")
     for section, keys in groupby(tables["keys"], itemgetter("section")):
         title, _, place = section.partition(", ")
         yield f"## {title}"
