@@ -16,9 +16,9 @@ from test_validate import FAILED, HERE, YAML, check
 ALERTS = "alerts: {webhook: 'https://example.org/hook'}\n"
 KEY = ", encryption_key: /etc/holdfast/backup.key"
 NODES = "".join(f"  db{n}: {{public: 10.77.0.1{n}}}\n" for n in (1, 2, 3))
-READY = (f"cluster: sound\nnodes:\n{NODES}{ALERTS}shipping: {{folder: 's3://backups/sound'{KEY}}}\n"
+READY = (f"cluster: sound\nnodes:\n{NODES}{ALERTS}backup: {{folder: 's3://backups/sound'{KEY}}}\n"
          "instances:\n  msgbox:\n    engine: {type: postgresql, version: 15, data: /srv/msgbox/data}\n"
-         "    storage: replicated\n    tls: required\n    ship: folder\n")
+         "    storage: replicated\n    tls: required\n    backup: folder\n")
 
 
 class Readiness(unittest.TestCase):
@@ -60,11 +60,11 @@ class Readiness(unittest.TestCase):
         for old, new, code, words in (
                 ("tls: required", "tls: off", "tls", "has `tls: off`"),
                 ("tls: required", "tls: on", "tls", "set `tls: required`"),
-                ("    ship: folder\n", "", "backups", "holdfast restart msgbox"),
+                ("    backup: folder\n", "", "backups", "holdfast restart msgbox"),
                 (KEY, "", "backup-encryption", "age-keygen"),
                 (ALERTS, "", "alerts", "holdfast alerts test"),
                 ("  db3: {public: 10.77.0.13}\n", "", "nodes", "only 2 votes"),
-                ("    ship:", "    copies: {required: 0, preferred: 0}\n    ship:", "failover", "no replica")):
+                ("    backup:", "    replicas: {required: 0, preferred: 0}\n    backup:", "failover", "no replica")):
             with self.subTest(code=code, new=new):
                 missing = self.missing(READY.replace(old, new))
                 self.assertEqual([one for one in missing if "." not in one], [code])
@@ -88,7 +88,8 @@ class Readiness(unittest.TestCase):
     def test_own_backup_tool_is_a_note(self):
         self.backups.update(bases=0, base_ms=0)
         commands = "folder: /mnt/backup, archive: put %p, fetch: get %f %p, unpack: restore %d"
-        text = READY.replace(f"folder: 's3://backups/sound'{KEY}", commands).replace("ship: folder", "ship: commands")
+        text = READY.replace(f"folder: 's3://backups/sound'{KEY}", commands)
+        text = text.replace("backup: folder", "backup: commands")
         self.assertEqual(self.missing(text), {})
         self.assertEqual([note["code"] for note in self.readiness["notes"]], ["own-backups"])
 
@@ -107,7 +108,7 @@ class Readiness(unittest.TestCase):
 
     def test_shared_disks(self):
         self.facts = self.all_facts
-        site = "    copies: {site: 10.88.0.131, credentials: /etc/holdfast/copies.login}\n    tls: required\n"
+        site = "    replicas: {site: 10.88.0.131, credentials: /etc/holdfast/copies.login}\n    tls: required\n"
         text = YAML.read_text().replace("    network_name:", site + "    network_name:")
         self.assertIn("certificate.ca", self.missing(text)["site-tls"])
         self.assertNotIn("failover", self.missing(text))

@@ -97,7 +97,7 @@ def _restore(world, orders, yaml):
     for node in world.lab.nodes:
         node.run(f"for d in {BACKUPS} {SCRATCH}; do mount --mkdir -t tmpfs -o mode=755 none $d; done", check=True)
     primary = orders.wait_healthy(deadline_s=SLOW_S)
-    world.node("db1").put(f"{yaml}    ship: folder\nshipping: {{folder: {BACKUPS}}}\n"
+    world.node("db1").put(f"{yaml}    backup: folder\nbackup: {{folder: {BACKUPS}}}\n"
                           f"marks: {{every: 24h, drill: 168h, scratch: {SCRATCH}}}\n", YAML)
     applied = world.cluster.attempt("db1", "apply", YAML, "--yes", timeout=SLOW_S)
     expect(applied.rc == 0 and "marks.scratch" in applied.err, f"apply warns about the scratch directory: {applied}")

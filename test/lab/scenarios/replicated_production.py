@@ -31,8 +31,8 @@ def test_replicated_production(world):
     for name in ("engine.settings", "engine.data-version"):
         expect(checks[name]["result"] == "pass", f"the check runs on every member: {checks[name]}")
 
-    orders.more = ("    tls: required\n    ship: folder\nalerts: {command: /bin/true}\n"
-                   f"shipping:\n  folder: {FOLDER}\n")
+    orders.more = ("    tls: required\n    backup: folder\nalerts: {command: /bin/true}\n"
+                   f"backup:\n  folder: {FOLDER}\n")
     world.cluster.apply(orders.yaml(), "db1", "--yes")
     world.cluster.run("db1", "restart", "orders", timeout=2 * DEADLINE_S)
     _wait_missing(world, "backup-encryption")
