@@ -152,8 +152,24 @@ static void require_own_tls(struct readiness *r, const struct hf_instance_spec *
     }
 }
 
+/* The configuration does not show whether the running servers follow it. */
+static void require_tls_served(struct readiness *r, const struct hf_instance_spec *instance)
+{
+    size_t k;
+    const json_t *warning;
+    json_array_foreach(hf_fact(r->run.in->status, "warnings"), k, warning)
+    {
+        const char *code = hf_fact_text(warning, "code");
+        if (strcmp(hf_fact_text(warning, "instance"), instance->name) == 0 &&
+            (strcmp(code, "tls-incomplete") == 0 || strcmp(code, "certificate-expires") == 0))
+            add(r, r->missing, "tls", instance, json_string(hf_fact_text(warning, "text")),
+                json_string(hf_fact_text(warning, "hint")));
+    }
+}
+
 static void require_tls(struct readiness *r, const struct hf_instance_spec *instance)
 {
+    require_tls_served(r, instance);
     /* In a file, `off` may stand for a default that only the daemon knows. */
     if (instance->tls.mode == HF_TLS_OFF && !r->run.in->from_file)
         add(r, r->missing, "tls", instance,

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ca.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
@@ -21,7 +22,10 @@ static int tell(const json_t *reply, bool json)
         return hf_answer_print_json(reply);
     int nodes = (int)hf_json_int(json_object_get(reply, "data"), "nodes");
     hf_strbuf_addf(&out,
-                   "The cluster key was renewed on %d node%s. The old key is no longer valid.\n",
+                   "The cluster key was renewed on %d node%s. The old key is no longer valid.\n"
+                   "The certificate authority has changed too. Give TLS clients the new " HF_CA_FILE
+                   ",\n"
+                   "because with the old file they still trust the old key.\n",
                    nodes, nodes == 1 ? "" : "s");
     return hf_answer_print(&out);
 }

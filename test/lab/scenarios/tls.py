@@ -108,6 +108,11 @@ def test_tls_switch_postgresql(world):
                DEADLINE_S, "the setting that locks all clients out is reset")
     orders.wait_served()
     orders.wait_verification("full")
+    orders.admin(orders.primary(), "ALTER SYSTEM SET ssl_ciphers = 'ECDHE-RSA-AES256-GCM-SHA384:AES128-SHA:!MD5'")
+    orders.admin(orders.primary(), "SELECT pg_reload_conf()")
+    wait_until(lambda: "ECDSA" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S, "status names the ciphers")
+    verdict = world.cluster.attempt("db1", "validate", timeout=300).out
+    expect("ECDSA" in verdict, f"the cluster is not ready for production: {verdict}")
     world.cluster.apply(orders.configure("tls: on"))
     orders.wait_served("plain")
     with orders.load("plain"):
@@ -122,6 +127,7 @@ def test_tls_switch_mariadb(world):
     with orders.load("plain"):
         world.cluster.apply(orders.configure("tls: required"), "db1", "--yes")
         wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status lists the pending restart")
+        wait_until(lambda: "without TLS" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S, "status warns")
         orders.run("restart", f"orders@{replica}", "--force")
         orders.wait_healthy()
     orders.run("move", "orders", replica, "--yes")

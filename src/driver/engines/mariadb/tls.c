@@ -94,7 +94,13 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
         (void)hf_tls_remove(request);
         return false;
     }
+    if (!has_ours && provides(request, options))
+        hf_cut(served->problem, sizeof(served->problem),
+               "the server has no certificate from the cluster%s until it is restarted",
+               request->tls.required && !path[0] ? " and may accept clients without TLS" : "");
     hf_tls_describe(request, path, served);
+    if (has_ours && hf_mariadb_do(own, request, "SELECT IFNULL(@@ssl_cipher, '')", until_ms))
+        hf_tls_check_ciphers(request, own->value, served);
     return apply_required(request, options, own, until_ms);
 }
 

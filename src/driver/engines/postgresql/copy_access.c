@@ -160,15 +160,19 @@ static void add_rules(const struct hf_driver_copy *copy, const char *login, bool
                            " all reject" HF_MEMBER_RULE_MARK "\n");
 }
 
-/* With `tls: off`, the administrator can require TLS by changing these rules to hostssl. */
+/* With `tls: off`, the administrator can require TLS by changing these rules to hostssl. A server
+ * that rejects all clients without TLS makes no exception for replicas, even if it has lost TLS. */
 static bool requires_tls(const struct hf_driver_request *request, struct hf_connection *own,
                          const char *login)
 {
     char *name = PQescapeLiteral(own->pg, login, strlen(login));
-    struct hf_ship_path query =
-        hf_ship_path("SELECT 1 WHERE current_setting('ssl') = 'on' AND (%s OR EXISTS (SELECT FROM "
-                     "pg_hba_file_rules WHERE type = 'hostssl' AND user_name = ARRAY[%s]))",
-                     hf_tls_policy(request, "").on ? "true" : "false", name ? name : "''");
+    const char *on = hf_tls_policy(request, "").on ? "true" : "false";
+    struct hf_ship_path query = hf_ship_path(
+        "SELECT 1 WHERE current_setting('ssl') = 'on' AND (%s OR EXISTS (SELECT FROM "
+        "pg_hba_file_rules WHERE type = 'hostssl' AND user_name = ARRAY[%s])) OR %s AND "
+        "EXISTS (SELECT FROM pg_hba_file_rules WHERE type = 'hostnossl' AND address = 'all' AND "
+        "user_name = '{all}' AND auth_method = 'reject')",
+        on, name ? name : "''", on);
     PQfreemem(name);
     return hf_postgresql_own_ask(own, query.text, hf_monotonic_ms() + ASK_MS) && own->value[0];
 }

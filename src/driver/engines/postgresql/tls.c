@@ -119,5 +119,7 @@ bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_
                "server that was started manually",
                path[0] ? "the server uses another certificate" : "the server does not offer TLS");
     hf_tls_describe(request, path, ret);
+    if (path[0] && hf_postgresql_own_ask(own, "SHOW ssl_ciphers", until_ms))
+        hf_tls_check_ciphers(request, own->value, ret);
     return true;
 }

@@ -299,6 +299,31 @@ void hf_tls_describe(const struct hf_driver_request *request, const char *path,
     hf_x509_list_free(chain);
 }
 
+/* Names like AES128-SHA stand for RSA suites too. */
+static bool allows_only_rsa(const char *list)
+{
+    bool any = false;
+    for (size_t length = 0; *(list += strspn(list, ":, ")); list += length) {
+        length = strcspn(list, ":, ");
+        if (strchr("!+-@", *list) || strncmp(list, "TLS_", 4) == 0)
+            continue;
+        if (!memmem(list, length, "RSA", 3) &&
+            (strncmp(list, "AES", 3) != 0 || !memchr(list, '-', length)))
+            return false;
+        any = true;
+    }
+    return any;
+}
+
+void hf_tls_check_ciphers(const struct hf_driver_request *request, const char *list,
+                          struct hf_driver_served *ret)
+{
+    if (request->tls.on && !ret->problem[0] && !ret->file[0] && allows_only_rsa(list))
+        hf_cut(ret->problem, sizeof(ret->problem),
+               "TLS 1.2 clients cannot connect, because the server's cipher list needs an RSA key; "
+               "add ECDSA suites, such as ECDHE-ECDSA-AES256-GCM-SHA384");
+}
+
 /* ---- What a replica verifies ---- */
 
 void hf_tls_trust(const struct hf_driver_request *request)

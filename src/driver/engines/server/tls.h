@@ -36,6 +36,11 @@ bool hf_tls_remove(const struct hf_driver_request *request);
 void hf_tls_describe(const struct hf_driver_request *request, const char *path,
                      struct hf_driver_served *ret);
 
+/* Call this after hf_tls_describe, with the server's OpenSSL cipher list. Reports a list that
+ * cannot be used with an issued certificate. */
+void hf_tls_check_ciphers(const struct hf_driver_request *request, const char *list,
+                          struct hf_driver_served *ret);
+
 /* Adds a line if certificate.file, .key or .ca would not work on this node. */
 void hf_tls_examine(const struct hf_driver_request *request, struct hf_strbuf *out);
 
