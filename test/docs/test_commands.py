@@ -45,6 +45,7 @@ READ = {
     "force-quorum.md": LAB + "forced.py",
     "retained-data.md": LAB + "replicated_retained.py",
     "Validation": HERE,
+    "Ready for production": HERE,
     "Which nodes are checked": HERE,
 }
 # Pages with procedures that no test runs as written. Try them in the lab after a change.
@@ -88,6 +89,7 @@ ALIKE = {
 NOT_TYPED = {
     "vi ": "an editor",
     "editor ": "an editor",
+    "printf '%s\\n' '/{run": "an example; mariadb_apparmor.py runs the command that Holdfast prints",
     "ssh sql1 tar": "the lab's nodes have no ssh; sqlserver_nodes.py copies the key",
     "make check": "it is what runs the tests",
     "make build": "installs packages",
@@ -210,7 +212,8 @@ class Typed(unittest.TestCase):
             for one in known["facts"]:
                 (self.here / f"{one['node']['name']}.json").write_text(json.dumps(one))
             if READ.get(title) == HERE:
-                self.assertRegex(self.shell(command, (0, 9)), r"\d+ passed" if "validate" in command else "^$")
+                expected = "^false$" if "| jq" in command else r"\d+ passed" if "validate" in command else "^$"
+                self.assertRegex(self.shell(command, (0, 1) if "| jq" in command else (0, 9)), expected)
         self.assertTrue((self.here / "report.html").exists())
 
 
