@@ -6,6 +6,7 @@
 #include "daemon/modules/key_renewal/files.h"
 #include "daemon/modules/key_renewal/seal.h"
 #include "host.h"
+#include "tls/authority.h"
 
 #define FIRST_KEY 1U
 
@@ -52,6 +53,15 @@ static int store(const char *path, struct hf_key_set keys)
     sim.current->keys = keys;
     sim.world->node[sim.current->n].file_key = keys.in_file;
     sim_keys_check(false);
+    return 0;
+}
+
+/* Certificates are not modelled. */
+int hf_authority_endorse(const char *key_path, const void *new_key, size_t length)
+{
+    (void)key_path;
+    (void)new_key;
+    (void)length;
     return 0;
 }
 
