@@ -137,6 +137,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_members': [driver],
   'driver/engines/postgresql/test_driver_postgresql_module': [driver],
   'driver/engines/postgresql/test_driver_postgresql_repair': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_wal': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],
   'driver/engines/postgresql/test_driver_postgresql_recovery': [driver],

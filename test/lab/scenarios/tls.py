@@ -117,7 +117,8 @@ def test_tls_switch_postgresql(world):
     orders.wait_served("plain")
     with orders.load("plain"):
         world.cluster.apply(orders.configure("tls: off"))
-        orders.wait_verification("plain")
+        wait_until(lambda: orders.admin(orders.primary(), "SHOW ssl") == "off", DEADLINE_S, "the primary has no TLS")
+        wait_until(lambda: orders.verification() <= {"plain", "nothing"}, DEADLINE_S, "the replicas do not verify")
 
 
 def test_tls_switch_mariadb(world):

@@ -34,7 +34,8 @@ struct reader {
     int fd, error;
     uint64_t file, page; /* positions of what is open, and of what was read; 0 = nothing */
     uint32_t timeline;
-    uint64_t resume; /* the page that replaces the rest of a record that a crash cut short */
+    uint64_t resume;   /* the page that replaces the rest of a record that a crash cut short */
+    uint64_t previous; /* where the record before the next one begins; 0 = unknown */
     uint8_t bytes[PAGE_MAX];
 };
 
@@ -215,13 +216,36 @@ static uint64_t claimed_end(struct reader *reader)
     return at + left;
 }
 
+/* Where the first record of the page that was read begins, if any does. */
+static uint64_t first_on_page(const struct reader *reader)
+{
+    uint16_t flags;
+    uint32_t left;
+    memcpy(&flags, reader->bytes + 2, sizeof(flags));
+    memcpy(&left, reader->bytes + 16, sizeof(left));
+    return behind_head(reader->wal, reader->page) +
+           (flags & CONTINUES ? (left + UINT64_C(7)) / 8 * 8 : 0);
+}
+
+/* A replica writes only part of a page into a recycled segment. The rest of the page then has old
+ * records with valid checksums, and only their link to the previous record exposes them. */
+static bool is_linked(struct reader *reader, uint64_t start, const uint8_t *head)
+{
+    uint64_t link, page = start - start % reader->wal->page_bytes;
+    memcpy(&link, head + 8, sizeof(link));
+    if (reader->previous)
+        return link == reader->previous;
+    return link < start &&
+           (link >= page || (read_page(reader, page) && first_on_page(reader) == start));
+}
+
 static bool pass_record(struct reader *reader, uint64_t *next)
 {
     const struct hf_wal *wal = reader->wal;
     uint8_t head[HEAD];
     uint32_t length, stated, sum = UINT32_MAX;
-    uint64_t at = *next;
-    if (!take(reader, &at, HEAD, head, NULL))
+    uint64_t at = *next, start = behind_head(wal, at);
+    if (!take(reader, &at, HEAD, head, NULL) || !is_linked(reader, start, head))
         return false;
     memcpy(&length, head, sizeof(length));
     memcpy(&stated, head + SUMMED, sizeof(stated));
@@ -233,6 +257,7 @@ static bool pass_record(struct reader *reader, uint64_t *next)
     if (wal->on_record && !report_record(reader, head, length, at))
         return false;
     uint64_t unit = head[17] == 0 && (head[16] & 0xf0) == SWITCH ? wal->file_bytes : 8;
+    reader->previous = start;
     *next = behind_head(wal, (at + unit - 1) / unit * unit);
     return true;
 }
@@ -250,10 +275,12 @@ int hf_wal_advance(struct hf_wal *wal)
         return -EINVAL;
     for (uint64_t at = wal->next; pass_record(&reader, &wal->next) || reader.resume > wal->next;
          at = wal->next) {
-        if (reader.resume > wal->next)
+        if (reader.resume > wal->next) {
             wal->next = behind_head(wal, reader.resume);
-        else
+            reader.previous = 0;
+        } else {
             wal->last = at;
+        }
     }
     int r = reader.error;
     wal->stopped = claimed_end(&reader);
@@ -267,13 +294,8 @@ static uint64_t first_record(const struct hf_wal *wal, uint64_t page, uint64_t e
 {
     struct reader reader = {.wal = wal, .fd = -1};
     uint64_t at = page;
-    for (; page < end && at >= page && read_page(&reader, page); page += wal->page_bytes) {
-        uint16_t flags;
-        uint32_t left;
-        memcpy(&flags, reader.bytes + 2, sizeof(flags));
-        memcpy(&left, reader.bytes + 16, sizeof(left));
-        at = behind_head(wal, page) + (flags & CONTINUES ? (left + UINT64_C(7)) / 8 * 8 : 0);
-    }
+    for (; page < end && at >= page && read_page(&reader, page); page += wal->page_bytes)
+        at = first_on_page(&reader);
     if (reader.fd >= 0)
         (void)close(reader.fd);
     return at < page ? at : page < end ? 0 : end;
