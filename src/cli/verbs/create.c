@@ -338,14 +338,15 @@ static json_t *resolved(const char *path)
 static bool store_command(struct command *command)
 {
     const struct hf_apply_text *file = &command->file;
-    json_auto_t *stored = json_pack(
-        "{s:s, s:o, s:s%, s:I, s:o*, s:o*, s:o*, s:b, s:b}", "instance",
-        command->job.target.instance, "name", hf_ship_string(file->name), "text", file->text,
-        file->length, "edits", (json_int_t)file->edits, "from", resolved(command->from), "config",
-        resolved(command->config), "waldir", resolved(command->waldir), "no_format",
-        command->no_format, "override", command->options.override);
+    json_auto_t *stored =
+        json_pack("{s:s, s:o, s:s%, s:I, s:o*, s:o*, s:o*, s:b, s:b, s:i}", "instance",
+                  command->job.target.instance, "name", hf_ship_string(file->name), "text",
+                  file->text, file->length, "edits", (json_int_t)file->edits, "from",
+                  resolved(command->from), "config", resolved(command->config), "waldir",
+                  resolved(command->waldir), "no_format", command->no_format, "override",
+                  command->options.override, "timeout_s", command->options.timeout_s);
     struct hf_ship_path path = hf_ship_path(HF_PROVISION_COMMAND, command->job.target.instance);
-    bool whole = json_object_size(stored) == 6U + (command->from != NULL) +
+    bool whole = json_object_size(stored) == 7U + (command->from != NULL) +
                                                  (command->config != NULL) +
                                                  (command->waldir != NULL);
     char *text = whole ? json_dumps(stored, 0) : NULL;
@@ -532,21 +533,22 @@ int hf_create_job(const json_t *order, json_t *output)
     json_auto_t *stored = hf_ship_read(NULL, path.text);
     json_auto_t *steps = json_array();
     const json_t *text = json_object_get(stored, "text");
+    int timeout_s = (int)hf_json_int(stored, "timeout_s");
     static struct command command;
     (void)output;
-    command = (struct command){.options = {.yes = true,
-                                           .override = hf_json_bool(stored, "override"),
-                                           .timeout_s = TASK_MS / 1000,
-                                           .arguments = {name}},
-                               .from = json_string_value(json_object_get(stored, "from")),
-                               .config = json_string_value(json_object_get(stored, "config")),
-                               .waldir = json_string_value(json_object_get(stored, "waldir")),
-                               .adopts = hf_json_is(order, "kind", "adopt"),
-                               .no_format = hf_json_bool(stored, "no_format"),
-                               .file = {hf_json_text(order, "kind"), &command.options,
-                                        hf_json_text(stored, "name"), json_string_value(text),
-                                        json_string_length(text), 0},
-                               .steps = steps};
+    command = (struct command){
+        .options = {.yes = true,
+                    .override = hf_json_bool(stored, "override"),
+                    .timeout_s = timeout_s ? timeout_s : (int)(TASK_MS / 1000),
+                    .arguments = {name}},
+        .from = json_string_value(json_object_get(stored, "from")),
+        .config = json_string_value(json_object_get(stored, "config")),
+        .waldir = json_string_value(json_object_get(stored, "waldir")),
+        .adopts = hf_json_is(order, "kind", "adopt"),
+        .no_format = hf_json_bool(stored, "no_format"),
+        .file = {hf_json_text(order, "kind"), &command.options, hf_json_text(stored, "name"),
+                 json_string_value(text), json_string_length(text), 0},
+        .steps = steps};
     if (!text && hf_json_is(order, "job", "configure")) /* only its success removes the file */
         return HF_EXIT_OK;
     if (!text) {

@@ -59,6 +59,15 @@ def test_create_replicated(world):
     logins.expect_additions("db2", password)
 
 
+def test_create_replicated_after_a_timeout(world):
+    """The repeated command adds the login that the first one did not reach."""
+    orders, logins = Replicated(world), Logins(world, "postgresql")
+    world.lab["db1"].put(orders.yaml(), YAML)
+    done = logins.attempt("db1", *OPTIONS, "--timeout", "1")
+    expect(done.rc == 6 and "within 1 s" in done.err and "Password" not in done.out, f"--timeout applies: {done}")
+    logins.expect_owner(logins.create("db1", *OPTIONS)["password"])
+
+
 def test_create_replicated_mariadb(world):
     """The login is replicated, and the command also works on a node without a member."""
     orders, logins = Replicated(world, more="    owners: {possible: [db1, db2]}\n"), Logins(world, "mariadb")
