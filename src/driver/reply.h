@@ -80,6 +80,9 @@ struct hf_driver_served {
     uint64_t expires_ms, renew_ms;    /* wall clock; 0 = never */
     char file[128];                   /* of a foreign certificate */
     char problem[HF_DRIVER_TEXT_MAX]; /* why TLS is not as configured, or "" */
+    /* Short fingerprints, each followed by a space: of the authority of a foreign certificate, and
+     * of those that this server trusts as a replica. "" = unknown, or too many. */
+    char issuer[10], trusted[128];
 };
 
 struct hf_driver_reply {

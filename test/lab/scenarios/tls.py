@@ -3,6 +3,7 @@
 import shutil
 import time
 from datetime import datetime, timezone
+from pathlib import Path
 
 from support.replicated import ADDRESS, DATA, DEADLINE_S
 from support.tls import Authority, Secured
@@ -160,6 +161,14 @@ def _own_certificate(world, engine):
         orders.wait_verification("full")
         wait_until(lambda: "certificate-expires" not in orders.warnings(), DEADLINE_S, "the warning ends")
     replica = _replica(orders)
+    successor = Path(world.folder, "successor")
+    successor.mkdir()
+    Authority(str(successor)).install(world, "third", [ADDRESS, *NODES], nodes=(orders.primary(),))
+    wait_until(lambda: "lacks the authority" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S,
+               "status reports a CA that only the primary's node has")
+    orders.wait_verification("nothing")
+    company.install(world, "fourth", [ADDRESS, *NODES])
+    orders.wait_verification("full")
     world.lab[replica].run(": > /etc/company/server.crt && sync")
     world.lab.reset(replica)
     world.cluster.wait_members(3)

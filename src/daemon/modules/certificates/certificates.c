@@ -2,9 +2,9 @@
  * certificates.c - schedules the renewal of certificates, and decides what replicas verify.
  *
  * Each node reports what its servers present, as "tls": {INSTANCE: {"verify","problem","file",
- * "expires_ms","renew_ms"}}. Replicas verify as much as every running server of their instance
- * allows, so that a switch to TLS never cuts a replica off from its present or its next primary.
- * Without any report, they verify everything.
+ * "expires_ms","renew_ms","issuer","trusted"}}. Replicas verify as much as every running server of
+ * their instance allows, so that a switch to TLS never cuts a replica off from its present or its
+ * next primary. Without any report, they verify everything.
  */
 #include "daemon/modules/certificates/certificates.h"
 
@@ -115,6 +115,10 @@ void hf_certificates_note(struct hf_host *host, uint16_t instance,
     json_auto_t *result = json_pack("{s:i}", "verify", served->verify);
     if (served->problem[0] && tls->mode)
         (void)json_object_set_new(result, "problem", hf_control_text(served->problem));
+    if (served->issuer[0])
+        (void)json_object_set_new(result, "issuer", hf_control_text(served->issuer));
+    if (served->trusted[0] && tls->ca[0])
+        (void)json_object_set_new(result, "trusted", hf_control_text(served->trusted));
     if (served->foreign)
         (void)json_object_update_new(result, json_pack("{s:o, s:I, s:I}", "file",
                                                        hf_control_text(served->file), "expires_ms",
@@ -137,6 +141,20 @@ static const json_t *report_of(struct hf_host *host, uint16_t i)
                            state->spec.instances[i].name);
 }
 
+/* A member whose node lacks the authority of this report's certificate, or HF_INSTANCE_NONE. */
+static uint16_t find_distrust(struct hf_host *host, uint16_t i, const json_t *report)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    const char *issuer = hf_json_text(report, "issuer");
+    unsigned count = issuer[0] ? hf_copy_members(hf_core_state(host->core), i, members) : 0;
+    for (unsigned k = 0; k < count; k++) {
+        const char *trusted = hf_json_text(report_of(host, members[k]), "trusted");
+        if (trusted[0] && !strstr(trusted, issuer))
+            return members[k];
+    }
+    return HF_INSTANCE_NONE;
+}
+
 /* An enum hf_verify, or -1 while the primary's certificate is unknown. */
 static int verifiable(struct hf_host *host, uint16_t i)
 {
@@ -151,6 +169,8 @@ static int verifiable(struct hf_host *host, uint16_t i)
         const json_t *report = report_of(host, members[k]);
         if (report && hf_json_int(report, "verify") < least)
             least = hf_json_int(report, "verify");
+        if (find_distrust(host, i, report) != HF_INSTANCE_NONE)
+            return HF_VERIFY_NOTHING;
     }
     return least > 0 ? (int)least : HF_VERIFY_NOTHING;
 }
@@ -289,6 +309,13 @@ static void warn_instance(struct hf_host *host, uint16_t root, json_t *warnings)
             problem =
                 hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE, "TLS of %s is incomplete on %s: %s",
                            spec->name, node, hf_json_text(report, "problem"));
+        uint16_t other = problem ? HF_INSTANCE_NONE : find_distrust(host, root, report);
+        if (other != HF_INSTANCE_NONE)
+            problem =
+                hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE,
+                           "TLS of %s is incomplete on %s: certificate.ca lacks the authority "
+                           "of the certificate on %s, so replicas do not verify the primary",
+                           spec->name, state->spec.nodes[state->instances[other].owner].name, node);
     }
     if (expiry) {
         (void)json_object_set_new(expiry, "instance", json_string(spec->name));

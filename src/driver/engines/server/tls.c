@@ -16,6 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <openssl/x509v3.h>
+
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
@@ -236,6 +238,7 @@ int hf_tls_install(const struct hf_driver_request *request, struct hf_driver_ser
     struct hf_strbuf HF_STRBUF_CLEANUP present;
     struct hf_strbuf HF_STRBUF_CLEANUP wanted;
     struct hf_error error = {""};
+    bool fallback = false;
     int r = 0;
     hf_strbuf_init(&present);
     hf_strbuf_init(&wanted);
@@ -243,6 +246,7 @@ int hf_tls_install(const struct hf_driver_request *request, struct hf_driver_ser
     bool usable = load_configured(&request->tls, &wanted, &error);
     if (!request->tls.certificate[0] || (!usable && !is_valid_copy(present.data))) {
         r = issue_if_due(request, present.data, ret);
+        fallback = request->tls.certificate[0];
     } else if (usable && strcmp(wanted.data, present.data) != 0) {
         r = write_runtime(request, SERVER_FILE, &wanted);
         r = r < 0 ? r : 1;
@@ -250,7 +254,8 @@ int hf_tls_install(const struct hf_driver_request *request, struct hf_driver_ser
     if (r < 0)
         hf_error_set(&error, "cannot create the certificate %s: %s",
                      hf_tls_server_file(request).text, strerror(-r));
-    hf_cut(ret->problem, sizeof(ret->problem), "%s", error.text);
+    hf_cut(ret->problem, sizeof(ret->problem), "%s%s", error.text,
+           fallback ? "; clients that verify the certificate reject this server" : "");
     return r;
 }
 
@@ -260,13 +265,40 @@ bool hf_tls_remove(const struct hf_driver_request *request)
     return access(path.text, F_OK) == 0 && hf_theirs_unlink(request->engine.user, path.text) == 0;
 }
 
-static void judge_served(const struct hf_driver_request *request, const char *text, X509 *first,
-                         struct hf_driver_served *ret)
+/* The daemon compares these between the nodes, whose certificate.ca files can differ. */
+static void list_authorities(hf_x509_list *chain, const char *authorities,
+                             struct hf_driver_served *ret)
 {
+    hf_x509_list *trusted = hf_pem_certificates(authorities);
+    int count = sk_X509_num(trusted);
+    int top = 0;
+    for (int n = 0; n < count; n++) {
+        unsigned char digest[EVP_MAX_MD_SIZE] = {0};
+        char id[sizeof(ret->issuer)];
+        X509 *authority = sk_X509_value(trusted, n);
+        (void)X509_pubkey_digest(authority, EVP_sha256(), digest, NULL);
+        hf_cut(id, sizeof(id), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2], digest[3]);
+        if ((size_t)count * strlen(id) < sizeof(ret->trusted))
+            memcpy(ret->trusted + (size_t)n * strlen(id), id, sizeof(id));
+        for (int c = top; ret->file[0] && c < sk_X509_num(chain); c++) {
+            if (X509_check_issued(authority, sk_X509_value(chain, c)) == X509_V_OK) {
+                memcpy(ret->issuer, id, sizeof(id));
+                top = c;
+            }
+        }
+    }
+    hf_x509_list_free(trusted);
+}
+
+static void judge_served(const struct hf_driver_request *request, const char *text,
+                         hf_x509_list *chain, struct hf_driver_served *ret)
+{
+    X509 *first = sk_X509_value(chain, 0);
     struct hf_strbuf HF_STRBUF_CLEANUP authorities;
     hf_strbuf_init(&authorities);
     (void)read_theirs(request, runtime_file(request, TRUST_FILE).text, &authorities);
     const char *why = verify(text, authorities.data);
+    list_authorities(chain, authorities.data, ret);
     if (!why)
         ret->verify =
             hf_certificate_covers(first, request->tls.verified) ? HF_VERIFY_FULL : HF_VERIFY_ISSUER;
@@ -295,7 +327,7 @@ void hf_tls_describe(const struct hf_driver_request *request, const char *path,
         ret->renew_ms = hf_certificate_warning_ms(first);
     }
     if (first && request->tls.on)
-        judge_served(request, text.data, first, ret);
+        judge_served(request, text.data, chain, ret);
     hf_x509_list_free(chain);
 }
 
