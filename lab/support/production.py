@@ -54,6 +54,7 @@ class Site:
                     "s3://backups/holdfast": bucket.URL, "https://s3.example.com:9000": f"http://{bucket.ADDRESS}",
                     "https://chat.example.org": f"http://{HOST}:{(folder / 'port').read_text()}"}
         self.string = self.password = ""
+        self.alerts_before = 0
 
     def document(self, name: str) -> str:
         """The contents of a file that the page writes, with this site's values."""
@@ -127,6 +128,7 @@ class Site:
             self.bucket.expect_no_secret_in(node, f"/var/lib/holdfast /var/log /run/log {DATA}")
         found = [(alert["code"], alert["text"].partition("\n")[0]) for alert in self.alerts()]
         codes = [code for code, _ in found]
+        self.alerts_before = len(found)
         print(f"  alerts: {found}", flush=True)     # an overloaded host causes real ones, such as a failed start
         expect(codes.count("test") == len(nodes), "each node has sent one test alert")
         expect(not {"shipping-fails", "backup-fails", "mark-failed"} & set(codes), "the backups raised no alert")
@@ -137,7 +139,7 @@ class Site:
         done = self._application("INSERT INTO outside VALUES ('later'); TABLE outside")
         expect(done.stdout.splitlines() == [ROW, "later"], f"the application finds its row and commits: {done}")
         self._expect_verified_replication(primary, [n for n in self.world.cluster.members() if n != primary])
-        wait_until(lambda: any(alert.get("promotions") for alert in self.alerts()), DEADLINE_S,
+        wait_until(lambda: any(alert.get("promotions") for alert in self.alerts()[self.alerts_before:]), DEADLINE_S,
                    "an alert reports the promotion")
 
 
