@@ -92,9 +92,10 @@ int hf_create_login_prepare(struct hf_create_login *login, const struct hf_optio
         code = check_name("--user", login->user);
     if (code != HF_EXIT_OK)
         return code;
-    if (strncmp(login->user, "holdfast_", strlen("holdfast_")) == 0)
-        return hf_answer_usage(VERB, "logins that begin with holdfast_ are reserved; choose "
-                                     "another name with --user");
+    if (strncmp(login->user, "holdfast_", strlen("holdfast_")) == 0 ||
+        strncmp(login->user, "pg_", strlen("pg_")) == 0 || strcmp(login->user, "public") == 0)
+        return hf_answer_usage(VERB, "public and logins that begin with holdfast_ or pg_ are "
+                                     "reserved; choose another name with --user");
     login->result = json_pack("{s:s, s:s, s:n, s:n}", "database", login->database, "user",
                               login->user, "password", "connection");
     return file ? read_password(login) : generate_password(login);

@@ -187,7 +187,7 @@ static void warn_backlog(const struct hf_status_input *input, json_t *list, uint
     const char *fault = hf_json_text(own, "fault");
     if (fault[0] || hf_json_int(own, "files"))
         about(hf_warning(list, HF_WARNING_ARCHIVE_BACKLOG,
-                         "%s: WAL from before a switchover is not archived yet%s%s", name,
+                         "%s: WAL from its time as the primary is not archived yet%s%s", name,
                          fault[0] ? ": " : "", fault),
               "instance", name,
               "Later restore points need this WAL. Fix the archive, and do not rebuild this "

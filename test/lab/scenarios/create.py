@@ -81,7 +81,8 @@ def test_create_refuses_used_disks(world):
 def test_create_postgresql(world):
     _describe(world, wal=True)
     options = ("--waldir", f"{MOUNT}-wal/wal/", *OPTIONS)
-    for wrong in (("--user", "app"), ("--database", "x" * 64), ("--database", "a\nb"), ("--database", "holdfast_local"),
+    for wrong in (("--user", "app"), ("--database", "pg_x"),
+                  ("--database", "x" * 64), ("--database", "a\nb"), ("--database", "holdfast_local"),
                   ("--database", "shop", "--no-wait")):
         _refused(world, "create", "orders", YAML, *wrong, code=2)
     for file in (YAML, "/dev/null", "/nonexistent"):
