@@ -18,8 +18,7 @@ static bool turns_tls_off(const char *settings)
 {
     static const char *const off[] = {"off", "false", "no", "0", NULL};
     const char *value = hf_settings_value(settings, "ssl");
-    return (value && hf_settings_match(value, off)) ||
-           hf_settings_value(settings, "skip_ssl");
+    return (value && hf_settings_match(value, off)) || hf_settings_value(settings, "skip_ssl");
 }
 
 static void check_instance(struct hf_reader *r, unsigned i)

@@ -27,6 +27,21 @@ static void add(struct readiness *r, json_t *list, const char *code,
     r->run.failed |= json_array_append_new(list, item) < 0;
 }
 
+/* The configuration does not show whether the running cluster follows it. */
+static void require_no_warning(struct readiness *r, const char *warning_code, const char *code,
+                               const struct hf_instance_spec *instance)
+{
+    size_t k;
+    const json_t *warning;
+    json_array_foreach(hf_fact(r->run.in->status, "warnings"), k, warning)
+    {
+        if (strcmp(hf_fact_text(warning, "code"), warning_code) == 0 &&
+            (!instance || strcmp(hf_fact_text(warning, "instance"), instance->name) == 0))
+            add(r, r->missing, code, instance, json_string(hf_fact_text(warning, "text")),
+                json_string(hf_fact_text(warning, "hint")));
+    }
+}
+
 /* ---- The checks ---- */
 
 static bool is_essential(const struct hf_check *check)
@@ -84,6 +99,7 @@ static void require_votes(struct readiness *r)
 static void require_alerts(struct readiness *r)
 {
     const struct hf_alerts_spec *alerts = &r->run.spec->cluster.alerts;
+    require_no_warning(r, "alerts-way", "alerts", NULL);
     if (!alerts->webhook[0] && !alerts->mail[0] && !alerts->command[0])
         add(r, r->missing, "alerts", NULL, json_string("no alerts are configured"),
             json_string(EDIT "set `alerts.webhook`, `alerts.mail` or `alerts.command`. Then run "
@@ -152,24 +168,10 @@ static void require_own_tls(struct readiness *r, const struct hf_instance_spec *
     }
 }
 
-/* The configuration does not show whether the running servers follow it. */
-static void require_tls_served(struct readiness *r, const struct hf_instance_spec *instance)
-{
-    size_t k;
-    const json_t *warning;
-    json_array_foreach(hf_fact(r->run.in->status, "warnings"), k, warning)
-    {
-        const char *code = hf_fact_text(warning, "code");
-        if (strcmp(hf_fact_text(warning, "instance"), instance->name) == 0 &&
-            (strcmp(code, "tls-incomplete") == 0 || strcmp(code, "certificate-expires") == 0))
-            add(r, r->missing, "tls", instance, json_string(hf_fact_text(warning, "text")),
-                json_string(hf_fact_text(warning, "hint")));
-    }
-}
-
 static void require_tls(struct readiness *r, const struct hf_instance_spec *instance)
 {
-    require_tls_served(r, instance);
+    require_no_warning(r, "tls-incomplete", "tls", instance);
+    require_no_warning(r, "certificate-expires", "tls", instance);
     /* In a file, `off` may stand for a default that only the daemon knows. */
     if (instance->tls.mode == HF_TLS_OFF && !r->run.in->from_file)
         add(r, r->missing, "tls", instance,
@@ -196,10 +198,15 @@ static void require_base_backup(struct readiness *r, const struct hf_instance_sp
     const char *fault = hf_fact_text(found, "fault");
     /* A site reports its backups only while it is the primary. */
     bool other_site = instance->copies.site[0] && json_is_null(hf_fact(found, "bases"));
-    if (fault[0])
+    const json_t *now = hf_fact_find(r->run.in->status, "instances", "name", instance->name);
+    if (hf_fact_has(now, "pending_restart", "archive_mode") || hf_fact_has(now, "pending_restart", "log_bin"))
+        add(r, r->missing, "archiving", instance,
+            json_sprintf("a server of instance %s needs a restart to archive its log", instance->name),
+            json_sprintf("Run `holdfast restart %s`.", instance->name));
+    else if (fault[0])
         add(r, r->missing, "archiving", instance,
             json_sprintf("log archiving of instance %s is failing: %s", instance->name, fault),
-            json_string("Run `holdfast status`, which also shows a pending restart."));
+            json_string("Fix that cause. `holdfast status` shows when archiving works again."));
     else if (!hf_fact_number(found, "base_ms", 0) && !other_site &&
              !(instance->ship == HF_SHIP_COMMANDS && r->run.spec->cluster.shipping.unpack[0]))
         add(r, r->missing, "base-backup", instance,

@@ -84,6 +84,13 @@ class Readiness(unittest.TestCase):
         self.assertIn("holdfast backup msgbox", self.missing()["base-backup"])
         self.backups.update(fault="the bucket does not exist")
         self.assertIn("the bucket does not exist", self.missing()["archiving"])
+        self.status["instances"] = [{"name": "msgbox", "pending_restart": ["archive_mode"]}]
+        self.assertIn("holdfast restart msgbox", self.missing()["archiving"])
+
+    def test_warnings_of_the_running_cluster(self):
+        for warning, code in (("tls-incomplete", "tls"), ("certificate-expires", "tls"), ("alerts-way", "alerts")):
+            self.status["warnings"] = [{"code": warning, "instance": "msgbox", "text": "cause", "hint": "fix"}]
+            self.assertEqual(self.missing(), {code: "cause fix"})
 
     def test_own_backup_tool_is_a_note(self):
         self.backups.update(bases=0, base_ms=0)

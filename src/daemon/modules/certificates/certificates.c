@@ -27,7 +27,7 @@
 struct server {
     uint64_t round;
     uint64_t checked_ms, next_ms; /* wall clock; next_ms is 0 if no check is planned */
-    char policy[4];               /* as last written */
+    char policy[16];              /* as last written */
     char name[HF_NAME_MAX];       /* of the instance that has a policy or a report, or "" */
 };
 
@@ -191,7 +191,9 @@ static void update_policy(struct certificates *all, uint16_t i)
     const struct hf_tls_spec *tls = hf_spec_tls(&state->spec, one);
     struct server *server = &all->servers[i];
     int verify = verifiable(all->host, i);
-    const char policy[] = {tls->mode ? '1' : '0', (char)('0' + verify), tls->ca[0] ? '1' : '0', 0};
+    char policy[sizeof(server->policy)];
+    hf_cut(policy, sizeof(policy), "%d%d%d%s", tls->mode != HF_TLS_OFF, verify, tls->ca[0] != 0,
+           hf_json_text(report_of(all->host, hf_copy_leader(state, i)), "issuer"));
     if (verify < 0 || strcmp(policy, server->policy) == 0)
         return;
     hf_cut(server->name, sizeof(server->name), "%s", one->name);

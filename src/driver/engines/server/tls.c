@@ -27,6 +27,9 @@
 
 #define SERVER_FILE "tls.pem"
 #define TRUST_FILE "tls-ca.crt"
+#define IDS_FILE HF_SERVER_RUN "/%s.trusted" /* of the authorities in TRUST_FILE */
+#define ID_LENGTH 9U
+#define IDS_MAX 128U
 #define LIFETIME_MS (90 * HF_DAY_MS)
 #define COPIED "#certificate.file\n" /* begins a copy of the administrator's files */
 
@@ -265,6 +268,30 @@ bool hf_tls_remove(const struct hf_driver_request *request)
     return access(path.text, F_OK) == 0 && hf_theirs_unlink(request->engine.user, path.text) == 0;
 }
 
+struct id {
+    char text[ID_LENGTH + 1];
+};
+
+static struct id id_of(const X509 *authority)
+{
+    unsigned char digest[EVP_MAX_MD_SIZE] = {0};
+    struct id id = {""};
+    (void)X509_pubkey_digest(authority, EVP_sha256(), digest, NULL);
+    hf_cut(id.text, sizeof(id.text), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2], digest[3]);
+    return id;
+}
+
+/* ret stays empty if there are too many. */
+static void list_ids(const char *authorities, char *ret, size_t size)
+{
+    hf_x509_list *all = hf_pem_certificates(authorities);
+    size_t count = sk_X509_num(all) > 0 ? (size_t)sk_X509_num(all) : 0;
+    ret[0] = '\0';
+    for (size_t n = 0; n < count && count * ID_LENGTH < size; n++)
+        memcpy(ret + n * ID_LENGTH, id_of(sk_X509_value(all, (int)n)).text, ID_LENGTH + 1);
+    hf_x509_list_free(all);
+}
+
 /* The daemon compares these between the nodes, whose certificate.ca files can differ. */
 static void list_authorities(hf_x509_list *chain, const char *authorities,
                              struct hf_driver_served *ret)
@@ -272,17 +299,12 @@ static void list_authorities(hf_x509_list *chain, const char *authorities,
     hf_x509_list *trusted = hf_pem_certificates(authorities);
     int count = sk_X509_num(trusted);
     int top = 0;
+    list_ids(authorities, ret->trusted, sizeof(ret->trusted));
     for (int n = 0; n < count; n++) {
-        unsigned char digest[EVP_MAX_MD_SIZE] = {0};
-        char id[sizeof(ret->issuer)];
         X509 *authority = sk_X509_value(trusted, n);
-        (void)X509_pubkey_digest(authority, EVP_sha256(), digest, NULL);
-        hf_cut(id, sizeof(id), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2], digest[3]);
-        if ((size_t)count * strlen(id) < sizeof(ret->trusted))
-            memcpy(ret->trusted + (size_t)n * strlen(id), id, sizeof(id));
         for (int c = top; ret->file[0] && c < sk_X509_num(chain); c++) {
             if (X509_check_issued(authority, sk_X509_value(chain, c)) == X509_V_OK) {
-                memcpy(ret->issuer, id, sizeof(id));
+                hf_cut(ret->issuer, sizeof(ret->issuer), "%s", id_of(authority).text);
                 top = c;
             }
         }
@@ -358,15 +380,28 @@ void hf_tls_check_ciphers(const struct hf_driver_request *request, const char *l
 
 /* ---- What a replica verifies ---- */
 
+/* A starting member has not reported its authorities yet, so hf_tls_policy checks them itself. */
+static void write_ids(const struct hf_driver_request *request, const char *authorities)
+{
+    char ids[IDS_MAX], path[HF_DRIVER_PATH_MAX], temporary[HF_DRIVER_PATH_MAX + 8];
+    hf_cut(path, sizeof(path), IDS_FILE, request->instance);
+    hf_cut(temporary, sizeof(temporary), "%s.XXXXXX", path);
+    list_ids(authorities, ids, sizeof(ids));
+    if (!request->tls.ca[0])
+        (void)unlink(path);
+    else
+        (void)hf_durable_file_write_at(AT_FDCWD, path, &(struct hf_durable_file){.data = ids, .length = strlen(ids), .sync = HF_FSYNC_NONE, .unique = temporary});
+}
+
 void hf_tls_trust(const struct hf_driver_request *request)
 {
     /* During a renewal of the cluster key, the nodes change their authority at different times. */
     static const char *const keys[] = {"", ".before", ".offered", ".next"};
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_error error;
+    hf_strbuf_init(&text);
     if (!request->tls.on)
         return;
-    hf_strbuf_init(&text);
     for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
         struct hf_authority authority;
         char path[PATH_MAX];
@@ -376,9 +411,10 @@ void hf_tls_trust(const struct hf_driver_request *request)
         hf_authority_close(&authority);
     }
     /* A file that has become unusable must not cut the replica off. hf_tls_install reports it. */
-    if (add_configured_authorities(&request->tls, &text, &error) ||
-        access(runtime_file(request, TRUST_FILE).text, F_OK) < 0)
-        (void)write_runtime(request, TRUST_FILE, &text);
+    if ((add_configured_authorities(&request->tls, &text, &error) ||
+        access(runtime_file(request, TRUST_FILE).text, F_OK) < 0) &&
+        write_runtime(request, TRUST_FILE, &text) == 0)
+        write_ids(request, text.data);
 }
 
 struct hf_tls_policy hf_tls_policy(const struct hf_driver_request *request, const char *address)
@@ -387,7 +423,7 @@ struct hf_tls_policy hf_tls_policy(const struct hf_driver_request *request, cons
                                    .verify = request->tls.on ? HF_VERIFY_FULL : HF_VERIFY_NOTHING,
                                    .authorities = runtime_file(request, TRUST_FILE)};
     char path[HF_DRIVER_PATH_MAX];
-    char text[8];
+    char text[24] = "", ids[IDS_MAX];
     hf_cut(path, sizeof(path), HF_TLS_POLICY_FILE, request->instance);
     bool site_trusted = request->tls.ca[0];
     if (hf_file_text(path, text, sizeof(text)) >= 3) {
@@ -395,6 +431,9 @@ struct hf_tls_policy hf_tls_policy(const struct hf_driver_request *request, cons
         policy.verify = (enum hf_verify)(text[1] - '0');
         site_trusted = text[2] == '1';
     }
+    hf_cut(path, sizeof(path), IDS_FILE, request->instance);
+    if (strlen(text) > 3 && hf_file_text(path, ids, sizeof(ids)) > 0 && !strstr(ids, text + 3))
+        policy.verify = HF_VERIFY_NOTHING;
     if (address[0] && strcmp(address, request->copy.site) == 0 && !site_trusted)
         policy.verify = HF_VERIFY_NOTHING;
     return policy;
