@@ -199,9 +199,11 @@ static void require_base_backup(struct readiness *r, const struct hf_instance_sp
     /* A site reports its backups only while it is the primary. */
     bool other_site = instance->copies.site[0] && json_is_null(hf_fact(found, "bases"));
     const json_t *now = hf_fact_find(r->run.in->status, "instances", "name", instance->name);
-    if (hf_fact_has(now, "pending_restart", "archive_mode") || hf_fact_has(now, "pending_restart", "log_bin"))
+    if (hf_fact_has(now, "pending_restart", "archive_mode") ||
+        hf_fact_has(now, "pending_restart", "log_bin"))
         add(r, r->missing, "archiving", instance,
-            json_sprintf("a server of instance %s needs a restart to archive its log", instance->name),
+            json_sprintf("a server of instance %s needs a restart to archive its log",
+                         instance->name),
             json_sprintf("Run `holdfast restart %s`.", instance->name));
     else if (fault[0])
         add(r, r->missing, "archiving", instance,

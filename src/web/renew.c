@@ -52,11 +52,11 @@ json_t *hf_web_renew(const struct hf_authority *authority, const struct hf_web_s
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_web_names names;
     struct hf_web_own own;
+    hf_strbuf_init(&text);
     if (!settings->port)
         return json_object();
     if (settings->certificate[0])
         return describe_file(settings->certificate);
-    hf_strbuf_init(&text);
     hf_web_find_names(settings, &names);
     hf_web_own_read(state, &own, &text);
     struct hf_certificate_order order = {.common_name = names.host,

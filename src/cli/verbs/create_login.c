@@ -166,9 +166,9 @@ static void describe_connection(struct hf_create_login *login, const struct hf_s
     struct hf_database_spec database = {0};
     size_t count = 0;
     struct hf_endpoint *list = hf_endpoints(spec, instance, &count);
+    hf_strbuf_init(&text);
     if (!list)
         return;
-    hf_strbuf_init(&text);
     hf_cut(database.name, sizeof(database.name), "%s", login->database);
     list->database = &database;
     if (!hf_endpoint_string(list, hf_driver_first(list->instance), &text))

@@ -277,7 +277,8 @@ static struct id id_of(const X509 *authority)
     unsigned char digest[EVP_MAX_MD_SIZE] = {0};
     struct id id = {""};
     (void)X509_pubkey_digest(authority, EVP_sha256(), digest, NULL);
-    hf_cut(id.text, sizeof(id.text), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2], digest[3]);
+    hf_cut(id.text, sizeof(id.text), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2],
+           digest[3]);
     return id;
 }
 
@@ -390,7 +391,10 @@ static void write_ids(const struct hf_driver_request *request, const char *autho
     if (!request->tls.ca[0])
         (void)unlink(path);
     else
-        (void)hf_durable_file_write_at(AT_FDCWD, path, &(struct hf_durable_file){.data = ids, .length = strlen(ids), .sync = HF_FSYNC_NONE, .unique = temporary});
+        (void)hf_durable_file_write_at(
+            AT_FDCWD, path,
+            &(struct hf_durable_file){
+                .data = ids, .length = strlen(ids), .sync = HF_FSYNC_NONE, .unique = temporary});
 }
 
 void hf_tls_trust(const struct hf_driver_request *request)
@@ -412,7 +416,7 @@ void hf_tls_trust(const struct hf_driver_request *request)
     }
     /* A file that has become unusable must not cut the replica off. hf_tls_install reports it. */
     if ((add_configured_authorities(&request->tls, &text, &error) ||
-        access(runtime_file(request, TRUST_FILE).text, F_OK) < 0) &&
+         access(runtime_file(request, TRUST_FILE).text, F_OK) < 0) &&
         write_runtime(request, TRUST_FILE, &text) == 0)
         write_ids(request, text.data);
 }

@@ -10,8 +10,8 @@
 #include "driver/engines/server/server.h"
 
 /* holdfastd writes three digits to this file: whether `tls` is on, an enum hf_verify, and whether
- * the other site can be verified. The primary's hf_driver_served.issuer follows. A replica reads the
- * file for each connection, because its driver request can be older than a change of `tls`. */
+ * the other site can be verified. The primary's hf_driver_served.issuer follows. A replica reads
+ * the file for each connection, because its driver request can be older than a change of `tls`. */
 #define HF_TLS_POLICY_FILE HF_SERVER_RUN "/%s.tls"
 
 struct hf_tls_path {
