@@ -148,7 +148,8 @@ def configuration_page(tables: Record) -> Iterator[str]:
     yield "# cluster.yaml"
     yield from introduction
     yield ("[Configuration rules](configuration-rules.md) has an example file. The column *On change* is explained "
-           "[below](#what-a-change-does). A required key inside an optional map is required only if the map is present.")
+           "[below](#what-a-change-does). A required key inside an optional map is required only if the map is "
+           "present.")
     for section, keys in groupby(tables["keys"], itemgetter("section")):
         title, _, place = section.partition(", ")
         yield f"## {title}"

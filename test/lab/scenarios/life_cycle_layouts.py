@@ -1,7 +1,7 @@
 """In-place restores and upgrades of databases on three disks, with the data directory at a mount point."""
 
 from support.database import BIN
-from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle
+from support.life_cycle import COMMAND_S, NEW_VERSION, LifeCycle
 from support.marks import FOLDER, SETTINGS, Instance, Shipped, refused
 from support.world import expect, wait_until
 
