@@ -26,8 +26,8 @@
 #include "daemon/modules/corosync/internal.h"
 #include "group/corosync_conf.h"
 
-#define OTHERS_WRITE_MS 200u /* the members start to write at about the same time */
-#define ALL_WRITE_MS 3000u   /* limits the wait for a member whose disk hangs */
+#define OTHERS_WRITE_MS 1000u /* the members start to write together, but one may be busy */
+#define ALL_WRITE_MS 3000u    /* limits the wait for a member whose disk hangs */
 
 int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_error *error)
 {
