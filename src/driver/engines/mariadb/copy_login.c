@@ -1,4 +1,4 @@
-/* copy_login.c - logs in on a thread. Whoever is finished last frees the login. */
+/* copy_login.c - logs in on a separate thread. The last thread to finish frees the login. */
 #include "driver/engines/mariadb/copy_login.h"
 
 #include <pthread.h>
