@@ -27,6 +27,9 @@ enum hf_copy_data {
     /* Follow with data that the primary contains, and build an empty or half-built directory. If it
        has diverged, change nothing and report HF_SAID_FORKED. Since format 4. */
     HF_DATA_COMPARE,
+    /* An administrator gave up this data: rewind it if possible, and otherwise replace it. Since
+       format 4. */
+    HF_DATA_REJOIN,
     HF_DATA_WAYS
 };
 
@@ -81,6 +84,12 @@ enum hf_copy_data {
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
  */
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
+/* These two are about a replica, and reuse bits that describe only primaries. */
+/* The other site has offered the primary role, and this leader has applied all its log. */
+#define HF_SAID_HANDED_OVER HF_SAID_IN_FORCE
+/* With HF_SAID_FORKED: the other site's promotions since the fork kept every acknowledged commit.
+ */
+#define HF_SAID_FORK_PROVED HF_SAID_DEFIED
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */

@@ -202,6 +202,10 @@
     X(CRASH_RELEASES, 0, "a required replica with damaged tables is no longer waited for")         \
     X(CRASHED_STAYS_SAFE, 0, "a crashed replica with MyISAM tables counts as synchronized")        \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")       \
+    X(OUTAGE_NOT_DOUBTED, 0, "a site serves after a long outage without asking the other site")    \
+    X(OFFER_STAYS, 0, "a site keeps offering the primary role after the other site took it")       \
+    X(STANDBY_LEADER_STAYS, 0, "a standby keeps a leader that has failed")                         \
+    X(LAST_STANDBY_COPY_ERASED, 0, "a standby erases its last data for a rebuild")                 \
     X(SWITCHOVER_UNVERIFIED, 0, "a switchover promotes a replica that lacks the last record")      \
     X(SWITCHOVER_UNATTACHED, 0, "a switchover begins before a restarted replica has connected")    \
     X(CREATED_UNSURVEYED, 0, "a database is created before every node has reported its data")      \

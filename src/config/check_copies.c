@@ -59,7 +59,7 @@ static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
                                   *source = &r->spec->instances[root];
     static const char *const of_source[] = {"required",       "preferred",    "credentials",
                                             "failover_delay", "follows_site", "site",
-                                            "reader_address", "commit"};
+                                            "reader_address", "commit",       "site_port"};
     if (root == i || source->copies.follows) {
         hf_fault(r, follows_at(r, i),
                  "engine.follows refers to %s, which is itself a replica.\n"

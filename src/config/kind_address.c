@@ -1,7 +1,8 @@
-/* kind_address.c - reads and writes the `address` key of an instance. */
+/* kind_address.c - reads and writes the lists of addresses of an instance. */
 #include <string.h>
 #include <strings.h>
 
+#include "base/cut.h"
 #include "config/kind.h"
 #include "config/text.h"
 
@@ -113,8 +114,49 @@ static void format_addresses(const struct hf_spec *spec, const struct hf_key *ke
     hf_strbuf_add(out, list ? "]" : "");
 }
 
+static void read_site(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                      void *entity)
+{
+    struct hf_copies_spec *copies = &((struct hf_instance_spec *)entity)->copies;
+    struct hf_yaml_one one;
+    (void)key;
+    const struct hf_yaml *list = hf_read_list(r, yaml, HF_COPIES_MAX, &one);
+    if (list && !list->count)
+        hf_fault(r, yaml,
+                 "replicas.site is an empty list.\n"
+                 "  List the instance's addresses at the other site, or remove the key.");
+    for (const struct hf_yaml *item = list ? list->first : NULL; item; item = item->next) {
+        struct hf_address_agent_spec entry = {0};
+        size_t used = strlen(copies->site_more);
+        hf_kind_read(r, &entry_keys[0], item, &entry);
+        if (!copies->site[0])
+            memcpy(copies->site, entry.ip, sizeof(entry.ip));
+        else if (entry.ip[0])
+            hf_cut(copies->site_more + used, sizeof(copies->site_more) - used, "%s%s",
+                   used ? "," : "", entry.ip);
+    }
+}
+
+static void format_site(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
+                        struct hf_strbuf *out)
+{
+    const struct hf_copies_spec *copies = &((const struct hf_instance_spec *)entity)->copies;
+    char more[sizeof(copies->site_more)];
+    (void)spec, (void)key;
+    memcpy(more, copies->site_more, sizeof(more));
+    hf_strbuf_add(out, more[0] ? "[" : "");
+    if (copies->site[0])
+        hf_text_quote(out, copies->site);
+    for (char *rest = more[0] ? more : NULL; rest;) {
+        hf_strbuf_add(out, ", ");
+        hf_text_quote(out, strsep(&rest, ","));
+    }
+    hf_strbuf_add(out, copies->site_more[0] ? "]" : "");
+}
+
 const struct hf_kind_row hf_kind_addresses[] = {
     {HF_KIND_ADDRESSES, read_addresses, format_addresses,
      "IP address or {ip: ..., agent: ..., settings: ...}, a list of up to 8 of these, or none"},
+    {HF_KIND_SITE, read_site, format_site, "IP address, or a list of up to 7"},
     {0},
 };

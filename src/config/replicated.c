@@ -138,8 +138,6 @@ static void check_keys(struct hf_reader *r, unsigned i)
         {one->copies.never_promoted, "copies", "replicas.promote", PER_MEMBER},
         {one->copies.patience_ms, "copies", "replicas.failover_delay",
          "there is no array to wait for"},
-        {one->copies.site[0] || one->copies.site_copy, "copies", "replicas.site",
-         "replication to another cluster needs shared disks"},
     };
     for (size_t k = 0; k < sizeof(rules) / sizeof(rules[0]); k++) {
         if (rules[k].set)

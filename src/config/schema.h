@@ -51,6 +51,7 @@ enum hf_kind {
     HF_KIND_FENCING,   /* the list of fencing levels */
     HF_KIND_FAILBACK,  /* a word, or a map with a window */
     HF_KIND_ADDRESSES, /* the virtual IP addresses of an instance, or `none` */
+    HF_KIND_SITE,      /* the addresses of the instance at the other site */
     HF_KIND_POSSIBLE,  /* node names, stored as a set */
     HF_KIND_PREFERRED, /* node names in order */
     HF_KIND_RELATION,  /* instance names; the count field is at count_offset */

@@ -230,6 +230,7 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_DEMOTE:
     case HF_VERB_RECOPY:
     case HF_VERB_FAILOVER:
+    case HF_VERB_HAND_OVER:
         decide_on_instance(core, head, proposal, &change);
         break;
     case HF_VERB_MAINTENANCE_ON:

@@ -142,6 +142,7 @@ enum hf_verb {
     HF_VERB_RESTART,
     HF_VERB_FAILOVER,  /* instance = a synchronized replica, or a replicated instance; format 4 */
     HF_VERB_OPERATION, /* operation, words; instance = a job's member; text = who asks; format 4 */
+    HF_VERB_HAND_OVER, /* demotes the primary, and the other site takes over; format 4 */
     HF_VERBS
 };
 

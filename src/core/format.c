@@ -56,7 +56,9 @@ uint16_t hf_spec_format(const struct hf_spec *spec)
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         if (spec->instances[i].name[0] && exceeds_second_format(&spec->instances[i]))
             needs = later(needs, HF_FORMAT_THIRD);
-        if (spec->instances[i].name[0] && has_own_settings(spec, &spec->instances[i]))
+        if (spec->instances[i].name[0] &&
+            (has_own_settings(spec, &spec->instances[i]) ||
+             (hf_spec_is_group(&spec->instances[i]) && spec->instances[i].copies.site[0])))
             needs = later(needs, HF_FORMAT_FOURTH);
         if (spec->instances[i].name[0])
             needs = later(needs, hf_table_needs(&hf_table_instance_spec, &spec->instances[i]));

@@ -75,7 +75,8 @@ static bool is_synchronizing(const struct hf_state *state, uint16_t i)
         safe += state->instances[members[k]].copy.stand == HF_STAND_SAFE;
     return hf_copy_is_vacant(state, i) ||
            (copy->role == HF_COPY_FOLLOWS && copy->stand != HF_STAND_SAFE &&
-            hf_copy_may_vote(state, i) && safe < hf_copy_wanted(state, i));
+            !hf_copy_is_standby(state, i) && hf_copy_may_vote(state, i) &&
+            safe < hf_copy_wanted(state, i));
 }
 
 uint16_t hf_patch_unsettled(const struct hf_state *state, uint64_t up)

@@ -386,7 +386,13 @@
     X(ELECTION_TIED, "election-tied",                                                              \
       "the member on %n had the same data as %m, which comes first in the order of owners")        \
     X(ELECTION_FORMER, "election-former",                                                          \
-      "the member on %n had the same data as %m, which was the primary before")
+      "the member on %n had the same data as %m, which was the primary before")                    \
+    X(COPY_SAME_SITE, "copy-same-site", "commits wait for a replica at another site instead")      \
+    X(SITE_LEADER, "site-leader", "the member on %n now replicates from the other site")           \
+    X(SITE_SWITCHOVER, "site-switchover", "an administrator switched over to the other site")      \
+    X(SITE_HANDED_OVER, "site-handed-over",                                                        \
+      "the other site handed over the primary role, and all its commits have arrived")             \
+    X(IS_STANDBY, "is-standby", "%i is a standby of the other site")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

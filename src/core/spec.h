@@ -100,6 +100,11 @@ struct hf_recovery_spec {
     bool warm;          /* what the engine has in memory is read again after a start */
 };
 
+/* Whether a commit must reach a node with another `site` label than the primary's. */
+enum hf_cross_site { HF_CROSS_SITE_OFF, HF_CROSS_SITE_PREFERRED, HF_CROSS_SITE_REQUIRED };
+
+#define HF_SITE_ADDRESSES_MAX (HF_COPIES_MAX * HF_ADDRESS_MAX) /* bytes of a list, with commas */
+
 /* Copies (replication/group.h). A copy states follows and delay_ms; all else is its source's. */
 struct hf_copies_spec {
     uint16_t follows;     /* the slot of its source, plus one; 0 = it is no copy */
@@ -115,6 +120,9 @@ struct hf_copies_spec {
     bool quorum;         /* root: a commit needs `required` replicas, or one, instead of all */
     bool asynchronous;   /* member: commits never wait for it */
     bool never_promoted; /* member: only an administrator can promote it, if no primary runs */
+    uint8_t cross_site;  /* root: enum hf_cross_site */
+    uint16_t site_port;  /* root: the port of the other site's servers; 0 = engine.port */
+    char site_more[HF_SITE_ADDRESSES_MAX - HF_ADDRESS_MAX]; /* root: addresses after `site` */
 };
 
 #define HF_ADDRESSES_MAX 8U /* virtual IP addresses of an instance */

@@ -229,6 +229,9 @@ static const struct hf_field instance_rows[] = {
     HF_TEXT_SINCE(4, I, 165, tls.certificate),
     HF_TEXT_SINCE(4, I, 166, tls.key),
     HF_TEXT_SINCE(4, I, 167, tls.ca),
+    HF_U8_SINCE(4, I, 168, copies.cross_site),
+    HF_U16_SINCE(4, I, 169, copies.site_port),
+    HF_TEXT_SINCE(4, I, 170, copies.site_more),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

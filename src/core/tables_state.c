@@ -104,6 +104,10 @@ static const struct hf_field instance_rows[] = {
     HF_U8_SINCE(4, I, 171, part.role),
     HF_U8_SINCE(4, I, 172, part.flags),
     HF_U32_SINCE(4, I, 173, part.term),
+    HF_BOOL_SINCE(4, I, 174, copy.standby),
+    HF_BOOL_SINCE(4, I, 175, copy.lossy),
+    HF_BOOL_SINCE(4, I, 176, copy.offered),
+    HF_U64_SINCE(4, I, 177, copy.demoted_at),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

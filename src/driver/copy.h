@@ -12,9 +12,11 @@
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
 #define HF_COPY_SITE HF_COPY_PREFIX "site"
 
-/* Only a group on shared disks can have another site. Released nodes expect it at this index. */
+/* The other site's place among the members. Released nodes expect it after those on shared disks.
+ * With replicated storage, member 0 has no server. */
 #define HF_SHARED_MEMBERS_MAX 4u
-#define HF_SITE_INDEX HF_SHARED_MEMBERS_MAX
+#define HF_SITE_INDEX(replicated) ((replicated) ? 0U : HF_SHARED_MEMBERS_MAX)
+#define HF_COPY_ADDRESSES_MAX 336U /* bytes of addresses that are separated by commas */
 
 struct hf_driver_copy {
     uint8_t role;                 /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
@@ -24,8 +26,14 @@ struct hf_driver_copy {
     char members[HF_MEMBERS_MAX][64]; /* a-z, 0-9 and _ */
     uint64_t edition;                 /* of a copy: what its disk is to hold */
     uint32_t delay_ms;
-    char source[48]; /* the address that a copy follows; that of the other site, if it leads */
-    char site[48];   /* "" = there is none */
+    char source[HF_COPY_ADDRESSES_MAX]; /* the address that a copy follows; `site`, if it leads */
+    char site[HF_COPY_ADDRESSES_MAX];   /* the other site's addresses; "" = there is none */
+    uint16_t site_port;                 /* 0 = engine.port */
+    bool standby; /* replicated storage: the leader replicates from the other site */
+    bool proved;  /* a promotion keeps every acknowledged commit */
+    bool offered; /* this and demoted_at are as in hf_copy_state */
+    uint64_t demoted_at;
+    bool may_take_over; /* a leader would accept the primary role from the other site */
     bool leads;
     bool made;     /* the state takes its disk to hold a copy: it must hear that none is there */
     bool was_down; /* long enough for the other site to have been promoted meanwhile */
@@ -47,6 +55,12 @@ struct hf_driver_copy {
     char nodes[HF_MEMBERS_MAX][48]; /* address of each member's node */
     char mounts[4 * 16][128];       /* mount points of all members; "" = unused */
 };
+
+/* Whether an administrator has given up the member's data. */
+static inline bool hf_copy_is_given_up(const struct hf_driver_copy *copy)
+{
+    return copy->data == HF_DATA_DISCARD || copy->data == HF_DATA_REJOIN;
+}
 
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */
 #define HF_COPY_LOGIN_MS 15000u
@@ -92,6 +106,8 @@ struct hf_driver_copies {
     bool streams;             /* of a copy: it gets its source's log now */
     bool source_serves;       /* it answers, as a primary; */
     bool source_rests;        /* or as none */
+    bool source_stopped;      /* the last record received is from its clean shutdown */
+    bool site_ready;          /* primary: the other site could take over now */
     uint64_t rested_ms;       /* wall clock: then it was asked, and said so */
     uint64_t position;        /* bytes of log on its disk */
     uint64_t source_position; /* the same of its source, as last heard; 0 = not known */

@@ -183,7 +183,7 @@ static bool is_partly_replaced(const struct hf_driver_request *request)
 {
     char path[HF_DRIVER_PATH_MAX + sizeof("/" HF_REPLACE_JOURNAL)];
     (void)snprintf(path, sizeof(path), "%s/" HF_REPLACE_JOURNAL, request->engine.data);
-    bool rebuilds = request->copy.role != HF_COPY_PRIMARY && request->copy.data == HF_DATA_DISCARD;
+    bool rebuilds = request->copy.role != HF_COPY_PRIMARY && hf_copy_is_given_up(&request->copy);
     return request->engine.data[0] && !rebuilds &&
            hf_theirs_access(request->engine.user, path, F_OK) == 0;
 }

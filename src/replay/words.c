@@ -82,6 +82,7 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_MAINTENANCE_ON] = "maintenance-on",
     [HF_VERB_MAINTENANCE_OFF] = "maintenance-off",
     [HF_VERB_RESTART] = "restart",
+    [HF_VERB_HAND_OVER] = "hand-over",
     [HF_VERB_FAILOVER] = "failover",
 };
 

@@ -152,6 +152,8 @@ static bool retain(const struct hf_group_update *g)
         hf_update_empty_set(g);
     else if (!withdraw_voter(g) && copy->stand != HF_STAND_OUT)
         hf_update_stand(g, copy, HF_STAND_LEAVING);
+    if (g->root->role == HF_COPY_GROUP && g->change->reason.code == HF_REASON_OTHER_SITE_SERVES)
+        hf_update_supersede_site(g);
     hf_update_keep(g, g->one);
     if (g->state->format >= HF_FORMAT_FOURTH) {
         hf_history_doubt(g->state, copy);
@@ -198,17 +200,12 @@ static bool apply(const struct hf_group_update *g)
     case HF_COPY_KEEP:
         return retain(g);
     case HF_COPY_DEMOTE:
-        hf_update_empty_set(g);
-        hf_update_follow(g, g->one, HF_DATA_ADOPT);
-        hf_update_want(g, g->one, true);
-        g->root->unsure = false;
-        return true;
+        return hf_update_demote(g);
     case HF_COPY_DOUBT:
-        g->root->cold_ms = g->change->number;
-        g->root->unsure = copy->role == HF_COPY_PRIMARY || copy->turn != HF_TURN_NONE;
+        hf_update_doubt(g);
         return true;
     case HF_COPY_SURE:
-        g->root->unsure = false;
+        hf_update_sure(g);
         return true;
     case HF_COPY_ALONE:
         memset(copy, 0, sizeof(*copy));
@@ -222,10 +219,15 @@ static bool apply(const struct hf_group_update *g)
         return true;
     case HF_COPY_FOLLOWED:
         hf_history_clear(copy);
+        g->root->lossy = false;
         return true;
     case HF_COPY_DISTRUST:
         revoke_votes(g, HF_STAND_NAMED);
         return true;
+    case HF_COPY_LEAD:
+        return hf_update_lead(g);
+    case HF_COPY_REJOIN:
+        return hf_update_rejoin(g);
     case HF_COPY_CHANGES:
         break;
     }
@@ -310,6 +312,8 @@ void hf_copy_forced(struct hf_state *state, uint16_t i)
     hf_update_end_turn(&one->copy);
     one->copy.stand = one->copy.stand == HF_STAND_OUT ? HF_STAND_OUT : HF_STAND_NAMED;
     one->copy.slack = 0;
+    one->copy.lossy = one->copy.role == HF_COPY_GROUP && state->format >= HF_FORMAT_FOURTH;
+    one->copy.offered = false; /* the other site may have accepted it long ago */
     if (one->copy.role != HF_COPY_PRIMARY)
         hf_history_doubt(state, &one->copy);
     if (!hf_copy_in_doubt(state, i))

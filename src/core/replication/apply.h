@@ -37,6 +37,17 @@ bool hf_update_promote(const struct hf_group_update *g);
 bool hf_update_vacate(const struct hf_group_update *g);
 bool hf_update_adopt(const struct hf_group_update *g);
 
+/* apply_site.c. Those that return a value return false for an invalid change. */
+bool hf_update_demote(const struct hf_group_update *g);
+/* The other site serves, so every member of a replicated instance stops and retains its data. */
+void hf_update_supersede_site(const struct hf_group_update *g);
+void hf_update_doubt(const struct hf_group_update *g);
+void hf_update_sure(const struct hf_group_update *g);
+/* This site becomes the primary site, whatever the other site does. */
+void hf_update_take_from_site(const struct hf_group_update *g);
+bool hf_update_lead(const struct hf_group_update *g);
+bool hf_update_rejoin(const struct hf_group_update *g);
+
 /* apply_replace.c: applies HF_OPERATION_SWITCH to a group. With `lifted`, commits do not wait for
  * required replicas that have to be rebuilt. The caller updates the hash. */
 void hf_replication_replace(struct hf_state *state, const struct hf_change *change,

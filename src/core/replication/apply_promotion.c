@@ -6,13 +6,6 @@
 #include "core/replication/rule.h"
 #include "core/times.h"
 
-/* An administrator has chosen this site, whatever the other site does. */
-static void take_from_site(const struct hf_group_update *g)
-{
-    g->root->site_ms = g->wall_ms;
-    g->root->unsure = false;
-}
-
 static bool is_replicated(const struct hf_group_update *g)
 {
     return g->root->role == HF_COPY_GROUP;
@@ -34,13 +27,14 @@ static void note_cause(const struct hf_group_update *g)
 bool hf_update_give_way(const struct hf_group_update *g)
 {
     struct hf_copy_state *copy = &g->one->copy;
-    bool member = false;
+    bool demotes = g->change->number == g->change->instance;
+    bool member = demotes && g->state->format >= HF_FORMAT_FOURTH && copy->role == HF_COPY_PRIMARY;
     for (unsigned k = 0; k < g->count; k++)
-        member |= g->members[k] == g->change->number && g->members[k] != g->change->instance;
+        member |= g->members[k] == g->change->number && !demotes;
     if (!member || copy->turn != HF_TURN_NONE)
         return false;
     if (copy->role != HF_COPY_PRIMARY)
-        take_from_site(g);
+        hf_update_take_from_site(g);
     copy->turn = HF_TURN_GIVES_WAY;
     copy->turn_order = g->state->index;
     copy->successor = (uint16_t)g->change->number;
@@ -52,7 +46,8 @@ bool hf_update_give_way(const struct hf_group_update *g)
     if (!is_replicated(g))
         return true;
     note_cause(g);
-    if (copy->planned && !hf_stand_votes(g->state->instances[copy->successor].copy.stand))
+    if (copy->planned && !demotes &&
+        !hf_stand_votes(g->state->instances[copy->successor].copy.stand))
         g->state->instances[copy->successor].copy.stand = HF_STAND_NAMED;
     return true;
 }
@@ -124,7 +119,7 @@ static bool promote_shared(const struct hf_group_update *g)
     if (g->one->copy.role == HF_COPY_PRIMARY)
         return false;
     if (leader == i)
-        take_from_site(g);
+        hf_update_take_from_site(g);
     uint64_t noticed_ms = leader != i ? old->takeover.noticed_ms : 0;
     hf_update_empty_set(g);
     for (unsigned k = 0; k < g->count; k++) {
@@ -229,6 +224,11 @@ static bool elect(const struct hf_group_update *g)
     if (g->one->copy.role == HF_COPY_PRIMARY || g->one->copy.role == HF_COPY_GROUP)
         return false;
     bool offline = !g->state->instances[former].wanted && !old->was_wanted;
+    if (g->root->standby) {
+        hf_update_take_from_site(g);
+        note_cause(g);
+    }
+    g->root->lossy |= code != HF_REASON_PROMOTED && g->state->format >= HF_FORMAT_FOURTH;
     g->root->term++;
     g->root->slack = old->planned ? g->root->slack : 0;
     hf_update_end_turn(g->root);
@@ -243,7 +243,8 @@ static bool elect(const struct hf_group_update *g)
         hf_update_stand(g, old, g->one->copy.stand);
         old->proof = HF_PROOF_LAPSED;
     }
-    if (code == HF_REASON_PROMOTED_UNSAFE && g->state->format >= HF_FORMAT_FOURTH) {
+    if ((code == HF_REASON_PROMOTED_UNSAFE || code == HF_REASON_SITE_PROMOTED) &&
+        g->state->format >= HF_FORMAT_FOURTH) {
         g->one->stamp.value = 0; /* the administrator has accepted older data */
         g->one->stamp.refused = false;
     }
@@ -265,7 +266,8 @@ bool hf_update_promote(const struct hf_group_update *g)
 
 bool hf_update_adopt(const struct hf_group_update *g)
 {
-    if (!is_replicated(g) || g->root->term || g->one->copy.role != HF_COPY_FOLLOWS)
+    if (!is_replicated(g) || g->root->term || g->root->standby ||
+        g->one->copy.role != HF_COPY_FOLLOWS)
         return false;
     for (unsigned k = 1; k < g->count; k++) {
         g->state->instances[g->members[k]].copy.data = HF_DATA_SPARE;

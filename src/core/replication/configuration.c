@@ -54,6 +54,8 @@ static enum hf_reason_code against_member(const struct hf_state *state, const st
         strcmp(was->copies.reader, is->copies.reader) != 0)
         return HF_REASON_CONFIG_RUNNING;
     if (hf_spec_is_group(was)) {
+        if (member && hf_copy_is_standby(state, i) && !is->copies.site[0])
+            return HF_REASON_CONFIG_NO_PRIMARY;
         if (member || !stays(&state->spec, to, root) || !hf_spec_is_group(is))
             return HF_REASON_NONE;
         if (i == leader)
@@ -116,7 +118,7 @@ static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
         return;
     struct hf_instance_state *one = &state->instances[i];
     if (!state->instances[hf_copy_root(state, i)].copy.term) {
-        one->copy.data = HF_DATA_SURVEY;
+        one->copy.data = hf_copy_is_standby(state, i) ? HF_DATA_COMPARE : HF_DATA_SURVEY;
         return;
     }
     one->wanted = state->instances[hf_copy_leader(state, i)].wanted;
@@ -137,7 +139,9 @@ static void change_storage(struct hf_state *state, uint16_t i)
     bool group = hf_spec_is_group(&state->spec.instances[i]);
     if (group == (one->copy.role == HF_COPY_GROUP))
         return;
-    one->copy = (struct hf_copy_state){.role = group ? HF_COPY_GROUP : HF_COPY_NONE};
+    one->copy =
+        (struct hf_copy_state){.role = group ? HF_COPY_GROUP : HF_COPY_NONE,
+                               .standby = group && state->spec.instances[i].copies.site_copy};
     memset(&one->stamp, 0, sizeof(one->stamp));
     one->wanted = false;
     one->phase = HF_OFFLINE;

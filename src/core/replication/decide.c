@@ -1,7 +1,7 @@
 /*
  * decide.c - chooses the next change for each replication group, one at a time:
  *
- * the cluster had a cold start -> ask the other site
+ * the cluster had a cold start -> ask the other site (other_site.c)
  * a promotion is in progress   -> its next step (promotion.c)
  * the primary has failed       -> an election (vacancy.c), or a promotion on shared disks
  * a replica cannot replicate   -> rewind, rebuild or retain it (history.c)
@@ -131,7 +131,7 @@ uint64_t hf_primary_observed(const struct hf_replication *g)
                : 0;
 }
 
-static bool keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code)
+bool hf_replication_keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code)
 {
     struct hf_change change = hf_replication_change(i, HF_COPY_KEEP, code, g->leader);
     const struct hf_report *report = hf_member_report(g->core, i);
@@ -207,37 +207,9 @@ static bool decide_on_data(const struct hf_replication *g, unsigned k)
     case HF_REJOIN_REBUILD:
         return restart(g, i, HF_COPY_ANEW, HF_REASON_COPY_ANEW);
     case HF_REJOIN_KEEP:
-        return keep(g, i, why_kept(g, i, said));
+        return hf_replication_keep(g, i, why_kept(g, i, said));
     }
     return false;
-}
-
-/* After a cold start, the other site has to confirm that it was not promoted. */
-static bool decide_to_doubt(const struct hf_replication *g)
-{
-    const struct hf_core *core = g->core;
-    if (!g->spec->site[0])
-        return false;
-    if (core->cold) /* the time of the cold start is not decided yet */
-        return g->proposal->count;
-    struct hf_change change =
-        hf_replication_change(g->leader, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE);
-    change.number = core->cold_ms;
-    return core->cold_ms && core->cold_ms != g->root->cold_ms && !HF_PLANTED(SITE_NOT_ASKED) &&
-           hf_replication_propose(g, &change, false);
-}
-
-static bool decide_on_site(const struct hf_replication *g)
-{
-    const struct hf_report *report = hf_member_report(g->core, g->leader);
-    if (!g->spec->site[0] || g->lead->copy.role != HF_COPY_PRIMARY || !report)
-        return false;
-    if (report->copy_said & HF_SAID_OTHER_SITE && report->copy_order == g->root->order)
-        return keep(g, g->leader, HF_REASON_OTHER_SITE_SERVES);
-    struct hf_change change =
-        hf_replication_change(g->leader, HF_COPY_SURE, HF_REASON_NONE, HF_INSTANCE_NONE);
-    return g->root->unsure && report->phase == HF_ONLINE &&
-           hf_replication_propose(g, &change, false);
 }
 
 static bool is_alone(const struct hf_replication *g)
@@ -272,6 +244,25 @@ static bool stop_member(const struct hf_replication *g, uint16_t i)
     return outdated || drained;
 }
 
+/* The leader is compared with the other site, and the others with the leader while it runs. */
+static bool decide_standby(const struct hf_replication *g)
+{
+    bool followed = g->root->lead && hf_member_runs(g->core, g->leader);
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        bool judged = i == g->leader ? !hf_standby_spares(g, i) : followed;
+        if (judged && decide_on_data(g, k))
+            return true;
+    }
+    if (hf_decide_standby_leader(g))
+        return true;
+    for (unsigned k = 1; k < g->count; k++) {
+        if (stop_member(g, g->members[k]))
+            return true;
+    }
+    return false;
+}
+
 /* Data is discarded, and the synchronous set shrinks, only while the primary serves. */
 static bool decide_replicated(const struct hf_replication *g)
 {
@@ -284,7 +275,7 @@ static bool decide_replicated(const struct hf_replication *g)
         const struct hf_copy_state *copy = &g->core->state.instances[i].copy;
         if (!vacant && copy->role == HF_COPY_FOLLOWS && copy->made &&
             hf_history_predates_restore(&g->core->state, i))
-            return keep(g, i, HF_REASON_COPY_FORKED);
+            return hf_replication_keep(g, i, HF_REASON_COPY_FORKED);
         if (stop_member(g, i) || (serves && decide_on_data(g, k)))
             return true;
     }
@@ -334,7 +325,7 @@ static bool decide_in_maintenance(const struct hf_replication *g)
     }
     bool unseen =
         g->core->gave_way[g->members[0]].waiting; /* another wait would restart that one */
-    return decide_on_site(g) ||
+    return hf_decide_other_site(g) ||
            (!unseen && hf_member_runs(g->core, g->leader) && hf_decide_sync_set(g));
 }
 
@@ -342,15 +333,17 @@ static bool decide(const struct hf_replication *g)
 {
     if (g->core->state.instances[g->members[0]].part.flags & HF_PART_FROZEN)
         return false;
-    if (decide_to_doubt(g))
+    if (hf_decide_doubt(g))
         return true;
     if (g->lead->copy.turn != HF_TURN_NONE)
         return hf_decide_turn(g);
     if (hf_in_maintenance(&g->core->state, g->leader))
         return decide_in_maintenance(g);
+    if (hf_decide_other_site(g))
+        return true;
     if (g->replicated)
-        return decide_replicated(g);
-    if (decide_on_site(g) || is_alone(g) || decide_on_former(g))
+        return g->root->standby ? decide_standby(g) : decide_replicated(g);
+    if (is_alone(g) || decide_on_former(g))
         return true;
     for (unsigned k = 0; k < g->count; k++) {
         bool compares = g->core->state.instances[g->members[k]].copy.data == HF_DATA_COMPARE;

@@ -27,6 +27,8 @@ struct hf_change hf_replication_change(uint16_t i, enum hf_copy_change what,
 /* Proposes the change and returns true. With `stop`, also stops its instance. */
 bool hf_replication_propose(const struct hf_replication *g, const struct hf_change *change,
                             bool stop);
+/* Proposes to stop the member and retain its data. */
+bool hf_replication_keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code);
 /* The owner's report about the member's current start, or NULL. */
 const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i);
 /* Current HF_SAID_* observations of a replica's driver; and of the primary's, while it serves. */
@@ -56,6 +58,24 @@ bool hf_replication_elapsed(const struct hf_replication *g, uint64_t since_ms, u
 bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal);
 /* The member that must be online before this one starts, or HF_INSTANCE_NONE. */
 uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i);
+
+/* other_site.c */
+/* After a cold start or a long outage, the other site has to confirm that it was not promoted. */
+bool hf_decide_doubt(const struct hf_replication *g);
+/* Acts on what the leader observes of the other site. */
+bool hf_decide_other_site(const struct hf_replication *g);
+/* Completes a demotion, after the primary has stopped cleanly at that log position. */
+bool hf_demote_stopped(const struct hf_replication *g, uint64_t position);
+
+/* standby.c: a replicated instance that follows the other site. */
+bool hf_decide_standby_leader(const struct hf_replication *g);
+/* Why the member cannot lead, or HF_REASON_NONE. */
+enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t i);
+/* The member that can best replace the leader, or HF_INSTANCE_NONE. */
+uint16_t hf_standby_successor(const struct hf_replication *g);
+struct hf_change hf_standby_change(const struct hf_replication *g, uint16_t i);
+/* Whether the member needs a rebuild, but has this site's only data. Another is built first. */
+bool hf_standby_spares(const struct hf_replication *g, uint16_t i);
 
 /* sync_set.c */
 bool hf_decide_sync_set(const struct hf_replication *g);

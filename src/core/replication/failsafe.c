@@ -26,7 +26,8 @@ static bool is_eligible(const struct hf_state *state, uint16_t i)
     const struct hf_instance_state *one = &state->instances[i];
     return hf_spec_is_member(&state->spec.instances[i]) && state->format >= HF_FORMAT_FOURTH &&
            one->wanted && one->goal == HF_GOAL_RUN && one->copy.turn == HF_TURN_NONE &&
-           !hf_copy_is_vacant(state, i) && !HF_PLANTED(NO_FAILSAFE);
+           !hf_copy_is_vacant(state, i) && !hf_copy_is_standby(state, i) &&
+           !HF_PLANTED(NO_FAILSAFE);
 }
 
 /* ---- On the node without quorum ---- */

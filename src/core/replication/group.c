@@ -42,7 +42,8 @@ enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i)
 uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copy_state *lead = &state->instances[hf_copy_leader(state, i)].copy;
-    bool target = lead->turn == HF_TURN_GIVES_WAY && lead->planned && lead->successor == i;
+    bool target = lead->turn == HF_TURN_GIVES_WAY && lead->planned && lead->successor == i &&
+                  lead != &state->instances[i].copy;
     return target ? lead->turn_order : 0;
 }
 
@@ -51,10 +52,24 @@ bool hf_copy_is_replicated(const struct hf_state *state, uint16_t i)
     return state->spec.instances[i].storage == HF_STORAGE_REPLICATED;
 }
 
+bool hf_copy_is_standby(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[hf_copy_root(state, i)].copy.standby;
+}
+
 bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i)
 {
     return hf_copy_is_replicated(state, i) &&
-           state->instances[hf_copy_leader(state, i)].copy.role != HF_COPY_PRIMARY;
+           state->instances[hf_copy_leader(state, i)].copy.role !=
+               (hf_copy_is_standby(state, i) ? HF_COPY_FOLLOWS : HF_COPY_PRIMARY);
+}
+
+bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copies_spec *spec = &state->spec.instances[i].copies;
+    return state->format >= HF_FORMAT_FOURTH && !spec->delay_ms && !spec->never_promoted &&
+           state->instances[i].maintenance == HF_MAINTENANCE_OFF &&
+           !state->instances[hf_copy_root(state, i)].part.operation;
 }
 
 uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t node)
@@ -76,6 +91,9 @@ uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
     /* A new delay takes effect when the replica is observed again. */
     if (state->format >= HF_FORMAT_FOURTH && state->instances[i].copy.data != HF_DATA_SURVEY)
         source += (uint64_t)state->spec.instances[i].copies.delay_ms << 16;
+    if (state->spec.instances[hf_copy_root(state, i)].copies.site[0] &&
+        hf_copy_leader(state, i) == i && hf_copy_may_take_over(state, i))
+        source += UINT64_C(1) << 47;
     return state->instances[i].copy.edition + root->term + source;
 }
 

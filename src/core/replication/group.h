@@ -86,22 +86,29 @@ struct hf_copy_state {
     uint64_t site_ms; /* when this site was promoted */
     uint64_t cold_ms; /* the latest recorded cold start */
     bool unsure;      /* since then, the other site has not confirmed that it is a standby */
+    /* Since format 4. */
+    bool standby; /* replicated storage: the leader replicates from the other site */
+    bool lossy;   /* an unproved promotion has happened, and no replica has followed it yet */
+    bool offered; /* the other site takes over when it has applied demoted_at */
+    uint64_t demoted_at; /* the last log position of this site as the primary; 0 = unknown */
 };
 
 /* The phase of HF_CHANGE_COPY. */
 enum hf_copy_change {
-    HF_COPY_STAND,    /* number = enum hf_copy_stand; flags on: the replica has failed */
-    HF_COPY_GIVE_WAY, /* number = the leader's successor; flags: on (asked), planned, forced */
-    HF_COPY_STAY,     /* the leader keeps its role after all */
+    HF_COPY_STAND, /* number = enum hf_copy_stand; flags on: the replica has failed */
+    /* number = the leader's successor, or the leader for a demotion; flags: on (asked), planned,
+     * forced */
+    HF_COPY_GIVE_WAY,
+    HF_COPY_STAY, /* the leader keeps its role after all */
     /* number = set that stays synchronized, and 8 bits higher the set that becomes `named`;
      * key = the new primary's log position; flags: forced */
     HF_COPY_PROMOTE,
     HF_COPY_GO,       /* the promotion is durable */
     HF_COPY_ANEW,     /* rebuild the replica; flags on: discard any data */
     HF_COPY_KEEP,     /* stop the member and retain its data; text = the driver's message */
-    HF_COPY_DEMOTE,   /* the primary replicates from the other site */
+    HF_COPY_DEMOTE,   /* the primary follows the other site; key = demoted_at; flags on: offered */
     HF_COPY_DOUBT,    /* number = time of the cold start */
-    HF_COPY_SURE,     /* the other site is not serving */
+    HF_COPY_SURE,     /* the other site is not serving, or has accepted the offer */
     HF_COPY_ALONE,    /* the last replica was removed, and commits wait for none */
     HF_COPY_VACATE,   /* an election follows; flags on: requested, number = preferred winner */
     HF_COPY_ADOPT,    /* the first primary; flags on: it creates the database */
@@ -110,6 +117,8 @@ enum hf_copy_change {
     HF_COPY_COMPARE,  /* restart with HF_DATA_COMPARE; this and later changes need format 4 */
     HF_COPY_FOLLOWED, /* the member replicates, so it has not diverged */
     HF_COPY_DISTRUST, /* the primary might have run without the commit rule */
+    HF_COPY_LEAD,     /* a standby's member replicates from the other site */
+    HF_COPY_REJOIN,   /* a standby's retained members give up what the other site lacks */
     HF_COPY_CHANGES
 };
 
@@ -144,6 +153,11 @@ uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i);
  * removed the primary's node. */
 bool hf_copy_is_replicated(const struct hf_state *state, uint16_t i);
 bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i);
+/* Whether a replicated instance replicates from another site. It then has no primary, but is not
+ * vacant while it has a leader. */
+bool hf_copy_is_standby(const struct hf_state *state, uint16_t i);
+/* Whether this leader would accept the primary role from the other site. */
+bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i);
 /* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */
 uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t node);
 /* Changes whenever a replica's data or its source does. Its observations refer to this value. */

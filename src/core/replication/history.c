@@ -23,6 +23,8 @@ enum hf_rejoin hf_history_judge(const struct hf_state *state, uint16_t i, uint64
         return said & HF_SAID_LOG_GONE ? HF_REJOIN_REBUILD : HF_REJOIN_FOLLOW;
     if (hf_history_predates_restore(state, i))
         return HF_REJOIN_KEEP;
+    if (said & HF_SAID_FORK_PROVED && state->format >= HF_FORMAT_FOURTH)
+        return HF_REJOIN_REWIND;
     /* Format 3 records no history for a replicated instance. */
     if (copy->forked || (replicated && state->format < HF_FORMAT_FOURTH) ||
         HF_PLANTED(REWOUND_WITHOUT_PROOF))
@@ -38,7 +40,7 @@ void hf_history_doubt(const struct hf_state *state, struct hf_copy_state *copy)
         return;
     bool rebuilds = copy->data == HF_DATA_SPARE && !copy->made && copy->history.had_data;
     copy->history.unproved = true;
-    if (copy->data == HF_DATA_REWIND || rebuilds)
+    if (copy->data == HF_DATA_REWIND || copy->data == HF_DATA_REJOIN || rebuilds)
         copy->data = HF_DATA_COMPARE;
 }
 

@@ -149,7 +149,7 @@ static bool has_given_way(const struct hf_replication *g)
 static bool is_called_off(const struct hf_replication *g)
 {
     const struct hf_instance_state *next = &g->core->state.instances[g->lead->copy.successor];
-    return !g->lead->copy.asked && (next->phase != HF_ONLINE || !next->wanted);
+    return !g->lead->copy.asked && next != g->lead && (next->phase != HF_ONLINE || !next->wanted);
 }
 
 /* Only a start asks the other site, or abandons a pending rewind, so the server is stopped first.
@@ -210,6 +210,9 @@ static bool finish_switchover(const struct hf_replication *g)
     const struct hf_report *replica = hf_member_report(g->core, g->lead->copy.successor);
     if (gave->order != g->lead->copy.turn_order)
         return stay(g, HF_REASON_SWITCHOVER_UNDONE);
+    if (g->lead->copy.successor == g->leader)
+        return gave->position ? hf_demote_stopped(g, gave->position)
+                              : stay(g, HF_REASON_SWITCHOVER_UNDONE);
     if (!gave->position)
         return gave->unverifiable ? promote(g) : stay(g, HF_REASON_SWITCHOVER_UNDONE);
     if (replica &&
@@ -237,6 +240,6 @@ bool hf_decide_turn(const struct hf_replication *g)
     }
     if (!has_given_way(g))
         return false;
-    return g->lead->copy.planned && !HF_PLANTED(SWITCHOVER_UNVERIFIED) ? finish_switchover(g)
-                                                                       : promote(g);
+    bool verifies = !HF_PLANTED(SWITCHOVER_UNVERIFIED) || g->lead->copy.successor == g->leader;
+    return g->lead->copy.planned && verifies ? finish_switchover(g) : promote(g);
 }

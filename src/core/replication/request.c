@@ -63,17 +63,23 @@ static bool promote(const struct hf_replication *g, const struct hf_case *v,
     return decide(change, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, v->i);
 }
 
-static bool demote(const struct hf_replication *g, struct hf_change *change)
+/* A clean stop gives the log position that the other site must reach. */
+static bool demote(const struct hf_replication *g, bool offers, struct hf_change *change)
 {
     if (!g->spec->site[0])
         return refuse(change, HF_REASON_NO_SITE, g->members[0]);
-    if (g->lead->copy.role == HF_COPY_FOLLOWS)
+    if (g->replicated ? g->root->standby : g->lead->copy.role == HF_COPY_FOLLOWS)
         return answer(change, HF_CHANGE_NOTED, HF_REASON_UNCHANGED, g->leader);
-    if (g->lead->phase != HF_ONLINE)
+    if (g->lead->phase != HF_ONLINE || hf_copy_is_vacant(&g->core->state, g->leader))
         return refuse(change, g->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
                       g->leader);
     change->instance = g->leader;
-    return decide(change, HF_COPY_DEMOTE, HF_REASON_DEMOTED, g->leader);
+    if (!g->replicated && !offers)
+        return decide(change, HF_COPY_DEMOTE, HF_REASON_DEMOTED, g->leader);
+    change->number = g->leader;
+    change->flags = HF_FLAG_PLANNED | (offers ? HF_FLAG_ON : 0);
+    return decide(change, HF_COPY_GIVE_WAY, offers ? HF_REASON_SITE_SWITCHOVER : HF_REASON_DEMOTED,
+                  g->leader);
 }
 
 static bool rebuild(const struct hf_replication *g, const struct hf_case *v,
@@ -137,6 +143,8 @@ static bool fail_over(const struct hf_replication *g, const struct hf_case *v,
                       struct hf_change *change)
 {
     bool any = g->replicated && v->i == g->members[0];
+    if (g->root->standby)
+        return refuse(change, HF_REASON_IS_STANDBY, g->members[0]);
     if (g->lead->copy.role != HF_COPY_PRIMARY || !g->lead->wanted)
         return refuse(change, g->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
                       g->members[0]);
@@ -170,15 +178,70 @@ static bool want_members(const struct hf_replication *g, const struct hf_head *h
     return true;
 }
 
+static bool move_leader(const struct hf_replication *g, uint8_t node, struct hf_change *change)
+{
+    uint16_t i = node == HF_NODE_NONE ? hf_standby_successor(g)
+                                      : hf_copy_member_on(&g->core->state, g->leader, node);
+    enum hf_reason_code code = HF_REASON_NO_REPLICA_READY;
+    if (i == HF_INSTANCE_NONE && node != HF_NODE_NONE)
+        code = HF_REASON_NOT_POSSIBLE;
+    else if (i == g->leader)
+        code = HF_REASON_ALREADY_THERE;
+    else if (i != HF_INSTANCE_NONE)
+        code = hf_standby_obstacle(g, i);
+    if (code == HF_REASON_NONE && !hf_member_runs(g->core, i))
+        code = HF_REASON_NO_REPLICA_READY;
+    (void)refuse(change, code, g->members[0]);
+    change->reason.node = node;
+    if (code == HF_REASON_NONE)
+        *change = hf_standby_change(g, i);
+    return true;
+}
+
+static bool rejoin(const struct hf_replication *g, struct hf_change *change)
+{
+    for (unsigned k = 1; k < g->count; k++) {
+        if (g->core->state.instances[g->members[k]].copy.role == HF_COPY_KEPT)
+            return decide(change, HF_COPY_REJOIN, HF_REASON_REQUESTED_ANEW, g->members[0]);
+    }
+    return refuse(change, HF_REASON_IS_GROUP, g->members[0]);
+}
+
+/* The core cannot know what the other site has, so a promotion always states its loss. */
+static bool decide_standby(const struct hf_replication *g, const struct hf_case *v,
+                           const struct hf_head *head, struct hf_change *change)
+{
+    bool group = v->i == g->members[0];
+    if (head->verb == HF_VERB_MOVE && (group || v->i == g->leader))
+        return move_leader(g, head->node, change);
+    if (head->verb == HF_VERB_RECOPY)
+        return group ? rejoin(g, change) : rebuild(g, v, change);
+    if (head->verb != HF_VERB_PROMOTE || group)
+        return false;
+    if (!hf_copy_has_data(&g->core->state, v->i))
+        return refuse(change, HF_REASON_COPY_NOT_MADE, v->i);
+    if (!head->text[0])
+        return refuse(change, HF_REASON_COPY_NOT_SAFE, v->i);
+    change->flags = is_forced(g, head) ? HF_FLAG_FORCED : 0;
+    return decide(change, HF_COPY_PROMOTE, HF_REASON_SITE_PROMOTED, v->i);
+}
+
+static bool demotes(const struct hf_head *head)
+{
+    return head->verb == HF_VERB_DEMOTE || head->verb == HF_VERB_HAND_OVER;
+}
+
 static bool decide_replicated(const struct hf_replication *g, const struct hf_case *v,
                               const struct hf_head *head, struct hf_change *change)
 {
     bool group = v->i == g->members[0];
+    if (g->root->standby && decide_standby(g, v, head, change))
+        return true;
     if (head->verb == HF_VERB_MOVE && (group || v->i == g->leader))
         return switch_over(g, head->node, HF_REASON_REQUESTED_MOVE, change);
     if (group && (head->verb == HF_VERB_ONLINE || head->verb == HF_VERB_OFFLINE))
         return want_members(g, head, change);
-    if (group && head->verb != HF_VERB_DEMOTE)
+    if (group && !demotes(head))
         return refuse(change, HF_REASON_IS_GROUP, v->i);
     if (head->verb == HF_VERB_RECOPY && g->lead->copy.role != HF_COPY_PRIMARY)
         return refuse(change, HF_REASON_WAITS_FOR, g->members[0]);
@@ -188,8 +251,8 @@ static bool decide_replicated(const struct hf_replication *g, const struct hf_ca
 bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
                             struct hf_change *change)
 {
-    bool own = head->verb == HF_VERB_PROMOTE || head->verb == HF_VERB_DEMOTE ||
-               head->verb == HF_VERB_RECOPY || head->verb == HF_VERB_FAILOVER;
+    bool own = head->verb == HF_VERB_PROMOTE || demotes(head) || head->verb == HF_VERB_RECOPY ||
+               head->verb == HF_VERB_FAILOVER;
     if (v->state->copy.role == HF_COPY_NONE)
         return own && refuse(change, HF_REASON_NO_COPY, v->i);
     struct hf_replication g = hf_replication_of(v->core, v->i, v->proposal);
@@ -203,8 +266,8 @@ bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
         return true;
     if (head->verb == HF_VERB_PROMOTE)
         return promote(&g, v, head, change);
-    if (head->verb == HF_VERB_DEMOTE)
-        return demote(&g, change);
+    if (demotes(head))
+        return demote(&g, head->verb == HF_VERB_HAND_OVER, change);
     return head->verb == HF_VERB_RECOPY && rebuild(&g, v, change);
 }
 
@@ -218,7 +281,7 @@ void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
     struct hf_replication g = hf_replication_of(core, i, proposal);
     struct hf_case v = hf_case_of(core, i, proposal);
     proposal->full = true; /* the next command finds the group as this one leaves it */
-    if (change->type == HF_CHANGE_COPY &&
+    if (change->type == HF_CHANGE_COPY && change->phase != HF_COPY_LEAD &&
         (change->phase != HF_COPY_PROMOTE || !v.state->copy.made) && v.state->owner != HF_NODE_NONE)
         hf_case_stop(&v, &change->reason, HF_NODE_NONE, 0);
     if (head->verb != HF_VERB_OFFLINE || i == g.leader ||

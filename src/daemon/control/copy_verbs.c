@@ -24,7 +24,8 @@
 static json_t *demote(struct hf_copy_ask *ask)
 {
     const json_t *all = json_object_get(hf_copies_now(ask->input, ask->leader), "of");
-    bool followed = hf_json_bool(json_array_get(all, HF_SITE_INDEX), "streams");
+    bool followed = hf_json_bool(
+        json_array_get(all, HF_SITE_INDEX(hf_copy_is_replicated(ask->state, ask->i))), "streams");
     if (!ask->site[0])
         return hf_ask_refuse(ask, HF_REASON_NO_SITE, hf_copy_root(ask->state, ask->i));
     ask->unchanged = ask->lead->copy.role == HF_COPY_FOLLOWS;

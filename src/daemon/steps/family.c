@@ -32,7 +32,8 @@ static void fill_addresses(const struct hf_state *state, uint8_t self,
     uint16_t i = action->instance, leader = hf_copy_leader(state, i);
     const struct hf_instance_spec *own = &state->spec.instances[i];
     const struct hf_instance_spec *root = &state->spec.instances[hf_copy_root(state, i)];
-    bool has = leader == i && (copy->role == HF_COPY_PRIMARY || copy->site[0]);
+    bool has =
+        leader == i && (copy->role == HF_COPY_PRIMARY || (copy->site[0] && !copy->replicated));
     if (action->step == HF_STEP_ADDRESS_DOWN || action->step == HF_STEP_INSPECT)
         has = leader == i || state->instances[leader].owner != self;
     if (action->step == HF_STEP_INSPECT && leader != i && copy->role == HF_COPY_FOLLOWS)
@@ -67,7 +68,8 @@ static void fill_replicated(const struct hf_state *state, uint16_t i, const uint
                             struct hf_driver_copy *copy)
 {
     copy->replicated = true;
-    copy->detach = hf_copy_is_vacant(state, i) || (copy->leads && copy->role != HF_COPY_PRIMARY);
+    copy->detach = hf_copy_is_vacant(state, i) ||
+                   (copy->leads && copy->role != HF_COPY_PRIMARY && !copy->standby);
     copy->members[0][0] = copy->source[0] = '\0';
     SET(copy->group, state->spec.instances[members[0]].name);
     for (unsigned k = 1; k < copy->count; k++) {
@@ -77,6 +79,25 @@ static void fill_replicated(const struct hf_state *state, uint16_t i, const uint
             SET(copy->source, state->spec.nodes[node].public_address);
     }
     copy->leads &= !copy->detach;
+    if (copy->leads && copy->standby)
+        SET(copy->source, copy->site);
+}
+
+static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver_copy *copy)
+{
+    const struct hf_copies_spec *spec = &state->spec.instances[hf_copy_root(state, i)].copies;
+    const struct hf_copy_state *root = &state->instances[hf_copy_root(state, i)].copy;
+    _Static_assert(sizeof(copy->site) >= sizeof(spec->site) + sizeof(spec->site_more), "all fit");
+    (void)snprintf(copy->site, sizeof(copy->site), "%s%s%s", spec->site,
+                   spec->site_more[0] ? "," : "", spec->site_more);
+    copy->site_port = spec->site_port;
+    copy->site_ms = root->site_ms;
+    copy->unsure = root->unsure;
+    copy->standby = root->standby;
+    copy->proved = !root->lossy && state->format >= HF_FORMAT_FOURTH;
+    copy->offered = root->offered;
+    copy->demoted_at = root->demoted_at;
+    copy->may_take_over = hf_copy_may_take_over(state, i);
 }
 
 void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
@@ -108,12 +129,9 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->made = own->made;
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
-    copy->unsure = state->instances[members[0]].copy.unsure;
     copy->was_down = action->step == HF_STEP_ENGINE_START && was_down(state, i);
-    copy->site_ms = state->instances[members[0]].copy.site_ms;
-    SET(copy->site, root->copies.site);
-    SET(copy->source,
-        copy->leads && own->role == HF_COPY_FOLLOWS ? root->copies.site : root->address);
+    fill_site(state, i, copy);
+    SET(copy->source, copy->leads && own->role == HF_COPY_FOLLOWS ? copy->site : root->address);
     SET(copy->credentials, root->copies.credentials);
     SET(copy->listens[0], i == members[0] ? "" : state->spec.instances[i].address);
     SET(copy->listens[1], root->address);

@@ -134,7 +134,7 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
     if (!relay->file[0])
         return true;
     (void)snprintf(statement, sizeof(statement),
-                   "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_USE_GTID = no, "
+                   "CHANGE MASTER TO MASTER_HOST = '%.47s', MASTER_USE_GTID = no, "
                    "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64 ", " NO_DELAY_OR_FILTER,
                    host, relay->file, relay->offset);
     if (strpbrk(relay->file, "'\\"))

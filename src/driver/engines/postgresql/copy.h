@@ -36,6 +36,9 @@ const char *hf_postgresql_slot(const struct hf_driver_copy *copy);
 /* How that address is reached; writes the password beside the sockets. */
 int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *address,
                            char ret[HF_CONNINFO_MAX], struct hf_error *error);
+/* The same for one of the addresses of that list. */
+int hf_postgresql_conninfo_at(const struct hf_driver_request *request, const char *address,
+                              const char *host, char ret[HF_CONNINFO_MAX], struct hf_error *error);
 /* Writes the file. began: what a primary tells of its start; NULL = as before. 1: it has changed.
  */
 int hf_postgresql_copies_write(const struct hf_driver_request *request, const char *began,
@@ -216,8 +219,16 @@ void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_conn
                          struct hf_audit *audit, struct hf_driver_copies *copies);
 
 /* copy_source.c: another server, over a replication connection. */
+struct hf_site_address {
+    char text[48];
+};
+
+/* What a server in recovery says about itself, in holdfast.standby. */
+enum hf_source_role { HF_SOURCE_UNSTATED, HF_SOURCE_MEMBER, HF_SOURCE_STANDBY_LEADER };
+
 struct hf_source {
     const struct hf_driver_request *request;
+    struct hf_site_address address; /* at the other site; "" = a server in this cluster */
     struct hf_connection connection;
     char conninfo[HF_CONNINFO_MAX + 128];
     unsigned asked;    /* questions of the look under way that are answered */
@@ -227,11 +238,14 @@ struct hf_source {
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */
     bool serves;
+    enum hf_source_role role;
+    bool offers; /* of a standby's leader: this and demoted_at are as in hf_copy_state */
+    uint64_t demoted_at;
     bool refuses;                  /* the login, or that cannot be read */
     char text[HF_DRIVER_TEXT_MAX]; /* why it does not answer */
 };
 
-/* Reads the login anew. */
+/* Reads the login anew. For the other site, each failed look changes the address that is used. */
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address);
 /* HF_ANSWER_NOT_YET: the next call goes on. After HF_ANSWER_YES the connection is open. */
@@ -253,6 +267,8 @@ uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
  * segment is gone, or -EAGAIN. Closes the connection. */
 int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t timeline,
                       const char *bytes, size_t length);
+/* Whether a member that needs a rebuild can be copied from it. */
+bool hf_source_is_upstream(const struct hf_source *source);
 /* The other site was promoted after this one; and it serves. */
 bool hf_source_is_later(const struct hf_source *source, uint64_t own_system);
 bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);

@@ -144,16 +144,24 @@ static void add_quoted(const char *login, struct hf_strbuf *out)
 }
 
 /* The method md5 also accepts SCRAM; an existing login may have either kind of password. */
+static void add_rule(const struct hf_driver_copy *copy, const char *login, bool tls,
+                     const char *address, struct hf_strbuf *out)
+{
+    hf_strbuf_addf(out, "host%s replication,postgres ", tls ? "ssl" : "");
+    add_quoted(login, out);
+    hf_strbuf_addf(out, " %s/%d %s" HF_MEMBER_RULE_MARK "\n", address,
+                   strchr(address, ':') ? 128 : 32, copy->credentials[0] ? "md5" : "scram-sha-256");
+}
+
 static void add_rules(const struct hf_driver_copy *copy, const char *login, bool tls,
                       struct hf_strbuf *out)
 {
-    for (unsigned k = 1; k < copy->count; k++) {
-        hf_strbuf_addf(out, "host%s replication,postgres ", tls ? "ssl" : "");
-        add_quoted(login, out);
-        hf_strbuf_addf(out, " %s/%d %s" HF_MEMBER_RULE_MARK "\n", copy->nodes[k],
-                       strchr(copy->nodes[k], ':') ? 128 : 32,
-                       copy->credentials[0] ? "md5" : "scram-sha-256");
-    }
+    char site[sizeof(copy->site)];
+    memcpy(site, copy->site, sizeof(site));
+    for (unsigned k = 1; k < copy->count; k++)
+        add_rule(copy, login, tls, copy->nodes[k], out);
+    for (char *rest = site[0] ? site : NULL; rest;)
+        add_rule(copy, login, tls, strsep(&rest, ","), out);
     /* Other programs may share a login from the administrator. */
     if (tls && !copy->credentials[0])
         hf_strbuf_add(out, "hostnossl replication,all " HF_MEMBER_LOGIN
@@ -183,13 +191,14 @@ int hf_postgresql_maintain_access(const struct hf_driver_request *request,
     struct hf_credentials login;
     struct hf_strbuf HF_STRBUF_CLEANUP rules;
     hf_strbuf_init(&rules);
-    (void)repair(own, own_repair_sql);
+    if (!request->copy.standby)
+        (void)repair(own, own_repair_sql);
     if (!request->copy.replicated && !request->copy.credentials[0])
         return 0;
     int r = hf_copy_login(request, &login, error);
     if (r < 0) /* on shared disks, only the replicas' nodes need the file */
         return request->copy.replicated ? r : 0;
-    bool ok = repair_login(&request->copy, own, &login);
+    bool ok = request->copy.standby || repair_login(&request->copy, own, &login);
     if (ok && request->copy.replicated)
         add_rules(&request->copy, login.login, requires_tls(request, own, login.login), &rules);
     explicit_bzero(&login, sizeof(login));
@@ -214,9 +223,10 @@ void hf_postgresql_member_started(const struct hf_driver_request *request)
     hf_copy_remove_lost_found(request);
     (void)hf_postgresql_own_session(request, &own, hf_monotonic_ms() + ASK_MS);
     hf_postgresql_drop_patroni_slots(request, &own);
-    if (own.pg && request->copy.role == HF_COPY_PRIMARY) {
+    bool standby_leader = request->copy.standby && request->copy.leads;
+    if (own.pg && (request->copy.role == HF_COPY_PRIMARY || standby_leader)) {
         hf_postgresql_make_slots(&request->copy, &own, hf_monotonic_ms() + ASK_MS);
-        if (!hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
+        if (standby_leader || !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
             (void)hf_postgresql_maintain_access(request, &own, &error);
     }
     hf_connection_close(&own);

@@ -163,7 +163,12 @@ static bool can_follow(struct retarget *r)
         hf_source_init(source, r->request, r->request->copy.source);
     if (hf_source_look(source, UINT64_MAX) != HF_ANSWER_YES) {
         hf_source_request_sender(source);
+        r->reply->copies.source_serves = r->reply->copies.source_rests = false;
         return report(r, 0, source->text);
+    }
+    if (r->request->copy.leads) {
+        r->reply->copies.source_serves = source->serves;
+        r->reply->copies.source_rests = !source->serves;
     }
     if (hf_postgresql_ask_control(&r->request->engine, &control) == 0 &&
         control.system != source->system)
@@ -173,11 +178,12 @@ static bool can_follow(struct retarget *r)
         (void)hf_source_slot(source, false);
         return !source->serves || has_same_records(r);
     }
-    r->needs_exact = source->serves;
-    if (!source->serves || lineage == HF_LINEAGE_UNKNOWN ||
+    r->needs_exact = hf_source_can_reject(source);
+    if (!r->needs_exact || lineage == HF_LINEAGE_UNKNOWN ||
         (lineage == HF_LINEAGE_ANCESTOR && r->least <= fork))
         return false;
-    return report(r, HF_SAID_FORKED, "the replica has WAL that the primary does not have");
+    return report(r, HF_SAID_FORKED | hf_postgresql_fork_proof(source),
+                  "the replica has WAL that the primary does not have");
 }
 
 /* A paused server would not connect to the new primary, whose commits may be waiting for it. */

@@ -85,5 +85,5 @@ static int compare(struct hf_source *source, struct hf_error *error)
 int hf_postgresql_compare(struct hf_source *source, struct hf_error *error)
 {
     int r = compare(source, error);
-    return r < 0 && !source->serves ? -EAGAIN : r;
+    return r < 0 && !hf_source_can_reject(source) ? -EAGAIN : r;
 }

@@ -20,6 +20,7 @@
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/pace.h"
 
@@ -30,6 +31,9 @@
 #define SETTINGS_MS 10000u
 #define STUCK_MS 10000u
 #define STALLED_MS 30000u
+#define READY_LAG_MS 3000U
+#define SWITCHING_MS 10000U /* a leader looks often for this long after it last streamed */
+#define ACCESS_MS 5000U
 #define REFUSALS_MAX 8U /* one a second; the primary repairs a login sooner */
 
 enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
@@ -71,12 +75,16 @@ struct follow {
     uint64_t facts[FACTS];
     uint64_t system, timeline;
     uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
-    uint64_t asked_ms;            /* wall clock: the last look at the source began */
+    uint64_t streamed_ms, access_ms;
+    uint64_t asked_ms; /* wall clock: the last look at the source began */
     /* The last receiver whose source's start is known, that start (0: before it had copies), and
      * what it had got. */
     uint64_t receiver, began, got;
     uint64_t verdict;
+    uint64_t of_site;  /* a leader's observations of the other site */
     uint64_t login_ms; /* next check that a new session is possible */
+    bool announced;    /* the connection to the other site is named HF_SITE_READY */
+    bool moved;        /* the other site has a new leader, to which this one must attach */
     bool tried_tls;    /* the connections were reopened because the primary offers TLS */
     unsigned refusals; /* consecutive failures of that check */
     char lock_out[HF_DRIVER_TEXT_MAX];
@@ -159,6 +167,7 @@ static bool look(struct follow *f, uint64_t now_ms)
     copies->applied_ms = f->facts[APPLIED_MS];
     if (!copies->streams)
         return true;
+    f->streamed_ms = now_ms;
     f->timeline = f->facts[TIMELINE];
     if (copies->source_position < f->facts[SOURCE_END])
         copies->source_position = f->facts[SOURCE_END];
@@ -200,6 +209,18 @@ static uint64_t confirm_log_gone(struct follow *f)
     return said;
 }
 
+/* Returns 0 if the source does not answer, because a verdict without proof retains the data. */
+static uint64_t with_proof(struct follow *f)
+{
+    struct hf_ship_path refusal = hf_ship_path("%s", f->source.text);
+    if (!f->request->copy.standby && !f->request->copy.leads)
+        return HF_SAID_FORKED;
+    if (hf_source_look(&f->source, UINT64_MAX) != HF_ANSWER_YES)
+        return 0;
+    hf_cut(f->source.text, sizeof(f->source.text), "%s", refusal.text);
+    return HF_SAID_FORKED | hf_postgresql_fork_proof(&f->source);
+}
+
 /* A source that is a copy itself may only be behind. */
 static void find_out(struct follow *f)
 {
@@ -213,12 +234,62 @@ static void find_out(struct follow *f)
                                          timeline > f->timeline ? timeline : f->timeline);
     if (said == HF_SAID_LOG_GONE)
         said = confirm_log_gone(f);
-    if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
+    if (said == HF_SAID_FORKED && hf_source_can_reject(&f->source))
+        said = with_proof(f);
+    if (hf_source_can_reject(&f->source) || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
         conclude(f, said, f->source.text);
     if (!said && f->source.serves && hf_monotonic_ms() >= f->moved_ms + STUCK_MS)
         hf_cut(f->source.text, sizeof(f->source.text), "%s",
                "replication does not resume although the primary has the required WAL; check the "
                "replica's server log, or rebuild the replica with `holdfast recopy`");
+}
+
+/* A leader keeps its connection for as long as it could take over, which the primary sees. */
+static bool is_ready(const struct follow *f)
+{
+    const struct hf_driver_copies *copies = &f->reply.copies;
+    return f->request->copy.leads && f->request->copy.may_take_over && copies->streams &&
+           !copies->replay_paused && copies->apply_lag_ms < READY_LAG_MS && !f->verdict;
+}
+
+static void begin_look(struct follow *f)
+{
+    f->asked_ms = hf_wall_ms();
+    if (!f->facts[RECEIVER])
+        write_settings(f);
+    if (f->source.connection.pg)
+        return;
+    hf_source_init(&f->source, f->request, f->request->copy.source);
+    f->announced = is_ready(f);
+    size_t used = strlen(f->source.conninfo);
+    if (f->announced && used)
+        hf_cut(f->source.conninfo + used, sizeof(f->source.conninfo) - used,
+               " application_name=" HF_SITE_READY);
+}
+
+static void note_site(struct follow *f, bool answered)
+{
+    const struct hf_source *source = &f->source;
+    struct hf_driver_copies *copies = &f->reply.copies;
+    uint32_t timeline = hf_postgresql_timelines(&f->request->engine).written;
+    f->of_site = 0;
+    if (answered && source->serves && f->request->copy.offered)
+        f->of_site = HF_SAID_OTHER_SITE;
+    else if (answered && hf_site_hands_over(source, timeline, f->facts[REPLAYED]))
+        f->of_site = HF_SAID_HANDED_OVER;
+    /* A member that replaced the demoted primary as the leader can lack the last records. */
+    if (answered && !source->serves && copies->source_position < source->demoted_at)
+        copies->source_position = source->demoted_at;
+    if (answered && source->offers)
+        (void)hf_postgresql_own_ask(&f->main, HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2",
+                                    hf_monotonic_ms() + ASK_MS);
+}
+
+/* The other site has a new leader. */
+static bool has_moved(const struct follow *f)
+{
+    return f->request->copy.leads && f->request->copy.replicated && !f->verdict &&
+           !hf_postgresql_is_attached(f->request);
 }
 
 static void ask_source(struct follow *f, uint64_t now_ms)
@@ -227,12 +298,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     bool known = copies->streams && f->receiver == f->facts[RECEIVER];
     if (now_ms < f->source_ms)
         return;
-    if (!f->source.until_ms) {
-        f->asked_ms = hf_wall_ms();
-        if (!f->facts[RECEIVER])
-            write_settings(f);
-        hf_source_init(&f->source, f->request, f->request->copy.source);
-    }
+    if (!f->source.until_ms)
+        begin_look(f);
     enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
     if (answer == HF_ANSWER_NOT_YET)
         return;
@@ -248,7 +315,14 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         copies->source_position = f->source.position;
         compare_starts(f);
     }
-    if (copies->streams && copies->source_serves && !f->verdict)
+    if (f->request->copy.leads)
+        note_site(f, answered && !foreign);
+    if (answered && has_moved(f)) {
+        f->moved = true;
+        hf_source_close(&f->source);
+        return;
+    }
+    if (copies->streams && hf_source_is_upstream(&f->source) && answered && !f->verdict)
         hf_unmanaged_clear(f->request);
     if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS)
         find_out(f);
@@ -259,8 +333,11 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     bool locked_out = copies->streams && f->source.refuses;
     hf_cut(f->of_source, sizeof(f->of_source), "%s%s", locked_out ? HF_COPY_LOCKED_OUT : "",
            locked_out || !copies->streams ? f->source.text : "");
-    hf_source_close(&f->source);
-    if (known && !f->request->copy.leads)
+    if (!f->announced || !is_ready(f))
+        hf_source_close(&f->source);
+    if (f->request->copy.leads && now_ms < f->streamed_ms + SWITCHING_MS && !known)
+        f->source_ms = now_ms + LOOK_MS;
+    else if (known && !f->request->copy.leads)
         f->source_ms = now_ms + HF_COPY_LOGIN_MS;
     else
         f->source_ms = now_ms + (known || locked_out || !copies->streams ? TELL_MS : LOOK_MS);
@@ -330,9 +407,23 @@ static void tend(struct follow *f)
         hf_cut(f->reply.text, sizeof(f->reply.text),
                "the replica's node lacks %s; install it before a promotion", f->audit.scanned);
     save_progress(f);
+    bool site_follows = request->copy.leads ? !f->reply.copies.source_serves
+                                            : request->copy.replicated && request->copy.site[0];
     if (f->main.pg)
-        hf_postgresql_tend_slots(
-            request, &f->main, request->copy.leads && !f->reply.copies.source_serves, 0, &f->reply);
+        hf_postgresql_tend_slots(request, &f->main, site_follows, 0, &f->reply);
+}
+
+/* The other members connect to a standby's leader. */
+static void maintain_access(struct follow *f, uint64_t now_ms)
+{
+    struct hf_error error;
+    if (!f->request->copy.standby || !f->request->copy.leads || now_ms < f->access_ms)
+        return;
+    hf_postgresql_grant_requests(&f->main, false);
+    if (hf_postgresql_maintain_access(f->request, &f->main, &error) == 0)
+        f->access_ms = now_ms + ACCESS_MS;
+    else
+        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", error.text);
 }
 
 /* An election and a promotion need new sessions, so the open one proves nothing. */
@@ -364,7 +455,7 @@ static void repair_full_disk(struct follow *f, uint64_t now_ms)
         return;
     hf_cut(f->source.text, sizeof(f->source.text), HF_FULL_OF_WAL_TEXT);
     uint64_t said = confirm_log_gone(f);
-    if (f->source.serves)
+    if (hf_source_is_upstream(&f->source))
         conclude(f, said, f->source.text);
     hf_source_close(&f->source);
 }
@@ -391,11 +482,26 @@ static void maintain(struct follow *f, uint64_t now_ms)
     update_tls(f);
     if (f->main.pg)
         tend(f);
+    if (f->main.pg)
+        maintain_access(f, now_ms);
     check_login(f, now_ms);
     if (f->lock_out[0])
         hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->lock_out);
     if (!f->main.pg || !f->reply.copies.streams)
         repair_full_disk(f, now_ms);
+}
+
+static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
+{
+    f->moved = f->reply.copies.streams = false;
+    f->reply.copies.said = f->of_site = 0;
+    if (!hf_postgresql_retarget(f->request, &f->reply, send, user))
+        return false;
+    f->verdict = f->reply.copies.said;
+    f->moved_ms = 0;
+    /* Commits may be waiting for the new WAL receiver, so these checks come later. */
+    f->source_ms = f->audit.next_ms = f->audit.next_scan_ms = hf_monotonic_ms() + TELL_MS / 2;
+    return true;
 }
 
 void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -408,15 +514,9 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     hf_connection_init(&f.main);
     f.login_ms = hf_monotonic_ms() + STILL_MS;
     hf_postgresql_free_wal(request);
-    if (request->copy.replicated) {
-        if (!hf_postgresql_retarget(request, &f.reply, send, user))
-            return;
-        f.verdict = f.reply.copies.said;
-        /* Commits may be waiting for the new WAL receiver, so these checks come later. */
-        f.source_ms = f.audit.next_ms = f.audit.next_scan_ms = hf_monotonic_ms() + TELL_MS / 2;
-    }
+    f.moved = request->copy.replicated;
     hf_source_init(&f.source, request, request->copy.source);
-    for (bool heard = true; heard;) {
+    for (bool heard = true; heard && (!f.moved || attach(&f, send, user));) {
         uint64_t now_ms = hf_monotonic_ms();
         uint64_t rested_ms = f.reply.copies.rested_ms, applied = f.reply.copies.applied;
         bool streamed = f.reply.copies.streams;
@@ -432,13 +532,13 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;
         if (now_ms >= told_ms + TELL_MS ||
-            f.verdict != (f.reply.copies.said & ~HF_SAID_NO_REPLAY) ||
+            (f.verdict | f.of_site) != (f.reply.copies.said & ~HF_SAID_NO_REPLAY) ||
             rested_ms != f.reply.copies.rested_ms ||
             (switchover && applied != f.reply.copies.applied)) {
             if (!f.verdict && !switchover)
                 maintain(&f, now_ms);
             f.reply.copies.said =
-                f.verdict | (is_stalled(&f) || f.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
+                f.verdict | f.of_site | (is_stalled(&f) || f.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }

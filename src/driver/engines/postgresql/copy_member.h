@@ -42,7 +42,8 @@ void hf_postgresql_drop_patroni_slots(const struct hf_driver_request *request,
 
 /* ---- copy_access.c ---- */
 
-/* On a primary: creates or repairs the replication login, its grants and its rules. */
+/* On a primary: creates or repairs the replication login, its grants and its rules. On a standby's
+ * leader: only the rules. */
 int hf_postgresql_maintain_access(const struct hf_driver_request *request,
                                   struct hf_connection *own, struct hf_error *error);
 /* Prepares a member that has just started. The primary's stream repeats and reports what fails. */
@@ -64,6 +65,11 @@ enum hf_lineage {
 };
 /* The source's connection must be open. */
 enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork);
+/* For a standby that has diverged: HF_SAID_FORK_PROVED if the other site's history shows that the
+ * extra WAL was never acknowledged, or 0. The source's connection must be open. */
+uint64_t hf_postgresql_fork_proof(struct hf_source *source);
+/* Whether local WAL that the source lacks has diverged. Otherwise the source may yet catch up. */
+bool hf_source_can_reject(const struct hf_source *source);
 /* Removes the history of timelines that a stopped standby has heard of but never entered. */
 void hf_postgresql_forget_timelines(const struct hf_driver_engine *engine);
 /* Undoes an interrupted switch to a new timeline. The standby must have no WAL receiver. */

@@ -246,6 +246,9 @@ void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
         hf_strbuf_addf(
             &wanted, "%s('%s', '0/0'::pg_lsn + %lld)", k > 1 ? ", " : "", copy->members[k],
             (long long)hf_json_int(positions, copy->members[k == copy->self ? primary : k]));
+    if (copy->site[0])
+        hf_strbuf_addf(&wanted, ", ('" HF_COPY_SITE "', '0/0'::pg_lsn + %lld)",
+                       (long long)hf_json_int(positions, HF_COPY_SITE));
     struct hf_ship_path statement = hf_ship_path(
         "SELECT CASE WHEN slot_name IS NULL THEN CASE WHEN lsn > '0/0' THEN "
         "pg_create_physical_replication_slot(name, true)::text END WHEN active THEN '' "

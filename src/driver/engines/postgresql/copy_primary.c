@@ -22,6 +22,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/pace.h"
 
@@ -96,7 +97,9 @@ static const uint64_t *facts_of(const struct lead *lead, unsigned k)
 
 static const char *name_of(const struct hf_driver_copy *copy, unsigned k)
 {
-    return k < copy->count ? copy->members[k] : k == HF_SITE_INDEX ? HF_COPY_SITE : "";
+    return k == HF_SITE_INDEX(copy->replicated) ? HF_COPY_SITE
+           : k < copy->count                    ? copy->members[k]
+                                                : "";
 }
 
 /* One row, however many follow. What one that is away has, its slot knows. */
@@ -304,7 +307,7 @@ static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
     const struct other *other = &lead->other[k];
     const uint64_t *facts = facts_of(lead, k);
     track(lead, k, now_ms);
-    if (k >= copy->count)
+    if (k >= copy->count || k == HF_SITE_INDEX(copy->replicated))
         return 0;
     if (facts[FLUSHED] && hf_observer_needs_port(k))
         note_port(lead, k);
@@ -472,12 +475,19 @@ static void prove(struct lead *lead, uint64_t until_ms)
         hf_connection_close(&lead->probe);
 }
 
-/* One that follows does not serve. */
-static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
+static bool site_streams(const struct lead *lead)
 {
-    bool follows = lead->reply.copies.of[HF_SITE_INDEX].streams;
-    if (lead->request->copy.site[0] && !follows && now_ms >= lead->site_ms) {
-        if (lead->site.refuses)
+    return lead->reply.copies.of[HF_SITE_INDEX(lead->request->copy.replicated)].streams;
+}
+
+/* One that follows does not serve. */
+static uint64_t ask_site(struct lead *lead, uint64_t now_ms, bool all)
+{
+    if (all)
+        lead->reply.copies.site_ready =
+            site_streams(lead) && ask(lead, HF_SITE_READY_SQL) && lead->main.value[0];
+    if (lead->request->copy.site[0] && !site_streams(lead) && now_ms >= lead->site_ms) {
+        if (!lead->site.until_ms)
             hf_source_init(&lead->site, lead->request, lead->request->copy.site);
         enum hf_answer answer = hf_source_look(&lead->site, now_ms + 5);
         if (answer == HF_ANSWER_YES)
@@ -493,7 +503,7 @@ static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
 static void maintain_access(struct lead *lead, uint64_t now_ms)
 {
     struct hf_error error;
-    bool all_stream = !lead->request->copy.site[0] || lead->reply.copies.of[HF_SITE_INDEX].streams;
+    bool all_stream = !lead->request->copy.site[0] || site_streams(lead);
     for (unsigned k = lead->request->copy.replicated; k < lead->request->copy.count; k++)
         all_stream &= k == lead->request->copy.self || lead->reply.copies.of[k].streams;
     if (all_stream && now_ms < lead->access_ms)
@@ -544,7 +554,7 @@ static uint64_t one_round(struct lead *lead, bool all)
                lead->unreadable[0] ? lead->unreadable
                : lead->raised[0]   ? lead->raised
                                    : lead->audit.stale);
-    return said | ask_site(lead, now_ms);
+    return said | ask_site(lead, now_ms, all);
 }
 
 void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -556,8 +566,6 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
     hf_connection_init(&lead.main);
     hf_connection_init(&lead.probe);
     hf_strbuf_init(&lead.question);
-    if (request->copy.site[0])
-        hf_source_init(&lead.site, request, request->copy.site);
     compose(&lead);
     for (bool heard = hf_strbuf_ok(&lead.question); heard;) {
         uint64_t now_ms = hf_monotonic_ms();

@@ -179,7 +179,7 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
         return refuse(error, "the local WAL is damaged or incomplete");
     hf_postgresql_forget_timelines(engine);
     enum hf_lineage lineage =
-        source->serves ? hf_postgresql_lineage(source, &fork) : HF_LINEAGE_UNKNOWN;
+        hf_source_is_upstream(source) ? hf_postgresql_lineage(source, &fork) : HF_LINEAGE_UNKNOWN;
     if (lineage == HF_LINEAGE_UNKNOWN)
         return -EAGAIN;
     bool same_timeline = hf_postgresql_timelines(engine).written == source->timeline;

@@ -5,6 +5,7 @@
  * A primary tells two things to who follows it, as settings that SHOW reads over a replication
  * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, when its
  * site became the one that serves. The second is still told after that site was demoted.
+ * holdfast.standby lets the other site find a standby's leader, and carries a switchover's offer.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/server/tls.h"
 
 #define PASSWORD_FILE "copies.pass"
@@ -94,12 +96,20 @@ static int add_login(const struct hf_driver_request *request, struct hf_strbuf *
 int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *address,
                            char ret[HF_CONNINFO_MAX], struct hf_error *error)
 {
+    return hf_postgresql_conninfo_at(request, address, hf_site_resolve(request, address).text, ret,
+                                     error);
+}
+
+int hf_postgresql_conninfo_at(const struct hf_driver_request *request, const char *address,
+                              const char *host, char ret[HF_CONNINFO_MAX], struct hf_error *error)
+{
+    bool own_port = request->copy.site_port && hf_site_is(&request->copy, address);
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     int r = 0;
     hf_strbuf_init(&out);
     struct hf_tls_policy tls = hf_tls_policy(request, address);
-    hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable ", address,
-                   request->engine.port);
+    hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable ", host,
+                   own_port ? request->copy.site_port : request->engine.port);
     if (tls.verify != HF_VERIFY_NOTHING)
         hf_strbuf_addf(&out, "sslmode=verify-%s sslrootcert=%s ",
                        tls.verify == HF_VERIFY_FULL ? "full" : "ca", tls.authorities.text);
@@ -136,9 +146,13 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
                    "primary_slot_name = '%s'\nrecovery_min_apply_delay = %" PRIu32 "\n"
                    "wal_receiver_timeout = %s\nwal_retrieve_retry_interval = 100ms\n",
                    slot, request->copy.delay_ms, request->copy.leads ? "20s" : "5s");
-    if (request->copy.leads)
-        hf_strbuf_addf(out, "holdfast.promoted = '%" PRIu64 "'\n", request->copy.site_ms);
     return r;
+}
+
+static void add_standby_leader(const struct hf_driver_copy *copy, struct hf_strbuf *out)
+{
+    hf_strbuf_addf(out, "holdfast.promoted = '%" PRIu64 "'\nholdfast.standby = '%" PRIu64 "%s'\n",
+                   copy->site_ms, copy->demoted_at, copy->offered ? " offered" : "");
 }
 
 /* Logical consumers with a failover slot get a change only when every awaited replica has it.
@@ -178,7 +192,7 @@ static void add_leading(const struct hf_driver_request *request, const char *beg
 static void add_member(const struct hf_driver_request *request, bool attach, struct hf_strbuf *out)
 {
     struct hf_ship_path wal = hf_postgresql_wal_directory(&request->engine);
-    hf_strbuf_add(out, "restore_command = ''\nholdfast.wal_directory = '");
+    hf_strbuf_add(out, "holdfast.standby = 'no'\nrestore_command = ''\nholdfast.wal_directory = '");
     add_escaped(out, strchr(wal.text, '\n') ? "" : wal.text, "'\\");
     hf_strbuf_add(out, "'\n");
     if (request->copy.role != HF_COPY_FOLLOWS)
@@ -216,6 +230,8 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         hf_strbuf_add(&out, "hot_standby = on\n");
     if (copy->replicated)
         add_member(request, attach, &out);
+    if (copy->role == HF_COPY_FOLLOWS && copy->leads)
+        add_standby_leader(copy, &out);
     if (copy->role == HF_COPY_FOLLOWS && attach)
         r = add_following(request, &out, error);
     else if (copy->role == HF_COPY_PRIMARY)
@@ -275,7 +291,9 @@ bool hf_postgresql_is_attached(const struct hf_driver_request *request)
     char text[TEXT_MAX];
     read_settings(request, text);
     return request->copy.source[0] &&
-           strstr(text, hf_ship_path("host=%s ", request->copy.source).text);
+           strstr(
+               text,
+               hf_ship_path("host=%s ", hf_site_resolve(request, request->copy.source).text).text);
 }
 
 bool hf_postgresql_tls_is_outdated(const struct hf_driver_request *request)

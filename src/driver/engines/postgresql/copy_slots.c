@@ -51,7 +51,8 @@ static unsigned whose(const struct hf_driver_copy *copy, const char *name, bool 
         if ((k != copy->self || copy->replicated) && !strcmp(copy->members[k], name))
             return k;
     }
-    return site_follows && !strcmp(name, HF_COPY_SITE) ? HF_SITE_INDEX : HF_MEMBERS_MAX;
+    return site_follows && !strcmp(name, HF_COPY_SITE) ? HF_SITE_INDEX(copy->replicated)
+                                                       : HF_MEMBERS_MAX;
 }
 
 static void make_slot(struct hf_connection *own, const char *name, uint64_t until_ms)
@@ -70,7 +71,7 @@ void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_conne
         if (copy->replicated ? k > 0 : k != copy->self)
             make_slot(own, copy->members[k], until_ms);
     }
-    if (copy->site[0])
+    if (copy->site[0] && !copy->standby)
         make_slot(own, HF_COPY_SITE, until_ms);
 }
 
@@ -126,6 +127,6 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
     }
     if (connection->state == HF_CONNECTION_ASKING)
         hf_connection_close(connection);
-    if (request->copy.replicated && request->copy.role == HF_COPY_PRIMARY)
+    if (request->copy.replicated && request->copy.leads)
         advance_own_slot(&request->copy, connection);
 }

@@ -16,14 +16,16 @@
 #include "base/cut.h"
 #include "base/file.h"
 #include "driver/engines/postgresql/copy_link.h"
+#include "driver/engines/postgresql/copy_site.h"
 
 #define LOOK_MS 3000u
 
 /* STANDBY comes first: the timeline of a server that counts as a primary must be its new one. */
-enum { STANDBY, IDENTITY, PROMOTED, BEGAN, QUESTIONS };
+enum { STANDBY, IDENTITY, PROMOTED, BEGAN, ROLE, QUESTIONS };
 
 static const char *const questions[QUESTIONS] = {"SHOW in_hot_standby", "IDENTIFY_SYSTEM",
-                                                 "SHOW holdfast.promoted", "SHOW holdfast.began"};
+                                                 "SHOW holdfast.promoted", "SHOW holdfast.began",
+                                                 "SHOW holdfast.standby"};
 
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address)
@@ -33,7 +35,10 @@ void hf_source_init(struct hf_source *source, const struct hf_driver_request *re
     *source = (struct hf_source){.request = request};
     hf_connection_init(&source->connection);
     source->connection.conninfo = source->conninfo;
-    source->refuses = hf_postgresql_conninfo(request, address, conninfo, &error) < 0;
+    if (hf_site_is(&request->copy, address))
+        source->address = hf_site_candidate(request);
+    const char *host = source->address.text[0] ? source->address.text : address;
+    source->refuses = hf_postgresql_conninfo_at(request, address, host, conninfo, &error) < 0;
     if (source->refuses)
         hf_cut(source->text, sizeof(source->text), "%s", error.text);
     else
@@ -68,6 +73,8 @@ static enum hf_answer failed(struct hf_source *source, bool late)
                   : connection->text,
            late ? "" : advice);
     hf_source_close(source);
+    if (source->address.text[0])
+        hf_site_missed();
     return HF_ANSWER_ERROR;
 }
 
@@ -97,6 +104,13 @@ static void take(struct hf_source *source, const char *value)
         source->serves = strcmp(value, "on") != 0;
     } else if (source->asked == PROMOTED) {
         source->promoted_ms = strtoull(value, NULL, 10);
+    } else if (source->asked == ROLE) {
+        char *rest = NULL;
+        source->demoted_at = strtoull(value, &rest, 10);
+        source->offers = strcmp(rest, " offered") == 0;
+        source->role = rest != value ? HF_SOURCE_STANDBY_LEADER
+                       : value[0]    ? HF_SOURCE_MEMBER
+                                     : HF_SOURCE_UNSTATED;
     } else {
         source->began = source->resumed = 0;
         source->began_whole =
@@ -114,8 +128,9 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
         source->asked = 0;
     }
     until_ms = until_ms < source->until_ms ? until_ms : source->until_ms;
+    unsigned count = source->address.text[0] ? QUESTIONS : ROLE;
     enum hf_answer answer = reach(source, until_ms);
-    for (; answer == HF_ANSWER_YES && source->asked < QUESTIONS; source->asked++) {
+    for (; answer == HF_ANSWER_YES && source->asked < count; source->asked++) {
         answer = hf_connection_ask(connection, questions[source->asked], until_ms);
         if (answer == HF_ANSWER_NOT_YET)
             break;
@@ -127,6 +142,13 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
         return answer;
     if (answer != HF_ANSWER_YES)
         return failed(source, answer == HF_ANSWER_NOT_YET);
+    if (source->address.text[0] && !hf_site_accept(source)) {
+        hf_cut(connection->text, sizeof(connection->text),
+               "%s is a replica at the other site, and no primary has answered",
+               source->address.text);
+        connection->sqlstate[0] = '\0';
+        return failed(source, false);
+    }
     source->until_ms = 0;
     source->text[0] = '\0';
     return answer;
@@ -315,6 +337,11 @@ int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t time
     if (sent.length < length)
         return -EAGAIN;
     return memcmp(sent.bytes, bytes, length) == 0 ? 0 : -ERANGE;
+}
+
+bool hf_source_is_upstream(const struct hf_source *source)
+{
+    return source->serves || (source->request->copy.standby && !source->request->copy.leads);
 }
 
 bool hf_source_is_later(const struct hf_source *source, uint64_t own_system)

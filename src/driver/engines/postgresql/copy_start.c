@@ -186,7 +186,7 @@ static bool make(struct start *start, enum hf_copy_found found)
     if (!hf_source_tablespaces(&start->source, tablespaces, sizes))
         return fail(start, 0, start->source.text);
     if ((found == HF_FOUND_OTHER || hf_postgresql_is_rewinding(request)) &&
-        request->copy.data != HF_DATA_DISCARD && is_other_database(start))
+        !hf_copy_is_given_up(&request->copy) && is_other_database(start))
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory contains a replica of a different database");
     if (!can_replace(start, version, tablespaces, sizes))
@@ -251,7 +251,9 @@ static bool is_contained(struct start *start)
             return true;
         }
         if (r != -EAGAIN)
-            return fail(start, added | hf_unmanaged_verdict(start->request, &start->error),
+            return fail(start,
+                        added | hf_unmanaged_verdict(start->request, &start->error) |
+                            hf_postgresql_fork_proof(&start->source),
                         start->error.text);
         hf_source_close(&start->source);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
@@ -300,9 +302,21 @@ static bool ensure_space(struct start *start)
         return fail(start, hf_unmanaged_verdict(request, &start->error), start->error.text);
     bool marked = hf_postgresql_has_file(&request->engine, HF_COPY_NOTE) &&
                   hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL);
-    if (r == 0 && marked && start->source.serves)
+    if (r == 0 && marked && hf_source_is_upstream(&start->source))
         return fail(start, HF_SAID_LOG_GONE, HF_FULL_OF_WAL_TEXT);
     return fail(start, 0, HF_FULL_OF_WAL_TEXT "; free some space, or run `holdfast recopy`");
+}
+
+/* A major upgrade at the other site, for example, leaves nothing to rewind to. */
+static bool rejoin_or_replace(struct start *start, enum hf_copy_found found)
+{
+    if (!wait_for(start, start->request->copy.source, "the primary", NO_SLOT))
+        return false;
+    hf_source_close(&start->source);
+    if (is_other_database(start))
+        return make(start, found);
+    hf_unmanaged_clear(start->request);
+    return rejoin(start);
 }
 
 static bool prepare_copy(struct start *start)
@@ -332,6 +346,8 @@ static bool prepare_copy(struct start *start)
         if (member && request->copy.made)
             return fail(start, HF_SAID_FORKED,
                         "the data directory was replaced, or promoted outside Holdfast");
+        if (request->copy.data == HF_DATA_REJOIN)
+            return rejoin_or_replace(start, found);
         if (request->copy.data == HF_DATA_REWIND && !hf_unmanaged_read(request).cause[0])
             return rejoin(start);
         if (request->copy.data == HF_DATA_REWIND || request->copy.data == HF_DATA_COMPARE)
@@ -340,10 +356,10 @@ static bool prepare_copy(struct start *start)
             hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
             return is_contained(start) && adopt(start, found);
     }
-    if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
+    if (found == HF_FOUND_OWN && !hf_copy_is_given_up(&request->copy))
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory is not empty and does not contain a replica");
-    if (found == HF_FOUND_OTHER && !missing && request->copy.data != HF_DATA_DISCARD &&
+    if (found == HF_FOUND_OTHER && !missing && !hf_copy_is_given_up(&request->copy) &&
         !is_contained(start))
         return false;
     hf_source_close(&start->source);
@@ -421,7 +437,7 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
 static bool record_evidence(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    if (request->copy.data == HF_DATA_DISCARD || look(request) == HF_FOUND_HALF)
+    if (hf_copy_is_given_up(&request->copy) || look(request) == HF_FOUND_HALF)
         return true;
     return hf_unmanaged_record(request, hf_postgresql_unmanaged_cause(request), &start->error) ==
                0 ||

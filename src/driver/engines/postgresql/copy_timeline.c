@@ -17,7 +17,8 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
-#define PAGE_ADDRESS 8U /* offset in the page header */
+#define PAGE_ADDRESS 8U  /* offset in the page header */
+#define PROVED " proved" /* ends the comment of a promotion that kept every acknowledged commit */
 
 static struct hf_ship_path history_name(uint32_t timeline)
 {
@@ -123,6 +124,43 @@ enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fo
     return find_entry(remote.data, own.written, ret_fork) ? HF_LINEAGE_ANCESTOR : HF_LINEAGE_BRANCH;
 }
 
+/* Whether every promotion since the end of that timeline has the comment. */
+static bool all_proved(char *history, uint32_t since)
+{
+    bool tagged = false, found = false;
+    for (char *rest = history; rest;) {
+        const char *line = strsep(&rest, "\n");
+        found |= strtoul(line, NULL, 10) == since;
+        if (found && line[0] && line[0] != '#' && !tagged)
+            return false;
+        if (line[0])
+            tagged = line[0] == '#' && strstr(line, PROVED);
+    }
+    return found;
+}
+
+uint64_t hf_postgresql_fork_proof(struct hf_source *source)
+{
+    const struct hf_driver_request *request = source->request;
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    uint64_t fork = 0;
+    hf_strbuf_init(&history);
+    bool proved = (request->copy.standby || request->copy.leads) &&
+                  !hf_unmanaged_read(request).cause[0] &&
+                  !hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE) &&
+                  hf_postgresql_lineage(source, &fork) == HF_LINEAGE_ANCESTOR &&
+                  hf_source_history(source, source->timeline, &history) && history.length &&
+                  all_proved(history.data, hf_postgresql_timelines(&request->engine).written);
+    return proved ? HF_SAID_FORK_PROVED : 0;
+}
+
+bool hf_source_can_reject(const struct hf_source *source)
+{
+    return source->serves ||
+           (hf_source_is_upstream(source) &&
+            source->timeline > hf_postgresql_timelines(&source->request->engine).written);
+}
+
 struct timeline_switch {
     const struct hf_driver_engine *engine;
     uint32_t parent, child;
@@ -186,7 +224,8 @@ void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request)
 /* The comment needs no sync: the server syncs the copy that it makes. */
 void hf_postgresql_tag_timeline(const struct hf_driver_request *request)
 {
-    struct hf_ship_path tag = hf_ship_path("# %u.%" PRIx64 "\n", request->node, hf_wall_ms());
+    struct hf_ship_path tag = hf_ship_path("# %u.%" PRIx64 "%s\n", request->node, hf_wall_ms(),
+                                           request->copy.proved ? PROVED : "");
     uint32_t parent = hf_postgresql_timelines(&request->engine).known;
     if (request->copy.replicated)
         (void)hf_copy_data_append(request, history_name(parent).text, tag.text);

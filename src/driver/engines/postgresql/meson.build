@@ -28,6 +28,7 @@ driver_sources += files(
   'copy_rewind_files.c',
   'copy_senders.c',
   'copy_settings.c',
+  'copy_site.c',
   'copy_slots.c',
   'copy_source.c',
   'copy_space.c',

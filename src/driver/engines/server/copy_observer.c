@@ -413,7 +413,7 @@ void hf_observer_run(const struct hf_driver_request *request, const struct hf_ob
                      hf_driver_reply_fn send, void *user)
 {
     const struct hf_driver_copy *copy = &request->copy;
-    if (!copy->replicated ||
+    if (!copy->replicated || copy->standby ||
         (copy->role != HF_COPY_PRIMARY && (copy->detach || !copy->source[0]))) {
         watch(request, send, user);
         return;

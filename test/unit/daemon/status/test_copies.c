@@ -323,7 +323,7 @@ static void no_site_is_demoted_that_nobody_follows(void **unused)
     tell(MSGBOX, (struct hf_driver_copies){0}, "");
     HAS(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false), "code", "site-behind");
     fake.wall_ms += 1000;
-    tell(MSGBOX, (struct hf_driver_copies){.of[HF_SITE_INDEX].streams = true}, "");
+    tell(MSGBOX, (struct hf_driver_copies){.of[HF_SITE_INDEX(false)].streams = true}, "");
     assert_null(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false));
     follow_a_site();
     HAS(ask(HF_CONTROL_PROMOTE, COPY, "", true), "text",

@@ -1,0 +1,99 @@
+/* apply_site.c - applies the decisions that concern the other site. */
+#include "core/replication/apply.h"
+#include "core/replication/history.h"
+
+static struct hf_instance_state *member(const struct hf_group_update *g, unsigned k)
+{
+    return &g->state->instances[g->members[k]];
+}
+
+/* This site's promotions prove nothing about the data that the other site will serve. */
+static void become_standby(const struct hf_group_update *g)
+{
+    g->root->standby = true;
+    g->root->unsure = false;
+    g->root->slack = 0;
+    g->root->term++;
+    hf_update_end_turn(g->root);
+    for (unsigned k = 1; k < g->count; k++)
+        hf_history_doubt(g->state, &member(g, k)->copy);
+}
+
+bool hf_update_demote(const struct hf_group_update *g)
+{
+    bool replicated = g->root->role == HF_COPY_GROUP;
+    if (replicated && g->one->copy.role != HF_COPY_PRIMARY)
+        return false;
+    hf_update_empty_set(g);
+    hf_update_follow(g, g->one, HF_DATA_ADOPT);
+    hf_update_want(g, g->one, true);
+    g->root->unsure = false;
+    if (g->state->format < HF_FORMAT_FOURTH)
+        return true;
+    hf_update_end_turn(&g->one->copy);
+    g->root->demoted_at = g->change->key;
+    g->root->offered = g->change->flags & HF_FLAG_ON;
+    if (replicated)
+        become_standby(g);
+    return true;
+}
+
+void hf_update_supersede_site(const struct hf_group_update *g)
+{
+    become_standby(g);
+    for (unsigned k = 1; k < g->count; k++) {
+        hf_update_end_turn(&member(g, k)->copy);
+        hf_update_keep(g, member(g, k));
+    }
+}
+
+void hf_update_doubt(const struct hf_group_update *g)
+{
+    const struct hf_copy_state *lead = &g->one->copy;
+    g->root->cold_ms = g->change->number;
+    if (g->root->role == HF_COPY_GROUP)
+        g->root->unsure = g->root->term && !g->root->standby;
+    else
+        g->root->unsure = lead->role == HF_COPY_PRIMARY || lead->turn != HF_TURN_NONE;
+}
+
+/* A new term restarts the leader's stream, which withdraws the offer. */
+void hf_update_sure(const struct hf_group_update *g)
+{
+    g->root->unsure = false;
+    g->root->term += g->root->offered;
+    g->root->offered = false;
+    if (g->root->role == HF_COPY_GROUP && g->change->reason.code != HF_REASON_NONE)
+        g->root->since_ms = g->wall_ms;
+}
+
+void hf_update_take_from_site(const struct hf_group_update *g)
+{
+    g->root->site_ms = g->wall_ms;
+    g->root->unsure = g->root->standby = g->root->offered = false;
+    g->root->demoted_at = 0;
+    if (g->root->role == HF_COPY_GROUP)
+        g->root->since_ms = g->wall_ms;
+}
+
+bool hf_update_lead(const struct hf_group_update *g)
+{
+    if (!g->root->standby || g->one->copy.role != HF_COPY_FOLLOWS)
+        return false;
+    for (unsigned k = 1; k < g->count; k++)
+        g->root->lead = g->members[k] == g->change->instance ? (uint8_t)k : g->root->lead;
+    g->root->term++;
+    return true;
+}
+
+bool hf_update_rejoin(const struct hf_group_update *g)
+{
+    for (unsigned k = 1; g->root->standby && k < g->count; k++) {
+        if (member(g, k)->copy.role != HF_COPY_KEPT)
+            continue;
+        hf_update_follow(g, member(g, k), HF_DATA_REJOIN);
+        hf_update_want(g, member(g, k), true);
+        member(g, k)->detail[0] = '\0';
+    }
+    return g->root->standby;
+}

@@ -1,0 +1,103 @@
+/*
+ * copy_site.c - finds the server that leads the other site, among that site's addresses.
+ *
+ * Normal sequence: ask the address that answered last. After a failure, or if that server no longer
+ * leads, ask the next one. A leader's address is saved beside the sockets, so that the WAL
+ * receiver, pg_basebackup and pg_rewind use the same server.
+ * Failure mode: the file cannot be written -> the previous address stays in use, and the search
+ * continues.
+ */
+#include <string.h>
+
+#include "base/cut.h"
+#include "driver/engines/postgresql/copy_site.h"
+
+#define ADDRESS_FILE "site.address"
+#define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
+
+static unsigned misses; /* addresses that this process has tried since the last answer */
+
+static unsigned count_addresses(const char *list)
+{
+    unsigned count = 1;
+    for (const char *comma = strchr(list, ','); comma; comma = strchr(comma + 1, ','))
+        count++;
+    return count;
+}
+
+static struct hf_site_address address_at(const char *list, unsigned index)
+{
+    struct hf_site_address ret;
+    for (index %= count_addresses(list); index; index--)
+        list += strcspn(list, ",") + 1;
+    hf_cut(ret.text, sizeof(ret.text), "%.*s", (int)strcspn(list, ","), list);
+    return ret;
+}
+
+static unsigned saved_index(const struct hf_driver_request *request)
+{
+    char directory[HF_DRIVER_PATH_MAX];
+    struct hf_site_address saved;
+    unsigned count = count_addresses(request->copy.site);
+    if (count == 1 || hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
+        hf_server_read_file(request->engine.user, directory, ADDRESS_FILE, saved.text,
+                            sizeof(saved.text)) < 0)
+        return 0;
+    for (unsigned index = 0; index < count; index++) {
+        if (strcmp(address_at(request->copy.site, index).text, saved.text) == 0)
+            return index;
+    }
+    return 0;
+}
+
+static void save(const struct hf_driver_request *request, const char *address)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_process_user user;
+    hf_strbuf_init(&text);
+    hf_strbuf_add(&text, address);
+    if (hf_process_find_user(request->engine.user, &user) == 0)
+        (void)hf_server_write_own(request->instance, &user, ADDRESS_FILE, &text);
+}
+
+bool hf_site_is(const struct hf_driver_copy *copy, const char *address)
+{
+    return copy->site[0] && strcmp(address, copy->site) == 0;
+}
+
+struct hf_site_address hf_site_resolve(const struct hf_driver_request *request, const char *address)
+{
+    return address_at(address, hf_site_is(&request->copy, address) ? saved_index(request) : 0);
+}
+
+struct hf_site_address hf_site_candidate(const struct hf_driver_request *request)
+{
+    return address_at(request->copy.site, saved_index(request) + misses);
+}
+
+void hf_site_missed(void)
+{
+    misses++;
+}
+
+/* A server that says nothing about its role is the only one, or one that Holdfast does not manage.
+ */
+bool hf_site_accept(const struct hf_source *source)
+{
+    const struct hf_driver_request *request = source->request;
+    bool leads = source->serves || source->role == HF_SOURCE_STANDBY_LEADER ||
+                 (source->role == HF_SOURCE_UNSTATED && count_addresses(request->copy.site) == 1);
+    if (!leads)
+        return false;
+    if (strcmp(source->address.text, hf_site_resolve(request, request->copy.site).text) != 0)
+        save(request, source->address.text);
+    misses = 0;
+    return true;
+}
+
+/* An offer that is still published after this site has served once no longer matches the log. */
+bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint64_t applied)
+{
+    return source->offers && !source->serves && source->timeline == timeline &&
+           applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES;
+}

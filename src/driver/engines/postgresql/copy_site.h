@@ -1,0 +1,25 @@
+/* copy_site.h - the other site, whose addresses are a list (hf_driver_copy.site). */
+#ifndef HF_DRIVER_POSTGRESQL_COPY_SITE_H
+#define HF_DRIVER_POSTGRESQL_COPY_SITE_H
+
+#include "driver/engines/postgresql/copy.h"
+
+/* The application_name of a connection that a standby's leader holds while it could take over. */
+#define HF_SITE_READY "holdfast-standby"
+#define HF_SITE_READY_SQL                                                                          \
+    "SELECT 1 FROM pg_stat_replication WHERE application_name = '" HF_SITE_READY "' LIMIT 1"
+
+/* Whether `address` is that list. */
+bool hf_site_is(const struct hf_driver_copy *copy, const char *address);
+/* For the list, the address of the leader that answered last. Otherwise `address` itself. */
+struct hf_site_address hf_site_resolve(const struct hf_driver_request *request,
+                                       const char *address);
+/* The address to ask next. It changes after each call of hf_site_missed. */
+struct hf_site_address hf_site_candidate(const struct hf_driver_request *request);
+void hf_site_missed(void);
+/* Whether the server that has just answered leads its site. hf_site_resolve then returns it. */
+bool hf_site_accept(const struct hf_source *source);
+/* Whether that leader offers the primary role to a server that has applied this much. */
+bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint64_t applied);
+
+#endif
