@@ -100,6 +100,13 @@ static void take_result(const struct hf_backup_cluster *cluster, json_t *plan,
         warn(plan, "backup-pending",
              json_sprintf("the new data has no base backup; take one now%s",
                           cause_of(operation, "backup").text));
+    const char *name = hf_json_text(plan, "name");
+    uint16_t i = hf_spec_find_instance(cluster->spec, name);
+    if (i != HF_INSTANCE_NONE && cluster->spec->instances[i].copies.site[0])
+        warn(plan, "site-pending",
+             json_sprintf("the other site still has the previous data; when you no longer need "
+                          "that, run there: holdfast recopy %s",
+                          name));
     (void)json_object_set(plan, "operation", json_object_get(operation, "id"));
 }
 

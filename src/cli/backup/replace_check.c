@@ -94,6 +94,15 @@ static int try_version(struct hf_backup_cluster *cluster, const char *name, cons
     return code == HF_EXIT_OK ? hf_backup_open(cluster) : code;
 }
 
+/* On shared disks, a standby's configured primary has the role of a replica, and leads. */
+static bool is_standby(const json_t *status)
+{
+    const json_t *copy = json_object_get(status, "copy");
+    return hf_json_bool(copy, "standby") ||
+           (!json_object_get(status, "members") && hf_json_is(copy, "role", "copy") &&
+            hf_json_is(copy, "leader", hf_json_text(status, "name")));
+}
+
 static int check_instance(const struct hf_backup_cluster *cluster, const char *name)
 {
     const struct hf_instance_spec *spec = spec_of(cluster, name);
@@ -103,12 +112,11 @@ static int check_instance(const struct hf_backup_cluster *cluster, const char *n
     if (spec->copies.follows)
         return hf_backup_fail(cluster->verb, "%s belongs to %s; give that name", name,
                               cluster->spec->instances[spec->copies.follows - 1].name);
-    if (spec->copies.site[0])
-        return hf_backup_fail(
-            cluster->verb,
-            "%s has a replica at another site, which this command cannot rebuild. Follow "
-            "\"Restore production\" or \"Upgrade PostgreSQL manually\" in the manual",
-            name);
+    if (spec->copies.site[0] && is_standby(hf_backup_status(cluster, name)))
+        return hf_backup_fail(cluster->verb,
+                              "%s is a standby of the other site; run the command there, or first "
+                              "run `holdfast promote %s`",
+                              name, name);
     if (hf_json_bool(hf_backup_status(cluster, name), "maintenance") ||
         hf_json_bool(json_object_get(cluster->status, "cluster"), "maintenance"))
         return hf_backup_fail(cluster->verb, "%s is in maintenance mode; turn that off first",

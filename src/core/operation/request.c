@@ -148,8 +148,12 @@ static struct hf_reason instance_obstacle(const struct hf_core *core,
         return hf_reason_make(HF_REASON_PATCH_OPEN);
     if (state->instances[hf_copy_leader(state, i)].copy.turn != HF_TURN_NONE)
         return because(HF_REASON_PROMOTION_BUSY, root);
-    bool usable = !state->spec.instances[root].copies.site[0] && choose_parts(core, wish, i);
-    return because(usable ? HF_REASON_NONE : HF_REASON_OPERATION_UNAVAILABLE, root);
+    if (hf_copy_is_standby(state, i) ||
+        (!hf_copy_is_replicated(state, i) && state->spec.instances[root].copies.site[0] &&
+         state->instances[hf_copy_leader(state, i)].copy.role != HF_COPY_PRIMARY))
+        return because(HF_REASON_IS_STANDBY, root);
+    return because(choose_parts(core, wish, i) ? HF_REASON_NONE : HF_REASON_OPERATION_UNAVAILABLE,
+                   root);
 }
 
 /* The oldest result gives way. Returns HF_OPERATIONS_MAX if all operations are open. */

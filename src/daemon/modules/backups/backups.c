@@ -91,7 +91,8 @@ static void set_archive_command(struct hf_host *host, const struct hf_action *ac
     bool ships = state->spec.instances[root].ship != HF_SHIP_NO;
     json_auto_t *input = ships ? hf_backups_input(host, root) : NULL;
     json_auto_t *repository = json_object();
-    for (const char *const *key = HF_ARGV("folder", "home", "endpoint", "credentials"); *key; key++)
+    for (const char *const *key = HF_ARGV("folder", "home", "endpoint", "credentials", "key"); *key;
+         key++)
         (void)json_object_set(repository, *key, json_object_get(input, *key));
     (void)json_dumpb(repository,
                      memset(request->engine.backups, 0, sizeof(request->engine.backups)),

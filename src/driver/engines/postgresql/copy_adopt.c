@@ -12,10 +12,12 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_site.h"
 
 #define ASK_MS 10000U
 #define MAIN_FILE "postgresql.conf"
 #define DEBIAN_CONFIG "/etc/postgresql"
+#define SITE_CONFIG "holdfast.config"
 #define PATRONI_FILE "patroni.dynamic.json"
 
 bool hf_postgresql_has_foreign_server(const struct hf_driver_request *request,
@@ -155,7 +157,9 @@ static int import_file(const struct import *import, const char *name)
     for (char *rest = text.data; r == 0 && rest && *rest;) {
         const char *line = strsep(&rest, "\n");
         bool disable = hf_postgresql_sets(line, local) ||
-                       (hf_postgresql_sets(line, moved) && strstr(line, import->from));
+                       (hf_postgresql_sets(line, moved) &&
+                        (strstr(line, import->from) ||
+                         hf_site_is(&import->request->copy, import->request->copy.source)));
         hf_strbuf_addf(&out, "%s%s\n", disable ? HF_DISABLED_PREFIX : "", line);
     }
     if (r < 0)
@@ -232,6 +236,26 @@ int hf_postgresql_import_from(const struct hf_driver_request *request,
         hf_error_set(error, "cannot copy the configuration from %s to %s: %s", directory,
                      engine->data, strerror(-import.result));
     return import.result;
+}
+
+/* A base backup has only the files in the data directory, and their paths are those of the source.
+ */
+int hf_postgresql_import_site_config(const struct hf_driver_request *request, bool copied,
+                                     struct hf_error *error)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    struct hf_ship_path brought = hf_ship_path("%s/" SITE_CONFIG, engine->data);
+    if (hf_postgresql_has_file(engine, MAIN_FILE))
+        return copied ? hf_postgresql_import_from(request, request, engine->data, error) : 0;
+    if (hf_postgresql_find_setting(engine->settings, "config_file", NULL, 0) > 0)
+        return 0;
+    if (hf_postgresql_has_file(engine, SITE_CONFIG "/" MAIN_FILE))
+        return hf_postgresql_import_from(request, request, brought.text, error);
+    hf_error_set(error,
+                 "the copy has no " MAIN_FILE "; copy the other server's configuration directory "
+                 "to %s on this node, owned by %s",
+                 brought.text, engine->user);
+    return -ENOENT;
 }
 
 void hf_postgresql_drop_former_slot(const struct hf_driver_request *request,

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/access.h"
+#include "driver/engines/postgresql/copy_catch_up.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
@@ -68,6 +69,7 @@ struct follow {
     struct hf_audit audit;
     struct hf_sync sync;
     struct hf_link link;
+    struct hf_catch_up catch_up;
     struct hf_apply_timer timer;
     uint64_t replays_ms;      /* replay last advanced, or had a reason not to */
     uint64_t saved, relinked; /* positions at which those two steps last ran */
@@ -84,6 +86,7 @@ struct follow {
     uint64_t of_site;  /* a leader's observations of the other site */
     uint64_t login_ms; /* next check that a new session is possible */
     bool announced;    /* the connection to the other site is named HF_SITE_READY */
+    bool unmanaged;    /* Holdfast does not manage the server at the other site */
     bool moved;        /* the other site has a new leader, to which this one must attach */
     bool tried_tls;    /* the connections were reopened because the primary offers TLS */
     unsigned refusals; /* consecutive failures of that check */
@@ -204,7 +207,9 @@ static uint64_t confirm_log_gone(struct follow *f)
     int r = hf_postgresql_compare(&f->source, &error);
     if (r == -EAGAIN)
         return 0;
-    uint64_t said = r == 0 ? HF_SAID_LOG_GONE : hf_unmanaged_verdict(f->request, &error);
+    uint64_t said =
+        r == 0 ? HF_SAID_LOG_GONE
+               : hf_unmanaged_verdict(f->request, &error) | hf_postgresql_fork_proof(&f->source);
     hf_cut(f->source.text, sizeof(f->source.text), "%s", r == 0 ? refusal.text : error.text);
     return said;
 }
@@ -234,6 +239,9 @@ static void find_out(struct follow *f)
                                          timeline > f->timeline ? timeline : f->timeline);
     if (said == HF_SAID_LOG_GONE)
         said = confirm_log_gone(f);
+    if (said == HF_SAID_LOG_GONE &&
+        hf_catch_up_begin(&f->catch_up, &f->source, f->facts[REPLAYED]) != HF_CATCH_UP_IMPOSSIBLE)
+        return;
     if (said == HF_SAID_FORKED && hf_source_can_reject(&f->source))
         said = with_proof(f);
     if (hf_source_can_reject(&f->source) || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
@@ -273,6 +281,9 @@ static void note_site(struct follow *f, bool answered)
     struct hf_driver_copies *copies = &f->reply.copies;
     uint32_t timeline = hf_postgresql_timelines(&f->request->engine).written;
     f->of_site = 0;
+    f->unmanaged = answered ? hf_site_is_unmanaged(source) : f->unmanaged;
+    copies->source_stopped = f->unmanaged && !answered && !f->facts[RECEIVER] &&
+                             hf_site_ends_with_shutdown(f->request, f->facts[RECEIVED]);
     if (answered && source->serves && f->request->copy.offered)
         f->of_site = HF_SAID_OTHER_SITE;
     else if (answered && hf_site_hands_over(source, timeline, f->facts[REPLAYED]))
@@ -324,7 +335,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     }
     if (copies->streams && hf_source_is_upstream(&f->source) && answered && !f->verdict)
         hf_unmanaged_clear(f->request);
-    if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS)
+    if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS &&
+        !f->catch_up.archive[0])
         find_out(f);
     else if (answered && !f->verdict && !copies->streams)
         (void)hf_source_slot(&f->source, false);
@@ -381,7 +393,9 @@ static void compare_with_primary(struct follow *f)
 static void tend(struct follow *f)
 {
     const struct hf_driver_request *request = f->request;
-    const char *amiss = f->of_source[0] ? f->of_source : f->raised;
+    const char *amiss = f->catch_up.text[0] ? f->catch_up.text
+                        : f->of_source[0]   ? f->of_source
+                                            : f->raised;
     enum hf_copy_replay replay = hf_postgresql_limits_watch(request, &f->main);
     f->reply.copies.replay_paused = replay == HF_REPLAY_PAUSED;
     switch (replay) {
@@ -527,6 +541,8 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
                                  f.facts[f.reply.copies.unapplied ? RECEIVED : XID]);
         if (!f.verdict)
             compare_with_primary(&f);
+        if (hf_catch_up_poll(&f.catch_up, request, f.facts[REPLAYED], f.reply.copies.streams))
+            f.moved_ms = now_ms;
         hf_postgresql_link_poll(request, &f.main, &f.link,
                                 f.facts[RECEIVER] || !f.main.pg || f.verdict, &f.reply.copies);
         if (streamed != f.reply.copies.streams)
@@ -549,4 +565,5 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     hf_connection_close(&f.audit.scan);
     hf_source_close(&f.source);
     hf_source_close(&f.link.claim);
+    hf_catch_up_end(&f.catch_up);
 }

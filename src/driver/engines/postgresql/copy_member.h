@@ -29,6 +29,10 @@ int hf_postgresql_import_config(const struct hf_driver_request *request, struct 
 int hf_postgresql_import_from(const struct hf_driver_request *request,
                               const struct hf_driver_request *original, const char *directory,
                               struct hf_error *error);
+/* The same for a standby's leader, from the subdirectory holdfast.config. copied: the data has just
+ * come from a server that Holdfast does not manage. */
+int hf_postgresql_import_site_config(const struct hf_driver_request *request, bool copied,
+                                     struct hf_error *error);
 /* The directory of an external configuration, or "". */
 struct hf_ship_path hf_postgresql_find_config(const struct hf_driver_request *request);
 /* The value of a setting in the configuration that a directory contains, or "". */
@@ -56,6 +60,9 @@ struct hf_timelines {
     uint32_t known;   /* the highest with a segment or a history file */
 };
 struct hf_timelines hf_postgresql_timelines(const struct hf_driver_engine *engine);
+
+/* The timeline of the byte at that position, by the history file of `latest`. */
+uint32_t hf_postgresql_timeline_in(const char *history, uint32_t latest, uint64_t position);
 
 enum hf_lineage {
     HF_LINEAGE_UNKNOWN,   /* the source did not answer */

@@ -68,6 +68,7 @@ struct lead {
     struct other other[HF_MEMBERS_MAX];
     uint64_t reloaded_ms, site_ms, access_ms, claimed_ms;
     bool was_in_force, superseded;
+    bool rival;   /* a former primary that Holdfast does not manage is running again */
     bool changed; /* this stream has given the server another set to wait for */
     char raised[HF_DRIVER_TEXT_MAX], unreadable[HF_DRIVER_TEXT_MAX];
     struct proof proof;
@@ -493,10 +494,17 @@ static uint64_t ask_site(struct lead *lead, uint64_t now_ms, bool all)
         if (answer == HF_ANSWER_YES)
             lead->superseded = hf_source_supersedes(&lead->site, lead->facts[SYSTEM]);
         if (answer != HF_ANSWER_NOT_YET) {
+            lead->rival = answer == HF_ANSWER_YES && lead->site.serves &&
+                          lead->site.system == lead->facts[SYSTEM] &&
+                          hf_site_is_unmanaged(&lead->site);
             hf_source_close(&lead->site);
             lead->site_ms = now_ms + SITE_MS;
         }
     }
+    if (lead->rival && !site_streams(lead))
+        hf_cut(lead->reply.text, sizeof(lead->reply.text),
+               "the former primary at %s accepts writes, which this instance does not get; stop it",
+               lead->site.address.text);
     return lead->superseded ? HF_SAID_OTHER_SITE : 0;
 }
 

@@ -11,8 +11,10 @@
 
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_site.h"
+#include "driver/engines/postgresql/wal.h"
 
 #define ADDRESS_FILE "site.address"
+#define WAL_ALIGNMENT 8U
 #define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
 
 static unsigned misses; /* addresses that this process has tried since the last answer */
@@ -100,4 +102,33 @@ bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint6
 {
     return source->offers && !source->serves && source->timeline == timeline &&
            applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES;
+}
+
+bool hf_site_is_unmanaged(const struct hf_source *source)
+{
+    return !source->began && source->role == HF_SOURCE_UNSTATED;
+}
+
+static bool note_shutdown(void *found, const struct hf_wal_record *record)
+{
+    *(bool *)found = record->shutdown;
+    return true;
+}
+
+/* The record's length depends on the version and on page boundaries. Only its real start has a
+ * valid checksum. */
+bool hf_site_ends_with_shutdown(const struct hf_driver_request *request, uint64_t end)
+{
+    struct hf_wal wal;
+    bool found = false;
+    if (end < STEP_BYTES || hf_postgresql_read_from(&request->engine, end, &wal) < 0)
+        return false;
+    wal.on_record = note_shutdown;
+    wal.context = &found;
+    for (uint64_t back = WAL_ALIGNMENT; back <= STEP_BYTES && !found; back += WAL_ALIGNMENT) {
+        wal.next = end - end % WAL_ALIGNMENT - back;
+        wal.last = 0;
+        (void)hf_wal_advance(&wal);
+    }
+    return found;
 }

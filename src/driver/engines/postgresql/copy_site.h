@@ -22,4 +22,9 @@ bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint64_t applied);
 
+/* Whether the server that has just answered runs without Holdfast. */
+bool hf_site_is_unmanaged(const struct hf_source *source);
+/* Whether the local WAL that ends at this position ends with a clean shutdown. */
+bool hf_site_ends_with_shutdown(const struct hf_driver_request *request, uint64_t end);
+
 #endif

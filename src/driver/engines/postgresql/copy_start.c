@@ -21,6 +21,7 @@
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/places.h"
@@ -34,6 +35,7 @@ struct start {
     struct hf_driver_reply *reply;
     struct hf_source source;
     struct hf_error error;
+    bool from_unmanaged; /* it has copied a server that Holdfast does not manage */
 };
 
 static bool fail(struct start *start, uint64_t said, const char *text)
@@ -181,6 +183,7 @@ static bool make(struct start *start, enum hf_copy_found found)
     if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
         return false;
     int version = PQserverVersion(start->source.connection.pg) / 10000;
+    start->from_unmanaged = hf_site_is_unmanaged(&start->source);
     json_auto_t *tablespaces = json_object(), *sizes = json_object();
     struct hf_ship_path wal = wal_directory(start);
     if (!hf_source_tablespaces(&start->source, tablespaces, sizes))
@@ -433,6 +436,20 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     return ask_site(start, &control);
 }
 
+/* A failure would make the next member copy the database too, with the same result. */
+static bool wait_for_config(struct start *start)
+{
+    struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
+    while (hf_postgresql_import_site_config(start->request, start->from_unmanaged, &start->error) <
+           0) {
+        hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "%s", start->error.text);
+        if (start->send(start->user, &reply) < 0)
+            return fail(start, 0, "the start was cancelled");
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return true;
+}
+
 /* Starting the server destroys the evidence, so the start fails if it cannot be recorded. */
 static bool record_evidence(struct start *start)
 {
@@ -470,7 +487,7 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
         return prepare_primary(&start, ret_promote);
     bool prepared = prepare_copy(&start);
     hf_source_close(&start.source);
-    if (!prepared)
+    if (!prepared || (request->copy.leads && !wait_for_config(&start)))
         return false;
     if (request->engine.ship[0])
         hf_postgresql_save_unarchived(&request->engine);

@@ -70,6 +70,16 @@ static size_t find_entry(const char *history, uint32_t parent, uint64_t *ret_pos
     return length;
 }
 
+uint32_t hf_postgresql_timeline_in(const char *history, uint32_t latest, uint64_t position)
+{
+    for (uint32_t timeline = 1; timeline < latest; timeline++) {
+        uint64_t end = 0;
+        if (find_entry(history, timeline, &end) && position < end)
+            return timeline;
+    }
+    return latest;
+}
+
 /* Comments after the last entry belong to a later promotion. */
 static bool conflict(const char *first, const char *second)
 {

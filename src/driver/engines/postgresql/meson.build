@@ -9,6 +9,7 @@ driver_sources += files(
   'copy_adopt.c',
   'copy_attach.c',
   'copy_audit.c',
+  'copy_catch_up.c',
   'copy_compare.c',
   'copy_config.c',
   'copy_directories.c',

@@ -175,6 +175,7 @@ static bool report_record(struct reader *reader, const uint8_t *head, uint32_t l
     struct hf_wal_record record = {
         .end = end,
         .commit = kind == TRANSACTION && (info == 0 || info == COMMIT_PREPARED),
+        .shutdown = kind == 0 && info == 0,
         .changes_prepared = kind == TRANSACTION && (info == PREPARE || info == ABORT_PREPARED),
         .follows_commit = kind == DATABASE && info != 0 && !transaction,
         .max_connections = limits[0],

@@ -16,6 +16,7 @@ struct hf_wal_record {
     uint64_t end;
     uint64_t time_us; /* the Unix time at which it was written; 0 = it has none */
     bool commit;
+    bool shutdown;         /* the checkpoint of a clean shutdown */
     bool changes_prepared; /* PREPARE TRANSACTION or ROLLBACK PREPARED */
     bool follows_commit;   /* ALTER DATABASE SET TABLESPACE removes the old files */
     /* From a start with changed limits; otherwise 0. */
