@@ -22,18 +22,19 @@
 struct command {
     const char *verb, *doing;
     const char *lose; /* NULL = nothing is accepted */
-    bool failover;
+    bool failover, switchover;
     char typed[TYPED_MAX], member[TYPED_MAX];
     struct hf_options options;
 };
 
 static json_t *request_of(const struct command *command)
 {
-    return json_pack("{s:s, s:s, s:s*, s:o*, s:o*, s:o*}", "verb", command->verb, "instance",
+    return json_pack("{s:s, s:s, s:s*, s:o*, s:o*, s:o*, s:o*}", "verb", command->verb, "instance",
                      command->options.arguments[0], "lose", command->lose, "anyway",
                      command->options.anyway ? json_true() : NULL, "force",
                      command->options.force ? json_true() : NULL, "failover",
-                     command->failover ? json_true() : NULL);
+                     command->failover ? json_true() : NULL, "switchover",
+                     command->switchover ? json_true() : NULL);
 }
 
 static const json_t *told_in(const json_t *reply)
@@ -137,6 +138,11 @@ static int run(struct command *command)
     json_t *reply = NULL;
     char what[160];
     int code = foresee(command, &reply);
+    if (options->yes && !command->lose && hf_json_bool(told_in(reply), "source_stopped")) {
+        (void)snprintf(command->typed, sizeof(command->typed), "%s",
+                       hf_json_text(told_in(reply), "lose"));
+        command->lose = command->typed;
+    }
     bool asks = !command->lose && hf_json_text(told_in(reply), "lose")[0] && !options->json &&
                 isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
     if (code == HF_EXIT_OK)
@@ -152,7 +158,12 @@ static int run(struct command *command)
     if (code != HF_EXIT_OK || options->dry_run)
         return code;
     (void)snprintf(what, sizeof(what), "%s %s", command->doing, options->arguments[0]);
-    return hf_follow_run(request_of(command), options, what, options->arguments[0]);
+    code = hf_follow_run(request_of(command), options, what, options->arguments[0]);
+    if (code == HF_EXIT_TIMED_OUT && command->switchover)
+        (void)fputs("  The other site still promotes itself when it has every commit. Run holdfast "
+                    "status there before you promote either site.\n",
+                    stderr);
+    return code;
 }
 
 /* Removes the options that only promote has from the arguments. */
@@ -182,8 +193,7 @@ static int take_options(int *argc, char **argv, struct command *command)
 static int parse(int argc, char **argv, unsigned more, struct command *command)
 {
     struct hf_options *options = &command->options;
-    int most = strcmp(command->verb, "demote") == 0 ? 1 : 2;
-    int code = hf_options_parse(argc, argv, ACCEPTED | more, 1, most, "an instance name", options);
+    int code = hf_options_parse(argc, argv, ACCEPTED | more, 1, 2, "an instance name", options);
     if (code == HF_EXIT_OK && options->argument_count == 2) {
         (void)snprintf(command->member, sizeof(command->member), "%s@%s", options->arguments[0],
                        options->arguments[1]);
@@ -197,14 +207,18 @@ int verb_promote(int argc, char **argv)
     struct command command = {.verb = "promote", .doing = "promoting"};
     int code = take_options(&argc, argv, &command);
     if (code == HF_EXIT_OK)
-        code = parse(argc, argv, HF_OPTION_ANYWAY, &command);
+        code = parse(argc, argv, HF_OPTION_ANYWAY | HF_OPTION_YES, &command);
     return code == HF_EXIT_OK ? run(&command) : code;
 }
 
 int verb_demote(int argc, char **argv)
 {
     struct command command = {.verb = "demote", .doing = "demoting"};
-    int code = parse(argc, argv, HF_OPTION_ANYWAY, &command);
+    const struct hf_own_option own[] = {{"switchover", &command.switchover, NULL}, {0}};
+    int code = hf_options_parse_own(argc, argv, ACCEPTED | HF_OPTION_ANYWAY, own, 1, 1,
+                                    "an instance name", &command.options);
+    if (command.switchover)
+        command.doing = "switching over";
     return code == HF_EXIT_OK ? run(&command) : code;
 }
 

@@ -14,45 +14,12 @@
 #include "daemon/control/promote.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
-#include "driver/copy.h"
 
-/* ---- demote, recopy ---- */
-
-static json_t *demote(struct hf_copy_ask *ask)
-{
-    const json_t *all = json_object_get(hf_copies_now(ask->input, ask->leader), "of");
-    bool followed = hf_json_bool(
-        json_array_get(all, HF_SITE_INDEX(hf_copy_is_replicated(ask->state, ask->i))), "streams");
-    if (!ask->site[0])
-        return hf_ask_refuse(ask, HF_REASON_NO_SITE, hf_copy_root(ask->state, ask->i));
-    ask->unchanged = ask->lead->copy.role == HF_COPY_FOLLOWS;
-    if (ask->unchanged) {
-        hf_strbuf_addf(&ask->text, "%s is already a replica of the other site.", ask->lead_name);
-        return NULL;
-    }
-    if (ask->lead->copy.role == HF_COPY_KEPT)
-        return hf_ask_refuse(ask, HF_REASON_IS_KEPT, ask->leader);
-    if (ask->lead->phase != HF_ONLINE)
-        return hf_ask_refuse(
-            ask, ask->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE, ask->leader);
-    ask->settles = !followed && !ask->request->anyway;
-    if (ask->settles)
-        return hf_control_errorf("site-behind",
-                                 "Run `holdfast status` at the other site to see the cause. To "
-                                 "stop accepting writes regardless, use --anyway.",
-                                 "cannot demote %s: the other site (%s) is not replicating from it "
-                                 "and could not take over",
-                                 ask->lead_name, ask->site);
-    hf_strbuf_addf(&ask->text,
-                   "%s will restart as a replica of the other site (%s). Neither site will accept "
-                   "writes until you promote that site.%s",
-                   ask->lead_name, ask->site,
-                   !followed ? " That site is not replicating at the moment." : "");
-    return NULL;
-}
+/* ---- recopy ---- */
 
 static json_t *refuse_blocked_rebuild(const struct hf_copy_ask *ask)
 {
@@ -67,6 +34,39 @@ static json_t *refuse_blocked_rebuild(const struct hf_copy_ask *ask)
         ask->name, ask->lead_name);
 }
 
+static json_t *refuse_without_leader(const struct hf_copy_ask *ask)
+{
+    char hint[HF_ERROR_TEXT_MAX];
+    (void)snprintf(hint, sizeof(hint),
+                   "To let all members with retained data rejoin the other site, run: "
+                   "holdfast recopy %s",
+                   ask->state->spec.instances[hf_copy_root(ask->state, ask->i)].name);
+    return hf_control_errorf(hf_reason_word(HF_REASON_WAITS_FOR), hint,
+                             "cannot rebuild %s: no member replicates from the other site",
+                             ask->name);
+}
+
+/* The name of a standby stands for all members with retained data. */
+static json_t *rejoin(struct hf_copy_ask *ask)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned retained = 0, count = hf_copy_members(ask->state, ask->i, members);
+    for (unsigned k = 1; k < count; k++) {
+        if (ask->state->instances[members[k]].copy.role == HF_COPY_KEPT)
+            hf_strbuf_addf(&ask->text, "%s%s", retained++ ? ", " : "The retained data of ",
+                           ask->state->spec.instances[members[k]].name);
+    }
+    if (!retained || !ask->one->copy.standby)
+        return hf_ask_refuse(ask, HF_REASON_IS_GROUP, ask->i);
+    hf_strbuf_addf(&ask->text,
+                   " will be rewound to match the other site (%s), or copied again if that is "
+                   "impossible. COMMITS THAT THE OTHER SITE LACKS WILL BE PERMANENTLY LOST. To "
+                   "save them first, see docs/how-to/retained-data.md.",
+                   ask->site);
+    (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "%s", ask->name);
+    return NULL;
+}
+
 static json_t *recopy(struct hf_copy_ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
@@ -75,7 +75,9 @@ static json_t *recopy(struct hf_copy_ask *ask)
     bool unheard = site && !hf_json_bool(hf_copies_now(ask->input, ask->i), "source_serves");
     if (copy->role == HF_COPY_PRIMARY)
         return hf_ask_refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
-    if (hf_copy_is_vacant(ask->state, ask->i))
+    if (hf_copy_is_vacant(ask->state, ask->i) && hf_copy_is_standby(ask->state, ask->i) && !site)
+        return refuse_without_leader(ask);
+    if (hf_copy_is_vacant(ask->state, ask->i) && !hf_copy_is_standby(ask->state, ask->i))
         return hf_ask_refuse(ask, HF_REASON_WAITS_FOR, hf_copy_root(ask->state, ask->i));
     if (!site && ask->lead->phase != HF_ONLINE)
         return hf_ask_refuse(ask, HF_REASON_WAITS_FOR, ask->leader);
@@ -116,12 +118,12 @@ static json_t *foresee(struct hf_copy_ask *ask)
     if (ask->one->copy.role == HF_COPY_NONE)
         return hf_ask_refuse(ask, HF_REASON_NO_COPY, ask->i);
     if (hf_is_group(ask->state, ask->i) && ask->request->verb == HF_CONTROL_RECOPY)
-        return hf_ask_refuse(ask, HF_REASON_IS_GROUP, ask->i);
+        return rejoin(ask);
     if (ask->lead->copy.turn != HF_TURN_NONE)
         return hf_ask_refuse(ask, HF_REASON_PROMOTION_BUSY, hf_copy_root(ask->state, ask->i));
     if (ask->request->verb == HF_CONTROL_PROMOTE)
         return hf_promote_check(ask);
-    return ask->request->verb == HF_CONTROL_DEMOTE ? demote(ask) : recopy(ask);
+    return ask->request->verb == HF_CONTROL_DEMOTE ? hf_demote_check(ask) : recopy(ask);
 }
 
 static json_t *known(uint64_t number)
@@ -153,6 +155,9 @@ static json_t *refuse_unaccepted(struct hf_copy_ask *ask)
     char hint[HF_ERROR_TEXT_MAX];
     if (ask->request->verb == HF_CONTROL_RECOPY)
         (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast recopy %s --yes", ask->name);
+    else if (ask->source_stopped)
+        (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast promote %s%s --yes",
+                       ask->name, hf_remedy_has_majority(ask->state) ? "" : " --force");
     else if (ask->loss.typed[0])
         (void)snprintf(hint, sizeof(hint),
                        "To accept the loss, run: holdfast promote %s%s --lose '%s'", ask->name,
@@ -189,6 +194,7 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
 {
     const struct hf_state *state = input->state;
     uint16_t i = event->instance, leader = hf_copy_leader(state, i);
+    struct hf_site_text site = hf_other_site_addresses(state, i);
     struct hf_copy_ask ask = {.input = input,
                               .state = state,
                               .request = request,
@@ -199,7 +205,7 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
                               .lead = &state->instances[leader],
                               .name = state->spec.instances[i].name,
                               .lead_name = state->spec.instances[leader].name,
-                              .site = state->spec.instances[hf_copy_root(state, i)].copies.site};
+                              .site = site.text};
     hf_strbuf_init(&ask.text);
     json_t *answer = judge(&ask);
     hf_strbuf_release(&ask.text);

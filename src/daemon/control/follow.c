@@ -8,6 +8,7 @@
 #include "core/owners.h"
 #include "daemon/control/copy_verbs.h"
 #include "daemon/control/follow_group.h"
+#include "daemon/control/follow_site.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/said.h"
 #include "daemon/status/stale.h"
@@ -267,6 +268,8 @@ static json_t *end_of_resume(const struct hf_control_follow *follow, const struc
 static json_t *end_of(const struct hf_control_follow *follow, const struct hf_status_input *input)
 {
     const struct hf_state *state = input->state;
+    if (follow->verb == HF_CONTROL_DEMOTE)
+        return hf_follow_demote_end(follow, input);
     if (hf_follow_is_of_group(follow, state))
         return hf_follow_group_end(follow, input);
     if (follow->verb == HF_CONTROL_MOVE)

@@ -20,6 +20,7 @@ struct hf_control_follow {
     uint8_t node;      /* drain, resume; move: the target or HF_NODE_NONE */
     uint8_t from;      /* the owner when it began */
     bool failover;     /* promote: any synchronized replica may become the primary */
+    bool hands_over;   /* demote: it ends when the other site serves */
     uint32_t generation;
     uint64_t decisions;                      /* applied when it began */
     uint64_t carried[HF_INSTANCES_MAX / 64]; /* drain: what ran there when it began; a family */

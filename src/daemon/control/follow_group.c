@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/warning_code.h"
+#include "daemon/control/follow_site.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/stale.h"
@@ -161,7 +162,9 @@ json_t *hf_follow_group_end(const struct hf_control_follow *follow,
     json_t *end = NULL;
     if (follow->verb == HF_CONTROL_OFFLINE)
         return end_of_offline(state, group);
-    if (!accepts_writes(&state->instances[primary]))
+    if (hf_copy_is_standby(state, group))
+        end = hf_follow_standby_end(follow, input);
+    else if (!accepts_writes(&state->instances[primary]))
         end = may_retry(follow, state) ? NULL : failure_of(input, group);
     else if (has_missed(follow, state, primary))
         end = missed(follow, state, primary);
@@ -193,6 +196,10 @@ enum hf_drain_progress hf_follow_member_drain(const struct hf_control_follow *fo
     const struct hf_instance_state *now = &state->instances[member];
     uint16_t group = hf_copy_root(state, member), primary = hf_copy_leader(state, member);
     bool was_primary = hf_control_follow_wants(follow, group);
+    if (hf_copy_is_standby(state, member) && now->owner != HF_NODE_NONE)
+        return HF_DRAIN_PENDING; /* no commit waits for it, so even the leader stops */
+    if (hf_copy_is_standby(state, member))
+        return member == primary ? HF_DRAIN_DOWN : HF_DRAIN_REPLICA_STOPPED;
     if (was_primary && !accepts_writes(&state->instances[primary])) {
         json_auto_t *failure = failure_of(input, group);
         return failure ? HF_DRAIN_DOWN : HF_DRAIN_PENDING;

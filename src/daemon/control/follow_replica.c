@@ -1,4 +1,4 @@
-/* follow_replica.c - the end conditions of promote, demote and recopy. */
+/* follow_replica.c - the end conditions of promote and recopy. */
 #include <stdio.h>
 
 #include "base/error.h"
@@ -38,7 +38,7 @@ static json_t *promoted(const struct hf_control_follow *follow, const struct hf_
 json_t *hf_copy_verb_end(const struct hf_control_follow *follow, const struct hf_state *state)
 {
     bool promotes = follow->verb == HF_CONTROL_PROMOTE;
-    uint16_t i = follow->verb == HF_CONTROL_DEMOTE ? follow->leader : follow->instance;
+    uint16_t i = follow->instance;
     uint16_t leader = hf_copy_leader(state, i);
     const struct hf_instance_state *now = &state->instances[i];
     const char *name = state->spec.instances[i].name;
@@ -63,13 +63,7 @@ json_t *hf_copy_verb_end(const struct hf_control_follow *follow, const struct hf
         return NULL;
     if (promotes)
         return promoted(follow, state);
-    if (follow->verb == HF_CONTROL_DEMOTE)
-        (void)snprintf(text, sizeof(text),
-                       "%s is now a read-only replica of the other site. Next, run at that site: "
-                       "holdfast promote %s",
-                       name, state->spec.instances[hf_copy_root(state, i)].name);
-    else
-        (void)snprintf(text, sizeof(text), "%s was rebuilt and is replicating from %s", name,
-                       leader == i ? "the other site" : state->spec.instances[leader].name);
+    (void)snprintf(text, sizeof(text), "%s was rebuilt and is replicating from %s", name,
+                   leader == i ? "the other site" : state->spec.instances[leader].name);
     return done(state, i, text);
 }

@@ -11,13 +11,16 @@ control_sources = files(
   'conn.c',
   'control.c',
   'copy_verbs.c',
+  'demote.c',
   'events.c',
   'follow.c',
   'follow_group.c',
   'follow_replica.c',
+  'follow_site.c',
   'parse.c',
   'peer.c',
   'promote.c',
+  'promote_site.c',
 )
 control_lib = static_library('holdfast-control', control_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [status, roles, uv])

@@ -234,6 +234,8 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_number(value, word, max, &ret->patch.update_s, error);
     case HF_GIVEN_FAILOVER:
         return take_flag(value, word, &ret->failover, error);
+    case HF_GIVEN_SWITCHOVER:
+        return take_flag(value, word, &ret->switchover, error);
     case HF_GIVEN_REFUSE_OLDER:
         return take_flag(value, word, &ret->refuse_older, error);
     case HF_GIVEN_LOSE:

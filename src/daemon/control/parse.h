@@ -56,7 +56,7 @@ struct hf_control_request {
     bool all;
     bool storage_only;
     bool refuse_older;
-    bool failover;
+    bool failover, switchover;
     char lose[HF_NAME_MAX];        /* "" = not given */
     uint32_t operation, timeout_s; /* 0 = not given */
     char kind[HF_NAME_MAX];

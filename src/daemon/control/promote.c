@@ -22,7 +22,7 @@ static bool primary_serves(const struct hf_copy_ask *ask)
     return ask->lead->copy.role == HF_COPY_PRIMARY && ask->lead->phase == HF_ONLINE;
 }
 
-static void say_loss(struct hf_copy_ask *ask)
+void hf_promote_say_loss(struct hf_copy_ask *ask)
 {
     hf_copies_loss(ask->input, ask->i, &ask->loss);
     hf_strbuf_addf(&ask->text, "%s might be missing acknowledged commits: %s.", ask->name,
@@ -35,54 +35,7 @@ static void say_loss(struct hf_copy_ask *ask)
                        ask->lead_name);
 }
 
-static json_t *promote_site(struct hf_copy_ask *ask)
-{
-    const json_t *heard =
-        ask->lead->copy.role == HF_COPY_FOLLOWS ? hf_copies_now(ask->input, ask->leader) : NULL;
-    uint64_t end = hf_json_uint(heard, "source_position");
-    char hint[HF_ERROR_TEXT_MAX];
-    ask->settles = heard != NULL || (ask->lead->copy.role == HF_COPY_FOLLOWS && ask->lead->wanted);
-    (void)snprintf(
-        hint, sizeof(hint),
-        "To switch over without data loss, first run at the other site: holdfast demote %s",
-        ask->state->spec.instances[hf_copy_root(ask->state, ask->i)].name);
-    if (hf_json_bool(heard, "source_serves"))
-        return hf_control_errorf("other-site-serves", hint,
-                                 "cannot promote %s: the other site (%s) is still the primary, so "
-                                 "both would accept writes",
-                                 ask->name, ask->site);
-    ask->swaps_sites = ask->i == ask->leader && hf_json_bool(heard, "source_rests") && end &&
-                       hf_json_uint(heard, "position") >= end;
-    if (ask->swaps_sites) {
-        ask->settles = false;
-        ask->rested_ms = hf_json_uint(heard, "rested_ms");
-        hf_strbuf_addf(&ask->text,
-                       "%s will replace the demoted site as primary. It has received the whole "
-                       "transaction log, so nothing is lost.",
-                       ask->name);
-        return NULL;
-    }
-    say_loss(ask);
-    if (ask->i != ask->leader && ask->lead->copy.role == HF_COPY_FOLLOWS)
-        hf_strbuf_addf(&ask->text,
-                       " %s, which replicates from the other site, would be stopped. To swap the "
-                       "sites instead, run `holdfast promote %s`.",
-                       ask->lead_name, ask->lead_name);
-    if (ask->i == ask->leader && hf_json_bool(heard, "source_rests"))
-        hf_strbuf_addf(
-            &ask->text,
-            " The other site is also a replica and has newer transactions; promote it instead.%s",
-            ask->state->spec.instances[ask->i].copies.delay_ms
-                ? " This replica will fetch them if you restart it without replicas.delay."
-                : "");
-    hf_strbuf_addf(&ask->text,
-                   " THE OTHER SITE (%s) MUST BE OFF or demoted. If it is only unreachable, both "
-                   "sites will accept writes (split brain) and one site's writes will be lost.",
-                   ask->site);
-    return NULL;
-}
-
-static void say_condition(struct hf_copy_ask *ask)
+void hf_promote_say_condition(struct hf_copy_ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
     if (ask->one->stamp.refused)
@@ -130,8 +83,8 @@ static void say_blocked_commits(struct hf_copy_ask *ask)
 static json_t *promote_unsafe(struct hf_copy_ask *ask)
 {
     uint16_t better = hf_remedy_candidate(ask->input, ask->i);
-    say_loss(ask);
-    say_condition(ask);
+    hf_promote_say_loss(ask);
+    hf_promote_say_condition(ask);
     ask->estimated = true;
     if (hf_is_member(ask->state, ask->i))
         hf_strbuf_add(
@@ -385,22 +338,25 @@ static json_t *promote(struct hf_copy_ask *ask)
     const struct hf_copy_state *copy = &ask->one->copy;
     bool unsure = ask->state->instances[hf_copy_root(ask->state, ask->i)].copy.unsure;
     bool serves = primary_serves(ask);
-    bool member = hf_is_member(ask->state, ask->i);
+    bool member = hf_is_member(ask->state, ask->i),
+         standby = hf_copy_is_standby(ask->state, ask->i);
     if (copy->role == HF_COPY_PRIMARY && !unsure)
         return promote_primary(ask);
-    if (hf_is_group(ask->state, ask->leader) && !ask->lead->copy.term)
+    if (hf_is_group(ask->state, ask->leader) && !ask->lead->copy.term && !standby)
         return adopt(ask);
     if (serves ? !copy->made : !hf_copy_has_data(ask->state, ask->i))
         return hf_ask_refuse(ask, HF_REASON_COPY_NOT_MADE, ask->i);
     if (!serves && hf_remedy_obstacle(ask->input, ask->i))
         return refuse_unusable(ask);
-    if (serves && member)
+    if (serves && member && ask->i != ask->leader)
         return switch_to_member(ask);
     if (!member && (ask->i == ask->leader || ask->lead->copy.role != HF_COPY_PRIMARY))
-        return promote_site(ask);
+        return hf_promote_site(ask);
     json_t *refusal = refuse_node(ask);
     if (refusal)
         return refusal;
+    if (standby || copy->role == HF_COPY_PRIMARY)
+        return hf_promote_site(ask);
     if (!hf_remedy_is_lossless(ask->state, ask->i))
         return serves ? hf_ask_refuse(ask, HF_REASON_SOURCE_SERVES, ask->leader)
                       : promote_unsafe(ask);
@@ -446,6 +402,11 @@ static json_t *refuse_group(struct hf_copy_ask *ask)
     json_t *refusal = hf_ask_refuse(ask, HF_REASON_IS_GROUP, ask->i);
     if (primary_serves(ask) || !ask->one->copy.term)
         return refusal;
+    if (ask->one->copy.unsure)
+        hf_strbuf_addf(&ask->text,
+                       "No primary has been elected yet. When `holdfast status` shows that the "
+                       "primary is waiting for the other site, repeat this command. If no election "
+                       "is possible:");
     hf_remedy_advise(ask->input, ask->i, &ask->text);
     (void)json_object_set_new(json_object_get(refusal, "error"), "hint",
                               hf_control_text(ask->text.data));
@@ -456,11 +417,18 @@ json_t *hf_promote_check(struct hf_copy_ask *ask)
 {
     if (wants_failover(ask))
         return fail_over(ask);
-    return hf_is_group(ask->state, ask->i) ? refuse_group(ask) : promote(ask);
+    if (!hf_is_group(ask->state, ask->i))
+        return promote(ask);
+    bool waits = ask->one->copy.unsure && ask->lead->copy.role == HF_COPY_PRIMARY;
+    json_t *refusal =
+        waits || ask->one->copy.standby ? hf_promote_choose_member(ask) : refuse_group(ask);
+    return refusal ? refusal : promote(ask);
 }
 
 void hf_promote_describe(const struct hf_copy_ask *ask, json_t *part)
 {
+    if (ask->source_stopped)
+        (void)json_object_set_new(part, "source_stopped", json_true());
     (void)json_object_update_new(
         part, json_pack("{s:o, s:b}", "caveats", promotion_caveats(ask), "failover",
                         is_failover(ask) ||

@@ -1,4 +1,4 @@
-/* promote.h - the checks of `promote`, for copy_verbs.c. */
+/* promote.h - the checks of `promote` and `demote`, for copy_verbs.c. */
 #ifndef HF_DAEMON_CONTROL_PROMOTE_H
 #define HF_DAEMON_CONTROL_PROMOTE_H
 
@@ -22,6 +22,7 @@ struct hf_copy_ask {
     bool settles;          /* in a moment the other site may be heard otherwise */
     uint64_t rested_ms;    /* of a swap: the other site said then that it takes no writes */
     bool estimated;        /* any text that covers the loss is accepted */
+    bool source_stopped;   /* the other site has shut down cleanly, and all its log is here */
     bool unchanged;
 };
 
@@ -38,5 +39,18 @@ json_t *hf_promote_check(struct hf_copy_ask *ask);
 
 /* Adds "caveats" and "failover" to the data or the error of the answer. */
 void hf_promote_describe(const struct hf_copy_ask *ask, json_t *part);
+
+/* Append to the text: the possible loss, which also sets it; what is wrong with the data. */
+void hf_promote_say_loss(struct hf_copy_ask *ask);
+void hf_promote_say_condition(struct hf_copy_ask *ask);
+
+/* promote_site.c: hf_promote_check for a promotion that replaces the other site. */
+json_t *hf_promote_site(struct hf_copy_ask *ask);
+/* Replaces the name of a standby, or of an instance that waits for the other site, with a member.
+ * Returns a refusal or NULL. */
+json_t *hf_promote_choose_member(struct hf_copy_ask *ask);
+
+/* demote.c: returns a refusal, or NULL after setting the text and the event. */
+json_t *hf_demote_check(struct hf_copy_ask *ask);
 
 #endif

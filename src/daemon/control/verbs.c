@@ -74,6 +74,8 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
                                "fail instead of starting on older or replaced data"},
     [HF_GIVEN_FAILOVER] = {"failover", HF_VALUE_FLAG, 0,
                            "kill the running primary and fail over to a synchronized replica"},
+    [HF_GIVEN_SWITCHOVER] = {"switchover", HF_VALUE_FLAG, 0,
+                             "let the other site promote itself once it has every commit"},
 };
 
 #define WAITING (HF_GIVEN(FORCE) | HF_GIVEN(FOLLOW))

@@ -59,6 +59,7 @@ enum hf_control_field {
     HF_GIVEN_KIND,
     HF_GIVEN_PENDING,
     HF_GIVEN_TIMEOUT_S,
+    HF_GIVEN_SWITCHOVER,
     HF_CONTROL_FIELDS
 };
 

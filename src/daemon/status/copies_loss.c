@@ -13,6 +13,7 @@
 
 #include "base/engine.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -30,6 +31,10 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
         return 0;
     if (now->copy.role == HF_COPY_KEPT)
         return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
+    if (hf_copy_is_standby(input->state, i)) {
+        uint64_t after_ms = hf_other_site_gap(input, i).after_ms;
+        return after_ms ? after_ms : hf_json_uint(figures, "applied_ms");
+    }
     /* A synchronized replica can lag under quorum commit, or behind a manually started primary. */
     if (!member && now->copy.stand != HF_STAND_NAMED && now->copy.was_safe &&
         now->copy.since_ms > heard_ms)
@@ -163,7 +168,7 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
     }
     if (i == leader && lead->role == HF_COPY_FOLLOWS) /* nobody here knows when that site ended */
         ret->after_ms = had_all_ms(input, i);
-    if (hf_copy_is_vacant(state, i))
+    if (hf_copy_is_vacant(state, i) || hf_copy_is_standby(state, i))
         ret->after_ms = had_all_ms(input, i);
     if (i != leader && lead->role == HF_COPY_PRIMARY) {
         uint64_t end_ms = ended_ms(state, leader);

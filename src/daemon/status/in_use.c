@@ -129,6 +129,9 @@ static json_t *refuse_member(const struct hf_status_input *input, uint16_t prima
 json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t instance, uint8_t node)
 {
     const struct hf_instance_state *now = &input->state->instances[instance];
+    if (hf_copy_is_standby(input->state, instance) &&
+        hf_copy_meant(input->state, instance) == hf_copy_leader(input->state, instance))
+        return NULL; /* a change of leader stops no server */
     if (hf_is_replica_member(input->state, instance))
         return hf_control_errorf(hf_reason_word(HF_REASON_IS_GROUP),
                                  "To switch over, name the instance: holdfast move INSTANCE NODE. "

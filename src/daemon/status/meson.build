@@ -21,6 +21,7 @@ status_sources = files(
   'members_why.c',
   'not_served.c',
   'notes.c',
+  'other_site.c',
   'remedy.c',
   'roles.c',
   'routes.c',

@@ -64,7 +64,8 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
                        promotion.planned ? "switched" : "failed",
                        hf_name_node(spec, promotion.from), to);
     else if (hf_reason_is_promotion(takeover->cause.code) ||
-             takeover->cause.code == HF_REASON_SITE_PROMOTED)
+             takeover->cause.code == HF_REASON_SITE_PROMOTED ||
+             takeover->cause.code == HF_REASON_SITE_HANDED_OVER)
         (void)snprintf(text, room, "%s was promoted on %s", name, to);
     else if (takeover->from == HF_NODE_NONE || hf_reason_was_down(takeover->cause.code))
         (void)snprintf(text, room, "%s started on %s", name, to);

@@ -159,6 +159,7 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     hf_control_follow_begin(&command->follow, request->verb, out.instance, HF_NODE_NONE,
                             input.state);
     command->follow.failover = out.verb == HF_VERB_FAILOVER;
+    command->follow.hands_over = out.verb == HF_VERB_HAND_OVER;
     add_notes(host, command);
     if (command->follow.failover) /* a pooler would wait for transactions that cannot finish */
         hf_command_submit(host, command, &out);

@@ -229,6 +229,7 @@ static void proceed(struct hf_poolers *poolers, struct hf_pooler_command *pendin
     if (command && !patches) {
         hf_control_follow_begin(&command->follow, pending->request.verb, event.request.instance,
                                 event.request.node, state);
+        command->follow.hands_over = event.request.verb == HF_VERB_HAND_OVER;
     }
     pending->submitted = true;
     hf_host_submit(poolers->host, &event);

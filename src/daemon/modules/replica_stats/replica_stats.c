@@ -19,6 +19,13 @@
 #define SETTLE_S 3u
 #define BATCH 32u /* instances per message, each under 1800 bytes */
 
+/* Measured on the primary's node, across restarts of the driver's stream. */
+struct site_timer {
+    uint64_t began_ms; /* identifies the primary's run */
+    uint64_t lost_ms;  /* since then the other site has not streamed; 0 = it streams */
+    struct hf_apply_timer lag;
+};
+
 /* Both objects are keyed by instance. They outlive the node that sent them, because a promotion
  * needs them when that node is down. */
 struct stats {
@@ -26,6 +33,7 @@ struct stats {
     json_t *received; /* from all nodes */
     json_t *pending;  /* waiting to be sent */
     unsigned repeat_in_s;
+    struct site_timer sites[HF_INSTANCES_MAX];
 };
 
 static void put(json_t *json, const char *key, uint64_t number)
@@ -109,6 +117,68 @@ static void put_unanswered(json_t *json, const json_t *before)
     put(json, "unanswered_ms", since_ms ? since_ms : hf_json_uint(json, "at_ms"));
 }
 
+static void put_site_lag(json_t *json, struct site_timer *timer, const struct hf_state *state,
+                         uint16_t i, const struct hf_driver_copies *sample, uint64_t wall_ms)
+{
+    unsigned k = HF_SITE_INDEX(hf_copy_is_replicated(state, i));
+    if (timer->began_ms != state->instances[i].since_ms)
+        *timer = (struct site_timer){.began_ms = state->instances[i].since_ms};
+    if (!sample->position)
+        return;
+    if (sample->of[k].streams || !timer->lost_ms)
+        timer->lost_ms = sample->of[k].streams ? 0 : wall_ms;
+    put(json, "site_lost_ms", timer->lost_ms);
+    put(json, "site_lag_ms",
+        hf_apply_lag_ms(&timer->lag, sample->position, sample->position - sample->of[k].behind,
+                        most(wall_ms, timer->lag.since_ms)));
+    (void)json_object_set_new(json, "site_ready", json_boolean(sample->site_ready));
+}
+
+static void copy_pair(json_t *json, const json_t *from, const char *time, const char *position)
+{
+    if (hf_json_uint(from, time) <= hf_json_uint(json, time))
+        return;
+    put(json, time, hf_json_uint(from, time));
+    put(json, position, hf_json_uint(from, position));
+}
+
+/*
+ * What a member of a standby has of the other site: every commit until site_heard_ms, which is the
+ * log up to site_heard_position. Only a leader observes that, and the other members inherit it when
+ * they reach that position. It therefore survives a change of leader. site_position is the end of
+ * the other site's log at site_seen_ms.
+ */
+static void put_site_contact(json_t *json, const struct stats *stats, const struct hf_state *state,
+                             uint16_t i, const struct hf_driver_copies *sample,
+                             const json_t *before)
+{
+    uint16_t leader = hf_copy_leader(state, i);
+    const json_t *lead = json_object_get(stats->received, state->spec.instances[leader].name);
+    copy_pair(json, before, "site_heard_ms", "site_heard_position");
+    copy_pair(json, before, "site_seen_ms", "site_position");
+    if (leader != i && sample->streams &&
+        hf_json_uint(lead, "edition") == state->instances[leader].copy.edition &&
+        sample->position >= hf_json_uint(lead, "site_heard_position"))
+        copy_pair(json, lead, "site_heard_ms", "site_heard_position");
+    /* A late sample from before a change of leader has neither of these two. */
+    if (leader != i || !(sample->source_serves || sample->rested_ms) || !sample->source_position)
+        return;
+    bool complete = sample->position >= sample->source_position;
+    uint64_t heard_ms = most(sample->heard_ms, complete ? sample->rested_ms : 0);
+    put(json, "site_seen_ms", hf_json_uint(json, "at_ms"));
+    put(json, "site_position", sample->source_position);
+    if (heard_ms > hf_json_uint(json, "site_heard_ms")) {
+        put(json, "site_heard_ms", heard_ms);
+        put(json, "site_heard_position", sample->position);
+    }
+}
+
+static bool is_clock(const char *key)
+{
+    return strcmp(key, "at_ms") == 0 || strcmp(key, "heard_ms") == 0 ||
+           strcmp(key, "site_heard_ms") == 0 || strcmp(key, "site_seen_ms") == 0;
+}
+
 static bool should_send(const json_t *now, const json_t *received)
 {
     const char *key = NULL;
@@ -118,8 +188,7 @@ static bool should_send(const json_t *now, const json_t *received)
         return true;
     json_object_foreach((json_t *)now, key, value)
     {
-        if (strcmp(key, "at_ms") != 0 && strcmp(key, "heard_ms") != 0 &&
-            !json_equal(value, json_object_get(received, key)))
+        if (!is_clock(key) && !json_equal(value, json_object_get(received, key)))
             return true;
     }
     return hf_json_uint(now, "at_ms") - hf_json_uint(received, "at_ms") >= HF_FIGURES_AGAIN_MS;
@@ -153,6 +222,12 @@ static bool record(struct stats *stats, const struct hf_state *state, uint16_t i
     put(json, "edition", now->copy.edition);
     put(json, "generation", now->generation);
     put(json, "said", sample->said);
+    if (sample->source_stopped)
+        (void)json_object_set_new(json, "source_stopped", json_true());
+    if (role == HF_COPY_PRIMARY && state->spec.instances[hf_copy_root(state, i)].copies.site[0])
+        put_site_lag(json, &stats->sites[i], state, i, sample, wall_ms);
+    if (hf_copy_is_standby(state, i))
+        put_site_contact(json, stats, state, i, sample, same ? before : NULL);
     if (sample->unanswered)
         put_unanswered(json, before);
     if (json && role != HF_COPY_NONE && (before != received || should_send(json, received)))

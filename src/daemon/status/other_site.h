@@ -1,0 +1,41 @@
+/* other_site.h - what this cluster knows about replication to and from the other site. */
+#ifndef HF_DAEMON_STATUS_OTHER_SITE_H
+#define HF_DAEMON_STATUS_OTHER_SITE_H
+
+#include "base/strbuf.h"
+#include "daemon/status/status.h"
+
+/* ---- other_site.c ---- */
+
+struct hf_site_text {
+    char text[HF_SITE_ADDRESSES_MAX + HF_COPIES_MAX];
+};
+
+/* "10.88.0.11, 10.88.0.12"; "" = the instance has no other site. */
+struct hf_site_text hf_other_site_addresses(const struct hf_state *state, uint16_t instance);
+
+/* The primary's current figures of the other site: "streams", "behind", "kept". Borrowed; NULL =
+ * none. */
+const json_t *hf_other_site_follower(const struct hf_status_input *input, uint16_t instance);
+
+/* The current figures of a leader that replicates from the other site. Borrowed; NULL = none. */
+const json_t *hf_other_site_view(const struct hf_status_input *input, uint16_t instance);
+
+/* How far a member of a standby is behind the other site. 0 = not known. */
+struct hf_site_gap {
+    uint64_t seen_ms;  /* wall clock: the other site last answered any member */
+    uint64_t after_ms; /* wall clock: the member has every commit until then */
+    uint64_t bytes;    /* log that is known to exist and that the member lacks */
+    bool measured;     /* `bytes` is valid, even if it is 0 */
+};
+
+struct hf_site_gap hf_other_site_gap(const struct hf_status_input *input, uint16_t member);
+
+/* The member of a standby that `promote INSTANCE` chooses, or HF_INSTANCE_NONE. */
+uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t instance);
+
+/* Explains why a standby has no leader. Returns whether that needs an administrator. */
+bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t group,
+                                   struct hf_strbuf *text, struct hf_strbuf *hint);
+
+#endif
