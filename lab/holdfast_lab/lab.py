@@ -18,6 +18,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from . import disks, guard, kernel, loops, native, network, places, processes, systemd
+from . import sites as routing
 from .node import Node, NodeGone
 from .waiting import DeadlineMissed, wait_until
 
@@ -94,17 +95,18 @@ class Lab:
             nodes[name] = dict(
                 power=machine["power"], frozen=machine["frozen"], boots=machine["boots"],
                 pid=machine["kernel"]["pid"] if machine["kernel"] else None,
-                addresses={n: places.address(name, n) for n in nets},
+                addresses={n: places.address(name, n, config) for n in nets},
                 cut=[n for n in nets if places.tap(name, n) in cut])
         return {"name": self.name, "up": self.is_up(), "namespace": places.namespace(self.name),
                 "kernel": {k: config["kernel"][k] for k in ("kind", "release")},
                 "install": config["install"], "nodes": nodes,
+                "sites": config.get("sites", {}), "isolated": self.isolated_sites(),
                 "disks": [places.device(i) for i in range(config["luns"])]}
 
     # -- up and down
 
     def up(self, nodes, luns=2, lun_size="1G", install=None, mem=None, say=lambda text: None,
-           on_host=False, paths=1, arrays=1, with_systemd=False, apparmor=False):
+           on_host=False, paths=1, arrays=1, with_systemd=False, apparmor=False, sites=None, rtt_ms=0):
         """Boot N nodes and the array with a witness and `luns` data disks; return when ready.
 
         on_host: nodes that are namespaces on the machine's own kernel, see native.py.
@@ -112,6 +114,8 @@ class Lab:
         arrays: 2 = array2 as well, with as many data disks, whose numbers go on after the first one's.
         with_systemd: Debian 13 nodes with systemd as pid 1 and without Holdfast, see systemd.py.
         apparmor: the nodes' kernels enable AppArmor, without any profile.
+        sites: the native nodes of each site, such as {"a": ["db1", "db2"], "b": ["db3"]}, see sites.py.
+        rtt_ms: the round trip between any two sites.
         """
         most = places.NATIVE_LUNS_MAX if on_host else places.LUNS_MAX
         if not 1 <= nodes <= 64 or not 0 <= luns <= most:
@@ -123,6 +127,10 @@ class Lab:
         if with_systemd and (on_host or install):
             raise LabError("systemd nodes have their own kernel and get Holdfast from a package: "
                            "omit --native and --install")
+        if sites and (not on_host or sorted(sum(sites.values(), [])) != sorted(places.node_names(nodes))):
+            raise LabError("sites need native nodes, each of them in exactly one site")
+        if rtt_ms and (not sites or rtt_ms < 0 or rtt_ms % 2):
+            raise LabError("a round trip needs sites, and is an even number of milliseconds")
         root = systemd.prepare_root() if with_systemd else ""
         mem = mem or (systemd.MEMORY if with_systemd else "512M")
         begin = time.monotonic()
@@ -137,7 +145,8 @@ class Lab:
             say(f"{nodes} nodes{'' if on_host else ' and the array' + 's' * (arrays - 1)}, {chosen.kind} kernel "
                 f"{chosen.release}")
             try:
-                self._begin(nodes, luns * arrays, lun_size, install, mem, chosen, paths, arrays, root)
+                self._begin(nodes, luns * arrays, lun_size, install, mem, chosen, paths, arrays, root,
+                            sites or {}, rtt_ms)
                 for node in self.nodes if on_host else [*(self[name] for name in places.ARRAYS[:arrays]), *self.nodes]:
                     _wait_for_boot(node)
                     say(f"{node.name} is up after {time.monotonic() - begin:.1f} s")
@@ -146,17 +155,20 @@ class Lab:
                 raise
         return self
 
-    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths, arrays, root):
+    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths, arrays, root, sites, rtt_ms):
         on_host = chosen.kind == "native"
         program = self.folder / ("program" if on_host else "initramfs")
         machines = [] if on_host else [*places.ARRAYS[:arrays], *places.node_names(nodes)]
         self.folder.mkdir(parents=True)
         self._config = {"name": self.name, "nodes": nodes, "luns": luns + 1, "mem": mem,
                         "install": "" if root else _install_folder(install), "root": root, "kernel": asdict(chosen),
-                        "native": on_host, "paths": paths, "arrays": arrays, program.name: str(program)}
+                        "native": on_host, "paths": paths, "arrays": arrays, program.name: str(program),
+                        "sites": sites, "rtt_ms": rtt_ms}
         shutil.copy(kernel.node_program() if on_host else kernel.initramfs(), program)
         (self.folder / "config.json").write_text(json.dumps(self._config))
         network.create(self.name, machines, paths)
+        if sites:
+            routing.create(self._config)
         for name in places.node_names(nodes) if root else []:
             systemd.write_layer(places.disk_folder(self.name) / f"{name}.files/root", self._config, name)
         disks.create(places.disk_folder(self.name), machines, luns, lun_size)
@@ -203,6 +215,7 @@ class Lab:
         except (LabError, ValueError):
             pass
         native.clean(self.name)
+        routing.clean(self.name)
         network.delete(self.name)
         shutil.rmtree(self.folder, ignore_errors=True)
         shutil.rmtree(places.disk_folder(self.name), ignore_errors=True)
@@ -296,6 +309,40 @@ class Lab:
         nets = self._cuttable(node, net)
         network.heal(self.name, node, nets)
         self._set_links(node, nets, "up")
+
+    def site_nodes(self, site: str) -> list[str]:
+        if site not in self.config().get("sites", {}):
+            raise LabError(f"no site {site!r} in lab {self.name}")
+        return list(self.config()["sites"][site])
+
+    def site_of(self, node: str) -> str | None:
+        return places.site_of(self.config(), node)
+
+    def isolated_sites(self) -> list[str]:
+        return routing.isolated(self.config()) if self.config().get("sites") else []
+
+    def isolate_site(self, site: str) -> None:
+        """Silently drops its traffic with other sites, also after power cycles. Clients still reach it."""
+        self.site_nodes(site)
+        routing.set_isolated(self.config(), site, True)
+
+    def heal_site(self, site: str) -> None:
+        self.site_nodes(site)
+        routing.set_isolated(self.config(), site, False)
+
+    def power_off_site(self, site: str) -> None:
+        """All its nodes fall silent together, so that none reports the loss of another."""
+        nodes = self.site_nodes(site)
+        network.ip(self.name, [f"link set {places.tap(node, 'public')} master {network.VOID}" for node in nodes
+                               if self[node].state()["power"] == "on"])
+        for node in nodes:
+            self.power_off(node)
+
+    def power_on_site(self, site: str) -> None:
+        for node in self.site_nodes(site):
+            self.power_on(node, wait=False)
+        for node in self.site_nodes(site):
+            self[node].wait_ready(BOOT_S)
 
     def _networks(self, node):
         config = self.config()

@@ -102,7 +102,7 @@ class NativeMachine(Machine):
         self._release()
         (self._disk() / "stage").mkdir(parents=True, exist_ok=True)
         self.group.mkdir(exist_ok=True)
-        network.plug(self.config["name"], self.name)
+        network.plug(self.config, self.name)
         folder = places.disk_folder(self.config["name"])
         self.loops = [loops.attach(folder / f"lun{i}.img") for i in range(self.config["luns"])]
         for lun, number in enumerate(self.loops):

@@ -29,30 +29,30 @@ class NetworkError(Exception):
     """`ip` or `bridge` refused."""
 
 
-def _call(argv, text=None):
+def call(argv, text=None):
     done = subprocess.run(argv, input=text, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise NetworkError(f"{' '.join(argv)}: {done.stderr.strip()}")
     return done.stdout
 
 
-def _ip(name, lines, node=None):
-    _call(["ip", "-n", places.namespace(name, node), "-batch", "-"], "\n".join(lines) + "\n")
+def ip(name, lines, node=None):
+    call(["ip", "-n", places.namespace(name, node), "-batch", "-"], "\n".join(lines) + "\n")
 
 
-def _mac(node, network):
+def mac(node, network):
     return f"02:77:00:00:{places.NETWORKS[network]:02x}:{places.host_number(node):02x}"
 
 
 def vector(index, node, network):
     """The kernel argument that gives a node this interface."""
     return (f"vec{index}:transport=tap,ifname={places.tap(node, network)},depth=64,gro=1,"
-            f"mac={_mac(node, network)}")
+            f"mac={mac(node, network)}")
 
 
 def create(name, nodes, paths=1):
     """Make the namespace, its bridges, and the taps of these nodes."""
-    _call(["ip", "netns", "add", places.namespace(name)])
+    call(["ip", "netns", "add", places.namespace(name)])
     lines = ["link set lo up", f"link add {VOID} type bridge stp_state 0"]
     for network, subnet in places.NETWORKS.items():
         # Without an address of its own a bridge takes that of a port, and another one when that goes:
@@ -67,28 +67,31 @@ def create(name, nodes, paths=1):
             tap = places.tap(node, network)
             lines += [f"tuntap add dev {tap} mode tap", f"link set {tap} master {network}",
                       f"link set {tap} up"]
-    _ip(name, lines)
+    ip(name, lines)
 
 
 def delete(name):
     """Remove the namespace; bridges and taps go with it."""
     if places.namespace_path(name).exists():
-        _call(["ip", "netns", "delete", places.namespace(name)])
+        call(["ip", "netns", "delete", places.namespace(name)])
 
 
-def plug(name, node):
+def plug(config, node):
     """A namespace for a native node, with an interface on each of its networks."""
+    name = config["name"]
     inside = places.namespace(name, node)
-    _call(["ip", "netns", "add", inside])
+    call(["ip", "netns", "add", inside])
     ports, interfaces = [], ["link set lo up"]
     for network in places.NATIVE_NETWORKS:
         tap = places.tap(node, network)
-        ports += [f"link add {tap} type veth peer name {network}0 address {_mac(node, network)} "
+        ports += [f"link add {tap} type veth peer name {network}0 address {mac(node, network)} "
                   f"netns {inside}", f"link set {tap} master {network}", f"link set {tap} up"]
-        interfaces += [f"addr add {places.address(node, network)}/24 brd + dev {network}0",
+        interfaces += [f"addr add {places.address(node, network, config)}/24 brd + dev {network}0",
                        f"link set {network}0 up"]
-    _ip(name, ports)
-    _ip(name, interfaces, node)
+    if site := places.site_of(config, node):
+        interfaces.append(f"route add default via {places.site_prefix(config, site)}.1")
+    ip(name, ports)
+    ip(name, interfaces, node)
 
 
 def unplug(name, node):
@@ -100,22 +103,22 @@ def unplug(name, node):
         return
     if places.namespace_path(name).exists():
         ports = {places.tap(node, n) for n in places.NATIVE_NETWORKS}
-        links = json.loads(_call(["ip", "-n", places.namespace(name), "-j", "link"]))
-        _ip(name, [f"link delete {i['ifname']}" for i in links if i["ifname"] in ports])
-    _call(["ip", "netns", "delete", places.namespace(name, node)])
+        links = json.loads(call(["ip", "-n", places.namespace(name), "-j", "link"]))
+        ip(name, [f"link delete {i['ifname']}" for i in links if i["ifname"] in ports])
+    call(["ip", "netns", "delete", places.namespace(name, node)])
 
 
 def cut(name, node, networks):
-    _ip(name, [f"link set {places.tap(node, n)} master {VOID}" for n in networks])
+    ip(name, [f"link set {places.tap(node, n)} master {VOID}" for n in networks])
 
 
 def heal(name, node, networks):
-    _ip(name, [f"link set {places.tap(node, n)} master {n}" for n in networks])
+    ip(name, [f"link set {places.tap(node, n)} master {n}" for n in networks])
 
 
 def cut_taps(name):
     """The taps that are cut now, as the kernel has it."""
-    links = json.loads(_call(["ip", "-n", places.namespace(name), "-j", "link"]))
+    links = json.loads(call(["ip", "-n", places.namespace(name), "-j", "link"]))
     return {i["ifname"] for i in links if i.get("master") == VOID}
 
 

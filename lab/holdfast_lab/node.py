@@ -104,7 +104,7 @@ class Node:
         self.name = name
 
     def address(self, net="public"):
-        return places.address(self.name, net)
+        return places.address(self.name, net, self.lab.config())
 
     def state(self):
         return self.lab.state()["nodes"][self.name]

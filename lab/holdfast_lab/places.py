@@ -84,7 +84,18 @@ def networks_of(node, paths=1):
     return (*usual, SECOND) if paths > 1 else usual
 
 
-def address(node, network):
+def site_of(config: dict[str, Any], node: str) -> str | None:
+    return next((site for site, nodes in config.get("sites", {}).items() if node in nodes), None)
+
+
+def site_prefix(config: dict[str, Any], site: str) -> str:
+    """The first three numbers of the public addresses at a site."""
+    return f"10.78.{list(config['sites']).index(site) + 1}"
+
+
+def address(node, network, config=None):
+    if network == "public" and config and (site := site_of(config, node)):
+        return f"{site_prefix(config, site)}.{host_number(node)}"
     return f"10.77.{NETWORKS[network]}.{host_number(node)}"
 
 

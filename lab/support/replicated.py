@@ -42,6 +42,8 @@ class ReplicatedWorld(World):
 
     disk_size = "4G"
     own_disks = True        # False uses the host's file system, where unsynced writes survive a power cut.
+    sites: dict[str, list[str]] = {}        # the nodes of each routed subnet; empty for one shared subnet
+    rtt_ms = 0                              # between two sites
 
     def bring_up(self, bare: bool = False) -> None:
         """Node N has LUN N. One more LUN is free for a shared disk."""
@@ -57,14 +59,23 @@ class ReplicatedWorld(World):
             raise
 
     def _lab_up(self) -> None:
-        self.lab.up(self.size, luns=self.size + 1, lun_size=self.disk_size, install=self.install, on_host=True)
+        self.lab.up(self.size, luns=self.size + 1, lun_size=self.disk_size, install=self.install, on_host=True,
+                    sites=self.sites, rtt_ms=self.rtt_ms)
 
     def _create_disks(self) -> None:
         for lun, node in enumerate(self.lab.nodes, 1):
             node.put(MOUNT.format(disk=DISK, device=self.lab.device(lun)), "/etc/lab/boot", 0o755)
             node.run(f"mkfs.ext4 -q -E lazy_journal_init=1 {self.lab.device(lun)} && /etc/lab/boot && sync -f {DISK}")
 
+    def nodes_yaml(self, names: list[str] | None = None) -> str:
+        """The key `nodes` of cluster.yaml, with site labels if the lab has sites."""
+        return "nodes:\n" + "".join(
+            f"  {name}: {{public: {self.lab[name].address()}{f', site: {self.lab.site_of(name)}' * bool(self.sites)}}}\n"
+            for name in names or [node.name for node in self.lab.nodes])
+
     def form_cluster(self) -> None:
+        if self.sites:
+            self.yaml = self.yaml.partition("nodes:\n")[0] + self.nodes_yaml()
         for count, node in enumerate(self.lab.nodes, 1):
             identity = ["--node", node.name, "--public", node.address("public")]
             if count == 1:

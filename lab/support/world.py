@@ -130,6 +130,8 @@ class World:
         return seen[0] if whole and len(seen[0]["nodes"]) == self.size else None
 
     def _power_and_networks(self):
+        for site in self.lab.isolated_sites():
+            self.lab.heal_site(site)
         for node in self.lab.nodes:
             state = node.state()
             if state["frozen"]:
