@@ -203,6 +203,10 @@
     X(CRASHED_STAYS_SAFE, 0, "a crashed replica with MyISAM tables counts as synchronized")        \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")       \
     X(OUTAGE_NOT_DOUBTED, 0, "a site serves after a long outage without asking the other site")    \
+    X(CHOICE_DOUBTED, 0, "a site that an administrator promoted waits for the other site")         \
+    X(OFFER_BEFORE_DURABLE, 0, "a site offers the primary role before its demotion is durable")    \
+    X(DEMOTED_NOT_LEADER, 0, "the only member with the last commits does not make the offer")      \
+    X(LOSS_PROVED, 0, "a promotion that lost commits lets the other site rewind")                  \
     X(OFFER_STAYS, 0, "a site keeps offering the primary role after the other site took it")       \
     X(STANDBY_LEADER_STAYS, 0, "a standby keeps a leader that has failed")                         \
     X(LAST_STANDBY_COPY_ERASED, 0, "a standby erases its last data for a rebuild")                 \

@@ -23,6 +23,7 @@
 #include "core/power.h"
 #include "core/remove.h"
 #include "core/replication/failsafe.h"
+#include "core/replication/local.h"
 #include "core/report.h"
 #include "core/request.h"
 #include "core/shot.h"
@@ -327,6 +328,7 @@ void hf_core_step(struct hf_core *core, const struct hf_event *event, struct hf_
         return;
     }
     watch_others(core);
+    hf_site_watch(core); /* before the time without quorum is forgotten */
     watch_quorum(core);
     answer_without_quorum(core);
     if (!hf_was_removed(core))

@@ -63,8 +63,6 @@ void hf_update_sure(const struct hf_group_update *g)
     g->root->unsure = false;
     g->root->term += g->root->offered;
     g->root->offered = false;
-    if (g->root->role == HF_COPY_GROUP && g->change->reason.code != HF_REASON_NONE)
-        g->root->since_ms = g->wall_ms;
 }
 
 void hf_update_take_from_site(const struct hf_group_update *g)
@@ -72,8 +70,6 @@ void hf_update_take_from_site(const struct hf_group_update *g)
     g->root->site_ms = g->wall_ms;
     g->root->unsure = g->root->standby = g->root->offered = false;
     g->root->demoted_at = 0;
-    if (g->root->role == HF_COPY_GROUP)
-        g->root->since_ms = g->wall_ms;
 }
 
 bool hf_update_lead(const struct hf_group_update *g)

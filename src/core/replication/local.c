@@ -376,6 +376,7 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
 void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change)
 {
     uint16_t i = change->instance;
+    hf_site_decided(core, change);
     if (change->flags & HF_FLAG_FORCED)
         core->local[hf_copy_root(&core->state, i)].copy.forced_epoch = core->state.epoch;
     if (change->flags & HF_FLAG_FORCED && hf_copy_is_replicated(&core->state, i))

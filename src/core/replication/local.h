@@ -31,4 +31,8 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
 /* Called after a change to the group was applied. */
 void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change);
 
+/* other_site.c: every node measures outages, because any of them can become the coordinator. */
+void hf_site_watch(struct hf_core *core);
+void hf_site_decided(struct hf_core *core, const struct hf_change *change);
+
 #endif

@@ -7,7 +7,9 @@
 #include "base/planted.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/local.h"
 #include "core/replication/decide.h"
+#include "core/replication/local.h"
 
 #define OUTAGE_MS 30000U /* an administrator may have promoted the other site by then */
 
@@ -18,22 +20,81 @@ static bool propose(const struct hf_replication *g, enum hf_copy_change what,
     return hf_replication_propose(g, &change, false);
 }
 
-/* Whether a replicated instance is about to serve after a long outage. The state does not show how
- * long the cluster was without quorum, so any recent loss of it counts. */
+static bool primary_is_online(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    return g->lead->copy.role == HF_COPY_PRIMARY && g->lead->goal == HF_GOAL_RUN && report &&
+           report->phase == HF_ONLINE;
+}
+
+/* ---- Outages of a replicated instance ---- */
+
+/* Only its replicas see a primary in failsafe mode. */
+static bool serves(const struct hf_replication *g)
+{
+    uint64_t said = 0;
+    for (unsigned k = 1; g->lead->copy.role == HF_COPY_PRIMARY && k < g->count; k++)
+        said |= hf_replica_observed(g, g->members[k]);
+    return primary_is_online(g) || said & HF_SAID_PRIMARY_ANSWERS;
+}
+
+/* Whether this node has been stalled, or without quorum, for long enough to stop servers. */
+static bool was_absent(const struct hf_core *core)
+{
+    return (core->quorum_lost_ms && core->now_ms >= hf_local_duty_starts(core)) ||
+           (core->now_ms < core->tilt_until_ms &&
+            core->tilt_gap_ms >= core->state.spec.cluster.quorum_loss_stop_ms / 2);
+}
+
+static void watch(const struct hf_replication *g)
+{
+    struct hf_gave_way *own = &g->core->gave_way[g->members[0]];
+    bool held = own->served_ms == UINT64_MAX;
+    bool switches = held && g->lead->copy.turn == HF_TURN_GIVES_WAY && g->lead->copy.planned;
+    bool absent = was_absent(g->core);
+    own->chosen &= !absent && g->lead->wanted && !serves(g);
+    if (absent)
+        own->served_ms = 0;
+    else if (!g->core->quorum_lost_ms && (own->chosen || switches || serves(g)))
+        own->served_ms = UINT64_MAX;
+    else if (held)
+        own->served_ms = g->core->now_ms;
+}
+
+void hf_site_watch(struct hf_core *core)
+{
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        if (core->state.instances[i].copy.role != HF_COPY_GROUP ||
+            !core->state.spec.instances[i].copies.site[0])
+            continue;
+        struct hf_replication g = hf_replication_of(core, i, NULL);
+        watch(&g);
+    }
+}
+
+void hf_site_decided(struct hf_core *core, const struct hf_change *change)
+{
+    struct hf_gave_way *own = &core->gave_way[hf_copy_root(&core->state, change->instance)];
+    uint16_t code = change->reason.code;
+    bool chosen = code == HF_REASON_SITE_PROMOTED ||
+                  (change->phase == HF_COPY_SURE && code == HF_REASON_REQUESTED_PROMOTION);
+    if (HF_PLANTED(CHOICE_DOUBTED))
+        return;
+    own->chosen |= chosen;
+    if (chosen || code == HF_REASON_SITE_HANDED_OVER || change->phase == HF_COPY_ADOPT)
+        own->served_ms = UINT64_MAX;
+}
+
+/* A primary that has not reported yet may be serving. If it is lost, a vacancy follows. */
 static bool returns_from_outage(const struct hf_replication *g)
 {
-    const struct hf_core *core = g->core;
-    const struct hf_instance_state *lead = g->lead;
-    if (!g->replicated || !g->root->term || g->root->standby || g->root->unsure || !lead->wanted ||
-        HF_PLANTED(OUTAGE_NOT_DOUBTED))
+    uint64_t served_ms = g->core->gave_way[g->members[0]].served_ms;
+    bool unreported = g->lead->copy.role == HF_COPY_PRIMARY && g->lead->copy.turn == HF_TURN_NONE &&
+                      g->lead->owner != HF_NODE_NONE && !hf_member_report(g->core, g->leader);
+    if (!g->replicated || !g->root->term || g->root->standby || g->root->unsure ||
+        !g->lead->wanted || unreported || serves(g) || HF_PLANTED(OUTAGE_NOT_DOUBTED))
         return false;
-    bool vacant = lead->copy.role != HF_COPY_PRIMARY;
-    uint64_t down_ms = vacant ? lead->copy.since_ms : lead->since_ms;
-    bool decided = core->wall_ms < g->root->since_ms + OUTAGE_MS &&
-                   g->root->since_ms + (core->now_ms - core->quorum_since_ms) >= core->wall_ms;
-    return (vacant || lead->owner == HF_NODE_NONE) && !decided &&
-           (core->now_ms < core->quorum_since_ms + OUTAGE_MS ||
-            core->wall_ms >= down_ms + OUTAGE_MS);
+    return !served_ms || (served_ms != UINT64_MAX && g->core->now_ms >= served_ms + OUTAGE_MS);
 }
 
 bool hf_decide_doubt(const struct hf_replication *g)
@@ -50,6 +111,8 @@ bool hf_decide_doubt(const struct hf_replication *g)
            !HF_PLANTED(SITE_NOT_ASKED) && hf_replication_propose(g, &change, false);
 }
 
+/* ---- Observations of the other site ---- */
+
 static bool decide_on_primary(const struct hf_replication *g)
 {
     const struct hf_report *report = hf_member_report(g->core, g->leader);
@@ -60,8 +123,7 @@ static bool decide_on_primary(const struct hf_replication *g)
         (report->copy_order == g->root->order ||
          (g->replicated && report->phase == HF_FAILED && g->lead->goal == HF_GOAL_RUN)))
         return hf_replication_keep(g, g->leader, HF_REASON_OTHER_SITE_SERVES);
-    return g->root->unsure && report->phase == HF_ONLINE && g->lead->goal == HF_GOAL_RUN &&
-           propose(g, HF_COPY_SURE, HF_REASON_NONE);
+    return g->root->unsure && primary_is_online(g) && propose(g, HF_COPY_SURE, HF_REASON_NONE);
 }
 
 static bool decide_on_standby(const struct hf_replication *g)
