@@ -39,6 +39,8 @@ bool hf_update_adopt(const struct hf_group_update *g);
 
 /* apply_site.c. Those that return a value return false for an invalid change. */
 bool hf_update_demote(const struct hf_group_update *g);
+/* Ends the turn of a primary that was stopped for a demotion, whether or not it is demoted. */
+void hf_update_end_demotion(struct hf_copy_state *copy);
 /* The other site serves, so every member of a replicated instance stops and retains its data. */
 void hf_update_supersede_site(const struct hf_group_update *g);
 void hf_update_doubt(const struct hf_group_update *g);

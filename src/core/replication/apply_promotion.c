@@ -66,7 +66,10 @@ void hf_update_stay(const struct hf_group_update *g)
     if (is_replicated(g))
         note_cause(g);
     hf_update_want(g, g->one, g->one->copy.was_wanted);
-    hf_update_end_turn(&g->one->copy);
+    if (g->one->copy.planned && g->one->copy.successor == g->change->instance)
+        hf_update_end_demotion(&g->one->copy);
+    else
+        hf_update_end_turn(&g->one->copy);
     if (g->root->slack)
         g->one->copy.turn = HF_TURN_PROMOTED;
 }

@@ -1,4 +1,5 @@
 /* apply_site.c - applies the decisions that concern the other site. */
+#include "base/planted.h"
 #include "core/replication/apply.h"
 #include "core/replication/history.h"
 
@@ -19,6 +20,17 @@ static void become_standby(const struct hf_group_update *g)
         hf_history_doubt(g->state, &member(g, k)->copy);
 }
 
+/* Either outcome could be lost in a restart and replaced by the other. The other site might then
+ * take over while this one serves, so the server starts only when the outcome is durable. */
+void hf_update_end_demotion(struct hf_copy_state *copy)
+{
+    hf_update_end_turn(copy);
+    if (HF_PLANTED(OFFER_BEFORE_DURABLE))
+        return;
+    copy->turn = HF_TURN_PROMOTED;
+    copy->planned = true;
+}
+
 bool hf_update_demote(const struct hf_group_update *g)
 {
     bool replicated = g->root->role == HF_COPY_GROUP;
@@ -30,7 +42,8 @@ bool hf_update_demote(const struct hf_group_update *g)
     g->root->unsure = false;
     if (g->state->format < HF_FORMAT_FOURTH)
         return true;
-    hf_update_end_turn(&g->one->copy);
+    if (g->one->copy.turn == HF_TURN_GIVES_WAY)
+        hf_update_end_demotion(&g->one->copy);
     g->root->demoted_at = g->change->key;
     g->root->offered = g->change->flags & HF_FLAG_ON;
     if (replicated)
@@ -54,7 +67,7 @@ void hf_update_doubt(const struct hf_group_update *g)
     if (g->root->role == HF_COPY_GROUP)
         g->root->unsure = g->root->term && !g->root->standby;
     else
-        g->root->unsure = lead->role == HF_COPY_PRIMARY || lead->turn != HF_TURN_NONE;
+        g->root->unsure = lead->role == HF_COPY_PRIMARY || lead->turn == HF_TURN_GIVES_WAY;
 }
 
 /* A new term restarts the leader's stream, which withdraws the offer. */

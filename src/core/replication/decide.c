@@ -376,7 +376,7 @@ uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i)
     if (hf_copy_is_vacant(state, i))
         return copy->made || copy->data == HF_DATA_SURVEY ? (uint16_t)HF_INSTANCE_NONE
                                                           : hf_copy_root(state, i);
-    if (hf_copy_is_replicated(state, i) && copy->turn == HF_TURN_PROMOTED)
+    if (copy->turn == HF_TURN_PROMOTED && (hf_copy_is_replicated(state, i) || copy->planned))
         return hf_copy_root(state, i);
     bool needs = copy->role == HF_COPY_FOLLOWS && (!copy->made || copy->data == HF_DATA_ADOPT);
     return needs && leader != i && state->instances[leader].phase != HF_ONLINE
