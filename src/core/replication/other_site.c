@@ -129,9 +129,9 @@ static bool decide_on_primary(const struct hf_replication *g)
 static bool decide_on_standby(const struct hf_replication *g)
 {
     uint64_t said = hf_replica_observed(g, g->leader);
-    if (g->root->offered) /* it holds until the other site serves */
-        return said & HF_SAID_OTHER_SITE && !HF_PLANTED(OFFER_STAYS) &&
-               propose(g, HF_COPY_SURE, HF_REASON_NONE);
+    if (g->root->offered && said & HF_SAID_OTHER_SITE && !HF_PLANTED(OFFER_STAYS))
+        return propose(g, HF_COPY_SURE, HF_REASON_NONE);
+    /* The other site can accept an offer and make its own, without ever being seen to serve. */
     return said & HF_SAID_HANDED_OVER && hf_copy_may_take_over(&g->core->state, g->leader) &&
            hf_member_runs(g->core, g->leader) &&
            propose(g, HF_COPY_PROMOTE, HF_REASON_SITE_HANDED_OVER);

@@ -187,6 +187,8 @@ static bool move_leader(const struct hf_replication *g, uint8_t node, struct hf_
         code = HF_REASON_NOT_POSSIBLE;
     else if (i == g->leader)
         code = HF_REASON_ALREADY_THERE;
+    else if (i != HF_INSTANCE_NONE && g->core->state.spec.instances[i].copies.never_promoted)
+        code = HF_REASON_NEVER_PROMOTED;
     else if (i != HF_INSTANCE_NONE)
         code = hf_standby_obstacle(g, i);
     if (code == HF_REASON_NONE && !hf_member_runs(g->core, i))
@@ -212,7 +214,10 @@ static bool decide_standby(const struct hf_replication *g, const struct hf_case 
                            const struct hf_head *head, struct hf_change *change)
 {
     bool group = v->i == g->members[0];
-    if (head->verb == HF_VERB_MOVE && (group || v->i == g->leader))
+    bool moves = head->verb == HF_VERB_MOVE && (group || v->i == g->leader);
+    if (g->root->offered && (moves || (head->verb == HF_VERB_RECOPY && !group)))
+        return refuse(change, HF_REASON_PROMOTION_BUSY, g->members[0]);
+    if (moves)
         return move_leader(g, head->node, change);
     if (head->verb == HF_VERB_RECOPY)
         return group ? rejoin(g, change) : rebuild(g, v, change);

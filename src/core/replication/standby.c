@@ -61,14 +61,21 @@ enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t
                : HF_REASON_NONE;
 }
 
+/* Only the demoted primary is certain to have the last record that the other site waits for. */
+static bool makes_offer(const struct hf_replication *g, uint16_t i)
+{
+    return g->root->offered && hf_member_runs(g->core, i) && !HF_PLANTED(DEMOTED_NOT_LEADER) &&
+           node_of(g, i) == g->core->state.instances[g->members[0]].takeover.from;
+}
+
 /* 0 = the member cannot lead. One that runs needs no copy over the link. */
 static unsigned rank(const struct hf_replication *g, uint16_t i)
 {
     const struct hf_state *state = &g->core->state;
     if (hf_standby_obstacle(g, i) != HF_REASON_NONE)
         return 0;
-    return 1U + 4U * hf_member_runs(g->core, i) + 2U * state->instances[i].copy.made +
-           !state->spec.instances[i].copies.never_promoted;
+    return 1U + 8U * makes_offer(g, i) + 4U * hf_member_runs(g->core, i) +
+           2U * state->instances[i].copy.made + !state->spec.instances[i].copies.never_promoted;
 }
 
 uint16_t hf_standby_successor(const struct hf_replication *g)
@@ -106,6 +113,8 @@ static bool should_yield(const struct hf_replication *g, uint16_t next)
         return false;
     if (!hf_member_runs(g->core, g->leader))
         return hf_replication_waited(g, HF_WAIT_ABSENT, RESTART_MS);
+    if (makes_offer(g, g->leader) || makes_offer(g, next))
+        return makes_offer(g, next);
     return specs[g->leader].copies.never_promoted && !specs[next].copies.never_promoted;
 }
 
