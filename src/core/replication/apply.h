@@ -48,6 +48,8 @@ void hf_update_sure(const struct hf_group_update *g);
 /* This site becomes the primary site, whatever the other site does. */
 void hf_update_take_from_site(const struct hf_group_update *g);
 bool hf_update_lead(const struct hf_group_update *g);
+/* Starts the retained members again, except for the one that the change names. */
+void hf_update_resume_retained(const struct hf_group_update *g, enum hf_copy_data data);
 bool hf_update_rejoin(const struct hf_group_update *g);
 
 /* apply_replace.c: applies HF_OPERATION_SWITCH to a group. With `lifted`, commits do not wait for

@@ -227,11 +227,14 @@ static bool elect(const struct hf_group_update *g)
     if (g->one->copy.role == HF_COPY_PRIMARY || g->one->copy.role == HF_COPY_GROUP)
         return false;
     bool offline = !g->state->instances[former].wanted && !old->was_wanted;
-    if (g->root->standby) {
+    bool standby = g->root->standby; /* its leader is an ordinary replica from now on */
+    if (standby) {
+        hf_update_resume_retained(g, HF_DATA_COMPARE);
         hf_update_take_from_site(g);
         note_cause(g);
     }
-    g->root->lossy |= code != HF_REASON_PROMOTED && g->state->format >= HF_FORMAT_FOURTH;
+    g->root->lossy |= code != HF_REASON_PROMOTED && g->state->format >= HF_FORMAT_FOURTH &&
+                      !HF_PLANTED(LOSS_PROVED);
     g->root->term++;
     g->root->slack = old->planned ? g->root->slack : 0;
     hf_update_end_turn(g->root);
@@ -240,7 +243,7 @@ static bool elect(const struct hf_group_update *g)
         if (g->members[k] == g->change->instance)
             g->root->lead = (uint8_t)k;
         else
-            follow_elected(g, k, former);
+            follow_elected(g, k, standby ? g->members[0] : former);
     }
     if (g->root->slack && hf_stand_votes(g->one->copy.stand)) {
         hf_update_stand(g, old, g->one->copy.stand);

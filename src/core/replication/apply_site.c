@@ -95,14 +95,20 @@ bool hf_update_lead(const struct hf_group_update *g)
     return true;
 }
 
-bool hf_update_rejoin(const struct hf_group_update *g)
+void hf_update_resume_retained(const struct hf_group_update *g, enum hf_copy_data data)
 {
-    for (unsigned k = 1; g->root->standby && k < g->count; k++) {
-        if (member(g, k)->copy.role != HF_COPY_KEPT)
+    for (unsigned k = 1; k < g->count; k++) {
+        if (member(g, k)->copy.role != HF_COPY_KEPT || member(g, k) == g->one)
             continue;
-        hf_update_follow(g, member(g, k), HF_DATA_REJOIN);
+        hf_update_follow(g, member(g, k), data);
         hf_update_want(g, member(g, k), true);
         member(g, k)->detail[0] = '\0';
     }
+}
+
+bool hf_update_rejoin(const struct hf_group_update *g)
+{
+    if (g->root->standby)
+        hf_update_resume_retained(g, HF_DATA_REJOIN);
     return g->root->standby;
 }

@@ -113,6 +113,20 @@ bool hf_decide_doubt(const struct hf_replication *g)
 
 /* ---- Observations of the other site ---- */
 
+/* The replicas stop in the same decision, so that a command cannot find them still running. */
+static bool supersede(const struct hf_replication *g)
+{
+    struct hf_reason why = hf_reason_make(HF_REASON_OTHER_SITE_SERVES);
+    why.instance = g->leader;
+    (void)hf_replication_keep(g, g->leader, HF_REASON_OTHER_SITE_SERVES);
+    for (unsigned k = 1; g->replicated && k < g->count; k++) {
+        struct hf_case v = hf_case_of(g->core, g->members[k], g->proposal);
+        if (v.i != g->leader && v.state->owner != HF_NODE_NONE)
+            hf_case_stop(&v, &why, HF_NODE_NONE, 0);
+    }
+    return true;
+}
+
 static bool decide_on_primary(const struct hf_replication *g)
 {
     const struct hf_report *report = hf_member_report(g->core, g->leader);
@@ -122,7 +136,7 @@ static bool decide_on_primary(const struct hf_replication *g)
     if (report->copy_said & HF_SAID_OTHER_SITE &&
         (report->copy_order == g->root->order ||
          (g->replicated && report->phase == HF_FAILED && g->lead->goal == HF_GOAL_RUN)))
-        return hf_replication_keep(g, g->leader, HF_REASON_OTHER_SITE_SERVES);
+        return supersede(g);
     return g->root->unsure && primary_is_online(g) && propose(g, HF_COPY_SURE, HF_REASON_NONE);
 }
 
