@@ -182,6 +182,8 @@ static bool apply(const struct hf_group_update *g)
         change_stand(g, (uint8_t)g->change->number);
         if (g->change->flags & HF_FLAG_ON)
             hf_update_backoff(g, &copy->backoff, HF_REPLICA_BACKOFF_MS);
+        if (g->change->number == HF_STAND_SAFE)
+            hf_update_settle_loss(g);
         return true;
     case HF_COPY_GIVE_WAY:
         return hf_update_give_way(g);
@@ -219,7 +221,7 @@ static bool apply(const struct hf_group_update *g)
         return true;
     case HF_COPY_FOLLOWED:
         hf_history_clear(copy);
-        g->root->lossy = false;
+        hf_update_settle_loss(g);
         return true;
     case HF_COPY_DISTRUST:
         revoke_votes(g, HF_STAND_NAMED);
@@ -332,5 +334,6 @@ bool hf_copy_state_valid(const struct hf_copy_state *copy)
     return copy->role < HF_COPY_ROLES && copy->stand < HF_STANDS && copy->turn < HF_TURNS &&
            copy->data < HF_DATA_WAYS && copy->proof < HF_PROOFS && copy->count <= HF_COPIES_MAX &&
            copy->lead <= copy->count && copy->slack < HF_MEMBERS_MAX &&
-           copy->successor < HF_INSTANCES_MAX;
+           copy->successor < HF_INSTANCES_MAX && (!copy->offered || copy->demoted_at) &&
+           (copy->role == HF_COPY_GROUP || !(copy->standby || copy->lossy));
 }

@@ -47,6 +47,8 @@ void hf_update_doubt(const struct hf_group_update *g);
 void hf_update_sure(const struct hf_group_update *g);
 /* This site becomes the primary site, whatever the other site does. */
 void hf_update_take_from_site(const struct hf_group_update *g);
+/* A replica has been seen to follow the primary. */
+void hf_update_settle_loss(const struct hf_group_update *g);
 bool hf_update_lead(const struct hf_group_update *g);
 /* Starts the retained members again, except for the one that the change names. */
 void hf_update_resume_retained(const struct hf_group_update *g, enum hf_copy_data data);

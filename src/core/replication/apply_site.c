@@ -2,6 +2,7 @@
 #include "base/planted.h"
 #include "core/replication/apply.h"
 #include "core/replication/history.h"
+#include "core/replication/rule.h"
 
 static struct hf_instance_state *member(const struct hf_group_update *g, unsigned k)
 {
@@ -85,12 +86,26 @@ void hf_update_take_from_site(const struct hf_group_update *g)
     g->root->demoted_at = 0;
 }
 
+/* A voter that has not followed an unproved promotion could win an election with a history that
+ * does not show it. */
+void hf_update_settle_loss(const struct hf_group_update *g)
+{
+    bool missed = false;
+    for (unsigned k = 1; k < g->count; k++)
+        missed |= hf_stand_votes(member(g, k)->copy.stand) && member(g, k)->copy.history.unproved;
+    g->root->lossy &= missed;
+}
+
 bool hf_update_lead(const struct hf_group_update *g)
 {
     if (!g->root->standby || g->one->copy.role != HF_COPY_FOLLOWS)
         return false;
-    for (unsigned k = 1; k < g->count; k++)
+    for (unsigned k = 1; k < g->count; k++) {
+        struct hf_copy_state *copy = &member(g, k)->copy;
         g->root->lead = g->members[k] == g->change->instance ? (uint8_t)k : g->root->lead;
+        if (copy->data == HF_DATA_REWIND) /* the new leader may lack what the proof was about */
+            copy->data = HF_DATA_COMPARE;
+    }
     g->root->term++;
     return true;
 }
