@@ -1,7 +1,10 @@
 /* group.c - queries about a replication group. */
 #include "core/replication/group.h"
 
+#include <string.h>
+
 #include "base/planted.h"
+#include "core/codec.h"
 #include "core/state.h"
 
 uint16_t hf_copy_root(const struct hf_state *state, uint16_t i)
@@ -83,6 +86,18 @@ uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t nod
     return HF_INSTANCE_NONE;
 }
 
+/* A leader's stream restarts when the other site's addresses change. A build does too, but not when
+ * the leader begins or ceases to accept the primary role. */
+static uint64_t site_subject(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copies_spec *spec = &state->spec.instances[hf_copy_root(state, i)].copies;
+    if (!spec->site[0])
+        return 0;
+    bool accepts = state->instances[i].copy.made && hf_copy_may_take_over(state, i);
+    uint64_t hash = hf_hash(2U * spec->site_port + accepts, spec->site, strlen(spec->site));
+    return hf_hash(hash, spec->site_more, strlen(spec->site_more));
+}
+
 uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copy_state *root = &state->instances[hf_copy_root(state, i)].copy;
@@ -91,9 +106,8 @@ uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
     /* A new delay takes effect when the replica is observed again. */
     if (state->format >= HF_FORMAT_FOURTH && state->instances[i].copy.data != HF_DATA_SURVEY)
         source += (uint64_t)state->spec.instances[i].copies.delay_ms << 16;
-    if (state->spec.instances[hf_copy_root(state, i)].copies.site[0] &&
-        hf_copy_leader(state, i) == i && hf_copy_may_take_over(state, i))
-        source += UINT64_C(1) << 47;
+    if (state->format >= HF_FORMAT_FOURTH && hf_copy_leader(state, i) == i)
+        source += site_subject(state, i);
     return state->instances[i].copy.edition + root->term + source;
 }
 
