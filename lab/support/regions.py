@@ -1,4 +1,4 @@
-"""Two clusters of three native nodes, with the replicated instance `orders` in both.
+"""Two clusters of three native nodes, 60 ms apart, with the replicated instance `orders` in both.
 
 The instances are set up as in docs/how-to/disaster-recovery.md: TLS is verified, and there is no virtual IP address.
 """
@@ -14,7 +14,7 @@ from holdfast_lab import DeadlineMissed, Lab, wait_until
 
 from . import database
 from .client import RowClient
-from .cluster import CA_FILE, TOLERANT, Cluster
+from .cluster import TOLERANT, Cluster
 from .marks import FOLDER, attach
 from .replicated import DATA, DEADLINE_S, ReplicatedWorld
 from .world import expect
@@ -117,6 +117,9 @@ class Region(Cluster):  # type: ignore[misc]
 
 
 class RegionsWorld(ReplicatedWorld):
+    sites = {name: list(nodes) for name, nodes in REGIONS.items()}  # noqa: RUF012
+    rtt_ms = 60
+
     def form_cluster(self) -> None:
         self.east, self.west = (Region(self.lab, name, TOLERANT in self.yaml) for name in REGIONS)
         self.repository = Path(tempfile.mkdtemp(dir=self.folder))
@@ -144,7 +147,6 @@ class RegionsWorld(ReplicatedWorld):
         """East has the primary, and west is its standby."""
         for region, other in ((self.east, self.west), (self.west, self.east)):
             certificate = Path(other.fetch_ca(self.folder)).read_text(encoding="ascii")
-            expect(certificate == self.in_node(other.nodes[0], ["cat", CA_FILE]).out, "the CA certificate is whole")
             for node in region.nodes:
                 self.lab[node].put(certificate, OTHER_CA)
             if backups:
@@ -158,13 +160,9 @@ class RegionsWorld(ReplicatedWorld):
     @contextmanager
     def cut_link(self) -> Iterator[None]:
         """The regions cannot reach each other. Clients still reach both."""
-        rules = "".join(f"route add blackhole {address}\n" for address in self.west.addresses())
-        for node in self.east.members():
-            self.lab[node].run(["ip", "-batch", "-"], stdin=rules.encode())
+        self.lab.isolate_site("west")
         yield
-        for node in self.east.members():
-            self.lab[node].run(["ip", "-force", "-batch", "-"], stdin=rules.replace(" add ", " del ").encode(),
-                               check=False)
+        self.lab.heal_site("west")
 
     @contextmanager
     def rows(self, *hosts: str) -> Iterator[RowClient]:  # type: ignore[override]

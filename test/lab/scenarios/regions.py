@@ -93,21 +93,16 @@ def test_regions_emergency_promotion(world):
         east.sql(primary, "CREATE TABLE only_east AS SELECT 1 AS n")
         for region in (east, west):
             region.wait(lambda: "copy-cut-off" in region.warnings(), "the broken link is reported")  # noqa: B023
-        for node in east.nodes:
-            lab.power_off(node)
+        lab.power_off_site("east")
     expect(west.attempt("db4", "promote", "orders").rc != 0, "the promotion needs the loss to be accepted")
     west.wait(lambda: (loss := west.loss()) and west.attempt("db4", "promote", "orders", "--lose", loss).rc == 0,
               "the stated loss is accepted")
     with world.rows(*west.addresses()):
-        for node in west.nodes:
-            world.in_node(node, " && ".join(f"ip route add blackhole {one}" for one in east.addresses()))
-        for node in east.nodes:
-            lab.power_on(node)
-        east.wait(lambda: "site-unheard" in east.warnings(), "the former primary waits for the other region")
-        expect(all(one["phase"] != "online" or one["copy"]["role"] != "primary" for one in east.states().values()),
-               "the former primary does not serve")
-        for node in west.nodes:
-            world.in_node(node, " && ".join(f"ip route del blackhole {one}" for one in east.addresses()))
+        with world.cut_link():
+            lab.power_on_site("east")
+            east.wait(lambda: "site-unheard" in east.warnings(), "the former primary waits for the other region")
+            expect(all(one["phase"] != "online" or one["copy"]["role"] != "primary" for one in east.states().values()),
+                   "the former primary does not serve")
         east.wait_retained()
         expect("holdfast recopy orders" in "".join(east.warnings().values()), f"status names it: {east.warnings()}")
         expect(world.in_node(primary, f"grep -rqa only_east {DATA}/pg_wal", check=False).rc == 0,
