@@ -129,14 +129,6 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
     const struct hf_instance_spec *source = &r->spec->instances[i];
     const struct hf_copies_spec *spec = &source->copies;
     unsigned nodes = (unsigned)__builtin_popcountll(hf_spec_nodes(r->spec));
-    if (spec->site_copy && !spec->site[0])
-        hf_fault(r, copies_at(r, i, "follows_site"),
-                 "replicas.follows_site requires replicas.site.\n"
-                 "  Set replicas.site to the instance's virtual IP address at the other site.");
-    if (spec->site[0] && hf_spec_has_address(source, spec->site))
-        hf_fault(r, copies_at(r, i, "site"),
-                 "replicas.site is this instance's own address.\n"
-                 "  Set replicas.site to the instance's virtual IP address at the other site.");
     if (spec->required > prompt)
         hf_fault(r, copies_at(r, i, "required"),
                  "replicas.required is %u, but the number of non-delayed replicas in this cluster "
@@ -183,6 +175,69 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
                  "  Use a witness disk, a third node, or `replicas: {preferred: 0}`.");
 }
 
+static const char *node_with(const struct hf_spec *spec, const char *address)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const struct hf_node_spec *node = &spec->nodes[n];
+        if (node->name[0] && (strcmp(node->public_address, address) == 0 ||
+                              strcmp(node->private_address, address) == 0))
+            return node->name;
+    }
+    return NULL;
+}
+
+#define SITE_HINT                                                                                  \
+    "  Set replicas.site to the instance's virtual IP address at the other site or, with "         \
+    "replicated storage, to the addresses of its nodes there."
+
+static void check_site_addresses(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *one = &r->spec->instances[i];
+    char more[sizeof(one->copies.site_more)];
+    const char *all[HF_COPIES_MAX] = {one->copies.site};
+    unsigned count = 1;
+    memcpy(more, one->copies.site_more, sizeof(more));
+    for (char *rest = more[0] ? more : NULL; rest && count < HF_COPIES_MAX;)
+        all[count++] = strsep(&rest, ",");
+    for (unsigned k = 0; k < count; k++) {
+        const char *node =
+            hf_spec_is_group(one) && !r->in_force ? node_with(r->spec, all[k]) : NULL;
+        unsigned first = 0;
+        while (strcmp(all[first], all[k]) != 0)
+            first++;
+        if (first < k)
+            hf_fault(r, copies_at(r, i, "site"),
+                     "replicas.site lists %s twice.\n  Remove the duplicate.", all[k]);
+        else if (hf_spec_has_address(one, all[k]))
+            hf_fault(r, copies_at(r, i, "site"),
+                     "replicas.site lists %s, which is this instance's own address.\n" SITE_HINT,
+                     all[k]);
+        else if (node)
+            hf_fault(r, copies_at(r, i, "site"),
+                     "replicas.site lists %s, which is node %s of this cluster.\n" SITE_HINT,
+                     all[k], node);
+    }
+}
+
+static void check_site(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *one = &r->spec->instances[i];
+    const char *key = one->copies.site_copy   ? "follows_site"
+                      : one->copies.site_port ? "site_port"
+                                              : NULL;
+    if (key && !one->copies.site[0])
+        hf_fault(r, copies_at(r, i, key), "replicas.%s requires replicas.site.\n" SITE_HINT, key);
+    if (!one->copies.site[0])
+        return;
+    check_site_addresses(r, i);
+    if (hf_spec_is_group(one) && !one->copies.credentials[0])
+        hf_fault(r, copies_at(r, i, "site"),
+                 "replicas.site requires replicas.credentials with `storage: replicated`, because "
+                 "each cluster generates a different replication password.\n"
+                 "  Put the same login and password in a file on all nodes of both sites, and set "
+                 "replicas.credentials to its path.");
+}
+
 static void check_rule(struct hf_reader *r, unsigned i)
 {
     const struct hf_instance_spec *one = &r->spec->instances[i];
@@ -216,6 +271,7 @@ void hf_check_copies(struct hf_reader *r)
             continue;
         hf_reader_enter(r, "instance", r->spec->instances[i].name);
         check_rule(r, i);
+        check_site(r, i);
         if (!hf_spec_is_group(&r->spec->instances[i]))
             check_source(r, i, copies[i], prompt[i], synchronous[i]);
     }

@@ -108,6 +108,14 @@ static void elide_unchanged(char *from, char *to)
     elide(to, head, tail);
 }
 
+/* The members of a replicated instance reload their replication settings after each apply. */
+static bool applies_live(const struct pair *pair, const struct hf_key *key)
+{
+    return (key == hf_key_find(hf_copies_keys, "site") ||
+            key == hf_key_find(hf_copies_keys, "site_port")) &&
+           hf_spec_is_group(pair->to);
+}
+
 /* A subnet can always be omitted. A cluster that began with one network can add or remove the
  * other. */
 static enum hf_config_effect effect_of(const struct pair *pair, const struct hf_key *key)
@@ -117,7 +125,7 @@ static enum hf_config_effect effect_of(const struct pair *pair, const struct hf_
     if (key == hf_key_find(hf_node_keys, "private") && hf_spec_public_first(pair->from_spec) &&
         hf_spec_has_private(pair->from_spec) != hf_spec_has_private(pair->to_spec))
         return HF_EFFECT_NONE;
-    return key->effect;
+    return applies_live(pair, key) ? HF_EFFECT_NONE : key->effect;
 }
 
 static void diff_value(struct pair *pair, const struct hf_key *key, const char *path)
@@ -256,7 +264,7 @@ static void report_added(const struct pair *pair, const struct hf_instance_spec 
     if (to->copies.follows && !hf_spec_is_member(to))
         own.change.to = pair->to_spec->instances[to->copies.follows - 1].name;
     else if (to->copies.site_copy)
-        own.change.to = to->copies.site;
+        own.change.to = to->copies.site_more[0] ? "the other site" : to->copies.site;
     report_whole(&own, HF_CONFIG_ADDED, to->name, to->online ? HF_EFFECT_START : HF_EFFECT_ADD);
 }
 
