@@ -68,6 +68,16 @@ static const struct field of_primary[] = {
      "Age of the oldest prepared transaction on a PostgreSQL primary with replicas."},
 };
 
+static const struct field of_site[] = {
+    {"site_streams", "streams", 1,
+     "Whether WAL is streaming between this site and the other site."},
+};
+
+static const struct field of_site_lag[] = {
+    {"site_lag_bytes", "bytes", 1, "WAL that the replica's site has not yet received."},
+    {"site_lag_seconds", "ms", 1000, "How far the replica's site is behind the primary's site."},
+};
+
 static const char *const phases[] = {"offline", "acquiring", "mounting", "recovering",
                                      "online",  "stopping",  "failed",   "stranded"};
 
@@ -264,6 +274,42 @@ static void put_members(struct hf_metrics *m)
     }
 }
 
+/* `part` is a member of "copy.other_site"; NULL = that object itself. */
+static void put_of_site(struct hf_metrics *m, const struct field *fields, size_t count,
+                        const char *part)
+{
+    const json_t *one = NULL;
+    for (const struct field *field = fields; field < fields + count; field++) {
+        hf_metrics_family(m, field->metric, field->help);
+        HF_METRICS_EACH(one, m->instances)
+        {
+            const json_t *site = json_object_get(json_object_get(one, "copy"), "other_site");
+            hf_metrics_known(m,
+                             json_object_get(part ? json_object_get(site, part) : site, field->key),
+                             field->per, "name", hf_json_text(one, "name"), NULL);
+        }
+    }
+}
+
+static void put_sites(struct hf_metrics *m)
+{
+    const json_t *one = NULL;
+    hf_metrics_family(m, "site_standby",
+                      "1 at the replica's site and 0 at the primary's, for an instance with a "
+                      "second site.");
+    HF_METRICS_EACH(one, m->instances)
+    {
+        const json_t *copy = json_object_get(one, "copy");
+        if (json_is_object(json_object_get(copy, "other_site")))
+            hf_metrics_put(m,
+                           hf_json_bool(copy, "standby") || hf_json_is(copy, "role", "copy") ||
+                               hf_json_is(copy, "role", "kept"),
+                           "name", hf_json_text(one, "name"), NULL);
+    }
+    put_of_site(m, of_site, COUNT(of_site), NULL);
+    put_of_site(m, of_site_lag, COUNT(of_site_lag), "lag");
+}
+
 static void put_copies(struct hf_metrics *m)
 {
     json_auto_t *servers = hf_json_servers(m->instances);
@@ -282,6 +328,7 @@ static void put_copies(struct hf_metrics *m)
     put_of_role(m, servers, of_copy, COUNT(of_copy), "copy", NULL);
     put_of_role(m, servers, of_lag, COUNT(of_lag), "copy", "lag");
     put_of_role(m, m->instances, of_primary, COUNT(of_primary), "primary", NULL);
+    put_sites(m);
 }
 
 void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)

@@ -42,6 +42,11 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
     if (code != HF_EXIT_OK)
         return code;
     bool online = hf_json_is(hf_backup_primary(cluster, name), "phase", "online");
+    if (hf_json_bool(json_object_get(hf_backup_status(cluster, name), "copy"), "standby"))
+        return hf_backup_fail(cluster->verb,
+                              "cannot back up %s, because it is a standby; run the command at the "
+                              "other site",
+                              name);
     if (!online)
         return hf_backup_fail(cluster->verb,
                               "cannot back up %s, because it has no primary that is online", name);

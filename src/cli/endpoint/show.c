@@ -146,12 +146,20 @@ void hf_endpoint_promoted(const json_t *status, const struct hf_terminal *termin
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i), *copy = json_object_get(one, "copy");
         const char *name = hf_json_text(one, "name"), *source = hf_json_text(copy, "source");
-        if (!hf_json_is(copy, "role", "primary") || strcmp(name, source) == 0)
+        bool standby = hf_json_bool(copy, "standby");
+        if (!standby && (!hf_json_is(copy, "role", "primary") || strcmp(name, source) == 0))
             continue;
-        (void)snprintf(text, sizeof(text),
-                       "%s was promoted: until you switch back, it accepts clients at both its own "
-                       "IP address and that of %s.",
-                       name, source);
+        if (standby)
+            (void)snprintf(text, sizeof(text),
+                           "%s is a standby of the other site: until this site is promoted, only "
+                           "read-only connections succeed.",
+                           name);
+        else
+            (void)snprintf(
+                text, sizeof(text),
+                "%s was promoted: until you switch back, it accepts clients at both its own "
+                "IP address and that of %s.",
+                name, source);
         hf_strbuf_add(out, out->length ? "\n" : "");
         hf_terminal_wrap(terminal, out, 0, 2, text);
     }

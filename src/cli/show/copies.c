@@ -55,8 +55,10 @@ static void add_role_cell(const json_t *copy, struct hf_table *table)
     bool asynchronous = json_is_false(json_object_get(copy, "synchronous"));
     bool never = json_is_false(json_object_get(copy, "promote"));
     char text[HF_TABLE_CELL_MAX];
-    if (hf_json_is_candidate(copy) || is(copy, "primary") || is(copy, "kept") ||
-        (is(copy, "copy") && hf_json_int(copy, "delay_ms")))
+    if (hf_json_bool(copy, "standby_leader"))
+        (void)snprintf(text, sizeof(text), "standby leader");
+    else if (hf_json_is_candidate(copy) || is(copy, "primary") || is(copy, "kept") ||
+             (is(copy, "copy") && hf_json_int(copy, "delay_ms")))
         (void)snprintf(text, sizeof(text), "%s", role_text(copy));
     else if (hf_json_int(copy, "delay_ms"))
         (void)snprintf(text, sizeof(text), "replica (delayed by %s)",
@@ -74,6 +76,42 @@ static void show_rule(const json_t *copy, const struct hf_terminal *terminal, st
     (void)snprintf(text, sizeof(text), "%s: %s", hf_json_text(copy, "source"), rule);
     if (rule[0])
         hf_terminal_wrap(terminal, out, 0, 2, text);
+}
+
+static const char *site_state(const json_t *copy, const json_t *site)
+{
+    bool streams = hf_json_bool(site, "streams");
+    if (!json_is_boolean(json_object_get(site, "streams")))
+        return "state unknown";
+    if (is(copy, "primary"))
+        return streams ? "replicating from this site" : "not replicating";
+    if (hf_json_bool(site, "switchover"))
+        return "switchover in progress";
+    if (hf_json_is(site, "role", "replica"))
+        return "also a replica";
+    if (streams)
+        return "primary, this site is its standby";
+    return hf_json_is(site, "role", "primary") ? "primary, not streaming" : "not responding";
+}
+
+/* "orders: other site 10.88.0.11, 10.88.0.12: replicating from this site, lag 0" */
+static void show_site(const json_t *copy, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    const json_t *site = json_object_get(copy, "other_site");
+    const json_t *addresses = json_object_get(site, "addresses");
+    char lag[HF_TABLE_CELL_MAX];
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (!json_is_object(site))
+        return;
+    hf_strbuf_addf(&text, "%s: other site (", hf_json_text(copy, "source"));
+    for (size_t k = 0; k < json_array_size(addresses); k++) {
+        const char *address = json_string_value(json_array_get(addresses, k));
+        hf_strbuf_addf(&text, "%s%s", k ? ", " : "", address ? address : "");
+    }
+    lag_text(json_object_get(site, "lag"), "bytes", "ms", lag, sizeof(lag));
+    hf_strbuf_addf(&text, "): %s%s%s", site_state(copy, site), lag[0] ? "; lag " : "", lag);
+    hf_terminal_wrap(terminal, out, 0, 2, text.data);
 }
 
 static void show_member(const json_t *instance, const json_t *copy, struct hf_table *table)
@@ -147,6 +185,8 @@ void hf_show_members(const json_t *members, const struct hf_terminal *terminal,
     for (size_t k = 0; k < json_array_size(members); k++)
         show_rule(json_object_get(json_array_get(members, k), "copy"), terminal, out);
     for (size_t k = 0; k < json_array_size(members); k++)
+        show_site(json_object_get(json_array_get(members, k), "copy"), terminal, out);
+    for (size_t k = 0; k < json_array_size(members); k++)
         show_caveats(json_array_get(members, k), terminal, out);
 }
 
@@ -175,6 +215,9 @@ void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, stru
     hf_table_free(table);
     json_array_foreach(json_object_get(data, "instances"), i, instance)
     {
+        const json_t *copy = json_object_get(instance, "copy");
+        if (is(copy, "primary") && !json_object_get(instance, "members"))
+            show_site(copy, terminal, out);
         show_caveats(instance, terminal, out);
     }
 }
@@ -195,4 +238,5 @@ void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
     hf_show_members(json_object_get(data, "members"), terminal, out);
     if (json_object_get(data, "members"))
         show_rule(json_object_get(data, "copy"), terminal, out);
+    show_site(json_object_get(data, "copy"), terminal, out);
 }

@@ -214,12 +214,13 @@ static void show_instance(const json_t *data, const json_t *instance, struct hf_
     char text[HF_TABLE_CELL_MAX];
     struct hf_time_text time;
     const char *target = hf_json_text(instance, "target");
+    bool standby = hf_json_bool(json_object_get(instance, "copy"), "standby");
     hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
-    (void)snprintf(text, sizeof(text), "%s%s%s%s", hf_json_text(instance, "phase"),
-                   hf_json_bool(instance, "maintenance") ? ", maintenance" : "",
-                   hf_json_bool(instance, "degraded") ? ", degraded" : "",
-                   json_is_object(json_object_get(instance, "awaited")) ? ", owner unresponsive"
-                                                                        : "");
+    (void)snprintf(
+        text, sizeof(text), "%s%s%s%s%s", hf_json_text(instance, "phase"),
+        standby ? ", standby" : "", hf_json_bool(instance, "maintenance") ? ", maintenance" : "",
+        hf_json_bool(instance, "degraded") ? ", degraded" : "",
+        json_is_object(json_object_get(instance, "awaited")) ? ", owner unresponsive" : "");
     hf_table_cell(table, phase_colour(instance), text);
     const char *owner = hf_json_text(instance, "owner"),
                *last = hf_json_text(instance, "last_owner");
@@ -230,7 +231,10 @@ static void show_instance(const json_t *data, const json_t *instance, struct hf_
     hf_table_cell(table, HF_PLAIN, since(instance, now_ms, &time));
     size_t addresses = json_array_size(json_object_get(instance, "addresses"));
     (void)snprintf(text, sizeof(text), "%s +%zu", hf_json_text(instance, "address"), addresses - 1);
-    hf_table_cell(table, HF_PLAIN, addresses > 1 ? text : hf_json_text(instance, "address"));
+    hf_table_cell(table, HF_PLAIN,
+                  standby         ? ""
+                  : addresses > 1 ? text
+                                  : hf_json_text(instance, "address"));
     priority_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
     const char *obstacle = failover_obstacle(data, instance);

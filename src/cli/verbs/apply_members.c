@@ -58,7 +58,8 @@ static const char *step_of(const json_t *member)
     if (hf_json_is(member, "state", "stopping") || hf_json_is(member, "state", "waiting"))
         return "waiting";
     if (hf_json_is(member, "state", "disconnected"))
-        return "connecting to the primary";
+        return hf_json_bool(member, "standby_leader") ? "connecting to the other site"
+                                                      : "connecting to the primary";
     return hf_json_bool(member, "synchronized") ? "synchronized" : hf_json_text(member, "state");
 }
 
@@ -91,7 +92,8 @@ static enum setup setup_of(const json_t *instance, const json_t *member)
                        hf_json_int(copy, "safe_copies") >= hf_json_int(copy, "wanted")
                    ? READY
                    : WORKING;
-    if (hf_json_is(member, "role", "replica") && !hf_json_is(instance, "phase", "online"))
+    if (hf_json_is(member, "role", "replica") && !hf_json_is(instance, "phase", "online") &&
+        !hf_json_bool(member, "standby_leader"))
         return BLOCKED;
     return !hf_json_bool(member, "wanted") || hf_json_is(member, "state", "down") ||
                    hf_json_is(member, "state", "drained") ||
@@ -106,7 +108,7 @@ static enum setup follow_instance(struct follower *follower, const json_t *statu
     const json_t *members = json_object_get(instance, "members");
     const json_t *warnings = json_object_get(status, "warnings");
     enum setup setup = READY;
-    bool choosing = !hf_json_text(instance, "primary")[0];
+    bool choosing = !hf_json_text(instance, "primary")[0] && !hf_json_text(instance, "leader")[0];
     for (size_t k = 0; k < json_array_size(members); k++) {
         enum setup own = setup_of(instance, json_array_get(members, k));
         print_progress(follower, json_array_get(members, k));
@@ -117,7 +119,8 @@ static enum setup follow_instance(struct follower *follower, const json_t *statu
         if (!hf_json_is(warning, "instance", hf_json_text(instance, "name")))
             continue;
         (void)json_array_append(follower->obstacles, warning);
-        choosing &= !hf_warning_is(warning, HF_WARNING_NO_PRIMARY);
+        choosing &= !hf_warning_is(warning, HF_WARNING_NO_PRIMARY) &&
+                    !hf_json_bool(json_object_get(instance, "copy"), "standby");
     }
     return choosing ? WORKING : setup;
 }

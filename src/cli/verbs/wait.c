@@ -166,6 +166,8 @@ static bool is_stopped_manually(const json_t *status, const json_t *instance, st
     const json_t *warnings = json_object_get(status, "warnings");
     const char *name =
         hf_json_text(instance, json_object_get(instance, "members") ? "primary" : "name");
+    if (!name[0])
+        name = hf_json_text(instance, "leader");
     for (size_t k = 0; k < json_array_size(warnings); k++) {
         const json_t *stopped = json_object_get(json_array_get(warnings, k), "stopped");
         if (instance == status ? json_array_size(stopped) > 0 : hf_json_contains(stopped, name)) {
@@ -183,6 +185,8 @@ static const char *never_synchronized(const json_t *instance)
     const json_t *copy = json_object_get(instance, "copy");
     if (!json_is_object(copy)) /* a replicated instance has none during an election */
         return members ? NULL : "it has no replicas";
+    if (hf_json_bool(copy, "standby"))
+        return "it is a standby, and replication from the other site is asynchronous";
     if (hf_json_is(copy, "role", "copy") && hf_json_int(copy, "delay_ms"))
         return "it is a delayed replica";
     if (hf_json_is(copy, "role", "copy") && !hf_json_is_candidate(copy))

@@ -6,6 +6,7 @@
 
 #include "core/replication/rule.h"
 #include "daemon/status/commit_rule.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -80,6 +81,8 @@ unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
     unsigned count = hf_copy_members(state, i, members), wanted = hf_copy_wanted(state, i),
              suitable = 0;
     bool replicated = hf_copy_is_replicated(state, i), limited = replicated || count == 1;
+    if (hf_copy_is_standby(state, i))
+        return 0;
     for (unsigned k = replicated; k < count; k++) {
         const struct hf_copies_spec *role = &state->spec.instances[members[k]].copies;
         suitable += members[k] != leader && hf_copy_may_vote(state, members[k]);
@@ -130,7 +133,7 @@ bool hf_copies_wanted(const struct hf_instance_state *instance)
 static bool say_never(const struct hf_state *state, uint16_t i, struct hf_strbuf *out)
 {
     uint16_t leader = hf_copy_leader(state, i);
-    if (hf_copy_is_vacant(state, i))
+    if (hf_copy_is_vacant(state, i) && !hf_copy_is_standby(state, i))
         hf_strbuf_add(out, "there is no primary");
     else if (state->instances[leader].copy.role != HF_COPY_PRIMARY)
         hf_strbuf_add(out, "replication from the other site is asynchronous");
@@ -211,16 +214,31 @@ static json_t *behind_json(const struct hf_status_input *input, uint16_t i, cons
     return json_integer((json_int_t)(source > has ? source - has : 0));
 }
 
+/* A member of a standby also lacks what its leader lacks. */
+static json_t *total_behind_json(const struct hf_status_input *input, uint16_t i, const json_t *own)
+{
+    uint16_t leader = hf_copy_leader(input->state, i);
+    if (!hf_copy_is_standby(input->state, i) || leader == i)
+        return behind_json(input, i, own);
+    json_auto_t *near = behind_json(input, i, own);
+    json_auto_t *far = behind_json(input, leader, hf_other_site_view(input, i));
+    return json_is_integer(near) && json_is_integer(far)
+               ? json_integer(json_integer_value(near) + json_integer_value(far))
+               : json_null();
+}
+
 /* ms: since it last had all that its source had. */
-static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
+json_t *hf_copies_lag_json(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_copy_state *copy = &input->state->instances[i].copy;
     const json_t *own = hf_copies_now(input, i);
     if (copy->role != HF_COPY_FOLLOWS || !copy->made || !hf_status_current(input))
         return json_null();
-    uint64_t heard_ms = hf_json_uint(hf_copies_last(input, i), "heard_ms");
+    uint64_t heard_ms =
+        hf_json_uint(hf_copies_last(input, i),
+                     hf_copy_is_standby(input->state, i) ? "site_heard_ms" : "heard_ms");
     uint64_t at_ms = hf_json_bool(own, "streams") ? hf_json_uint(own, "at_ms") : input->wall_ms;
-    json_t *bytes = behind_json(input, i, own);
+    json_t *bytes = total_behind_json(input, i, own);
     bool level =
         hf_json_bool(own, "streams") && json_is_integer(bytes) && !json_integer_value(bytes);
     json_t *ms = hf_rule_guarantees(input->state, i) || level ? json_integer(0)
@@ -277,7 +295,7 @@ const char *hf_copies_missing_slots(const struct hf_status_input *input, uint16_
     const json_t *own = hf_copies_now(input, i);
     const json_t *primary =
         json_object_get(input->figures, state->spec.instances[hf_copy_leader(state, i)].name);
-    if (state->instances[i].copy.role != HF_COPY_FOLLOWS ||
+    if (state->instances[i].copy.role != HF_COPY_FOLLOWS || hf_copy_is_standby(state, i) ||
         state->instances[i].phase != HF_ONLINE || hf_json_bool(own, "slots_ready"))
         return "";
     const char *names =
@@ -360,8 +378,8 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
         "{s:s, s:s, s:b, s:o, s:o, s:b, s:o, s:o, s:o, s:o}", "role", hf_copy_role_word(copy->role),
         "stand", hf_copy_stand_word(copy->stand), "safe", copy->stand == HF_STAND_SAFE, "source",
         hf_json_instance(&state->spec, root), "leader", hf_json_instance(&state->spec, leader),
-        "made", copy->made, "lag", lag_json(input, i), "text", text_json(input, i), "streams",
-        own ? json_boolean(hf_json_bool(own, "streams")) : json_null(), "not_safe",
+        "made", copy->made, "lag", hf_copies_lag_json(input, i), "text", text_json(input, i),
+        "streams", own ? json_boolean(hf_json_bool(own, "streams")) : json_null(), "not_safe",
         unsafe_json(input, i));
     (void)json_object_set_new(
         json, "reader_address",
@@ -376,6 +394,10 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
                         state->instances[root].copy.unsure, "promotions",
                         (json_int_t)state->instances[root].copy.term));
     (void)json_object_update_new(json, hf_member_role_json(state, i));
+    (void)json_object_set_new(json, "standby", json_boolean(hf_copy_is_standby(state, i)));
+    (void)json_object_set_new(
+        json, "other_site",
+        i == leader || copy->role == HF_COPY_GROUP ? hf_other_site_json(input, i) : json_null());
     (void)json_object_set_new(
         json, "rule", copy->role == HF_COPY_PRIMARY ? hf_commit_rule_json(state, i) : json_null());
     json_t *prepared = json_object_get(hf_copies_now(input, i), "prepared_ms");

@@ -55,6 +55,9 @@ const char *hf_copies_missing_slots(const struct hf_status_input *input, uint16_
 /* Whether the replica and its primary both report this checksum, with different values. */
 bool hf_copies_differ(const struct hf_status_input *input, uint16_t instance, const char *key);
 
+/* "copy.lag" of a replica. At a standby, it is the lag behind the other site. */
+json_t *hf_copies_lag_json(const struct hf_status_input *input, uint16_t instance);
+
 /* "copy" of an instance in status and why; null: it is in no family. */
 json_t *hf_copies_json(const struct hf_status_input *input, uint16_t instance);
 

@@ -6,10 +6,12 @@
 #include "base/size.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
+#include "driver/copy.h"
 
 #define MOMENT_MS 3000u /* what passes within that is on its way */
 #define APPLY_LAG_MS 30000u
@@ -74,6 +76,8 @@ static void warn_kept(const struct of *of)
     char text[HF_ERROR_TEXT_MAX] = "its data is retained, and it will not start automatically";
     if (superseded || own)
         (void)hf_reason_text(reason, &of->state->spec, text, sizeof(text));
+    if (hf_other_site_is_stopped(of->input, of->i))
+        return;
     bool rejoins = hf_copy_rejoiner(of->state, of->i) == of->i;
     struct hf_strbuf HF_STRBUF_CLEANUP history;
     hf_strbuf_init(&history);
@@ -86,7 +90,13 @@ static void warn_kept(const struct of *of)
                                  "%s is stopped: %s%s", of->name, text, history.data);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
-    if (rejoins) {
+    if (hf_copy_is_standby(of->state, of->i)) {
+        (void)snprintf(text, sizeof(text),
+                       "Save any commits that you need (docs/how-to/retained-data.md). To discard "
+                       "them and replicate again, run: holdfast recopy %s",
+                       of->state->spec.instances[of->members[0]].name);
+        hf_warning_hint(warning, text);
+    } else if (rejoins) {
         (void)snprintf(text, sizeof(text),
                        "Repair the disk. The instance rejoins as a replica when the primary's node "
                        "can read that disk. If it does not, run: holdfast recopy %s",
@@ -137,7 +147,8 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
             ret, HF_ERROR_TEXT_MAX,
             "The replica keeps retrying. Check the network, replicas.credentials and the "
             "primary's access rules.%s%s",
-            site ? " If the other site is lost, run: holdfast promote " : "", site ? of->name : "");
+            site ? " If the other site is lost, run: holdfast promote " : "",
+            site ? of->state->spec.instances[hf_group_of(of->state, of->i)].name : "");
 }
 
 static void warn_following(const struct of *of)
@@ -150,15 +161,10 @@ static void warn_following(const struct of *of)
     if (!own || !there || hf_copy_is_vacant(of->state, of->i) || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
-    if (site && hf_json_bool(own, "source_rests")) {
-        (void)snprintf(hint, sizeof(hint), "Run at one of the two sites: holdfast promote %s",
-                       of->name);
-        (void)about(of,
-                    hf_warning(of->list, HF_WARNING_NO_PRIMARY,
-                               "%s has no primary: it is a read-only replica at both sites",
-                               of->name),
-                    hint);
-    } else if (!hf_json_bool(own, "streams")) {
+    if (site &&
+        (hf_json_bool(own, "source_rests") || of->state->instances[of->members[0]].copy.offered))
+        return; /* other_site_warn.c reports that neither site is the primary */
+    if (!hf_json_bool(own, "streams")) {
         advise_cut_off(of, own, site, hint);
         said(about(of,
                    hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s",
@@ -281,8 +287,9 @@ static void warn_slots(const struct of *of)
                     hf_warning(of->list, HF_WARNING_COPY_LOG_KEPT,
                                "%s is retaining %s of transaction log for %s", of->name,
                                hf_size((double)kept).text,
-                               k < of->count ? of->state->spec.instances[of->members[k]].name
-                                             : "the other site"),
+                               k < of->count && k != HF_SITE_INDEX(hf_is_member(of->state, of->i))
+                                   ? of->state->spec.instances[of->members[k]].name
+                                   : "the other site"),
                     "Let the replica catch up. If the log has to be discarded to keep the disk "
                     "from filling, the replica must be rebuilt.");
     }
@@ -361,7 +368,11 @@ static void warn_gives_way(const struct of *of)
     if (lost == HF_NODE_NONE && !lasts(of, of->now->since_ms))
         return;
     json_t *warning =
-        lost == HF_NODE_NONE
+        of->now->copy.successor == of->i
+            ? hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
+                         "%s will become a replica of the other site as soon as it has stopped",
+                         of->name)
+        : lost == HF_NODE_NONE
             ? hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted as soon as %s has stopped", next,
                          of->state->spec.instances[of->i].name)
@@ -402,8 +413,8 @@ static void warn_unsure(const struct of *of)
     said(about(of,
                hf_warning(of->list, HF_WARNING_SITE_UNHEARD,
                           "%s is waiting for the other site (%s) to confirm that it was not "
-                          "promoted while this cluster was down",
-                          of->name, of->state->spec.instances[of->members[0]].copies.site),
+                          "promoted while this site was down",
+                          of->name, hf_other_site_addresses(of->state, of->i).text),
                hint),
          hf_copies_start_text(of->input, of->i));
 }
@@ -450,5 +461,7 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_primary(&of);
     if (copy->role == HF_COPY_FOLLOWS)
         warn_readiness(&of);
+    if (copy->turn == HF_TURN_NONE)
+        hf_warn_other_site(input, list, i);
     warn_slots(&of);
 }

@@ -5,6 +5,7 @@
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -127,6 +128,26 @@ static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *s
     tell(story, 0, &text);
 }
 
+static void tell_standby(const struct hf_status_input *input, uint16_t i, json_t *story)
+{
+    const struct hf_state *state = input->state;
+    const char *name = state->spec.instances[i].name;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (state->instances[i].copy.role == HF_COPY_KEPT)
+        hf_strbuf_addf(&text, "%s is stopped with its data retained", name);
+    else if (hf_copy_is_vacant(state, i))
+        hf_strbuf_addf(&text, "%s is waiting for a standby leader", name);
+    else if (hf_copy_leader(state, i) == i)
+        hf_strbuf_addf(&text, "%s replicates asynchronously from the other site (%s)", name,
+                       hf_other_site_addresses(state, i).text);
+    else
+        hf_strbuf_addf(&text, "%s replicates from the standby leader %s", name,
+                       state->spec.instances[hf_copy_leader(state, i)].name);
+    hf_strbuf_add(&text, ". This site accepts no writes until it is promoted");
+    tell(story, 0, &text);
+}
+
 static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *story)
 {
     const struct hf_state *state = input->state;
@@ -134,6 +155,10 @@ static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *s
     uint8_t role = state->instances[i].copy.role;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
+    if (hf_copy_is_standby(state, i)) {
+        tell_standby(input, i, story);
+        return;
+    }
     if (role == HF_COPY_FOLLOWS) {
         tell_copy(input, i, story);
         return;

@@ -7,6 +7,7 @@
 #include "core/owners.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
@@ -55,6 +56,8 @@ static uint8_t failover_target(const struct hf_status_input *input, uint16_t pri
 
 uint8_t hf_status_next(const struct hf_status_input *input, uint16_t instance)
 {
+    if (hf_is_standby_leader(input->state, instance))
+        return hf_other_site_next_leader(input->state, instance);
     if (hf_is_member(input->state, instance))
         return hf_is_replica_member(input->state, instance) ? HF_NODE_NONE
                                                             : failover_target(input, instance);

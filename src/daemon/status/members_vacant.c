@@ -3,6 +3,7 @@
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -134,6 +135,8 @@ static bool has_only_retained(const struct hf_state *state, uint16_t group)
 bool hf_vacancy_explain(const struct hf_status_input *input, uint16_t group, struct hf_strbuf *text,
                         struct hf_strbuf *hint)
 {
+    if (hf_copy_is_standby(input->state, group))
+        return hf_other_site_explain_vacancy(input, group, text, hint);
     return input->state->instances[group].copy.term ? explain_election(input, group, text, hint)
                                                     : explain_adoption(input, group, text, hint);
 }

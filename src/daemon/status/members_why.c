@@ -2,6 +2,7 @@
  * over. */
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/other_site.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -16,11 +17,15 @@ static json_t *obstacle_json(const struct hf_status_input *input, uint16_t group
     if (member == HF_INSTANCE_NONE || reason.code != HF_REASON_NONE)
         return hf_json_reason(&reason, &state->spec);
     const struct hf_instance_state *now = &state->instances[member];
-    if (now->copy.stand == HF_STAND_SAFE && now->phase == HF_ONLINE)
+    bool may_lead =
+        hf_copy_is_standby(state, group) && !state->spec.instances[member].copies.delay_ms;
+    if ((now->copy.stand == HF_STAND_SAFE || may_lead) && now->phase == HF_ONLINE)
         return json_null();
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    if (now->copy.role == HF_COPY_FOLLOWS)
+    if (hf_copy_is_standby(state, group))
+        hf_strbuf_add(&text, may_lead ? "the member is not running" : "the member is delayed");
+    else if (now->copy.role == HF_COPY_FOLLOWS)
         hf_copies_say_unsafe(input, member, &text);
     else
         hf_strbuf_add(&text, "the member is stopped");
@@ -57,6 +62,15 @@ static void explain_vacancy(const struct hf_status_input *input, uint16_t group,
     hf_strbuf_init(&text);
     hf_strbuf_init(&hint);
     (void)hf_vacancy_explain(input, group, &text, &hint);
+    if (hf_copy_is_standby(state, group)) {
+        (void)json_object_update_new(
+            why, json_pack("{s:o, s:n, s:o, s:o}", "what",
+                           json_sprintf("%s is a standby without a leader",
+                                        state->spec.instances[group].name),
+                           "because", "condition", hf_control_text(text.data), "hint",
+                           hf_control_text(hint.length ? hint.data : NULL)));
+        return;
+    }
     (void)json_object_update_new(
         why,
         json_pack("{s:o, s:o, s:o, s:o, s:I, s:n}", "what",
@@ -74,14 +88,15 @@ void hf_members_why(const struct hf_status_input *input, uint16_t group, json_t 
     json_t *list = json_array();
     for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++)
         (void)json_array_append_new(list, hf_member_json(input, members[k]));
-    (void)json_object_update_new(
-        why,
-        json_pack("{s:o, s:o, s:b, s:o}", "instance", hf_json_instance(&state->spec, group),
-                  "primary", server == group ? json_null() : hf_json_instance(&state->spec, server),
-                  "wanted", hf_group_wanted(state, group), "members", list));
+    (void)json_object_update_new(why, json_pack("{s:o, s:b, s:o}", "instance",
+                                                hf_json_instance(&state->spec, group), "wanted",
+                                                hf_group_wanted(state, group), "members", list));
+    (void)json_object_update_new(why, hf_group_roles_json(state, group));
     if (!hf_status_current(input))
         return;
     (void)json_object_set_new(why, "nodes", candidates_json(input, group));
-    if (server == group && hf_group_wanted(state, group))
+    bool retained = hf_copy_is_standby(state, group) &&
+                    hf_other_site_retained(state, group) != HF_INSTANCE_NONE;
+    if (server == group && (hf_group_wanted(state, group) || retained))
         explain_vacancy(input, group, why);
 }

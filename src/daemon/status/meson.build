@@ -22,6 +22,7 @@ status_sources = files(
   'not_served.c',
   'notes.c',
   'other_site.c',
+  'other_site_warn.c',
   'remedy.c',
   'roles.c',
   'routes.c',

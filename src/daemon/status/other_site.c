@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/error.h"
+#include "config/config.h"
+#include "core/owners.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/remedy.h"
@@ -102,14 +105,100 @@ uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t i
     return best;
 }
 
+/* It follows hf_standby_successor in core/replication/standby.c, for members that are running. */
+uint8_t hf_other_site_next_leader(const struct hf_state *state, uint16_t leader)
+{
+    uint8_t nodes[HF_NODES_MAX], last_resort = HF_NODE_NONE;
+    unsigned count = hf_owners_order(state, hf_copy_root(state, leader), HF_NODE_NONE, nodes);
+    for (unsigned n = 0; n < count; n++) {
+        uint16_t i = hf_copy_member_on(state, leader, nodes[n]);
+        if (i == HF_INSTANCE_NONE || i == leader || state->instances[i].phase != HF_ONLINE ||
+            state->spec.instances[i].copies.delay_ms || state->nodes[nodes[n]].drained)
+            continue;
+        if (!state->spec.instances[i].copies.never_promoted)
+            return nodes[n];
+        last_resort = last_resort == HF_NODE_NONE ? nodes[n] : last_resort;
+    }
+    return last_resort;
+}
+
+uint16_t hf_other_site_retained(const struct hf_state *state, uint16_t instance)
+{
+    uint16_t members[HF_MEMBERS_MAX], found = HF_INSTANCE_NONE;
+    for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++) {
+        if (state->instances[members[k]].copy.role == HF_COPY_KEPT &&
+            (found == HF_INSTANCE_NONE || members[k] == hf_copy_leader(state, instance)))
+            found = members[k];
+    }
+    return found;
+}
+
+static json_t *addresses_json(const struct hf_state *state, uint16_t instance)
+{
+    struct hf_site_text all = hf_other_site_addresses(state, instance);
+    json_t *list = json_array();
+    char *rest = NULL;
+    for (char *one = strtok_r(all.text, ", ", &rest); one; one = strtok_r(NULL, ", ", &rest))
+        (void)json_array_append_new(list, json_string(one));
+    return list;
+}
+
+/* Until the other site has connected once, the primary has no position of it. */
+static json_t *follower_lag_json(const json_t *follower, const json_t *primary)
+{
+    if (!hf_json_bool(follower, "streams") && !hf_json_uint(follower, "behind"))
+        return json_pack("{s:n, s:n}", "bytes", "ms");
+    return json_pack("{s:O?, s:O?}", "bytes", json_object_get(follower, "behind"), "ms",
+                     json_object_get(primary, "site_lag_ms"));
+}
+
+json_t *hf_other_site_json(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_state *state = input->state;
+    uint16_t root = hf_copy_root(state, instance), leader = hf_copy_leader(state, instance);
+    const struct hf_instance_spec *spec = &state->spec.instances[root];
+    if (!spec->copies.site[0])
+        return json_null();
+    const json_t *view = hf_other_site_view(input, root), *own = hf_copies_now(input, leader);
+    const json_t *follower = hf_other_site_follower(input, root);
+    json_auto_t *lag = view ? hf_copies_lag_json(input, leader) : follower_lag_json(follower, own);
+    const char *role = hf_json_bool(view, "source_serves") ? "primary"
+                       : hf_json_bool(view, "source_rests") || hf_json_bool(follower, "streams")
+                           ? "replica"
+                           : NULL;
+    return json_pack("{s:o, s:i, s:s?, s:O?, s:{s:O?, s:O?}, s:b, s:b}", "addresses",
+                     addresses_json(state, root), "port",
+                     (int)(spec->copies.site_port ? spec->copies.site_port
+                                                  : hf_config_engine_port(&spec->engine)),
+                     "role", role, "streams", json_object_get(view ? view : follower, "streams"),
+                     "lag", "bytes", json_object_get(lag, "bytes"), "ms",
+                     json_object_get(lag, "ms"), "ready",
+                     follower && hf_json_bool(own, "site_ready"), "switchover",
+                     state->instances[root].copy.offered);
+}
+
+static void say_retained(const struct hf_state *state, uint16_t member, struct hf_strbuf *text)
+{
+    const struct hf_reason *reason = &state->instances[member].reason;
+    char why[HF_ERROR_TEXT_MAX] = "the other site was promoted";
+    if (reason->code != HF_REASON_OTHER_SITE_SERVES)
+        (void)hf_reason_text(reason, &state->spec, why, sizeof(why));
+    hf_strbuf_addf(text, "%s is stopped: %s. Members:",
+                   state->spec.instances[hf_copy_root(state, member)].name, why);
+}
+
 bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t group,
                                    struct hf_strbuf *text, struct hf_strbuf *hint)
 {
     const struct hf_state *state = input->state;
     const char *name = state->spec.instances[group].name;
     uint16_t members[HF_MEMBERS_MAX];
-    bool retained = false, automatic = false;
-    hf_strbuf_addf(text, "no member of %s replicates from the other site:", name);
+    uint16_t retained = hf_other_site_retained(state, group);
+    bool automatic = false;
+    if (retained != HF_INSTANCE_NONE)
+        say_retained(state, retained, text);
+    else
+        hf_strbuf_addf(text, "no member of %s replicates from the other site:", name);
     for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
         const struct hf_instance_spec *spec = &state->spec.instances[members[k]];
         const struct hf_instance_state *one = &state->instances[members[k]];
@@ -117,14 +206,13 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
         hf_strbuf_addf(text, "%s %s (%s)", k > 1 ? "," : "",
                        state->spec.nodes[hf_member_node(spec)].name,
                        kept ? "data retained" : hf_member_state(input, members[k]));
-        retained |= kept;
         automatic |= !kept && one->wanted && !spec->copies.delay_ms &&
                      !hf_member_is_excused(state, members[k]) &&
                      (!hf_gave_up(one) || one->reason.code == HF_REASON_WAITS_FOR);
     }
     if (automatic)
         return false;
-    if (retained)
+    if (retained != HF_INSTANCE_NONE)
         hf_strbuf_addf(hint,
                        "Save any commits that the other site lacks (docs/how-to/retained-data.md). "
                        "To discard them and replicate from that site, run: holdfast recopy %s",

@@ -34,8 +34,27 @@ struct hf_site_gap hf_other_site_gap(const struct hf_status_input *input, uint16
 /* The member of a standby that `promote INSTANCE` chooses, or HF_INSTANCE_NONE. */
 uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t instance);
 
+/* The node whose member would replace a standby's leader, or HF_NODE_NONE. */
+uint8_t hf_other_site_next_leader(const struct hf_state *state, uint16_t leader);
+
+/* A member that is stopped with its data retained, the leader if it is; or HF_INSTANCE_NONE. */
+uint16_t hf_other_site_retained(const struct hf_state *state, uint16_t instance);
+
+/* "copy.other_site" in status. Returns a new object, or JSON null if there is no other site. */
+json_t *hf_other_site_json(const struct hf_status_input *input, uint16_t instance);
+
 /* Explains why a standby has no leader. Returns whether that needs an administrator. */
 bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t group,
                                    struct hf_strbuf *text, struct hf_strbuf *hint);
+
+/* ---- other_site_warn.c ---- */
+
+/* Adds the warnings of a leader about replication between the sites. */
+void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
+/* Whether a standby has no leader and needs an administrator. One warning then covers all members.
+ */
+bool hf_other_site_is_stopped(const struct hf_status_input *input, uint16_t instance);
+void hf_warn_standby_stopped(const struct hf_status_input *input, json_t *list, uint16_t group);
 
 #endif

@@ -50,7 +50,10 @@ static void add_wait(struct hf_strbuf *out, const struct hf_state *state)
         add_reason(out, state, &reason);
     } else if (unsettled != HF_INSTANCE_NONE && step == HF_PATCH_WAITING) {
         hf_strbuf_addf(out, "; waiting for %s to %s", state->spec.instances[unsettled].name,
-                       hf_is_replica_member(state, unsettled) ? "be synchronized" : "come online");
+                       hf_is_replica_member(state, unsettled) &&
+                               !hf_copy_is_standby(state, unsettled)
+                           ? "be synchronized"
+                           : "come online");
     }
 }
 

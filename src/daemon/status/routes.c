@@ -18,7 +18,7 @@ static bool takes_writes(const struct hf_state *state, uint16_t i)
 }
 
 /* Without a primary no replica streams, but each one can still answer queries. */
-static json_t *readers_json(const struct hf_status_input *input, uint16_t group, bool has_primary)
+static json_t *readers_json(const struct hf_status_input *input, uint16_t group, bool has_upstream)
 {
     const struct hf_state *state = input->state;
     uint16_t members[HF_MEMBERS_MAX];
@@ -30,7 +30,8 @@ static json_t *readers_json(const struct hf_status_input *input, uint16_t group,
             state->spec.instances[members[k]].copies.delay_ms ||
             hf_health_refuses_clients(input, members[k]))
             continue;
-        if (!has_primary || strcmp(hf_member_state(input, members[k]), "streaming") == 0)
+        if (!has_upstream || hf_is_standby_leader(state, members[k]) ||
+            strcmp(hf_member_state(input, members[k]), "streaming") == 0)
             (void)json_array_append_new(nodes, json_string(state->spec.nodes[now->owner].name));
     }
     return nodes;
@@ -44,10 +45,11 @@ static json_t *route_json(const struct hf_status_input *input, uint16_t named)
     uint16_t i = group ? hf_group_server(state, named) : hf_copy_meant(state, named);
     const char *primary =
         takes_writes(state, i) ? state->spec.nodes[state->instances[i].owner].name : NULL;
+    bool leads = hf_is_standby_leader(state, i) && state->instances[i].phase == HF_ONLINE;
     return json_pack("{s:i, s:s?, s:s?, s:o*}", "port", (int)hf_config_engine_port(&spec->engine),
                      "address", hf_spec_listens_on_node(spec) ? NULL : spec->address, "primary",
                      primary, "replicas",
-                     group ? readers_json(input, named, primary != NULL) : NULL);
+                     group ? readers_json(input, named, primary || leads) : NULL);
 }
 
 json_t *hf_status_routes_json(const struct hf_status_input *input)

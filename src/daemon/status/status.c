@@ -290,16 +290,15 @@ static json_t *group_json(const struct hf_status_input *input, uint16_t group)
         (void)json_array_append_new(list, member);
     }
     (void)json_object_update_new(
-        json, json_pack("{s:b, s:o, s:o}", "wanted", hf_group_wanted(state, group), "primary",
-                        server == group ? json_null() : hf_json_instance(&state->spec, server),
-                        "members", list));
+        json, json_pack("{s:b, s:o}", "wanted", hf_group_wanted(state, group), "members", list));
+    (void)json_object_update_new(json, hf_group_roles_json(state, group));
     /* Clients such as holdfast-guard look the leader up in "instances". */
     (void)json_object_set(json_object_get(json, "copy"), "leader", json_object_get(json, "name"));
-    if (copy->turn == HF_TURN_GIVES_WAY)
+    if (copy->turn == HF_TURN_GIVES_WAY && copy->successor != server)
         (void)json_object_set_new(
             json, "target",
             hf_json_node(&state->spec, hf_member_node(&state->spec.instances[copy->successor])));
-    if (server == group && copy->term)
+    if (server == group && copy->term && !copy->standby)
         (void)json_object_update_new(json,
                                      json_pack("{s:o, s:o, s:I}", "last_owner",
                                                hf_json_node(&state->spec, vacancy->from), "reason",

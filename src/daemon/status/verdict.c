@@ -47,8 +47,9 @@ static uint16_t instance_of(const struct hf_state *state, const json_t *warning)
 static enum hf_severity outage_severity(const struct hf_state *state, uint16_t i)
 {
     uint8_t role = state->instances[i].copy.role;
-    return role == HF_COPY_FOLLOWS || role == HF_COPY_KEPT ? HF_SEVERITY_WARNING
-                                                           : HF_SEVERITY_CRITICAL;
+    return role == HF_COPY_FOLLOWS || role == HF_COPY_KEPT || hf_copy_is_standby(state, i)
+               ? HF_SEVERITY_WARNING
+               : HF_SEVERITY_CRITICAL;
 }
 
 enum hf_severity hf_code_severity(const char *code)
@@ -97,6 +98,8 @@ static bool is_up(const struct hf_status_input *input, uint16_t i)
     /* Readers can stay on a synchronized member during a failover. */
     bool current = hf_is_member(input->state, i) && now->copy.stand == HF_STAND_SAFE &&
                    now->copy.proof == HF_PROOF_HOLDS;
+    /* They stay on a standby's leader when the other site is lost, as on its other members. */
+    current |= hf_is_standby_leader(input->state, i);
     if (!hf_status_current(input))
         return hf_status_failsafe_here(input, i);
     return hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
@@ -112,7 +115,7 @@ static void judge_groups(const struct hf_state *state, struct verdict *verdict)
             continue;
         struct health *group = &verdict->instances[hf_copy_root(state, i)];
         (void)worsen(group, verdict->instances[i].severity, verdict->instances[i].warning);
-        if (!hf_is_replica_member(state, i))
+        if (!hf_is_replica_member(state, i) || hf_is_standby_leader(state, i))
             group->available = verdict->instances[i].available;
     }
 }

@@ -4,6 +4,7 @@
 #include "base/strbuf.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/other_site.h"
 #include "daemon/status/patch.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/stale.h"
@@ -208,8 +209,7 @@ static void warn_network(const struct hf_status_input *input, json_t *list, unsi
 static void offer_rebuild(const struct hf_state *state, uint16_t i, json_t *warning)
 {
     const struct hf_instance_state *lead = &state->instances[hf_copy_leader(state, i)];
-    if (!hf_is_replica_member(state, i) || lead->copy.role != HF_COPY_PRIMARY ||
-        lead->phase != HF_ONLINE)
+    if (!hf_is_replica_member(state, i) || hf_copy_is_vacant(state, i) || lead->phase != HF_ONLINE)
         return;
     (void)json_object_set_new(
         warning, "hint",
@@ -438,7 +438,9 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
         if (!spec->instances[i].name[0])
             continue;
         if (hf_is_group(input->state, i)) {
-            if (current)
+            if (current && hf_copy_is_standby(input->state, i))
+                hf_warn_standby_stopped(input, list, i);
+            else if (current)
                 hf_warn_vacancy(input, list, i);
             continue;
         }

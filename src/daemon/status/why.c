@@ -338,6 +338,8 @@ static json_t *what_json(const struct hf_status_input *input, uint16_t named)
                        "%s: %s %s and cannot determine where the instance is running; its last "
                        "known owner was %s",
                        name, input->self_name, what_is_missing(input), owner);
+    else if (now->phase == HF_ONLINE && i != named && hf_is_standby_leader(input->state, i))
+        (void)snprintf(text, sizeof(text), "%s is a standby with its leader on %s", name, owner);
     else if (now->phase == HF_ONLINE)
         (void)snprintf(text, sizeof(text), "%s runs on %s", name, owner);
     else if (now->owner != HF_NODE_NONE && now->phase != HF_STRANDED)

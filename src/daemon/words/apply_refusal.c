@@ -36,7 +36,8 @@ json_t *hf_apply_refusal(const struct hf_reason *reason, const struct hf_state *
         reason->code == HF_REASON_CONFIG_RUNNING && state->instances[i].owner != HF_NODE_NONE;
     const char *key = runs && to->instances[i].name[0] ? changed_key(&state->spec, to, i) : NULL;
     /* The key applies to all members, so stopping one of them would not help. */
-    if (key && hf_spec_is_member(&state->spec.instances[i]))
+    if ((key || reason->code == HF_REASON_CONFIG_NO_PRIMARY) &&
+        hf_spec_is_member(&state->spec.instances[i]))
         shown.instance = (uint16_t)(state->spec.instances[i].copies.follows - 1U);
     json_t *reply = hf_control_refusal(&shown, &state->spec, HF_INSTANCE_NONE);
     if (key)

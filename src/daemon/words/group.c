@@ -36,12 +36,21 @@ bool hf_record_is_of_replica(const struct hf_state *state, uint64_t n)
         if (next->type != HF_CHANGE_COPY ||
             hf_group_of(state, next->instance) != hf_group_of(state, i))
             continue;
-        if (next->phase == HF_COPY_VACATE || next->phase == HF_COPY_GIVE_WAY)
+        if (next->phase == HF_COPY_VACATE || next->phase == HF_COPY_GIVE_WAY ||
+            (next->phase == HF_COPY_KEEP && next->reason.code == HF_REASON_OTHER_SITE_SERVES))
             return next->instance != i;
         if (next->phase == HF_COPY_PROMOTE || next->phase == HF_COPY_ADOPT)
             return true;
     }
     return hf_is_replica_member(state, i);
+}
+
+json_t *hf_group_roles_json(const struct hf_state *state, uint16_t group)
+{
+    uint16_t server = hf_group_server(state, group);
+    const char *leader = server == group ? NULL : state->spec.instances[server].name;
+    return json_pack("{s:s?, s:s?}", "primary", hf_copy_is_standby(state, group) ? NULL : leader,
+                     "leader", leader);
 }
 
 void hf_group_rename(const struct hf_state *state, json_t *json)

@@ -159,6 +159,9 @@ static const struct hint hints[] = {
      "instance as a replica of that site, run: holdfast recopy {instance}"},
     {HF_REASON_NO_COPY,
      "`holdfast status` lists the replicas. To add one, set engine.follows in cluster.yaml."},
+    {HF_REASON_IS_STANDBY,
+     "Run the command at the other site. To see what a promotion of this site would lose, run: "
+     "holdfast promote {other} --dry-run"},
     {HF_REASON_NO_SITE, "To switch roles within one cluster, run: holdfast promote REPLICA"},
     {HF_REASON_COPY_NOT_MADE, "To see the progress, run: holdfast why {other}"},
     {HF_REASON_COPY_NOT_SAFE,
@@ -197,6 +200,9 @@ static const struct hint member_hints[] = {
     {HF_REASON_COPY_FOREIGN,
      "{device} on that node has other data, which Holdfast has not changed. Save it if you need "
      "it. To erase it and build the replica, run: holdfast recopy {instance}"},
+    {HF_REASON_OTHER_SITE_SERVES,
+     "Save any commits that did not reach the other site (docs/how-to/retained-data.md). "
+     "`holdfast status` shows the command that rejoins that site."},
     {HF_REASON_SUPERSEDED, "{device} on that node might have commits that the new primary lacks. "
                            "Recover those that you need (docs/how-to/retained-data.md). Then run: "
                            "holdfast recopy {instance}"},

@@ -95,7 +95,7 @@ uint16_t hf_family_reader(const struct hf_state *state, uint16_t i)
 const char *hf_family_address(const struct hf_state *state, uint16_t i)
 {
     uint16_t root = hf_copy_root(state, i);
-    if (hf_copy_leader(state, i) == i)
+    if (hf_copy_leader(state, i) == i && !hf_copy_is_standby(state, i))
         return state->spec.instances[root].address;
     if (i != root && state->spec.instances[i].address[0])
         return state->spec.instances[i].address;
@@ -117,7 +117,9 @@ json_t *hf_json_addresses(const struct hf_instance_spec *instance)
 json_t *hf_family_addresses(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_spec *root = &state->spec.instances[hf_copy_root(state, i)];
-    json_t *list = hf_copy_leader(state, i) == i ? hf_json_addresses(root) : json_array();
+    json_t *list = hf_copy_leader(state, i) == i && !hf_copy_is_standby(state, i)
+                       ? hf_json_addresses(root)
+                       : json_array();
     if (root != &state->spec.instances[i])
         (void)append_addresses(list, &state->spec.instances[i]);
     if (hf_family_reader(state, i) == i)

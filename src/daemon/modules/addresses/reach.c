@@ -32,10 +32,12 @@ struct hf_reach_target {
     struct hf_ping ping;
 };
 
-/* The instance that holds the addresses that are configured for instance i. */
+/* The instance that holds the addresses that are configured for instance i. At a standby, that
+ * is the group, which never runs. */
 static uint16_t holder_of(const struct hf_state *state, uint16_t i)
 {
-    return hf_copy_root(state, i) == i ? hf_copy_leader(state, i) : i;
+    return hf_copy_root(state, i) == i && !hf_copy_is_standby(state, i) ? hf_copy_leader(state, i)
+                                                                        : i;
 }
 
 static struct hf_reach_target *target_of(struct hf_reach *reach, const char *ip)

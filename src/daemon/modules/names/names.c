@@ -177,7 +177,7 @@ static uint64_t wanted_in_dns(struct hf_names *names, uint16_t i)
     const struct hf_cluster_spec *cluster = &state->spec.cluster;
     const struct hf_instance_spec *instance = &state->spec.instances[i];
     struct hf_local_view here;
-    if (!cluster->dns_server[0] || !has_name(instance))
+    if (!cluster->dns_server[0] || !has_name(instance) || hf_copy_is_standby(state, i))
         return 0;
     /* The addresses of a configured primary follow the primary role. */
     uint16_t holder = hf_copy_meant(state, i);
