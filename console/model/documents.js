@@ -16,7 +16,8 @@
  * @typedef {{bytes: number?, ms: number?, apply_bytes?: number?, apply_ms?: number?}} Lag
  * @typedef {{role: string, safe: boolean, leader: string, turn: string?, wanted: number, safe_copies: number,
  *     source?: string, lag?: Lag?, streams?: boolean?, story?: {time_ms: number, text: string}[],
- *     rule?: {text: string}?}} Copy
+ *     rule?: {text: string}?, standby?: boolean,
+ *     other_site?: {addresses: string[], streams: boolean?, lag: Lag}?}} Copy
  * @typedef {{name: string, phase: string, owner: string?, target: string?, next: string?, wanted: boolean,
  *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
@@ -24,7 +25,7 @@
  *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
  *     primary?: string?, members?: Member[], maintenance?: boolean, pending_restart?: string[]}} Instance
  * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
- *     synchronous?: boolean, promote?: boolean, delay_ms?: number,
+ *     synchronous?: boolean, promote?: boolean, delay_ms?: number, standby_leader?: boolean,
  *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}, health?: Health}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,

@@ -52,6 +52,8 @@ export function toneOfPrimary(instance) {
 
 /** Its role among copies, and how safe; "" if it has none. @param {Instance} instance */
 export function sayRole({ name, copy, members, primary, wanted }) {
+    if (copy?.standby)
+        return "standby of the other site";
     if (members)
         return primary || !wanted ? "replicated" : "replicated, no primary";
     if (copy?.role === "primary")

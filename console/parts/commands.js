@@ -25,7 +25,8 @@ export function wordOfNode(node) {
 function lagWarning({ instance: name, node }) {
     const instance = state.status?.instances.find(one => one.name === name);
     const member = instance?.members?.find(one => one.node === node), lag = node ? member?.lag : instance?.copy?.lag;
-    return (totalLag(lag).ms ?? 0) >= NOTABLE_LAG_MS && note("warn", `${member?.name ?? name} is behind `,
+    return !instance?.copy?.standby && (totalLag(lag).ms ?? 0) >= NOTABLE_LAG_MS && note("warn",
+        `${member?.name ?? name} is behind `,
         `(${sayLag(lag)}). Clients wait while the replica catches up. If it cannot, the switchover is rolled back.`);
 }
 

@@ -27,15 +27,25 @@ export function sayLag(lag, streaming) {
 }
 
 /** @param {Member} member */
-export function memberDetail({ role, state, synchronized, lag, progress, synchronous, promote, delay_ms }) {
+export function memberDetail({ role, state, synchronized, lag, progress, synchronous, promote, delay_ms,
+    standby_leader }) {
     if (progress || role === "primary")
         return progress ?? (state === "running" ? "" : "primary");
     if (role === "kept")
         return "data retained";
     const configured = delay_ms ? `delayed by ${duration(delay_ms)}`
         : [synchronous === false && "asynchronous", promote === false && "never promoted"].filter(Boolean).join(", ");
-    const standing = synchronized ? "synchronized" : configured || "not synchronized";
+    const standing = standby_leader ? "standby leader" : synchronized ? "synchronized" : configured || "not synchronized";
     return `${standing} · ${sayLag(lag, state === "streaming")}`;
+}
+
+/** Replication to or from the other site; "" if there is none. @param {Instance} instance */
+export function saySite({ copy }) {
+    const site = copy?.other_site;
+    if (!site || copy.role === "copy" && !copy.standby)
+        return "";
+    const link = site.streams ? sayLag(site.lag, true) : site.streams === false ? "not replicating" : "state unknown";
+    return `other site: ${link}`;
 }
 
 /** @param {Instance} instance @param {(member: Member) => import("../lib/dom.js").Content} actions */

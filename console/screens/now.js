@@ -7,7 +7,7 @@ import { change, isSure } from "../model/state.js";
 import { hindrance, sayPhase, sayRole, toneOf, toneOfPrimary } from "../model/verdict.js";
 import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
 import { instanceButtons, nodeButton, switchoverButton, wordsOfNode } from "../parts/commands.js";
-import { memberBadge, memberDetail, sayLag } from "../parts/members.js";
+import { memberBadge, memberDetail, sayLag, saySite } from "../parts/members.js";
 
 /** @import { Instance, Member, Node, Status } from "../model/documents.js" */
 
@@ -140,7 +140,8 @@ function table({ nodes, instances }) {
         class: one.copy && found.some(other => other !== one && other.name === one.copy?.leader) && "replica" },
     h("th", { scope: "row" }, whyLink(one.name),
         [[one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "),
-            sayRole(one), one.copy?.role === "copy" && !one.members && sayLag(one.copy.lag, one.copy.streams)]
+            sayRole(one), saySite(one),
+            one.copy?.role === "copy" && !one.members && sayLag(one.copy.lag, one.copy.streams)]
             .map(line => line && h("span.quiet", null, line)),
         one.maintenance && badge("warn", "maintenance"),
         Boolean(one.pending_restart?.length) && badge("busy", "restart pending")),
