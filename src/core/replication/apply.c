@@ -276,7 +276,7 @@ static bool stopped_cleanly(const struct hf_copy_state *copy, const struct hf_ch
     uint16_t why = change->reason.code;
     bool planned = copy->planned || why == HF_REASON_REQUESTED_OFFLINE ||
                    why == HF_REASON_REQUESTED_ONLINE || why == HF_REASON_PROMOTION_OFF ||
-                   why == HF_REASON_DRAINED;
+                   why == HF_REASON_DRAINED || why == HF_REASON_ASKS_SITE;
     return change->type == HF_CHANGE_CLEARED && planned && change->timings[HF_TIMING_STOP];
 }
 
