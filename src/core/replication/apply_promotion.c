@@ -233,8 +233,8 @@ static bool elect(const struct hf_group_update *g)
         hf_update_take_from_site(g);
         note_cause(g);
     }
-    g->root->lossy |= code != HF_REASON_PROMOTED && g->state->format >= HF_FORMAT_FOURTH &&
-                      !HF_PLANTED(LOSS_PROVED);
+    if (code != HF_REASON_PROMOTED && g->state->format >= HF_FORMAT_FOURTH)
+        g->root->lossy = code != HF_REASON_SITE_HANDED_OVER && !HF_PLANTED(LOSS_PROVED);
     g->root->term++;
     g->root->slack = old->planned ? g->root->slack : 0;
     hf_update_end_turn(g->root);
