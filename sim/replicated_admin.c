@@ -208,7 +208,7 @@ static void serve_alone(struct sim_world *world, uint16_t i)
         if (!state)
             continue;
         sim_replicated_administer(world, false);
-        if (state->instances[i].copy.role != HF_COPY_PRIMARY)
+        if (state->instances[i].copy.role != HF_COPY_PRIMARY || state->instances[0].copy.unsure)
             ask(world, HF_VERB_PROMOTE, i, HF_NODE_NONE);
     }
     if (world->family->commits == commits)
