@@ -5,12 +5,14 @@
  *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
  *   copies --seed S, --order N     one of these, with all printed
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
+ *   copies --standby ...           the same with a second site (standby.h)
  *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "operations.h"
+#include "standby.h"
 
 #define TOLD_MAX 10u
 
@@ -29,17 +31,19 @@ static int usage(void)
     (void)fputs(
         "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
+        "       copies --standby ... | --stories [--trace]\n"
         "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
         stderr);
     return 2;
 }
 
-static int tell_stories(struct sim_coverage *coverage, bool trace)
+static int tell_stories(struct sim_coverage *coverage, unsigned (*stories)(struct sim_world *),
+                        bool trace)
 {
     struct sim_world *world = sim_world_new();
     world->coverage = coverage;
     world->trace = trace ? stdout : NULL;
-    unsigned bad = sim_replicated_stories(world);
+    unsigned bad = stories(world);
     sim_world_free(world);
     return bad ? 1 : 0;
 }
@@ -83,10 +87,13 @@ int main(int argc, char **argv)
     if (is(argc, argv, 1, "--operations"))
         return run_operations(&coverage, argc, argv);
     bool replicated = is(argc, argv, 1, "--replicated");
-    argc -= replicated;
-    argv += replicated;
-    if (replicated && is(argc, argv, 1, "--stories"))
-        return tell_stories(&coverage, is(argc, argv, 2, "--trace"));
+    bool standby = is(argc, argv, 1, "--standby");
+    const char *kind = replicated ? " --replicated" : standby ? " --standby" : "";
+    argc -= replicated || standby;
+    argv += replicated || standby;
+    if (kind[0] && is(argc, argv, 1, "--stories"))
+        return tell_stories(&coverage, standby ? sim_standby_stories : sim_replicated_stories,
+                            is(argc, argv, 2, "--trace"));
     bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
     bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
     if (!one && !orders && !is(argc, argv, 1, "--seeds"))
@@ -104,19 +111,22 @@ int main(int argc, char **argv)
     for (; runs < count && bad < TOLD_MAX; runs++) {
         uint64_t at = first + runs * step;
         uint64_t branch = one ? number(argc, argv, 4) : 0;
-        if (orders && !(replicated ? sim_replicated_pair(world, at) : sim_family_order(&plan, at)))
+        if (orders && !(standby      ? sim_standby_interrupt(world, at)
+                        : replicated ? sim_replicated_pair(world, at)
+                                     : sim_family_order(&plan, at)))
             break;
-        if (!orders && replicated)
+        if (!orders && standby)
+            sim_standby_run(world, at);
+        else if (!orders && replicated)
             branch = run_branches(world, at, branch);
         else if (!orders)
             sim_family_draw(&plan, at);
-        if (!replicated)
+        if (!kind[0])
             sim_family_run(world, &plan);
         if (!world->violation[0])
             continue;
         bad++;
-        printf("copies%s --%s %llu", replicated ? " --replicated" : "", orders ? "order" : "seed",
-               (unsigned long long)at);
+        printf("copies%s --%s %llu", kind, orders ? "order" : "seed", (unsigned long long)at);
         if (branch)
             printf(" --branch %llu", (unsigned long long)branch);
         printf(": %s\n", world->violation);

@@ -77,6 +77,11 @@ static bool has_network(const struct sim_world *world, uint8_t n)
 static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t copy,
                               uint16_t *ret_member)
 {
+    if (world->family->server[n][copy].site.leads) { /* the other site has the group's slot */
+        bool cut = world->family->site_cut || world->family->member[copy].cut;
+        *ret_member = 0;
+        return !cut && has_network(world, n) ? n : (uint8_t)HF_NODE_NONE;
+    }
     uint16_t i = *ret_member = world->family->server[n][copy].source;
     uint8_t m = (uint8_t)(i - 1);
     bool reaches = i && !world->family->member[copy].cut && !world->family->member[i].blocked &&
@@ -231,6 +236,7 @@ static void check_safe_set(struct sim_world *world)
 void sim_family_tick(struct sim_world *world)
 {
     sim_family_work(world);
+    sim_site_tick(world);
     check_safe_set(world);
     sim_family_streams(world);
 }

@@ -41,6 +41,27 @@ struct sim_member {
     bool unmanaged; /* it has acknowledged commits outside the cluster */
 };
 
+/* What a server was told about the other site. */
+struct sim_site_settings {
+    bool standby, leads, offered, proved;
+    uint32_t term;
+    uint64_t demoted_at, site_ms;
+};
+
+/* The other site of standby.h. */
+struct sim_site {
+    bool exists, serves, offers;
+    bool newest;              /* it was promoted after this site last began to serve */
+    bool split;               /* by mistake, so both sites serve until this one notices */
+    bool rescues;             /* its administrator promotes it when this site is down */
+    bool proved[SIM_WRITERS]; /* the promotion that began a writer's timeline, at either site */
+    uint64_t promoted_ms;
+    uint64_t accepts_us,
+        delay_us;       /* when it takes over on an offer; and how much later than usual */
+    uint64_t chosen_us; /* an administrator has promoted this site; 0 = not lately */
+    uint64_t served_us, quorum_us, commits; /* of this site, as last seen */
+};
+
 /* A member's server on one node. */
 struct sim_server {
     uint8_t role, awaited, slack;
@@ -63,6 +84,9 @@ struct sim_server {
     uint64_t survey_id;
     bool made;
     bool unsure;
+    struct sim_site_settings site, next_site;
+    struct hf_action waiting; /* a start that waits for the other site; id 0 = none */
+    uint64_t waiting_incarnation;
 };
 
 struct sim_family {
@@ -82,6 +106,7 @@ struct sim_family {
     uint16_t writers;
     uint32_t term, excused; /* servers of a term below excused were given up by a person */
     bool site_serves, site_cut;
+    struct sim_site site;
     uint32_t primary_says, start_says; /* added to a primary's reports; fails a replica's start */
     uint8_t has_slots;                 /* set of the members with the primary's failover slots */
     unsigned strike_in; /* steps of the family until the power goes; 0 = it does not */
@@ -122,6 +147,21 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending);
 /* The log position that drivers report for a member; 0 for any other instance. */
 uint64_t sim_family_position(const struct sim_world *world, uint16_t i);
 void sim_family_streams(struct sim_world *world);
+
+/* standby.c; without a modelled site these change nothing. Begin: true = the step has to wait. */
+bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);
+void sim_site_tick(struct sim_world *world);
+/* Whether a primary that asks the other site gets no answer that lets it decide. */
+bool sim_site_is_unclear(const struct sim_world *world, const struct sim_server *server);
+/* The server begins to take writes. */
+void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i);
+/* Why a standby's member leaves its data as it is, or 0. */
+uint64_t sim_site_refusal(const struct sim_family *family, uint8_t data, uint16_t i, uint16_t of);
+/* Returns a stream's observations, given those that it would make without another site. */
+uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64_t said);
+/* standby_stories.c: in a golden trace, `site primary|standby` builds the cluster, and
+ * `site hand-over|failover|offered` acts on it. False for any other command. */
+bool sim_standby_story(struct sim_world *world, char *const *words, unsigned count);
 
 /* family_plan.c */
 #define SIM_FAMILY_ALIKE 256u /* so many seeds begin in one cluster */

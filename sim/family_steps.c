@@ -31,6 +31,8 @@ static uint64_t refusal(const struct sim_family *family, uint8_t n, uint16_t i, 
 {
     const struct sim_member *member = &family->member[i];
     uint8_t data = family->server[n][i].data;
+    if (family->server[n][i].site.standby)
+        return sim_site_refusal(family, data, i, primary);
     if (data == HF_DATA_DISCARD || sim_log_within(&member->log, &family->member[primary].log))
         return 0;
     if (member->unmanaged)
@@ -115,6 +117,8 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     if (!sim_is_member(world, i))
         return false;
     struct sim_server *server = &world->family->server[n][i];
+    if (sim_site_begin(world, n, action))
+        return true;
     if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK) {
         stream_begins(world, n, action);
         return true;
@@ -129,6 +133,8 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     server->survey_id = 0;
     server->edition = copy_at(world, n, i)->edition;
     server->data = copy_at(world, n, i)->data;
+    if (server->data == HF_DATA_REJOIN)
+        server->data = HF_DATA_DISCARD;
     server->unsure = copy_at(world, n, 0)->unsure;
     server->term = copy_at(world, n, 0)->term;
     if (action->step == HF_STEP_PROMOTE && !sim_chance(&world->rng, 500))
@@ -181,6 +187,7 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     if (member->edition || server->term > family->term)
         member->writer = ++family->writers;
     member->edition = 0;
+    sim_site_serve(world, n, i);
     /* Without a voter, nothing reveals a recent snapshot of the primary. I16 still applies. */
     if (member->restored && server->term == family->term &&
         !sim_log_within(&family->acknowledged, &member->log) && world->disk[i].stamp > 1 &&
@@ -279,8 +286,10 @@ static void start(struct sim_world *world, struct sim_pending *pending)
         (family->replicated ? start_member : start_copy)(world, pending);
     else if (family->member[pending->instance].half)
         refuse(world, pending, 0);
-    else if (server->unsure && (family->site_serves || family->site_cut))
-        refuse(world, pending, family->site_cut ? 0 : HF_SAID_OTHER_SITE);
+    else if (server->unsure && sim_site_is_unclear(world, server))
+        refuse(world, pending, 0);
+    else if (server->unsure && family->site_serves)
+        refuse(world, pending, HF_SAID_OTHER_SITE);
     else
         take_writes(world, pending->node, pending->instance);
 }
@@ -450,6 +459,8 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
     if (world->family->replicated && server->role != HF_COPY_PRIMARY)
         said |= of_source(world, n, i);
+    if (world->family->site.exists)
+        said = sim_site_observe(world, n, i, said);
     if (world->family->replicated && server->role == HF_COPY_PRIMARY &&
         core->local[i].copy.role == HF_COPY_FOLLOWS)
         said = HF_SAID_FORKED;

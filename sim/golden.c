@@ -16,14 +16,15 @@
  *   break|mend INSTANCE on NODE: its engine does not start there; INSTANCE files: nowhere, once it
  *   stops; cut|heal NODE NODE, disk NODE, move INSTANCE NODE|away, online|offline INSTANCE,
  *   drain|resume NODE, confirm-fenced NODE, join NODE, clock NODE back SECONDS
- *   steps on|off: whether driver steps are printed; wait SECONDS; more in force.h, patch_work.h
+ *   steps on|off: whether driver steps are printed; wait SECONDS
  *   expect INSTANCE PHASE [on NODE] within SECONDS, expect NODE up|down|alone within SECONDS
- * Usage: golden [--update] FILE...
+ * More are in force.h, patch_work.h and family.h. Usage: golden [--update] FILE...
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"
+#include "family.h"
 #include "patch_work.h"
 
 #define WORDS 12
@@ -234,12 +235,6 @@ static void do_power(struct story *story)
         turn(story->world, node_of(story, word(story, k)));
 }
 
-static void kill_engine(struct story *story, uint16_t i)
-{
-    for (uint8_t n = 0; n < SIM_NODES; n++)
-        sim_engine_exit(story->world, n, i);
-}
-
 static void do_kill(struct story *story)
 {
     if (is(story, 1, "daemon"))
@@ -247,7 +242,8 @@ static void do_kill(struct story *story)
     else if (is(story, 1, "corosync"))
         sim_group_stop(story->world, node_of(story, word(story, 2)));
     else
-        kill_engine(story, instance_of(story, word(story, 2)));
+        for (uint8_t n = 0; n < SIM_NODES; n++)
+            sim_engine_exit(story->world, n, instance_of(story, word(story, 2)));
 }
 
 static void do_start(struct story *story)
@@ -359,7 +355,8 @@ static void do_command(struct story *story)
         ask(story, verbs[v].verb, i, target);
         return;
     }
-    if (!sim_patch_story(story->world, story->words, story->count))
+    if (!sim_patch_story(story->world, story->words, story->count) &&
+        !sim_standby_story(story->world, story->words, story->count))
         complain(story, "unknown command");
 }
 

@@ -8,7 +8,8 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   'group.c', 'group_process.c', 'group_quorum.c', 'group_ring.c', 'halves.c', 'heartbeat.c', 'heirs.c', 'inspect.c', 'journal.c', 'measure.c', 'node.c', 'operation_jobs.c', 'operations.c', 'patch_work.c', 'patches.c', 'path.c', 'patience.c', 'plan.c', 'power.c', 'prefixes.c', 'record.c', 'replaced.c', 'replicated.c', 'replicated_admin.c', 'replicated_partial.c', 'replicated_quorum.c', 'replicated_faults.c', 'replicated_stories.c', 'retries.c', 'saved.c',
   'setup.c', 'slips.c', 'specs.c', 'stamps.c', 'trace.c', 'turns.c', 'witness.c', 'witness_host.c', 'witness_state.c', 'whole.c', 'world.c',
   '../src/driver/heartbeat/rules.c', '../src/driver/heartbeat/pace.c',
-  '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c')
+  '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c',
+  'standby.c', 'standby_faults.c', 'standby_stories.c')
 small = ['-DHF_NODES_MAX=12u', '-DHF_INSTANCES_MAX=40u', '-DHF_PLACE_INSTANCES_MAX=40',
   '-DHF_REPLACED_MAX=16384u', '-DHF_SMALL_INSTANCES']
 # Hardening costs seeds, and a simulator is never installed.

@@ -14,6 +14,7 @@
 #include "base/planted.h"
 #include "operations.h"
 #include "prefixes.h"
+#include "standby.h"
 
 #define KNOWN "sim/planted.txt"
 #define WHOLE_EVERY 5u /* some faults need more of a world than most seeds keep */
@@ -173,6 +174,14 @@ static const struct directed {
     {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
+    {HF_PLANT_OUTAGE_NOT_DOUBTED, sim_standby_stories},
+    {HF_PLANT_CHOICE_DOUBTED, sim_standby_stories},
+    {HF_PLANT_OFFER_BEFORE_DURABLE, sim_standby_stories},
+    {HF_PLANT_DEMOTED_NOT_LEADER, sim_standby_stories},
+    {HF_PLANT_LOSS_PROVED, sim_standby_stories},
+    {HF_PLANT_OFFER_STAYS, sim_standby_stories},
+    {HF_PLANT_STANDBY_LEADER_STAYS, sim_standby_stories},
+    {HF_PLANT_LAST_STANDBY_COPY_ERASED, sim_standby_stories},
     {HF_PLANT_OPERATION_JOB_EARLY, sim_operations},
     {HF_PLANT_OPERATION_UNDONE_EARLY, sim_operations},
     {HF_PLANT_OPERATION_NOT_FROZEN, sim_operations},

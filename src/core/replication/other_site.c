@@ -78,9 +78,7 @@ void hf_site_decided(struct hf_core *core, const struct hf_change *change)
     uint16_t code = change->reason.code;
     bool chosen = code == HF_REASON_SITE_PROMOTED ||
                   (change->phase == HF_COPY_SURE && code == HF_REASON_REQUESTED_PROMOTION);
-    if (HF_PLANTED(CHOICE_DOUBTED))
-        return;
-    own->chosen |= chosen;
+    own->chosen |= chosen && !HF_PLANTED(CHOICE_DOUBTED);
     if (chosen || code == HF_REASON_SITE_HANDED_OVER || change->phase == HF_COPY_ADOPT)
         own->served_ms = UINT64_MAX;
 }

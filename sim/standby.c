@@ -1,0 +1,409 @@
+/*
+ * standby.c - the other site, what this site's drivers observe of it, and the checks between them.
+ *
+ * A log's writers are its timelines. With replicated storage, the other site's data is in the slot
+ * of the group, so a standby's leader follows it like any other source.
+ */
+#include "standby.h"
+
+#define UNACKNOWLEDGED 2U           /* rows that the other site sends before it acknowledges them */
+#define OUTAGE_US (45 * SIM_S)      /* then its administrator may promote it */
+#define NO_QUORUM_US (10 * SIM_S)   /* the same for a site without quorum */
+#define COMMAND_US (20 * SIM_S)     /* a command has been decided or lost by then */
+#define NO_VERDICT HF_SAID_VERIFIES /* fails a start without a statement about the data */
+
+struct sim_member *sim_other_site(struct sim_family *family)
+{
+    return &family->member[family->replicated ? 0 : HF_MEMBERS_MAX - 1];
+}
+
+static uint16_t timeline_of(const struct sim_log *log)
+{
+    return log->count ? log->part[log->count - 1].writer : 0;
+}
+
+static void set_serving(struct sim_family *family, bool serves)
+{
+    family->site.serves = serves;
+    family->site.offers = false;
+    family->site_serves = serves && !family->site.split;
+}
+
+static void begin_timeline(struct sim_family *family, bool proved)
+{
+    struct sim_member *other = sim_other_site(family);
+    other->writer = ++family->writers;
+    family->site.proved[other->writer % SIM_WRITERS] = proved;
+    if (family->replicated)
+        sim_add_row(other);
+}
+
+static void promote_other(struct sim_world *world, bool proved, const char *why)
+{
+    struct sim_family *family = world->family;
+    sim_trace(world, "the other site is promoted %s", why);
+    family->site.newest = true;
+    family->site.accepts_us = 0;
+    family->site.promoted_ms = sim_wall_ms(world, 0);
+    set_serving(family, true);
+    family->unproved |= !proved;
+    begin_timeline(family, proved);
+}
+
+void sim_site_choose(struct sim_world *world)
+{
+    world->family->site.chosen_us = world->now;
+}
+
+/* ---- Events at the other site ---- */
+
+static void fail_over(struct sim_family *family, bool proved)
+{
+    struct sim_log *log = &sim_other_site(family)->log;
+    uint32_t rows = sim_log_rows(log), lost = proved ? UNACKNOWLEDGED : UNACKNOWLEDGED + 3;
+    if (rows <= lost + (log->count > 1 ? log->part[log->count - 2].end : 0))
+        return;
+    sim_log_cut(log, rows - lost);
+    family->unproved |= !proved;
+    begin_timeline(family, proved);
+}
+
+/* `demote --switchover` is refused unless the standby is replicating. */
+static bool can_follow(struct sim_family *family)
+{
+    for (unsigned i = 1; family->replicated && i < family->count; i++) {
+        const struct sim_member *member = &family->member[i];
+        if (member->log_gone || !member->edition ||
+            !sim_log_within(&member->log, &sim_other_site(family)->log))
+            return false;
+    }
+    return true;
+}
+
+/* Finds a running server that the other site takes for this site's primary, or for its leader. */
+static const struct sim_server *find_server(const struct sim_world *world, bool primary,
+                                            uint16_t *ret_member)
+{
+    const struct sim_family *family = world->family;
+    for (uint16_t i = 0; i < (uint16_t)family->count; i++) {
+        for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
+            const struct sim_server *server = &family->server[n][i];
+            bool serves = server->role == HF_COPY_PRIMARY && server->term >= family->term;
+            *ret_member = i;
+            if ((primary ? serves : server->site.leads) && sim_server_runs(world, n, i))
+                return server;
+        }
+    }
+    return NULL;
+}
+
+static void promote_demoted(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    const struct sim_site *site = &family->site;
+    uint16_t i = 0;
+    const struct sim_server *leader = find_server(world, false, &i);
+    bool demoted = leader && leader->site.term > family->term && !leader->site.offered;
+    if (site->serves || site->offers || site->chosen_us || !(site->newest || demoted))
+        return;
+    promote_other(world, false, "by its administrator");
+}
+
+void sim_site_happens(struct sim_world *world, enum sim_site_event event)
+{
+    struct sim_family *family = world->family;
+    struct sim_site *site = &family->site;
+    uint16_t i = 0;
+    if (event == SIM_SITE_PROMOTED)
+        promote_demoted(world);
+    if (event == SIM_SITE_SPLITS_BRAIN && !site->newest && !site->chosen_us &&
+        find_server(world, true, &i)) {
+        site->split = true;
+        promote_other(world, false, "by mistake");
+    }
+    if (!site->serves)
+        return;
+    if (event == SIM_SITE_FAILS_OVER || event == SIM_SITE_LOSES_ROWS)
+        fail_over(family, event == SIM_SITE_FAILS_OVER);
+    for (i = 1; event == SIM_SITE_LOSES_LOG && i < (uint16_t)family->count; i++)
+        family->member[i].log_gone |= family->member[i].edition != 0;
+    if (event == SIM_SITE_DEMOTED ||
+        (event == SIM_SITE_OFFERS && find_server(world, false, &i) && can_follow(family))) {
+        set_serving(family, false);
+        site->offers = event == SIM_SITE_OFFERS;
+        sim_note_acknowledged(family, &sim_other_site(family)->log);
+    }
+}
+
+/* ---- The other site's own work ---- */
+
+static void commit(struct sim_family *family)
+{
+    struct sim_member *other = sim_other_site(family);
+    sim_add_row(other);
+    struct sim_log log = other->log;
+    if (sim_log_rows(&log) <= UNACKNOWLEDGED)
+        return;
+    sim_log_cut(&log, sim_log_rows(&log) - UNACKNOWLEDGED);
+    sim_note_acknowledged(family, &log);
+}
+
+/* Once it has seen an offer, nothing at this site can stop its promotion. */
+static void replicate(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    struct sim_log *own = &sim_other_site(family)->log;
+    uint16_t i = 0;
+    const struct sim_server *primary = find_server(world, true, &i);
+    const struct sim_server *source = primary ? primary : find_server(world, false, &i);
+    if (!source || family->site_cut || family->site.accepts_us)
+        return;
+    const struct sim_log *log = &family->member[i].log;
+    bool complete = source->site.demoted_at == sim_log_rows(log) + 1;
+    if (primary || complete || sim_log_within(own, log))
+        *own = *log;
+    if (!primary && complete && source->site.offered)
+        family->site.accepts_us =
+            world->now + family->site.delay_us + sim_between(&world->rng, 1, 2000) * SIM_MS;
+}
+
+static void accept_offer(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    if (!family->site.chosen_us &&
+        !sim_log_within(&family->acknowledged, &sim_other_site(family)->log))
+        sim_violation(world, "I2: the other site takes over with %u of %u acknowledged rows",
+                      sim_log_rows(&sim_other_site(family)->log),
+                      sim_log_rows(&family->acknowledged));
+    promote_other(world, true, "on this site's offer");
+}
+
+/* Whether a primary exists, even a frozen one, or is starting without asking the other site. */
+static bool may_serve(const struct sim_world *world)
+{
+    const struct sim_family *family = world->family;
+    for (uint16_t i = 1; i < (uint16_t)family->count; i++) {
+        const struct sim_server *server = &family->server[i - 1][i];
+        if (world->node[i - 1].real[i].engine && server->role == HF_COPY_PRIMARY)
+            return true;
+    }
+    for (uint32_t k = 0; k < world->pending_end; k++) {
+        const struct sim_pending *step = &world->pending[k];
+        if (!step->used || step->effect_done || !sim_is_member(world, step->instance))
+            continue;
+        const struct sim_server *server = &family->server[step->node][step->instance];
+        if (step->step == HF_STEP_PROMOTE ||
+            (step->step == HF_STEP_ENGINE_START && server->main.role == HF_COPY_PRIMARY &&
+             !server->unsure))
+            return true;
+    }
+    return false;
+}
+
+static void watch_for_outage(struct sim_world *world)
+{
+    struct sim_site *site = &world->family->site;
+    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
+        if (world->node[n].daemon && sim_quorate(world, n))
+            site->quorum_us = world->now;
+    }
+    if (site->newest || may_serve(world))
+        site->served_us = world->now;
+    bool down = world->now > site->served_us + OUTAGE_US ||
+                (world->now > site->quorum_us + NO_QUORUM_US && !may_serve(world));
+    if (!down || !site->rescues || site->serves || site->chosen_us || world->calm)
+        return;
+    promote_other(world, false, "in an emergency");
+}
+
+/* A start waits for the other site without a deadline. */
+static bool must_wait(struct sim_world *world, uint8_t n, const struct hf_action *action)
+{
+    const struct sim_family *family = world->family;
+    uint16_t i = action->instance, of = 0;
+    const struct hf_state *state = hf_core_state(world->node[n].core);
+    const struct sim_server *server = &family->server[n][i];
+    if (action->copy.role == HF_COPY_PRIMARY)
+        return state->instances[0].copy.unsure && sim_site_is_unclear(world, server);
+    return server->site.leads && !state->instances[i].copy.made &&
+           sim_source_of(world, n, i, &of) == HF_NODE_NONE;
+}
+
+static void resume_starts(struct sim_world *world)
+{
+    for (uint16_t i = 1; i < (uint16_t)world->family->count; i++) {
+        const struct sim_node *node = &world->node[i - 1];
+        struct sim_server *server = &world->family->server[i - 1][i];
+        struct hf_action action = server->waiting;
+        if (!node->daemon || node->incarnation != server->waiting_incarnation ||
+            action.id != node->core->local[i].main.id)
+            server->waiting.id = 0;
+        if (server->waiting.id && !node->frozen && !must_wait(world, (uint8_t)(i - 1), &action))
+            sim_driver_begin(world, (uint8_t)(i - 1), &action);
+    }
+}
+
+void sim_site_tick(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    struct sim_site *site = &family->site;
+    uint16_t i = 0;
+    if (!site->exists)
+        return;
+    if (site->commits != family->commits && !site->newest) {
+        const struct sim_server *leader = find_server(world, false, &i);
+        if (leader && leader->site.term > family->term && family->term >= family->excused)
+            sim_violation(world, "I2: a commit is acknowledged while member %u leads a standby", i);
+        site->chosen_us = world->now > site->chosen_us + COMMAND_US ? 0 : site->chosen_us;
+    }
+    site->commits = family->commits;
+    if (site->serves && family->replicated)
+        commit(family);
+    if (!site->newest)
+        replicate(world);
+    if (site->accepts_us && world->now >= site->accepts_us)
+        accept_offer(world);
+    if (!family->replicated)
+        return;
+    watch_for_outage(world);
+    resume_starts(world);
+}
+
+/* ---- This site's drivers ---- */
+
+bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *action)
+{
+    uint16_t i = action->instance;
+    const struct hf_state *state = hf_core_state(world->node[n].core);
+    const struct hf_copy_state *root = &state->instances[0].copy;
+    struct sim_server *server = &world->family->server[n][i];
+    bool starts = action->step == HF_STEP_ENGINE_START;
+    if (!world->family->site.exists || !(starts || action->step == HF_STEP_PROMOTE ||
+                                         (action->step == HF_STEP_COPIES && action->interval_ms)))
+        return false;
+    server->next_site =
+        (struct sim_site_settings){.standby = root->standby,
+                                   .leads = hf_copy_leader(state, i) == i &&
+                                            state->instances[i].copy.role == HF_COPY_FOLLOWS &&
+                                            (root->standby || !world->family->replicated),
+                                   .offered = root->offered,
+                                   .proved = !root->lossy,
+                                   .term = root->term,
+                                   .demoted_at = root->demoted_at,
+                                   .site_ms = root->site_ms};
+    if (!starts)
+        return false;
+    server->site = server->next_site;
+    server->waiting = (struct hf_action){0};
+    if (!world->family->replicated || !must_wait(world, n, action))
+        return false;
+    server->waiting = *action;
+    server->waiting_incarnation = world->node[n].incarnation;
+    return true;
+}
+
+bool sim_site_is_unclear(const struct sim_world *world, const struct sim_server *server)
+{
+    const struct sim_site *site = &world->family->site;
+    return world->family->site_cut ||
+           (site->newest && !site->serves && site->promoted_ms > server->site.site_ms);
+}
+
+static void take_from_other(struct sim_world *world, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_site *site = &family->site;
+    const struct sim_log *log = &family->member[i].log;
+    if (!site->chosen_us && (!site->offers || !sim_log_within(&sim_other_site(family)->log, log)))
+        sim_violation(world, "I2: member %u becomes the primary although the other site %s", i,
+                      site->serves ? "serves" : "has newer data");
+    site->newest = site->split = false;
+    set_serving(family, false);
+    family->acknowledged = *log;
+    /* At the primary site, the other site's proofs no longer count. */
+    for (unsigned k = 1; k < family->count; k++)
+        family->unproved |= !sim_log_within(&family->member[k].log, log);
+}
+
+void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_site *site = &family->site;
+    struct sim_server *server = &family->server[n][i];
+    struct sim_member *member = &family->member[i];
+    if (!site->exists)
+        return;
+    server->site = server->next_site;
+    if (site->newest && (!site->split || server->site.site_ms > site->promoted_ms))
+        take_from_other(world, i);
+    if (site->chosen_us)
+        site->accepts_us = 0;
+    uint16_t parent = timeline_of(&member->log);
+    if (!family->replicated || parent == member->writer)
+        return;
+    if (server->site.proved && !site->split &&
+        family->acknowledged_of[parent % SIM_WRITERS] > sim_log_rows(&member->log))
+        sim_violation(world, "I16: the promotion of member %u loses commits, but counts as proved",
+                      i);
+    site->proved[member->writer % SIM_WRITERS] = server->site.proved;
+    sim_add_row(member);
+}
+
+/* Whether the source has the log's timeline, and all its later promotions were proved. */
+static bool is_proved(const struct sim_site *site, const struct sim_log *log,
+                      const struct sim_log *source)
+{
+    bool proved =
+        source->count > log->count && source->part[log->count - 1].writer == timeline_of(log);
+    for (unsigned p = log->count; p < source->count; p++)
+        proved &= site->proved[source->part[p].writer % SIM_WRITERS];
+    return proved;
+}
+
+/* A source that is a replica itself may only be behind, unless it has a later timeline. */
+static uint64_t compare(const struct sim_family *family, uint16_t i, uint16_t of)
+{
+    const struct sim_log *log = &family->member[i].log, *source = &family->member[of].log;
+    if (sim_log_within(log, source))
+        return 0;
+    if (of ? timeline_of(source) <= timeline_of(log) : !family->site.serves)
+        return NO_VERDICT;
+    return HF_SAID_FORKED | (is_proved(&family->site, log, source) ? HF_SAID_FORK_PROVED : 0);
+}
+
+uint64_t sim_site_refusal(const struct sim_family *family, uint8_t data, uint16_t i, uint16_t of)
+{
+    return data == HF_DATA_DISCARD || data == HF_DATA_REWIND ? 0 : compare(family, i, of);
+}
+
+static uint64_t of_other_site(struct sim_family *family, const struct sim_server *server,
+                              uint16_t i)
+{
+    if (family->site.serves)
+        return server->site.offered ? HF_SAID_OTHER_SITE : 0;
+    return family->site.offers &&
+                   sim_log_within(&sim_other_site(family)->log, &family->member[i].log)
+               ? HF_SAID_HANDED_OVER
+               : 0;
+}
+
+uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64_t said)
+{
+    struct sim_family *family = world->family;
+    struct sim_server *server = &family->server[n][i];
+    const struct sim_site *site = &family->site;
+    uint16_t of = 0;
+    server->site = server->next_site;
+    if (server->role == HF_COPY_PRIMARY)
+        return said | (site->serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
+    if (!family->replicated)
+        return server->site.leads && !family->site_cut ? of_other_site(family, server, i) : said;
+    if (!server->site.standby || !(server->site.leads || server->source))
+        return said;
+    if (sim_source_of(world, n, i, &of) == HF_NODE_NONE)
+        return 0;
+    said = compare(family, i, of);
+    if (!said && family->member[i].log_gone && (of || site->serves))
+        said = HF_SAID_LOG_GONE;
+    return (said & ~NO_VERDICT) | (of ? 0 : of_other_site(family, server, i));
+}

@@ -1,0 +1,417 @@
+/* standby_stories.c - scripted cases with a second site, and their commands in golden traces. */
+#include "standby.h"
+
+#include <string.h>
+
+#include "replicated_story.h"
+
+#define VARIANTS 6U
+
+static const struct sim_layout three = {
+    .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true};
+static const struct sim_layout pair = {
+    .nodes = 2, .members = 2, .preferred = 1, .witness_host = true};
+
+static const struct hf_copy_state *root(const struct sim_world *world)
+{
+    return &member(world, 0)->copy;
+}
+
+static uint16_t leader(const struct sim_world *world)
+{
+    return hf_copy_leader(sim_state_of(world), 0);
+}
+
+static uint8_t node_of(uint16_t i)
+{
+    return (uint8_t)(i - 1);
+}
+
+static uint16_t follower(const struct sim_world *world, unsigned which)
+{
+    return (uint16_t)((leader(world) + which % 2) % 3 + 1);
+}
+
+static bool keeps_up(struct sim_world *world, uint16_t i)
+{
+    return sim_log_rows(&world->family->member[i].log) + 10 >
+           sim_log_rows(&sim_other_site(world->family)->log);
+}
+
+static void promote(struct sim_world *world, uint16_t i)
+{
+    sim_site_choose(world);
+    world->family->member[i].accepted = true;
+    ask(world, HF_VERB_PROMOTE, i, HF_NODE_NONE);
+}
+
+static void set_disks(struct sim_world *world, bool gone)
+{
+    for (unsigned i = 1; i < world->family->count; i++)
+        world->family->member[i].gone = gone;
+}
+
+static void block_journals(struct sim_world *world, uint64_t ms)
+{
+    for (unsigned n = 0; n < world->nodes; n++)
+        world->node[n].journal.busy_until = world->now + ms * SIM_MS;
+}
+
+/* ---- The primary site ---- */
+
+/* I15: neither a young quorum nor a restarted coordinator is an outage. */
+static void failover_without_other_site(struct sim_world *world, unsigned variant)
+{
+    world->family->site_cut = true;
+    for (uint8_t n = 0; variant % 2 && n < (uint8_t)world->nodes; n++) {
+        sim_daemon_kill(world, n);
+        sim_daemon_start(world, n);
+        pass(world, 3000);
+    }
+    sim_power_off(world, node_of(serves_after(world, 5000)));
+    (void)serves_after(world, 15000);
+}
+
+static void returns_after_outage(struct sim_world *world, unsigned variant)
+{
+    world->family->site.rescues = true;
+    if (variant % 3 == 0)
+        ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    set_disks(world, variant % 3 == 1);
+    for (uint8_t n = 0; variant % 3 == 1 && n < 3; n++)
+        sim_engine_exit(world, n, n + 1U);
+    for (uint8_t n = 1; variant % 3 == 2 && n < 3; n++)
+        sim_power_off(world, n);
+    for (unsigned second = 0; second < 120 && !world->family->site.serves; second++)
+        pass(world, 1000);
+    expect(world, world->family->site.serves, "the other site is promoted");
+    world->family->site_cut = variant >= 3;
+    sim_replicated_heal(world);
+    if (variant % 3 == 0)
+        ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
+    pass(world, 90000);
+    expect(world, variant >= 3 ? root(world)->unsure : root(world)->standby,
+           "this site waits for the other one, or retains its data");
+}
+
+/* I17: the start can take longer than an outage, and can fail at first. */
+static void promoted_while_other_site_is_silent(struct sim_world *world, unsigned variant)
+{
+    world->family->site_cut = true;
+    power_cycle(world, 7);
+    pass(world, 40000);
+    expect(world, root(world)->unsure, "this site waits for the other one");
+    uint16_t i = leader(world);
+    world->node[node_of(i)].real[i].broken = variant % 2 ? SIM_BROKEN_START : SIM_BROKEN_NOT;
+    promote(world, i);
+    pass(world, 40000);
+    world->node[node_of(i)].real[i].broken = SIM_BROKEN_NOT;
+    (void)serves_after(world, 90000);
+}
+
+/* Commits wait for a replica, so the other retained members have to start as well. */
+static void retained_site_is_promoted(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = leader(world);
+    (void)variant;
+    sim_site_happens(world, SIM_SITE_SPLITS_BRAIN);
+    pass(world, 5000);
+    for (uint16_t k = 1; k <= 3; k++)
+        expect(world, member(world, k)->copy.role == HF_COPY_KEPT, "every member is retained");
+    world->family->site_cut = true;
+    promote(world, i);
+    (void)serves_after(world, 15000);
+}
+
+static void lagging_member_is_promoted(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = follower(world, variant);
+    world->family->member[i].cut = true;
+    pass(world, 10000);
+    ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    world->family->member[i].cut = false;
+    promote(world, i);
+    pass(world, 30000);
+    expect(world, world->family->term == root(world)->term, "the member is promoted");
+}
+
+/* ---- Switchovers ---- */
+
+static void there_and_back(struct sim_world *world, unsigned variant)
+{
+    struct sim_family *family = world->family;
+    ask(world, HF_VERB_HAND_OVER, 0, HF_NODE_NONE);
+    while (variant % 2 && !family->site.accepts_us && !world->violation[0])
+        pass(world, 100);
+    family->site_cut = variant % 2; /* this site never sees the other one serve */
+    pass(world, 15000);
+    expect(world, family->site.serves, "the other site takes over");
+    expect(world, root(world)->offered == family->site_cut, "the offer ends when it is accepted");
+    sim_site_happens(world, SIM_SITE_OFFERS);
+    family->site_cut = false;
+    (void)serves_after(world, 15000);
+}
+
+static void await_turn(struct sim_world *world)
+{
+    (void)sim_ask(world, sim_member(world), HF_VERB_HAND_OVER, 0, HF_NODE_NONE, NULL);
+    for (unsigned ms = 0; ms < 5000 && member(world, leader(world))->copy.turn == HF_TURN_NONE;
+         ms++)
+        pass(world, 1);
+}
+
+static void demotion_is_lost(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    world->family->site.delay_us = 40 * SIM_S;
+    await_turn(world);
+    pass(world, 50);
+    block_journals(world, 9000);
+    pass(world, 8000);
+    block_journals(world, 0);
+    power_cycle(world, sim_bit(world->nodes) - 1);
+    pass(world, 60000);
+}
+
+/* No other member has the last commits. */
+static void demoted_primary_is_lost(struct sim_world *world, unsigned variant)
+{
+    struct sim_family *family = world->family;
+    uint16_t demoted = leader(world);
+    family->site_cut = family->member[follower(world, 0)].cut = true;
+    family->member[follower(world, 1)].cut = true;
+    pass(world, 200);
+    ask(world, HF_VERB_HAND_OVER, 0, HF_NODE_NONE);
+    for (unsigned ms = 0; ms < 5000 && !root(world)->offered; ms += 10)
+        pass(world, 10);
+    pass(world, 100 * (variant + UINT64_C(1)));
+    sim_power_off(world, node_of(demoted));
+    pass(world, 10000);
+    expect(world, leader(world) != demoted, "another member leads");
+    sim_replicated_heal(world);
+    family->site_cut = false;
+    pass(world, 30000);
+    expect(world, family->site.serves, "the switchover finishes");
+}
+
+/* ---- The standby ---- */
+
+static void leader_fails(struct sim_world *world, unsigned variant)
+{
+    uint16_t former = leader(world);
+    if (variant % 3 == 0)
+        sim_power_off(world, node_of(former));
+    else if (variant % 3 == 1)
+        ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, node_of(former));
+    else
+        ask(world, HF_VERB_OFFLINE, former, HF_NODE_NONE);
+    world->family->taken_offline = true;
+    pass(world, 15000);
+    expect(world, leader(world) != former && keeps_up(world, leader(world)),
+           "another member leads");
+}
+
+static void other_site_fails_over(struct sim_world *world, unsigned variant)
+{
+    bool proved = variant % 2;
+    pass(world, 2000);
+    sim_site_happens(world, proved ? SIM_SITE_FAILS_OVER : SIM_SITE_LOSES_ROWS);
+    pass(world, 30000);
+    expect(world, sim_standby_is_settled(world) == proved,
+           "only a proved failover rewinds members");
+}
+
+/* The link fails during every copy, so each member that leads loses its data. */
+static void rebuilds_fail(struct sim_world *world, unsigned variant)
+{
+    struct sim_family *family = world->family;
+    (void)variant;
+    sim_site_happens(world, SIM_SITE_LOSES_LOG);
+    for (unsigned ms = 0; ms < 60000 && !world->violation[0]; ms += 10) {
+        unsigned intact = 0;
+        for (uint16_t i = 1; i <= 3; i++) {
+            family->member[i].cut |= family->member[i].half;
+            intact += !family->member[i].half;
+        }
+        if (!intact)
+            sim_violation(world, "I16: the standby has erased its last data");
+        pass(world, 10);
+    }
+}
+
+static void standby_is_patched(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    sim_replicated_command(world, SIM_PATCH, 1, 0, true);
+    sim_replicated_pass(world, 300 * SIM_S);
+    expect(world, sim_state_of(world)->patch.state == HF_PATCH_DONE, "the patch run ends");
+}
+
+static void other_site_has_new_address(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = leader(world);
+    struct hf_instance_state before = *member(world, i);
+    uint64_t stream = world->family->server[node_of(i)][i].id;
+    *world->spec = sim_state_of(world)->spec;
+    struct hf_copies_spec *spec = &world->spec->instances[0].copies;
+    if (variant % 3 == 0)
+        spec->site_port = 5433;
+    else
+        (void)snprintf(variant % 3 == 1 ? spec->site : spec->site_more, sizeof(spec->site),
+                       "10.88.0.101");
+    expect(world, sim_apply(world, world->spec), "the address is accepted");
+    pass(world, 1000);
+    expect(world,
+           world->family->server[node_of(i)][i].id != stream &&
+               member(world, i)->generation == before.generation &&
+               member(world, i)->attempt == before.attempt,
+           "only the leader's stream restarts");
+}
+
+/* ---- Shared disks ---- */
+
+static void add_site(struct sim_world *world)
+{
+    *world->spec = sim_state_of(world)->spec;
+    struct hf_copies_spec *spec = &world->spec->instances[0].copies;
+    (void)snprintf(spec->site, sizeof(spec->site), "10.88.0.100");
+    world->family->site.exists = true;
+    expect(world, sim_apply(world, world->spec), "the other site is accepted");
+    pass(world, 3000);
+}
+
+static void shared_there_and_back(struct sim_world *world, unsigned variant)
+{
+    add_site(world);
+    there_and_back(world, variant);
+}
+
+/* The switchover has either finished or been undone when all nodes are back. */
+static void shared_power_cut(struct sim_world *world, unsigned variant)
+{
+    struct sim_family *family = world->family;
+    add_site(world);
+    await_turn(world);
+    uint8_t owner = member(world, leader(world))->owner;
+    pass(world, sim_between(&world->rng, 0, UINT64_C(4) << variant % 11));
+    if (variant % 2)
+        power_cycle(world, 0);
+    else
+        sim_power_off(world, owner);
+    pass(world, 15000);
+    sim_heal(world);
+    pass(world, 60000);
+    sim_site_happens(world, SIM_SITE_OFFERS);
+    (void)serves_after(world, 15000);
+    expect(world, !family->site.newest, "only this site serves");
+}
+
+static void shared_demotion_is_lost(struct sim_world *world, unsigned variant)
+{
+    add_site(world);
+    demotion_is_lost(world, variant);
+}
+
+static unsigned report(const struct sim_world *world, const char *name, unsigned variant)
+{
+    if (world->violation[0])
+        printf("     %s, variant %u: %s\n", name, variant, world->violation);
+    return world->violation[0] != '\0';
+}
+
+static unsigned tell_shared(struct sim_world *world)
+{
+    static const unsigned clusters[] = {2, 5, 6, 7}; /* these use format 4 */
+    static const struct {
+        const char *name;
+        sim_family_story *tell;
+        unsigned variants;
+    } stories[] = {{"shared disks: there and back", shared_there_and_back, 2},
+                   {"shared disks: a power cut", shared_power_cut, 22},
+                   {"shared disks: the demotion is lost", shared_demotion_is_lost, 2}};
+    unsigned bad = 0;
+    for (unsigned c = 0; c < sizeof(clusters) / sizeof(clusters[0]); c++) {
+        for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
+            for (unsigned v = 0; v < stories[s].variants && !(bad && world->hunting); v++) {
+                sim_family_tell(world, stories[s].tell, clusters[c] * SIM_FAMILY_ALIKE + v);
+                bad += report(world, stories[s].name, clusters[c] * SIM_FAMILY_ALIKE + v);
+            }
+        }
+    }
+    return bad;
+}
+
+unsigned sim_standby_stories(struct sim_world *world)
+{
+    static const struct {
+        const char *name;
+        sim_family_story *tell;
+        const struct sim_layout *layout;
+        bool standby;
+    } stories[] = {
+        {"a failover without the other site", failover_without_other_site, &three, false},
+        {"the same with two nodes", failover_without_other_site, &pair, false},
+        {"the site returns after an outage", returns_after_outage, &three, false},
+        {"the other site stays silent", promoted_while_other_site_is_silent, &three, false},
+        {"a retained site is promoted", retained_site_is_promoted, &three, false},
+        {"a lagging member is promoted", lagging_member_is_promoted, &three, false},
+        {"there and back", there_and_back, &three, false},
+        {"the demotion is lost", demotion_is_lost, &three, false},
+        {"the demoted primary is lost", demoted_primary_is_lost, &three, false},
+        {"the leader fails", leader_fails, &three, true},
+        {"the other site fails over", other_site_fails_over, &three, true},
+        {"the standby is patched", standby_is_patched, &three, true},
+        {"rebuilds fail", rebuilds_fail, &three, true},
+        {"the other site has a new address", other_site_has_new_address, &three, true}};
+    unsigned bad = 0;
+    sim_saved_forget(world);
+    for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
+        for (unsigned v = 0; v < VARIANTS && !(bad && world->hunting); v++) {
+            sim_trace(world, "STORY %s, variant %u", stories[s].name, v);
+            sim_standby_build(world, stories[s].layout, stories[s].standby, v);
+            if (!world->violation[0])
+                stories[s].tell(world, v);
+            if (!world->violation[0])
+                sim_standby_finish(world);
+            bad += report(world, stories[s].name, v);
+        }
+    }
+    bad += bad && world->hunting ? 0 : tell_shared(world);
+    sim_saved_forget(world);
+    return bad;
+}
+
+/* ---- Golden traces ---- */
+
+static void build_quietly(struct sim_world *world, bool standby)
+{
+    FILE *trace = world->trace;
+    world->trace = NULL;
+    sim_standby_build(world, &three, standby, 0);
+    world->trace = trace;
+}
+
+bool sim_standby_story(struct sim_world *world, char *const *words, unsigned count)
+{
+    if (count != 2 || strcmp(words[0], "site") != 0)
+        return false;
+    if (!strcmp(words[1], "primary") || !strcmp(words[1], "standby")) {
+        build_quietly(world, !strcmp(words[1], "standby"));
+        return true;
+    }
+    bool hands_over = !strcmp(words[1], "hand-over");
+    if (!world->family || !world->family->site.exists)
+        return false;
+    if (!strcmp(words[1], "offered"))
+        sim_site_happens(world, SIM_SITE_OFFERS);
+    else if (hands_over || !strcmp(words[1], "failover"))
+        (void)sim_wait_reply(world,
+                             sim_ask(world, sim_member(world),
+                                     hands_over ? HF_VERB_HAND_OVER : HF_VERB_FAILOVER, 0,
+                                     HF_NODE_NONE, NULL),
+                             5 * SIM_S);
+    else
+        return false;
+    return true;
+}
