@@ -226,6 +226,12 @@
     X(CRASHED_PRIMARY_TRUSTED, 0, "a crashed primary restarts without an election")                \
     X(ELECTED_BEFORE_DURABLE, 0, "an elected member serves before the decision is durable")        \
     X(NEW_PRIMARY_ALONE, 0, "a new primary acknowledges alone despite copies.required")            \
+    X(LOCAL_ADDED, 0, "a replica at the primary's site joins the quorum")                          \
+    X(LAST_REMOTE_LEAVES, 0, "commits stop waiting for the last remote replica")                   \
+    X(FIRST_RULE_LOCAL, 0, "a new primary's first rule ignores the sites")                         \
+    X(SWITCHOVER_KEEPS_SLACK, 0, "a switchover leaves a quorum within one site")                   \
+    X(LOCAL_VOTER_STAYS, 0, "a local voter stays after the other site has returned")               \
+    X(NO_FALLBACK, 0, "cross_site: preferred blocks without the other site")                       \
     X(DEPOSED_ADOPTED, 0, "a restarted daemon takes a deposed primary for a replica")              \
     X(LONE_NODE_RECORDS, 0, "any node with the vote of a witness host decides alone")              \
     X(LONE_NODE_OUTRANKS, 0, "an outdated node with that vote opens a newer epoch")                \
