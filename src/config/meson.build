@@ -39,6 +39,7 @@ config_sources = files(
   'read.c',
   'reader.c',
   'replicated.c',
+  'zones.c',
   'resolve.c',
   'sample.c',
   'schema.c',

@@ -11,6 +11,7 @@
 #include "config/check.h"
 #include "config/member_settings.h"
 #include "config/replicated.h"
+#include "config/zones.h"
 #include "core/format.h"
 
 #define RETRY_MS 60000U
@@ -75,7 +76,9 @@ void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance
     if (!hf_spec_is_group(instance))
         return;
     struct roles roles = count_roles(spec, instance);
-    defaults->copies.required = roles.synchronous > 2 ? 1 : 0;
+    defaults->copies.required = instance->copies.cross_site == HF_CROSS_SITE_OFF
+                                    ? roles.synchronous > 2
+                                    : hf_zones_default_required(spec, instance);
     defaults->copies.preferred = roles.candidates > 2 ? 2 : 1;
     defaults->failure.retry_ms = RETRY_MS;
 }
@@ -109,6 +112,8 @@ static void apply_defaults(struct hf_reader *r, unsigned i)
     const struct hf_yaml *copies = hf_yaml_get(r->instances[i], "copies");
     struct hf_copies_spec configured = instance->copies;
     uint32_t retry_ms = instance->failure.retry_ms;
+    if (!hf_yaml_get(copies, "cross_site"))
+        instance->copies.cross_site = hf_zones_default(r, i, existing(r, instance->name));
     hf_replicated_defaults(r->spec, instance, instance);
     if (!hf_yaml_get(copies, "commit"))
         instance->copies.quorum = defaults_to_quorum(r, instance);
@@ -324,8 +329,10 @@ void hf_expand_replicated(struct hf_reader *r)
             continue;
         hf_reader_enter(r, "instance", group->name);
         check_member_names(r, i);
-        if (group->storage != HF_STORAGE_REPLICATED)
+        if (group->storage != HF_STORAGE_REPLICATED) {
+            hf_check_zones(r, i, NULL);
             continue;
+        }
         apply_defaults(r, i);
         check_keys(r, i);
         if (!r->in_force)
@@ -341,5 +348,7 @@ void hf_expand_replicated(struct hf_reader *r)
         apply_defaults(r, i); /* again, now that the roles are known */
         if (!r->in_force)
             check_roles(r, i);
+        if (!r->in_force && !r->errors->count)
+            hf_check_zones(r, i, existing(r, group->name));
     }
 }

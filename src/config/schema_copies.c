@@ -6,6 +6,7 @@
 enum { SECOND = 1000, HOUR = 3600 * SECOND };
 
 static const char *const commit_names[] = {"all", "quorum", NULL};
+static const char *const cross_site_names[] = {"off", "preferred", "required", NULL};
 
 const struct hf_key hf_copies_keys[] = {
     {.name = "commit",
@@ -19,11 +20,25 @@ const struct hf_key hf_copies_keys[] = {
      .doc = "whether a commit waits for all synchronous replicas, or for any replicas.required of "
             "them (at least one). `quorum` needs PostgreSQL with replicated storage. If the key is "
             "omitted, an existing instance keeps its rule"},
+    {.name = "cross_site",
+     .kind = HF_KIND_CHOICE,
+     COPIES(cross_site),
+     .choices = cross_site_names,
+     .unset = "off",
+     .varies = "for a new instance, required if its synchronous members are at three or more "
+               "sites, and preferred for two",
+     .engines = HF_CAN_COPY,
+     .example = "off",
+     .doc = "whether a commit waits for a replica at another site than the primary's, according "
+            "to the nodes' site labels. If no such replica responds, `preferred` continues within "
+            "one site and `required` blocks. It needs replicated storage. If the key is omitted, "
+            "an existing instance keeps its value"},
     {.name = "required",
      .kind = HF_KIND_NUMBER,
      COPIES(required),
      .unset = "0",
-     .varies = "1 with three or more synchronous members, else 0",
+     .varies = "1 with three or more synchronous members, else 0. With replicas.cross_site, 1 if "
+               "that is required or two such members survive the loss of any site",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",

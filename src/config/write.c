@@ -6,6 +6,7 @@
 #include "config/kind.h"
 #include "config/replicated.h"
 #include "config/text.h"
+#include "config/zones.h"
 #include "core/format.h"
 
 /* A specification that nothing was done to: what a value is compared with. */
@@ -76,6 +77,15 @@ static bool states_rule(const struct writer *w, const struct hf_instance_spec *i
            (w->format >= HF_FORMAT_FOURTH || hf_yaml_get(copies, "commit"));
 }
 
+/* With labels, an omitted key would give a new instance another value than `off`. */
+static bool states_cross_site(const struct writer *w, const struct hf_instance_spec *instance)
+{
+    const struct hf_yaml *copies = hf_yaml_get(hf_yaml_get(w->original, instance->name), "copies");
+    return hf_spec_is_group(instance) &&
+           ((w->format >= HF_FORMAT_FOURTH && hf_zones_are_labelled(w->spec, instance)) ||
+            hf_yaml_get(copies, "cross_site"));
+}
+
 static bool states_tls(const struct writer *w, const struct hf_instance_spec *instance)
 {
     return !instance->copies.follows &&
@@ -110,6 +120,8 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
     hf_replicated_defaults(w->spec, instance, &w->instance);
     if (states_rule(w, instance))
         w->instance.copies.quorum = !instance->copies.quorum;
+    if (states_cross_site(w, instance))
+        w->instance.copies.cross_site = !instance->copies.cross_site;
     if (states_tls(w, instance))
         w->instance.tls.mode = instance->tls.mode ? HF_TLS_OFF : HF_TLS_ON;
     hf_strbuf_add(w->out, "  ");
