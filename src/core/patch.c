@@ -3,6 +3,7 @@
 
 #include "base/planted.h"
 #include "core/node_set.h"
+#include "core/replication/zones.h"
 #include "core/state.h"
 
 #define MINUTE_MS UINT64_C(60000)
@@ -76,7 +77,7 @@ static bool is_synchronizing(const struct hf_state *state, uint16_t i)
     return hf_copy_is_vacant(state, i) ||
            (copy->role == HF_COPY_FOLLOWS && copy->stand != HF_STAND_SAFE &&
             !hf_copy_is_standby(state, i) && hf_copy_may_vote(state, i) &&
-            safe < hf_copy_wanted(state, i));
+            safe < hf_zones_wanted(state, i));
 }
 
 uint16_t hf_patch_unsettled(const struct hf_state *state, uint64_t up)

@@ -82,8 +82,7 @@ void hf_update_backoff(const struct hf_group_update *g, struct hf_backoff *backo
 
 /* ---- The commit rule ---- */
 
-/* Takes the vote from every replica. Commits then wait for all of them. */
-static void revoke_votes(const struct hf_group_update *g, uint8_t to)
+void hf_update_revoke_votes(const struct hf_group_update *g, uint8_t to)
 {
     g->root->slack = 0;
     for (unsigned k = 0; k < g->count; k++) {
@@ -110,7 +109,7 @@ static void change_stand(const struct hf_group_update *g, uint8_t to)
         g->root->slack--;
     }
     if (g->root->slack && !hf_rule_for_elections(g->state, g->members[0]).needed)
-        revoke_votes(g, HF_STAND_LEAVING);
+        hf_update_revoke_votes(g, HF_STAND_LEAVING);
 }
 
 /* The member stops replicating. Returns false unless it is a voter under quorum commit. */
@@ -224,7 +223,7 @@ static bool apply(const struct hf_group_update *g)
         hf_update_settle_loss(g);
         return true;
     case HF_COPY_DISTRUST:
-        revoke_votes(g, HF_STAND_NAMED);
+        hf_update_revoke_votes(g, HF_STAND_NAMED);
         return true;
     case HF_COPY_LEAD:
         return hf_update_lead(g);

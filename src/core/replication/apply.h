@@ -26,6 +26,8 @@ void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *i
 /* Records a failure. The delay starts at first_ms, and doubles if the failure recurs soon. */
 void hf_update_backoff(const struct hf_group_update *g, struct hf_backoff *backoff,
                        uint32_t first_ms);
+/* Takes the vote from every replica. Commits then wait for all of them. */
+void hf_update_revoke_votes(const struct hf_group_update *g, uint8_t to);
 /* Only for a moment without a primary, when no commit can be acknowledged. */
 void hf_update_empty_set(const struct hf_group_update *g);
 
@@ -36,6 +38,8 @@ void hf_update_stay(const struct hf_group_update *g);
 bool hf_update_promote(const struct hf_group_update *g);
 bool hf_update_vacate(const struct hf_group_update *g);
 bool hf_update_adopt(const struct hf_group_update *g);
+/* Extends a new primary's first rule, so that it satisfies replicas.cross_site. */
+void hf_update_await_remote(const struct hf_group_update *g);
 
 /* apply_site.c. Those that return a value return false for an invalid change. */
 bool hf_update_demote(const struct hf_group_update *g);

@@ -4,6 +4,7 @@
 #include "core/replication/apply.h"
 #include "core/replication/history.h"
 #include "core/replication/rule.h"
+#include "core/replication/zones.h"
 #include "core/times.h"
 
 static bool is_replicated(const struct hf_group_update *g)
@@ -191,8 +192,49 @@ static void follow_elected(const struct hf_group_update *g, unsigned k, uint16_t
     }
 }
 
+static uint8_t running_members(const struct hf_group_update *g)
+{
+    unsigned set = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        const struct hf_instance_state *one = &g->state->instances[g->members[k]];
+        if (one->wanted && one->copy.made && one->phase == HF_ONLINE &&
+            one->owner != HF_NODE_NONE && g->state->nodes[one->owner].up &&
+            !g->state->nodes[one->owner].drained)
+            set |= 1U << k;
+    }
+    return (uint8_t)set;
+}
+
+static bool name_one_of(const struct hf_group_update *g, uint8_t set)
+{
+    uint16_t i = hf_copy_substitute_among(g->state, g->members[0], set);
+    if (i != HF_INSTANCE_NONE)
+        g->state->instances[i].copy.stand = HF_STAND_NAMED;
+    return i != HF_INSTANCE_NONE;
+}
+
+/* A switchover to another site turns remote voters into local ones. If too few remote members
+ * remain to outnumber the slack, commits wait for all replicas at first. */
+void hf_update_await_remote(const struct hf_group_update *g)
+{
+    const struct hf_state *state = g->state;
+    uint16_t root = g->members[0];
+    uint8_t remote = hf_zones_remote(state, hf_copy_leader(state, root));
+    uint8_t running = remote & running_members(g);
+    uint8_t usable = hf_zones_mode(state, root) == HF_CROSS_SITE_REQUIRED ? remote : running;
+    if (!usable || HF_PLANTED(FIRST_RULE_LOCAL))
+        return;
+    do {
+        if (hf_zones_margin(state, root, hf_zones_in_rule(state, root)) > 0)
+            return;
+    } while (name_one_of(g, hf_zones_in_rule(state, root) ? running : usable));
+    if (hf_zones_in_rule(state, root) & usable && !HF_PLANTED(SWITCHOVER_KEEPS_SLACK))
+        hf_update_revoke_votes(g, HF_STAND_NAMED);
+}
+
 static void require_replicas(const struct hf_group_update *g)
 {
+    hf_update_await_remote(g);
     unsigned needed = hf_rule_for_commits(g->state, g->members[0]).needed;
     for (; needed < g->state->spec.instances[g->members[0]].copies.required; needed++) {
         uint16_t i = hf_copy_substitute(g->state, g->members[0]);

@@ -8,6 +8,7 @@
 #include "core/replication/apply.h"
 #include "core/replication/history.h"
 #include "core/replication/rule.h"
+#include "core/replication/zones.h"
 
 /* The best replica outside the commit rule, or NULL. */
 static struct hf_copy_state *next_awaited(const struct hf_group_update *g, uint8_t replaced,
@@ -15,12 +16,13 @@ static struct hf_copy_state *next_awaited(const struct hf_group_update *g, uint8
 {
     struct hf_copy_state *best = NULL;
     unsigned best_rank = 0;
+    unsigned remote = hf_zones_remote(g->state, g->change->instance);
     for (unsigned k = 0; k < g->count; k++) {
         uint16_t i = g->members[k];
         struct hf_instance_state *one = &g->state->instances[i];
         bool runs = one->owner != HF_NODE_NONE && g->state->nodes[one->owner].up;
         bool votes = replaced >> k & 1 && runs && hf_copy_may_vote(g->state, i);
-        unsigned rank = 1U + 2U * runs + (replaced >> k & 1);
+        unsigned rank = 1U + 4U * runs + 2U * (replaced >> k & 1) + (remote >> k & 1);
         if (one->copy.role == HF_COPY_FOLLOWS && one->copy.stand == HF_STAND_OUT &&
             (any ? hf_copy_may_be_awaited(g->state, i) : votes) && rank > best_rank) {
             best = &one->copy;
@@ -41,6 +43,8 @@ static void set_rule(const struct hf_group_update *g, uint8_t replaced, bool lif
         hf_update_stand(g, copy, HF_STAND_SAFE);
     if (lifted || HF_PLANTED(OPERATION_LIFTS_REQUIRED))
         return;
+    hf_update_await_remote(g);
+    awaited = hf_rule_for_commits(g->state, g->members[0]).needed;
     for (; awaited < required && (copy = next_awaited(g, replaced, true)) != NULL; awaited++)
         hf_update_stand(g, copy, HF_STAND_NAMED);
 }

@@ -11,6 +11,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/replication/decide.h"
+#include "core/replication/zones.h"
 #include "core/tiebreak.h"
 
 #define STRAGGLER_MS 400U /* for a running member to report its position */
@@ -201,16 +202,17 @@ static unsigned choose_winner(const struct ballot *ballot)
     return best_of(ballot, candidates);
 }
 
-/* The new primary awaits the k furthest voters. Those that may lack a commit lose their vote until
- * they have caught up. Returns the number of HF_COPY_PROMOTE. */
+/* The new primary awaits the k furthest voters, and remote ones first. Those that may lack a commit
+ * lose their vote until they have caught up. Returns the number of HF_COPY_PROMOTE. */
 static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
 {
     const struct hf_replication *g = ballot->g;
     unsigned rest = ballot->detached & ~(1U << winner);
+    unsigned remote = hf_zones_remote(&g->core->state, g->members[winner]);
     uint64_t sets = 0;
     for (unsigned places = hf_rule_configured(&g->core->state, g->leader); places && rest;
          places--) {
-        unsigned k = best_of(ballot, rest);
+        unsigned k = best_of(ballot, rest & remote ? rest & remote : rest);
         rest &= ~(1U << k);
         if (has_every_commit(ballot, k) && hf_copy_may_vote(&g->core->state, g->members[k]))
             sets |= UINT64_C(1) << k;

@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "core/codec.h"
+#include "core/replication/zones.h"
 #include "core/state.h"
 
 uint16_t hf_copy_root(const struct hf_state *state, uint16_t i)
@@ -113,8 +114,13 @@ uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
 
 uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t i)
 {
+    return hf_copy_substitute_among(state, i, UINT8_MAX);
+}
+
+uint16_t hf_copy_substitute_among(const struct hf_state *state, uint16_t i, uint8_t set)
+{
     uint16_t members[HF_MEMBERS_MAX], best = HF_INSTANCE_NONE;
-    unsigned best_rank = 0;
+    unsigned best_rank = 0, remote = hf_zones_remote(state, hf_copy_leader(state, i));
     for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
         const struct hf_instance_state *one = &state->instances[members[k]];
         const struct hf_node_state *node =
@@ -124,8 +130,9 @@ uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t i)
             one->copy.role == HF_COPY_KEPT || (one->copy.role == HF_COPY_FOLLOWS && one->wanted);
         unsigned rank =
             1U + (one->wanted && node->up && !node->drained) + (one->phase == HF_ONLINE);
-        rank = 2 * rank + hf_copy_may_vote(state, members[k]);
-        if (outside && counts && hf_copy_may_be_awaited(state, members[k]) && rank > best_rank) {
+        rank = 4 * rank + 2U * hf_copy_may_vote(state, members[k]) + (remote >> k & 1);
+        if (set >> k & 1 && outside && counts && hf_copy_may_be_awaited(state, members[k]) &&
+            rank > best_rank) {
             best = members[k];
             best_rank = rank;
         }

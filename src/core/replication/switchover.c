@@ -7,6 +7,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/replication/decide.h"
+#include "core/replication/zones.h"
 #include "core/tiebreak.h"
 
 #define AFTER_ROLLBACK_MS 30000U
@@ -40,21 +41,28 @@ static bool keeps_up(const struct hf_core *core, uint16_t i)
            (primary->copy_said & HF_SAID_NEAR(k) && is_attached(core, i));
 }
 
-/* On a drained node the old primary stays stopped, so the other members must satisfy `required`. A
- * lagging replica would block commits until it has caught up. */
+/* On a drained node the old primary stays stopped, so the other members must satisfy `required`
+ * and `cross_site: required`. A lagging replica would block commits until it has caught up. */
 static bool leaves_enough(const struct hf_core *core, uint16_t target)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
     uint64_t said = hf_member_report(core, hf_copy_leader(state, target))->copy_said;
-    unsigned running = 0;
-    for (unsigned k = 1, count = hf_copy_members(state, target, members); k < count; k++)
-        running += hf_member_runs(core, members[k]) &&
-                   (!(said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k))) ||
-                    hf_rule_guarantees(state, members[k])) &&
-                   (members[k] == target || hf_copy_may_be_awaited(state, members[k])) &&
-                   !state->nodes[state->instances[members[k]].owner].drained;
-    return running > state->spec.instances[members[0]].copies.required;
+    unsigned running = 0, awaitable = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, target, members); k < count; k++) {
+        if (members[k] != target && !hf_copy_may_be_awaited(state, members[k]))
+            continue;
+        awaitable |= (unsigned)state->instances[members[k]].wanted << k;
+        if (hf_member_runs(core, members[k]) &&
+            (!(said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k))) ||
+             hf_rule_guarantees(state, members[k])) &&
+            !state->nodes[state->instances[members[k]].owner].drained)
+            running |= 1U << k;
+    }
+    unsigned remote = hf_zones_remote(state, target) & awaitable;
+    if (hf_zones_mode(state, target) == HF_CROSS_SITE_REQUIRED && remote && !(remote & running))
+        return false;
+    return hf_count_bits(running) > state->spec.instances[members[0]].copies.required;
 }
 
 struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, uint8_t node)

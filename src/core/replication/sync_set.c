@@ -7,29 +7,16 @@
  * The primary's rule is relaxed only after the elections' rule is durably relaxed. The elections'
  * rule is tightened only after the primary's is durably tightened, and earlier commits meet it.
  */
+#include "core/replication/sync_set.h"
 #include "base/planted.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
 #include "core/membership.h"
-#include "core/replication/decide.h"
+#include "core/replication/zones.h"
 
 #define NETWORK_MS 1500U /* the primary's node knows by then whether it has lost its network */
 #define RETURN_MS 30000U /* before a former voter displaces a working one of lower priority */
 #define SILENT_MS 5000U  /* before a running voter that blocks no commit is released */
-
-struct set {
-    const struct hf_replication *g;
-    const struct hf_state *state;
-    uint64_t said;           /* the primary's observations */
-    unsigned want_k, want_n; /* the configured rule */
-    unsigned needed;         /* k, without the replicas that are leaving */
-    bool has_slack;          /* the primary can do without one of the awaited replicas */
-    unsigned alive;          /* working candidates that are, or are about to be, awaited */
-    unsigned lowest;         /* the one with the lowest priority among them */
-    unsigned joining;        /* candidates that are `named` */
-    bool joiner_lags;
-    unsigned stand_ins, stand_ins_alive; /* never-promoted replicas that `required` needs */
-};
 
 static const struct hf_instance_state *member(const struct set *set, unsigned k)
 {
@@ -209,14 +196,26 @@ static enum hf_reason_code why_leave(const struct set *set, unsigned k)
     unsigned required = set->g->spec->required;
     bool dispensable = set->has_slack && member(set, k)->copy.stand == HF_STAND_SAFE;
     bool blocks = !dispensable || set->alive + set->stand_ins_alive < set->needed;
-    if (code != HF_REASON_NONE)
+    if (code != HF_REASON_NONE || hf_sync_holds_margin(set, k))
         return code;
     if (has_failed(set, k) && blocks && set->needed > required && !may_be_needed(set, k))
         return HF_REASON_COPY_SILENT;
     if (is_drained(set, k) && blocks && set->needed > required &&
         others_synchronized(set, k) + set->stand_ins_alive >= required)
         return HF_REASON_DRAINED;
-    return is_surplus(set, k) ? HF_REASON_COPY_SPARE : HF_REASON_NONE;
+    if (!is_surplus(set, k))
+        return HF_REASON_NONE;
+    return set->reached && !is_remote(set, k) ? HF_REASON_COPY_SAME_SITE : HF_REASON_COPY_SPARE;
+}
+
+/* After a fallback, a local voter stays for a while in case the other site fails again. */
+static bool yields_to_remote(const struct set *set, unsigned k)
+{
+    return set->crosses && set->reached && k == set->lowest && hf_sync_local_places(set) < 0 &&
+           set->needed <= set->want_k + set->stand_ins && others_proved(set, k) >= set->needed &&
+           !HF_PLANTED(LOCAL_VOTER_STAYS) &&
+           (set->strict ||
+            hf_replication_elapsed(set->g, member(set, k)->copy.since_ms, HF_REPLICA_BACKOFF_MS));
 }
 
 /* Why only n should shrink by this replica, or HF_REASON_NONE. A failed voter delays no commit, but
@@ -232,8 +231,12 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
         return HF_REASON_DRAINED;
     if (member(set, k)->owner == HF_NODE_NONE || yields_to_others(set, k))
         return HF_REASON_COPY_SILENT;
-    if (has_failed(set, k) && hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS))
+    bool fell_back = is_remote(set, k) && !set->reached; /* releasing it starts its backoff */
+    if (has_failed(set, k) &&
+        (fell_back || hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS)))
         return HF_REASON_COPY_SILENT;
+    if (yields_to_remote(set, k))
+        return HF_REASON_COPY_SAME_SITE;
     bool surplus = set->needed < set->want_k
                        ? others_proved(set, k) >= set->needed
                        : others_proved(set, k) >= set->want_n + set->stand_ins;
@@ -242,10 +245,16 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
 
 /* ---- Joining ---- */
 
+static bool is_required(const struct set *set, unsigned k)
+{
+    return set->alive < set->g->spec->required ||
+           (set->strict && is_remote(set, k) && !set->reached);
+}
+
 static bool has_rested(const struct set *set, unsigned k, uint32_t ms)
 {
     const struct hf_copy_state *copy = &member(set, k)->copy;
-    return !copy->was_safe || set->alive < set->g->spec->required ||
+    return !copy->was_safe || is_required(set, k) ||
            hf_replication_elapsed(set->g, copy->since_ms, ms);
 }
 
@@ -253,9 +262,22 @@ static bool has_rested(const struct set *set, unsigned k, uint32_t ms)
 static bool is_flapping(const struct set *set, unsigned k)
 {
     const struct hf_backoff *backoff = &member(set, k)->copy.backoff;
-    return backoff->delay_ms > HF_REPLICA_BACKOFF_MS && set->alive >= set->g->spec->required &&
+    return backoff->delay_ms > HF_REPLICA_BACKOFF_MS && !is_required(set, k) &&
            set->alive + set->stand_ins_alive >= set->needed &&
            !hf_replication_elapsed(set->g, backoff->since_ms, backoff->delay_ms);
+}
+
+/* The sites come before the configured priority. */
+static bool displaces_lowest(const struct set *set, unsigned k)
+{
+    const struct hf_replication *g = set->g;
+    unsigned others = set->voting & ~(1U << set->lowest);
+    unsigned own = hf_sync_crowding(set, k, others),
+             lowest = hf_sync_crowding(set, set->lowest, others);
+    if (own != lowest)
+        return own < lowest && has_rested(set, k, HF_REPLICA_BACKOFF_MS);
+    return hf_member_outranks(g, g->members[k], g->members[set->lowest]) &&
+           has_rested(set, k, RETURN_MS);
 }
 
 static bool should_join(const struct set *set, unsigned k)
@@ -268,14 +290,17 @@ static bool should_join(const struct set *set, unsigned k)
         return false;
     if (set->said & HF_SAID_LAGS(k))
         return false; /* it receives in time, but commits would also wait for its replay */
+    if (set->crosses && !is_remote(set, k) && hf_sync_local_places(set) <= 0 &&
+        !HF_PLANTED(LOCAL_ADDED))
+        return false;
+    bool first_remote = is_remote(set, k) && !set->reached;
     if (!may_vote(set, k))
-        return set->alive + set->stand_ins_alive < g->spec->required;
+        return set->alive + set->stand_ins_alive < g->spec->required ||
+               (first_remote && !is_flapping(set, k));
     if (is_flapping(set, k))
         return false;
-    return set->alive < set->want_n ||
-           (set->alive == set->want_n &&
-            hf_member_outranks(g, g->members[k], g->members[set->lowest]) &&
-            has_rested(set, k, RETURN_MS));
+    return set->alive < set->want_n || first_remote ||
+           (set->alive == set->want_n && displaces_lowest(set, k));
 }
 
 static bool fits_quorum(const struct set *set, unsigned k)
@@ -296,9 +321,9 @@ static bool voters_share_history(const struct set *set)
     return voters;
 }
 
-static bool needs_another(const struct set *set)
+static bool needs_another(const struct set *set, unsigned k)
 {
-    return !is_quorum(set) || set->alive < set->want_k ||
+    return (is_remote(set, k) && !set->reached) || !is_quorum(set) || set->alive < set->want_k ||
            set->needed < set->want_k + set->stand_ins + set->joiner_lags;
 }
 
@@ -326,15 +351,23 @@ static bool prove_again(const struct set *set, unsigned k)
     return hf_member_runs(g->core, g->members[k]) && hf_replication_propose(g, &change, false);
 }
 
+/* The last resort if a remote member has to go, and the others cannot outnumber the slack. */
+static bool drop_slack(const struct set *set)
+{
+    struct hf_change change =
+        hf_replication_change(set->g->leader, HF_COPY_DISTRUST, HF_REASON_NONE, HF_INSTANCE_NONE);
+    return set->g->root->slack && hf_replication_propose(set->g, &change, false);
+}
+
 static bool decide_out(const struct set *set, unsigned k)
 {
     if (!should_join(set, k))
         return false;
     if (HF_PLANTED(SAFE_BEFORE_AWAITED))
         return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
-    if (fits_quorum(set, k) && voters_share_history(set))
+    if (fits_quorum(set, k) && voters_share_history(set) && hf_sync_sites_allow_slack(set, k))
         return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
-    return needs_another(set) && has_rested(set, k, HF_REPLICA_BACKOFF_MS) &&
+    return needs_another(set, k) && has_rested(set, k, HF_REPLICA_BACKOFF_MS) &&
            move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
 }
 
@@ -343,6 +376,9 @@ static bool decide_named(const struct set *set, unsigned k)
     const struct hf_copy_state *copy = &member(set, k)->copy;
     if (why_leave(set, k) != HF_REASON_NONE || set->said & HF_SAID_DEFIED)
         return move(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
+    if (hf_sync_holds_margin(set, k) && !is_alive(set, k) && set->reached &&
+        others_proved(set, k) >= set->needed && drop_slack(set))
+        return true;
     if (set->state->format < HF_FORMAT_FOURTH && hf_in_maintenance(set->state, set->g->leader))
         return false;
     if (copy->proof == HF_PROOF_LAPSED)
@@ -371,6 +407,21 @@ static bool decide_synchronized(const struct set *set, unsigned k)
            move(set, k, HF_STAND_SAFE, HF_REASON_NONE);
 }
 
+static bool replace_remote(const struct set *set)
+{
+    const struct hf_replication *g = set->g;
+    uint16_t i = hf_copy_substitute_among(set->state, g->leader, set->remote);
+    unsigned next = set->spare;
+    bool remains = set->reached;
+    for (unsigned k = 1; set->strict && k < g->count; k++) {
+        if (!is_remote(set, k) || unfit(set, k) != HF_REASON_NONE)
+            continue;
+        next = !next && g->members[k] == i ? k : next;
+        remains = true;
+    }
+    return next ? move(set, next, HF_STAND_NAMED, HF_REASON_NONE) : remains && drop_slack(set);
+}
+
 /* A required replica is replaced first, so that the primary never acknowledges a commit alone. */
 static bool decide_leaving(const struct set *set, unsigned k)
 {
@@ -378,6 +429,9 @@ static bool decide_leaving(const struct set *set, unsigned k)
     bool too_few = set->needed < g->spec->required;
     if (!hf_replication_is_durable(g))
         return false;
+    if (is_remote(set, k) && set->margin < 1 && !HF_PLANTED(LAST_REMOTE_LEAVES) &&
+        replace_remote(set))
+        return true;
     for (unsigned other = 1; g->replicated && too_few && other < g->count; other++) {
         if (g->members[other] == hf_copy_substitute(set->state, g->leader) &&
             unfit(set, other) == HF_REASON_NONE)
@@ -425,12 +479,13 @@ static bool decide_member(const struct set *set, unsigned k)
 
 static void count_member(struct set *set, unsigned k)
 {
-    const struct hf_replication *g = set->g;
     uint8_t stand = member(set, k)->copy.stand;
     bool named = stand == HF_STAND_NAMED;
     set->needed += named;
     if (!named && stand != HF_STAND_SAFE && stand != HF_STAND_ADDED)
         return;
+    if (is_remote(set, k) && is_alive(set, k) && !(named && set->said & HF_SAID_LAGS(k)))
+        set->reached |= (uint8_t)(1U << k);
     if (!may_vote(set, k)) {
         set->stand_ins++;
         set->stand_ins_alive += is_alive(set, k);
@@ -440,9 +495,25 @@ static void count_member(struct set *set, unsigned k)
     set->joiner_lags |= named && set->said & HF_SAID_LAGS(k);
     if (!is_alive(set, k))
         return;
-    if (!set->alive || !hf_member_outranks(g, g->members[k], g->members[set->lowest]))
-        set->lowest = k;
+    set->voting |= (uint8_t)(1U << k);
     set->alive++;
+}
+
+/* `preferred` holds while a remote replica works, and `required` while the rule has one at all. */
+static void judge_sites(struct set *set)
+{
+    const struct hf_replication *g = set->g;
+    set->margin = hf_zones_margin(set->state, g->leader, hf_zones_in_rule(set->state, g->leader));
+    set->crosses = set->reached;
+    for (unsigned k = 1; k < g->count; k++) {
+        bool out = member(set, k)->copy.stand == HF_STAND_OUT;
+        if (!is_remote(set, k) || unfit(set, k) != HF_REASON_NONE)
+            continue;
+        if (out && !set->spare && hf_member_runs(g->core, g->members[k]) && should_join(set, k) &&
+            has_rested(set, k, HF_REPLICA_BACKOFF_MS))
+            set->spare = k;
+        set->crosses |= set->spare || (!out && (set->strict || HF_PLANTED(NO_FALLBACK)));
+    }
 }
 
 bool hf_decide_sync_set(const struct hf_replication *g)
@@ -454,9 +525,13 @@ bool hf_decide_sync_set(const struct hf_replication *g)
                       .want_k = hf_rule_configured(state, g->leader),
                       .want_n = hf_copy_wanted(state, g->leader),
                       .needed = hf_rule_for_elections(state, g->leader).needed,
-                      .has_slack = hf_rule_slack(hf_rule_for_commits(state, g->leader))};
+                      .has_slack = hf_rule_slack(hf_rule_for_commits(state, g->leader)),
+                      .remote = hf_zones_remote(state, g->leader),
+                      .strict = hf_zones_mode(state, g->leader) == HF_CROSS_SITE_REQUIRED};
     for (unsigned k = 0; k < g->count; k++)
         count_member(&set, k);
+    hf_sync_find_lowest(&set);
+    judge_sites(&set);
     /* Replicas that are out come last. After each decision the primary has to detect a silent
      * replica again, and commits wait during that time. */
     for (unsigned turn = 0; turn < 2 * g->count; turn++) {

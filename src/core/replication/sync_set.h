@@ -1,0 +1,45 @@
+/* sync_set.h - what sync_set.c and sync_sites.c know about the commit rule during one decision. */
+#ifndef HF_CORE_REPLICATION_SYNC_SET_H
+#define HF_CORE_REPLICATION_SYNC_SET_H
+
+#include "core/replication/decide.h"
+
+struct set {
+    const struct hf_replication *g;
+    const struct hf_state *state;
+    uint64_t said;           /* the primary's observations */
+    unsigned want_k, want_n; /* the configured rule */
+    unsigned needed;         /* k, without the replicas that are leaving */
+    bool has_slack;          /* the primary can do without one of the awaited replicas */
+    unsigned alive;          /* working candidates that are, or are about to be, awaited */
+    unsigned lowest;         /* the one with the lowest priority among them */
+    unsigned joining;        /* candidates that are `named` */
+    bool joiner_lags;
+    unsigned stand_ins, stand_ins_alive; /* never-promoted replicas that `required` needs */
+    /* Sets. With `cross_site: off`, no member is remote. */
+    uint8_t remote;
+    uint8_t voting;  /* the members that `alive` counts */
+    uint8_t reached; /* remote members that confirm commits */
+    int margin;      /* remote members in the rule, less the slack */
+    bool strict;     /* cross_site: required */
+    bool crosses;    /* commits must reach another site now */
+    unsigned spare;  /* a remote replica that can join at once; 0 = none */
+};
+
+static inline bool is_remote(const struct set *set, unsigned k)
+{
+    return set->remote >> k & 1;
+}
+
+/* Whether the local replicas could meet the rule if this one left. */
+bool hf_sync_holds_margin(const struct set *set, unsigned k);
+/* How many more local voters the rule should have; negative if it has too many. */
+int hf_sync_local_places(const struct set *set);
+/* How many of the others would be lost with this member's site. A local replica ranks last. */
+unsigned hf_sync_crowding(const struct set *set, unsigned k, unsigned others);
+/* Sets `lowest`, by site and then by the configured priority. */
+void hf_sync_find_lowest(struct set *set);
+/* Whether the replica may join as `added`, which raises the slack. */
+bool hf_sync_sites_allow_slack(const struct set *set, unsigned k);
+
+#endif
