@@ -6,6 +6,7 @@
  *   copies --seed S, --order N     one of these, with all printed
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
+ *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
  *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
  */
 #include <stdlib.h>
@@ -32,6 +33,7 @@ static int usage(void)
         "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
+        "       copies --zones [--trace]\n"
         "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
         stderr);
     return 2;
@@ -86,6 +88,8 @@ int main(int argc, char **argv)
     static struct sim_coverage coverage;
     if (is(argc, argv, 1, "--operations"))
         return run_operations(&coverage, argc, argv);
+    if (is(argc, argv, 1, "--zones"))
+        return tell_stories(&coverage, sim_zones, is(argc, argv, 2, "--trace"));
     bool replicated = is(argc, argv, 1, "--replicated");
     bool standby = is(argc, argv, 1, "--standby");
     const char *kind = replicated ? " --replicated" : standby ? " --standby" : "";

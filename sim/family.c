@@ -158,6 +158,7 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
                       sim_log_rows(&family->acknowledged));
     if (__builtin_popcount(server->awaited) - server->slack < family->required)
         sim_violation(world, "I2: member %u acknowledges without its required replicas", i);
+    sim_zones_check_commit(world, i, server);
     if (family->site_serves)
         sim_violation(world, "I2: %s acknowledges a row while the other site serves",
                       sim_node_name(world, n));

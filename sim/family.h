@@ -98,7 +98,9 @@ struct sim_family {
     bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
     uint32_t acknowledged_of[SIM_WRITERS]; /* each writer's last acknowledged row, even if lost */
     void (*on_record)(struct sim_world *world, const struct hf_state *state); /* of any journal */
-    uint8_t required; /* replicated: every commit must wait for so many */
+    uint8_t required;     /* replicated: every commit must wait for so many */
+    char site[SIM_NODES]; /* each node's label */
+    uint8_t must_cross;   /* commits must reach another site while one of these slots is there */
     struct sim_member member[HF_MEMBERS_MAX];
     struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
     struct sim_log acknowledged;
@@ -140,6 +142,9 @@ void sim_check_stored_rules(struct sim_world *world);
 void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log);
 /* The member is about to be rewound or rebuilt without an administrator's command. */
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
+
+/* replicated_zones.c: checks the rule with which member i acknowledges a commit. */
+void sim_zones_check_commit(struct sim_world *world, uint16_t i, const struct sim_server *server);
 
 /* family_steps.c. Begin: true = that was all. */
 bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);

@@ -1,8 +1,6 @@
 /*
  * golden.c - small stories with expected output.
- *
  * A file of test/golden has commands, then a line "---", then what must be printed. Commands:
- *
  *   cluster N                make it: db1 is first, the others join
  *   instance NAME [owner..]  prepare one, with its preferred owners in order
  *   set NAME KEY VALUE       priority, failback, after, apart_from, demand, possible, disks,
@@ -18,7 +16,8 @@
  *   drain|resume NODE, confirm-fenced NODE, join NODE, clock NODE back SECONDS
  *   steps on|off: whether driver steps are printed; wait SECONDS
  *   expect INSTANCE PHASE [on NODE] within SECONDS, expect NODE up|down|alone within SECONDS
- * More are in force.h, patch_work.h and family.h. Usage: golden [--update] FILE...
+ * More are in force.h, patch_work.h, family.h and replicated.h.
+ * Usage: golden [--update] FILE...
  */
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +25,7 @@
 #include "base/file.h"
 #include "family.h"
 #include "patch_work.h"
+#include "replicated.h"
 
 #define WORDS 12
 
@@ -501,7 +501,8 @@ static void obey(struct story *story, char *line)
         sim_run(story->world, story->world->now + (uint64_t)(atof(word(story, 1)) * 1e6));
     else if (is(story, 0, "expect"))
         do_expect(story);
-    else if (!sim_force_story(story->world, story->words, story->count))
+    else if (!sim_force_story(story->world, story->words, story->count) &&
+             !sim_zones_story(story->world, story->words, story->count))
         do_command(story);
 }
 

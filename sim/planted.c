@@ -171,6 +171,12 @@ static const struct directed {
     {HF_PLANT_CRASHED_PRIMARY_TRUSTED, sim_replicated_stories},
     {HF_PLANT_ELECTED_BEFORE_DURABLE, sim_replicated_stories},
     {HF_PLANT_NEW_PRIMARY_ALONE, sim_replicated_stories},
+    {HF_PLANT_LOCAL_ADDED, sim_zones},
+    {HF_PLANT_LAST_REMOTE_LEAVES, sim_zones},
+    {HF_PLANT_FIRST_RULE_LOCAL, sim_zones},
+    {HF_PLANT_SWITCHOVER_KEEPS_SLACK, sim_zones},
+    {HF_PLANT_LOCAL_VOTER_STAYS, sim_zones},
+    {HF_PLANT_NO_FALLBACK, sim_zones},
     {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
@@ -294,10 +300,12 @@ static int measure(struct sim_coverage *coverage, unsigned seeds)
     world->coverage = coverage;
     for (unsigned p = 0; p < PLANTS; p++) {
         for (unsigned d = 0; d < DIRECTED; d++) {
-            if (directed[d].fault != plants[p].fault || directed[d].world != sim_replicated_stories)
+            bool zones = directed[d].world == sim_zones;
+            if (directed[d].fault != plants[p].fault ||
+                (!zones && directed[d].world != sim_replicated_stories))
                 continue;
             hf_planted = plants[p].fault;
-            unsigned took = sim_replicated_hunt(world, seeds);
+            unsigned took = sim_replicated_hunt(world, zones ? SIM_ZONE_SEEDS : 0, seeds);
             printf("%-24s %s%u seeds\n", plants[p].name, took ? "" : "more than ",
                    took ? took : seeds);
         }

@@ -32,6 +32,9 @@ static void configure(struct hf_spec *spec, const struct sim_layout *layout)
     group->copies.quorum = layout->quorum;
     group->copies.required = layout->required;
     group->copies.preferred = layout->preferred;
+    group->copies.cross_site = layout->cross_site;
+    for (unsigned n = 0; layout->sites && n < layout->nodes; n++)
+        spec->nodes[n].site[0] = layout->sites[n];
     group->preferred_count = 1;
     group->failback = layout->failback ? HF_FAILBACK_IMMEDIATE : HF_FAILBACK_NEVER;
     if (layout->neighbour) {
@@ -88,9 +91,10 @@ bool sim_replicated_is_whole(struct sim_world *world)
         candidates += one->copy.role == HF_COPY_FOLLOWS && hf_copy_may_vote(state, i);
     }
     unsigned needed = least(hf_rule_configured(state, 0), candidates);
-    return !hf_copy_is_vacant(state, 0) && !hf_in_maintenance(state, 0) &&
-           state->patch.state != HF_PATCH_RUNNING &&
-           safe == least(hf_copy_wanted(state, 0), candidates) &&
+    unsigned voters = least(hf_copy_wanted(state, 0), candidates);
+    return sim_zones_adjust(state, &voters, &needed) && !hf_copy_is_vacant(state, 0) &&
+           !hf_in_maintenance(state, 0) && state->patch.state != HF_PATCH_RUNNING &&
+           safe == voters &&
            hf_rule_for_commits(state, 0).needed == (needed > required ? needed : required);
 }
 
@@ -114,6 +118,7 @@ void sim_replicated_build(struct sim_world *world)
     expect_whole(world);
     sim_run(world, world->now + 3 * SIM_S);
     world->family->required = world->spec->instances[0].copies.required;
+    sim_zones_note(world);
 }
 
 void sim_replicated_heal(struct sim_world *world)

@@ -13,6 +13,8 @@ struct sim_layout {
     bool witness_host, failback, neighbour, quorum;
     bool old_format;                      /* the nodes begin with format 3 */
     uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */
+    uint8_t cross_site;
+    const char *sites; /* one letter for each node, or NULL */
 };
 
 enum sim_command {
@@ -65,6 +67,8 @@ void sim_replicated_lose_majority(struct sim_world *world, uint16_t i);
 
 /* replicated_faults.c */
 #define SIM_BRANCHES 4U
+#define SIM_ZONE_SEEDS UINT64_C(1000000000000) /* from this seed on, the nodes have site labels */
+void sim_replicated_trace_rule(struct sim_world *world, const struct hf_state *state);
 /* A branch repeats the seed up to one decision, and continues with other faults; 0 = none. If the
  * run reached a new combination of states, returns the first of SIM_BRANCHES branches from there.
  */
@@ -72,12 +76,34 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
 /* One fault, and a second at one of the decisions that it causes. False beyond the last number. */
 bool sim_replicated_pair(struct sim_world *world, uint64_t number);
 /* Runs seeds in many clusters. Returns how many it took to find a violation, or 0. */
-unsigned sim_replicated_hunt(struct sim_world *world, unsigned seeds);
+unsigned sim_replicated_hunt(struct sim_world *world, uint64_t first, unsigned seeds);
 
 /* replicated_stories.c: the stories, then seeds; returns how many went wrong. */
 unsigned sim_replicated_stories(struct sim_world *world);
 
-/* replicated_quorum.c and replicated_partial.c; the last entry has no name. */
-extern const struct sim_story sim_quorum_stories[], sim_partial_stories[];
+/* The same for clusters with several sites. */
+unsigned sim_zones(struct sim_world *world);
+
+/* replicated_quorum.c, replicated_partial.c and replicated_zone_stories.c; the last entry has no
+ * name. */
+extern const struct sim_story sim_quorum_stories[], sim_partial_stories[], sim_zone_stories[];
+
+/* replicated_zones.c */
+struct sim_layout sim_zones_layout(uint64_t cluster);
+uint64_t sim_zones_nodes(const struct sim_world *world, char site);
+/* Gives the checkers the labels and the key of a settled cluster. */
+void sim_zones_note(struct sim_world *world);
+/* Begins or ends the fault on every node at the site of fault.a. A partition isolates that site. */
+void sim_zones_fault(struct sim_world *world, struct sim_fault fault, bool begins);
+/* Changes replicas.cross_site in world->spec, or swaps two labels. */
+void sim_zones_reconfigure(struct sim_world *world, uint64_t which);
+/* Turns the n and k of a settled rule without sites into those with sites. Returns whether the
+ * voters are at the best sites. */
+bool sim_zones_adjust(const struct hf_state *state, unsigned *voters, unsigned *needed);
+/* The node's site fails permanently. The instance must serve again, if need be after `offline`. */
+void sim_zones_lose_site(struct sim_world *world, uint8_t node, uint8_t kind);
+/* Golden traces: `zones LABELS MEMBERS preferred|required` builds a cluster, and `rule` prints the
+ * commit rule and expects commits. Returns false for any other command. */
+bool sim_zones_story(struct sim_world *world, char *const *words, unsigned count);
 
 #endif

@@ -35,7 +35,9 @@ static void reconfigure(struct sim_world *world, enum sim_command command, uint1
     *world->spec = sim_state_of(world)->spec;
     struct hf_copies_spec *rule = &world->spec->instances[0].copies;
     struct hf_instance_spec *member = &world->spec->instances[i];
-    if (command == SIM_CHANGE_RULE && which & 3) {
+    if (command == SIM_CHANGE_RULE && family->site[0] && which >> 12 & 1) {
+        sim_zones_reconfigure(world, which >> 13);
+    } else if (command == SIM_CHANGE_RULE && which & 3) {
         rule->quorum = !rule->quorum;
     } else if (command == SIM_CHANGE_RULE) {
         rule->preferred = (uint8_t)(1 + (which >> 2) % (family->count - 2));
@@ -45,9 +47,11 @@ static void reconfigure(struct sim_world *world, enum sim_command command, uint1
         member->copies.asynchronous = which & 1;
         member->copies.never_promoted = !(which & 1);
         family->required = which & 1 ? 0 : family->required;
+        family->must_cross &= (uint8_t) ~((which & 1) << i);
     } else {
         *member = (struct hf_instance_spec){0};
         family->required = 0;
+        family->must_cross &= (uint8_t)~sim_bit(i);
         family->unproved = true;
     }
     family->reconfigured = true;
@@ -60,6 +64,7 @@ static void take_offline(struct sim_world *world, uint16_t i)
         return;
     world->family->taken_offline = true;
     world->family->required = i || !world->family->has_history ? 0 : world->family->required;
+    world->family->must_cross &= (uint8_t)~sim_bit(i);
     ask(world, HF_VERB_OFFLINE, i, HF_NODE_NONE);
 }
 
@@ -236,7 +241,7 @@ void sim_replicated_lose_majority(struct sim_world *world, uint16_t i)
         return;
     world->removals |= lost;
     family->acknowledged.count = 0;
-    family->term = family->excused = family->required = 0;
+    family->term = family->excused = family->required = family->must_cross = 0;
     family->member[i].writer = ++family->writers;
     family->unproved = family->taken_offline = true;
     family->reconfigured = false;

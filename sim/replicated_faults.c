@@ -85,6 +85,12 @@ static void damage(struct sim_world *world, const struct sim_fault *fault)
         sim_replicated_promote_by_hand(world, i);
 }
 
+static bool strikes_site(const struct sim_fault *fault)
+{
+    return fault->b >> 24 & 1 && (fault->kind == SIM_F_POWER || fault->kind == SIM_F_PARTITION ||
+                                  fault->kind == SIM_F_FREEZE || fault->kind == SIM_F_NETWORK);
+}
+
 /* `a` counts nodes from the primary's when the fault begins. */
 static void aim(struct sim_world *world, struct sim_fault *fault)
 {
@@ -92,7 +98,8 @@ static void aim(struct sim_world *world, struct sim_fault *fault)
     const struct hf_state *state = sim_state_of(world);
     unsigned among = fault->kind < DISK ? world->nodes : run->layout.members;
     fault->a = (fault->a + (state ? hf_copy_leader(state, 0) - 1U : 0)) % among;
-    if (fault->kind == SIM_F_PARTITION && fault->b >> 12 & 3)
+    if (fault->kind == SIM_F_PARTITION && fault->b >> 12 & 3 &&
+        !(run->layout.sites && strikes_site(fault)))
         fault->b = sim_bit((unsigned)fault->a);
     /* The tiebreak cannot notice a pause during which the node's clock stops. */
     if (fault->kind == SIM_F_FREEZE && run->layout.witness_host)
@@ -124,6 +131,10 @@ static void inject(struct sim_world *world, const struct sim_fault *fault, bool 
     struct run *run = world->user;
     uint16_t i = (uint16_t)(fault->a + 1);
     struct sim_member *member = &world->family->member[i];
+    if (run->layout.sites && strikes_site(fault)) {
+        sim_zones_fault(world, *fault, begins);
+        return;
+    }
     if (fault->kind < DISK) {
         (begins ? sim_fault_start : sim_fault_end)(world, fault);
         return;
@@ -196,7 +207,7 @@ static bool is_new_combination(const struct sim_world *world, const struct hf_st
     return !known;
 }
 
-static void trace_rule(struct sim_world *world, const struct hf_state *state)
+void sim_replicated_trace_rule(struct sim_world *world, const struct hf_state *state)
 {
     static const char *const stands[HF_STANDS] = {"out",     "named", "safe",
                                                   "leaving", "added", "released"};
@@ -220,7 +231,7 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
         return;
     run->order = state->instances[0].copy.order;
     run->decisions++;
-    trace_rule(world, state);
+    sim_replicated_trace_rule(world, state);
     for (unsigned i = 1; i < world->family->count; i++) /* the promoted server may never start */
         world->family->unproved |= state->instances[i].reason.code == HF_REASON_PROMOTED_UNPROVED ||
                                    state->instances[i].reason.code == HF_REASON_PROMOTED_UNSAFE;
@@ -300,10 +311,22 @@ static void cut_off_permanently(struct sim_world *world, uint16_t i)
         sim_violation(world, "I15: commits wait for member %u although others could confirm", i);
 }
 
+/* A fault that is noticed late can unsettle the cluster once more. */
+static void lose_site(struct sim_world *world, struct sim_rng *rng)
+{
+    sim_replicated_pass(world, 10 * SIM_S);
+    sim_replicated_finish(world);
+    uint8_t node = (uint8_t)sim_between(rng, 0, world->nodes - 1);
+    if (!world->violation[0])
+        sim_zones_lose_site(world, node, sim_chance(rng, 500) ? SIM_F_POWER : SIM_F_PARTITION);
+}
+
 uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch)
 {
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
-    struct run *run = begin(world, draw_layout(seed / SIM_FAMILY_ALIKE), seed / SIM_FAMILY_ALIKE);
+    uint64_t cluster = seed / SIM_FAMILY_ALIKE;
+    bool zones = seed >= SIM_ZONE_SEEDS;
+    struct run *run = begin(world, (zones ? sim_zones_layout : draw_layout)(cluster), cluster);
     world->rng.state = seed * 0x94d049bb133111ebULL + 1;
     uint64_t at = world->now, enabled = UINT64_MAX;
     uint64_t count = sim_between(&rng, 2, sim_chance(&rng, 600) ? 4 : SIM_FAMILY_FAULTS);
@@ -312,6 +335,10 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
         enabled &= sim_random(&rng) | 1;
     for (unsigned f = 0; f < count; f++) {
         run->fault[f] = draw_fault(&rng, enabled);
+        if (zones && sim_chance(&rng, 300)) {
+            run->fault[f].kind = sim_chance(&rng, 500) ? SIM_F_POWER : SIM_F_PARTITION;
+            run->fault[f].b |= 1U << 24;
+        }
         if (f && sim_chance(&rng, 350)) {
             run->trigger[f] = (uint32_t)sim_between(&rng, 1, UINT64_C(4) * f);
             continue;
@@ -331,7 +358,9 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
         sim_replicated_lose_majority(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     if (!world->violation[0])
         sim_replicated_finish(world);
-    if (!world->violation[0] && sim_chance(&rng, 100))
+    if (!world->violation[0] && zones && !forced && sim_chance(&rng, 300))
+        lose_site(world, &rng);
+    if (!world->violation[0] && !zones && sim_chance(&rng, 100))
         cut_off_permanently(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     return (uint64_t)run->novel * SIM_BRANCHES;
 }
@@ -358,14 +387,15 @@ bool sim_replicated_pair(struct sim_world *world, uint64_t number)
     return true;
 }
 
-unsigned sim_replicated_hunt(struct sim_world *world, unsigned seeds)
+unsigned sim_replicated_hunt(struct sim_world *world, uint64_t first, unsigned seeds)
 {
     sim_saved_forget(world);
     for (unsigned k = 0; k < seeds; k++) {
-        unsigned seed = k / 16 * SIM_FAMILY_ALIKE + k % 16;
+        uint64_t seed = first + (uint64_t)k / 16 * SIM_FAMILY_ALIKE + k % 16;
         (void)sim_replicated_run(world, seed, 0);
         if (world->violation[0]) {
-            printf("     copies --replicated --seed %u: %s\n", seed, world->violation);
+            printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,
+                   world->violation);
             return k + 1;
         }
     }

@@ -310,12 +310,21 @@ static bool regressions_pass(struct sim_world *world)
     return true;
 }
 
+unsigned sim_zones(struct sim_world *world)
+{
+    sim_saved_forget(world);
+    bool passed = all_pass(world, sim_zone_stories) &&
+                  !sim_replicated_hunt(world, SIM_ZONE_SEEDS, world->hunting ? 20000 : 512);
+    sim_saved_forget(world);
+    return !passed;
+}
+
 unsigned sim_replicated_stories(struct sim_world *world)
 {
     sim_saved_forget(world);
     bool passed = all_pass(world, sim_partial_stories) && all_pass(world, stories) &&
                   all_pass(world, sim_quorum_stories) && regressions_pass(world) &&
-                  !sim_replicated_hunt(world, world->hunting ? 20000 : 1024);
+                  !sim_replicated_hunt(world, 0, world->hunting ? 20000 : 1024);
     sim_saved_forget(world);
     return !passed;
 }
