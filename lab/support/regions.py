@@ -77,7 +77,7 @@ class Region(Cluster):  # type: ignore[misc]
 
     def wait(self, condition: Any, what: str) -> Any:
         try:
-            return wait_until(condition, DEADLINE_S, f"{self.name}: {what}")
+            return wait_until(condition, DEADLINE_S / 2, f"{self.name}: {what}")
         except DeadlineMissed as missed:
             raise DeadlineMissed(f"{missed}\n{self.attempt(self.members()[0], 'status').out}") from None
 

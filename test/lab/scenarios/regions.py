@@ -60,13 +60,10 @@ def test_regions_follow_failovers(world):
     before = _file_numbers(world, west)
     # Only the standby receives this commit, which is never acknowledged.
     for node in set(east.nodes) - {primary}:
-        world.in_node(node, ["ip", "route", "add", "blackhole", east.address(primary), "table", "7"])
-        world.in_node(node, "ip rule add ipproto tcp table 7")
+        world.in_node(primary, f"ip rule add to {east.address(node)} ipproto tcp blackhole")
     east.sql(primary, "SET synchronous_commit = local; CREATE TABLE unconfirmed AS SELECT 1 AS n")
     west.wait_value("SELECT n FROM unconfirmed", "1")
     lab.power_off(primary)
-    for node in set(east.nodes) - {primary}:
-        world.in_node(node, "ip rule del ipproto tcp table 7")
     _mark(east, east.wait_primary(1), west, "after_failover")
     west.wait_value("SELECT to_regclass('unconfirmed') IS NULL", "t")
     expect(before == _file_numbers(world, west), "the standby was rewound, not copied")
