@@ -1,7 +1,11 @@
 """A database at two sites, each a cluster of its own: swapped and back, lost and regained, with a delay."""
 
+import unittest
+
 from support import database
 from support.client import RowClient
+from support.cluster import YAML as YAML_IN_NODE
+from support.life_cycle import NEW_VERSION
 from support.world import expect, wait_until
 
 from .copies_family import (LOGIN, PASSWORD, REFUSED, RULES, SETTINGS, SOON_S, accept_loss, data_of, refusal,
@@ -42,14 +46,17 @@ def _caught_up(world, site, source):
                f"{site} has all of {source}")
 
 
-def _swap(world, old, new):
+def _swap(world, old, new, one_command=False):
     """Rows are written until the old site stops taking them."""
     client = RowClient(world.lab, ADDRESS[old], world.folder, 10)
     try:
         client.wait_rows(30, SOON_S)
-        world.cluster.run(old, "demote", "orders")
-        _wait(world, old, "copy")
-        world.cluster.run(new, "promote", "orders")
+        if one_command:
+            world.cluster.run(old, "demote", "orders", "--switchover")
+        else:
+            world.cluster.run(old, "demote", "orders")
+            _wait(world, old, "copy")
+            world.cluster.run(new, "promote", "orders")
         _wait(world, new, "primary")
         client.address = ADDRESS[new]
         found = client.check()
@@ -113,7 +120,7 @@ def _online_after_a_promotion(world):
 def test_site_is_lost_and_regained(world):
     _begin(world)
     _swap(world, HERE, THERE)
-    _swap(world, THERE, HERE)
+    _swap(world, THERE, HERE, one_command=True)
     world.cluster.run(HERE, "demote", "orders")
     wait_until(lambda: (dry := world.cluster.attempt(THERE, "promote", "orders", "--dry-run", "--json")).rc == 0 and
                data_of(dry)["lose"] is None, SOON_S, "the other site has heard of the demotion")
@@ -153,3 +160,19 @@ def test_site_is_lost_and_regained(world):
     expect(world.cluster.instance("orders", HERE)["copy"]["wanted"] == 0, "it misses no safe copy")
     _delay(world)
     _online_after_a_promotion(world)
+
+
+def test_site_follows_an_upgrade(world):
+    if not NEW_VERSION.exists():
+        raise unittest.SkipTest(f"{NEW_VERSION} is not installed")
+    _begin(world)
+    upgrade = ("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--copy", "--yes")
+    expect(world.cluster.attempt(THERE, *upgrade).rc == REFUSED, "a standby is not upgraded")
+    world.cluster.run(HERE, *upgrade, timeout=5 * SOON_S)
+    _wait(world, THERE, "kept", "offline")
+    text = world.in_node(THERE, ["cat", YAML_IN_NODE]).out
+    world.cluster.apply(text.replace("engine: {", f"engine: {{bindir: {NEW_VERSION}/bin, "), THERE)
+    world.cluster.run(THERE, "recopy", "orders", "--yes")
+    _wait(world, THERE, "copy")
+    _swap(world, HERE, THERE, one_command=True)
+    expect(_sql(world, THERE, "SHOW server_version_num").startswith("17"), "the other site has the new version")
