@@ -4,7 +4,8 @@ import time
 
 from scenarios import replicated_mariadb
 from support import replica_faults as faults
-from support.replicated import DEADLINE_S, Replicated
+from support.client import MariadbClient, wall_ms
+from support.replicated import ADDRESS, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 from support.writers import TABLE, Writers
 
@@ -126,6 +127,58 @@ def test_replicated_mariadb_slow_link(world):
         finally:
             world.in_node(primary, f"sysctl -q net.ipv4.tcp_wmem='{buffers}'")
     expect(acknowledged == ["1"], "the commit waited for the replica")
+
+
+def test_replicated_mariadb_backlog(world):
+    """A replica returns with a backlog that fits into the socket buffers, while a client writes without a pause."""
+    orders, lab = replicated_mariadb.begin(world), world.lab
+    primary = orders.wait_healthy()
+    replica = "db2" if primary == "db1" else "db1"
+    replicated_mariadb._sql(world, primary, "CREATE TABLE hf.backlog (n int)")
+    client = MariadbClient(lab, ADDRESS, world.folder)
+
+    def fall_behind():
+        orders.wait_healthy(0)
+        client.wait_rows(30, DEADLINE_S)
+        replicated_mariadb._sql(world, primary, "DELIMITER //\nFOR t IN 1..20 DO START TRANSACTION; FOR n IN 1..500 DO "
+                                "INSERT INTO hf.backlog VALUES (n); END FOR; COMMIT; END FOR")
+        client.wait_rows(1000, DEADLINE_S)
+        return wall_ms()
+
+    def expect_short_wait(since_ms):
+        orders.wait_healthy()
+        client.wait_rows(30, DEADLINE_S)
+        longest_ms = max((gap["ms"] for gap in client.outages(since_ms)), default=0)
+        print(f"  synchronized after {wall_ms() - since_ms} ms; longest wait for a commit: {longest_ms} ms", flush=True)
+        expect(longest_ms < STALL_S * 1000, "commits do not wait for the backlog")
+    try:
+        client.wait_rows(30, DEADLINE_S)
+        orders.run("offline", f"orders@{replica}", "--yes")
+        since_ms = fall_behind()
+        orders.run("online", f"orders@{replica}")
+        expect_short_wait(since_ms)
+        with faults.filtered(lab, replica, "tcp sport 3306 drop"):     # the server reconnects without the driver
+            since_ms = fall_behind()
+        expect_short_wait(since_ms)
+        with faults.filtered(lab, replica, "tcp sport 3306 drop"):
+            fall_behind()
+            replicated_mariadb._sql(world, replica, "SET GLOBAL read_binlog_speed_limit = 200")
+        unsynced = "SELECT @@sync_relay_log = 0 AND COUNT(*) > 21000 FROM hf.backlog"
+        wait_until(lambda: replicated_mariadb._sql(world, replica, unsynced).out.strip() == "1", DEADLINE_S,
+                   "the replica has a relay log that is not synced")
+        lab.power_off(replica)
+        lab.power_on(replica)
+        orders.wait_healthy()
+        lab.power_off(primary)
+        orders.wait_healthy(0, but=primary)
+        client.wait_rows(30, DEADLINE_S)
+    except BaseException:
+        client.process.kill()
+        raise
+    found = client.finish()
+    expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
+    expect(replicated_mariadb._sql(world, replica, "SELECT COUNT(*) FROM hf.backlog").out.strip() == "30000",
+           "the backlog has arrived exactly once")
 
 
 def test_replicated_slow_refetch_is_progress(world):

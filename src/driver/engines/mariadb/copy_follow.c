@@ -13,6 +13,7 @@
 #include "base/copy_differences.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_receipt.h"
@@ -27,12 +28,19 @@
 #define BRIEF_S 1u
 #define REPAIR_MS 5000u /* replication is restarted twice before an apply error counts */
 #define PURGE_MS 10000u
+#define CATCH_UP_LOOK_MS 50U
+#define BEHIND_MS 500U    /* a replica that needs longer to receive a sample is behind */
+#define BLIND_MS 5000U    /* without a session on the primary, the catch-up mode ends after that */
+#define SETTLE_MS 5000U   /* for the small backlog that arises until commits wait */
+#define RESPITE_MS 30000U /* limits the reconnections of an overloaded asynchronous replica */
 #define TOO_OLD "slave state is too old"
 
-/* Whoever changed one of these by hand has taken from it what it promises. */
+/* Whoever changed one of these by hand has taken from it what it promises. The second
+ * digit shows the catch-up mode. */
 static const char in_order[] =
-    "SELECT @@sync_relay_log = 1 AND @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit = 1 "
-    "AND @@slave_parallel_threads <= 1";
+    "SELECT CONCAT((@@sync_relay_log = 1 OR " HF_MARIADB_CATCHES_UP ") AND @@sync_binlog = 1 AND "
+    "@@innodb_flush_log_at_trx_commit = 1 AND @@slave_parallel_threads <= 1, " HF_MARIADB_CATCHES_UP
+    ")";
 
 struct follow {
     const struct hf_driver_request *request;
@@ -48,7 +56,11 @@ struct follow {
     MYSQL *source;          /* NULL = not connected */
     struct hf_gtids sample; /* the primary's position at sampled_ms */
     uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
-    uint64_t next_sample_ms;
+    uint64_t asked_ms;      /* monotonic time of the latest sample; 0 = take the next one now */
+    unsigned misses;        /* polls at which the replica had not received that sample */
+    bool catches_up;        /* see copy_catchup.c */
+    uint64_t caught_up_ms;  /* when that mode last ended */
+    uint64_t informed_ms;   /* the replica last had a session on the primary, or did not stream */
     struct hf_mariadb_receipt receipt;
     bool unlogged;   /* it may have changes that are in no binary log */
     char events[32]; /* checksum of the events and their status */
@@ -135,7 +147,8 @@ static void sample_source(struct follow *f, uint64_t now_ms)
     uint64_t wall_ms = hf_wall_ms();
     json_auto_t *answer = hf_mariadb_source_pairs(f->source, "SELECT 'at', @@gtid_binlog_pos");
     const char *position = json_string_value(json_object_get(answer, "at"));
-    f->next_sample_ms = now_ms + TELL_MS;
+    f->asked_ms = hf_monotonic_ms();
+    f->misses = 0;
     f->sample.count = 0;
     if (position && hf_gtids_add(&f->sample, position)) {
         f->sampled_ms = wall_ms;
@@ -147,19 +160,23 @@ static void sample_source(struct follow *f, uint64_t now_ms)
 }
 
 /* heard_ms bounds the loss of a forced promotion. Seconds_Behind_Master cannot supply it, because
- * it is 0 whenever the relay log is applied, however much the replica has yet to receive. */
-static void measure_lag(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+ * it is 0 whenever the relay log is applied, however much the replica has yet to receive.
+ * Returns true when the replica has received a sample promptly. */
+static bool measure_lag(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     if (!f->reply.copies.streams)
         f->sampled_ms = 0;
-    else if (f->source && !f->sampled_ms && now_ms >= f->next_sample_ms)
+    else if (f->source && !f->sampled_ms && (f->catches_up || now_ms >= f->asked_ms + TELL_MS))
         sample_source(f, now_ms);
-    if (f->sampled_ms && hf_gtids_cover(&replica->received, &f->sample)) {
-        f->reply.copies.heard_ms = f->sampled_ms;
-        f->sampled_ms = 0;
-        if (f->lost_ms && hf_copy_data_remove(f->request, HF_MARIADB_LOST) == 0)
-            f->lost_ms = f->login_ms = 0; /* the next check of the primary renews the text */
+    if (!f->sampled_ms || !hf_gtids_cover(&replica->received, &f->sample)) {
+        f->misses++;
+        return false;
     }
+    f->reply.copies.heard_ms = f->sampled_ms;
+    f->sampled_ms = 0;
+    if (f->lost_ms && hf_copy_data_remove(f->request, HF_MARIADB_LOST) == 0)
+        f->lost_ms = f->login_ms = 0; /* the next check of the primary renews the text */
+    return f->misses <= 1 || now_ms < f->asked_ms + BEHIND_MS;
 }
 
 /* A loss ends when the replica has received a position that was sampled after it. */
@@ -168,7 +185,7 @@ static void note_loss(struct follow *f, bool again, uint64_t now_ms)
     if (!again && (f->lost_ms || !hf_mariadb_has_file(&f->request->engine, HF_MARIADB_LOST)))
         return;
     f->lost_ms = now_ms;
-    f->sampled_ms = f->next_sample_ms = 0;
+    f->sampled_ms = f->asked_ms = 0;
 }
 
 static bool events_changed(struct follow *f, uint64_t now_ms)
@@ -265,11 +282,47 @@ static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
 
 static void acknowledge(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
-    if (!f->source || !hf_mariadb_acknowledge(&f->receipt, replica, f->source))
+    if (f->catches_up || !f->source || !hf_mariadb_acknowledge(&f->receipt, replica, f->source))
         return;
     mysql_close(f->source);
     f->source = NULL;
     f->login_ms = now_ms;
+}
+
+static bool set_catch_up(struct follow *f, bool on)
+{
+    bool done = hf_mariadb_set_catch_up(&f->own, f->request, f->source, on);
+    f->caught_up_ms = hf_monotonic_ms();
+    f->catches_up = on || !done;
+    if (!done)
+        (void)say(f, 0, f->own.text);
+    return done;
+}
+
+/* The server does not acknowledge what it received in that mode, so the driver does that next. */
+static void end_catch_up(struct follow *f, const struct hf_replica *replica)
+{
+    if (set_catch_up(f, false))
+        f->receipt = (struct hf_mariadb_receipt){.offset = replica->offset, .waited = true};
+}
+
+static bool has_backlog(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+{
+    if (!f->source || !f->sampled_ms || now_ms < f->asked_ms + BEHIND_MS ||
+        now_ms < f->caught_up_ms + SETTLE_MS)
+        return false;
+    enum hf_backlog backlog = hf_mariadb_find_backlog(f->source, &replica->received, &f->sample);
+    return backlog == HF_BACKLOG_BLOCKING ||
+           (backlog == HF_BACKLOG_FOUND && now_ms >= f->caught_up_ms + RESPITE_MS);
+}
+
+static void choose_mode(struct follow *f, const struct hf_replica *replica, bool level,
+                        uint64_t now_ms)
+{
+    if (f->catches_up && (level || now_ms >= f->informed_ms + BLIND_MS))
+        end_catch_up(f, replica);
+    else if (!f->catches_up && has_backlog(f, replica, now_ms))
+        (void)set_catch_up(f, true);
 }
 
 /* The primary stops only when no commit waits. A replica that has just restarted must connect for
@@ -283,6 +336,8 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     bool stopped = !replica->applies && !replica->receives && !replica->connects;
     if (stopped && !is_refused(replica) && !f->unlogged && now_ms >= f->again_ms)
         return restart(f);
+    if (runs && f->reply.copies.streams && f->catches_up)
+        end_catch_up(f, replica);
     if (!runs || !f->reply.copies.streams || now_ms < f->began_ms + TELL_MS)
         return 0;
     if (!f->source && now_ms >= f->login_ms) {
@@ -310,6 +365,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     note_loss(f, lost, now_ms);
     if (!hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
+    f->catches_up = f->own.value[1] == '1';
     bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
@@ -336,9 +392,13 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (copies->streams && f->source && (!streamed || now_ms >= f->lineage_ms) &&
         is_reset(f, f->source))
         return HF_SAID_FOREIGN;
-    measure_lag(f, &replica, now_ms);
-    if (runs && copies->streams)
+    bool level = measure_lag(f, &replica, now_ms);
+    if (f->source || !streamed)
+        f->informed_ms = now_ms;
+    if (runs && copies->streams) {
+        choose_mode(f, &replica, level, now_ms);
         acknowledge(f, &replica, now_ms);
+    }
     uint64_t verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
     if (verdict)
         return verdict;
@@ -381,7 +441,8 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
             if (!switchover && !request->copy.detach)
                 hf_mariadb_admit(&f.own, request, &f.account, &f.reply);
         }
-        hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
+        unsigned look_ms = f.catches_up && f.reply.copies.streams ? CATCH_UP_LOOK_MS : LOOK_MS;
+        hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : look_ms));
     }
     (void)hf_child_stop(&progress);
     mysql_close(f.source);

@@ -300,6 +300,8 @@ static uint64_t judge_copy(struct lead *lead, uint64_t now_ms)
         forget_proof(lead);
     else if (awaited && only && lead->looked && needs_commit(lead, silent))
         prove(lead, now_ms + 40);
+    if (!late && facts[CLIENTS] < (uint64_t)lead->streams)
+        late = HF_SAID_LAGS(k); /* it streams without acknowledging: see copy_catchup.c */
     bool near = only && !late && lead->level_ms && now_ms < lead->level_ms + NEAR_MS;
     return (near ? HF_SAID_NEAR(k) : 0) | late | (lead->proved ? HF_SAID_PROVED(k) : 0);
 }

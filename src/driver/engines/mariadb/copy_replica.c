@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
@@ -175,8 +176,10 @@ bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_re
     return true;
 }
 
-/* Ends this replica's old senders, and finds the TLS options that the primary needs. */
-static void contact_source(const struct hf_driver_request *request, struct hf_strbuf *tls)
+/* Ends this replica's old senders, and finds the TLS options that the primary needs. Returns
+ * whether the replica has a backlog to fetch. */
+static bool contact_source(const struct hf_driver_request *request, const struct hf_gtids *has,
+                           struct hf_strbuf *tls)
 {
     struct hf_error error;
     MYSQL *source = NULL;
@@ -185,7 +188,9 @@ static void contact_source(const struct hf_driver_request *request, struct hf_st
     if (in)
         hf_mariadb_source_end_senders(request, source);
     hf_mariadb_tls_replication(request, in ? source : NULL, tls);
+    bool behind = in && hf_mariadb_find_backlog(source, has, NULL) != HF_BACKLOG_NONE;
     mysql_close(source);
+    return behind;
 }
 
 static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -233,13 +238,14 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
         return false;
     struct hf_strbuf HF_STRBUF_CLEANUP tls;
     hf_strbuf_init(&tls);
-    contact_source(request, &tls);
+    bool behind = contact_source(request, &relay.last, &tls);
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
     hf_mariadb_unpin_relay(request);
     /* The first thread that starts replaces the relay log once more. */
     if (!ask(own, request, statement) || !name_source(own, request, tls.data) ||
-        !ask(own, request, streaming) || !ask(own, request, "START SLAVE SQL_THREAD"))
+        !ask(own, request, streaming) || (behind && !ask(own, request, HF_MARIADB_CATCH_UP)) ||
+        !ask(own, request, "START SLAVE SQL_THREAD"))
         return false;
     hf_mariadb_pin_relay(own, request);
     return ask(own, request, "START SLAVE IO_THREAD");

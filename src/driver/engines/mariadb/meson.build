@@ -6,6 +6,7 @@ driver_sources += files(
   'connection.c',
   'copy_backlog.c',
   'copy_backup.c',
+  'copy_catchup.c',
   'copy_config.c',
   'copy_cut.c',
   'copy_errant.c',

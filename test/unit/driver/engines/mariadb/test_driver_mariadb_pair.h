@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 #include "test_driver_mariadb_server.h"
@@ -58,12 +59,33 @@ static inline int take_reply(void *user, const struct hf_driver_reply *reply)
     return watch->done && watch->done(reply) ? -1 : 0;
 }
 
+static inline bool catches_up(const struct hf_driver_reply *reply)
+{
+    return reply->copies.streams && sql(&replica, "SELECT " HF_MARIADB_CATCHES_UP)[0] == '1';
+}
+
+static inline int take_settled_reply(void *user, const struct hf_driver_reply *reply)
+{
+    return take_reply(user, reply) < 0 && (reply->copies.said || !catches_up(reply)) ? -1 : 0;
+}
+
 /* Runs the server's stream until a reply meets the condition. */
+static inline struct hf_driver_reply interrupt_stream(const struct hf_driver_request *server,
+                                                      condition_fn done)
+{
+    struct watch watch = {.done = done, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
+    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, take_reply, &watch);
+    return watch.last;
+}
+
+/* The same, but a replica also finishes catching up, which it cannot do without its stream. */
 static inline struct hf_driver_reply stream_until(const struct hf_driver_request *server,
                                                   condition_fn done)
 {
     struct watch watch = {.done = done, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
-    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, take_reply, &watch);
+    if (server == &primary)
+        return interrupt_stream(server, done);
+    hf_mariadb_follow(server, take_settled_reply, &watch);
     return watch.last;
 }
 

@@ -181,6 +181,26 @@ static void lost_acknowledgements_are_repeated(void **state)
     expect_commits(HF_ANSWER_YES);
 }
 
+/* The replica stays connected, and the backlog fits into the socket buffers. */
+static void a_backlog_is_acknowledged_only_at_its_end(void **state)
+{
+    (void)state;
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 1"); /* KB/s */
+    for (unsigned n = 0; n < 200; n++)
+        sql(&primary, hf_ship_path("DROP VIEW IF EXISTS /* %0200u */ d.none", n).text);
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 1");
+    begin_commits(1);
+    (void)interrupt_stream(&replica, catches_up);
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 0");
+    wait_for(&replica, "SELECT @@gtid_slave_pos",
+             hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
+    expect_commits(HF_ANSWER_NOT_YET); /* the relay log is not synced */
+    synchronize();
+    expect_commits(HF_ANSWER_YES);
+    assert_string_equal(sql(&replica, "SELECT @@sync_relay_log"), "1");
+}
+
 static bool no_commit_waits(const struct hf_driver_reply *reply)
 {
     (void)reply;
@@ -541,6 +561,7 @@ static int all(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_copy_leaves_commits_waiting),
         cmocka_unit_test(lost_acknowledgements_are_repeated),
+        cmocka_unit_test(a_backlog_is_acknowledged_only_at_its_end),
         cmocka_unit_test(a_switchover_target_releases_waiting_commits),
         cmocka_unit_test(a_rewind_removes_only_waiting_commits),
         cmocka_unit_test(the_drivers_own_commit_is_no_obstacle),

@@ -186,6 +186,11 @@ static bool has_all_commits(const struct hf_driver_reply *reply)
     return reply->copies.heard_ms > committed_ms;
 }
 
+static bool is_judged(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said & (HF_SAID_NEAR(replica.copy.self) | HF_SAID_LAGS(replica.copy.self));
+}
+
 static void a_slow_link_counts_as_lag(void **state)
 {
     (void)state;
@@ -195,7 +200,10 @@ static void a_slow_link_counts_as_lag(void **state)
     for (unsigned n = 0; n < 100; n++)
         sql(&primary, hf_ship_path("DROP VIEW IF EXISTS /* %0200u */ d.none", n).text);
     committed_ms = hf_wall_ms();
-    assert_in_range(stream_until(&replica, has_waited).copies.heard_ms, 0, committed_ms);
+    assert_in_range(interrupt_stream(&replica, has_waited).copies.heard_ms, 0, committed_ms);
+    primary.copy.awaited = 0; /* it has sent everything, but the replica has not read it */
+    assert_false(stream_until(&primary, is_judged).copies.said & HF_SAID_NEAR(replica.copy.self));
+    primary.copy.awaited = 1U << replica.copy.self;
     sql(&replica, "SET GLOBAL read_binlog_speed_limit = 0");
     (void)stream_until(&replica, has_all_commits);
     (void)stream_until(&primary, is_proved);
