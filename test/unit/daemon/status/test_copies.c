@@ -13,6 +13,9 @@ static void a_family_at_rest(void **unused)
     assert_int_equal(hf_json_uint(json_object_get(copy, "lag"), "bytes"), 4096);
     assert_true(json_is_null(json_object_get(instance("sso"), "copy")));
     assert_int_equal(json_array_size(keep(hf_status_warnings_json(input()))), 0);
+    tell(MSGBOX, (struct hf_driver_copies){.said = HF_SAID_LAGS(1), .of[1].streams = true}, "");
+    copy = json_object_get(instance("standby"), "copy");
+    assert_true(json_is_null(json_object_get(json_object_get(copy, "lag"), "bytes")));
 }
 
 static void figures_are_told_when_they_change_or_age(void **unused)
