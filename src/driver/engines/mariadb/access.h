@@ -57,12 +57,13 @@ int hf_mariadb_write_init(const char *user, const char *directory, const char *t
 /* Restores Holdfast's account after a dump or a binary log may have changed the account tables. */
 bool hf_mariadb_restore_login(MYSQL *client, const char *directory);
 
-/* Returns the first argument for a client program that runs as `user`: an option file with a login
- * and a socket or port that work now. */
+/* Finds the first argument for a client program that runs as `user`: an option file with a login
+ * and a socket or port that work now. Returns 0, or a negative errno with an error. */
 struct hf_mariadb_argument {
     char text[HF_DRIVER_PATH_MAX + 64];
 };
-struct hf_mariadb_argument hf_mariadb_client_options(const char *user, const char *directory);
+int hf_mariadb_client_options(const char *user, const char *directory,
+                              struct hf_mariadb_argument *ret, struct hf_error *error);
 
 /* Starts the process that repairs Holdfast's account, which ends with its parent. Returns its pid,
  * or -1. */

@@ -200,7 +200,11 @@ static void serve(struct sender *sender)
     if (sender->held && !(check(sender, "BACKUP STAGE START") &&
                           check(sender, "BACKUP STAGE BLOCK_DDL") && only_innodb_waits(sender)))
         return;
-    struct hf_mariadb_argument options = hf_mariadb_client_options(ship.user, directory);
+    struct hf_mariadb_argument options;
+    if (hf_mariadb_client_options(ship.user, directory, &options, &ship.error) < 0) {
+        (void)cancel(sender, ship.error.text);
+        return;
+    }
     struct hf_program program = hf_mariadb_tool(&request->engine, "mariadb-backup");
     const char *const argv[] = {
         "/usr/bin/env",      "--chdir",  directory,           program.path,

@@ -141,11 +141,11 @@ static bool is_nearly_full(struct hf_mariadb *own)
 }
 
 /* The client programs cannot choose their source address, so the account must admit the default. */
-struct hf_mariadb_argument hf_mariadb_client_options(const char *user, const char *directory)
+int hf_mariadb_client_options(const char *user, const char *directory,
+                              struct hf_mariadb_argument *ret, struct hf_error *error)
 {
     struct hf_mariadb own;
     struct hf_mariadb_route route;
-    struct hf_mariadb_argument argument;
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     char password[HF_MARIADB_PASSWORD_SIZE];
     hf_strbuf_init(&file);
@@ -165,11 +165,13 @@ struct hf_mariadb_argument hf_mariadb_client_options(const char *user, const cha
         hf_mariadb_option_line("socket", hf_ship_path("%s/" HF_MARIADB_SOCKET, directory).text,
                                &file);
     hf_mariadb_close(&own);
-    /* If this fails, the program reports the missing file. */
-    if (hf_strbuf_ok(&file))
-        (void)hf_mariadb_write_file(user, directory, CLIENT_FILE, file.data);
-    hf_cut(argument.text, sizeof(argument.text), "--defaults-file=%s/" CLIENT_FILE, directory);
-    return argument;
+    /* With an empty file, the program would connect to the host's default server. */
+    int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(user, directory, CLIENT_FILE, file.data)
+                                : -ENOMEM;
+    if (r < 0)
+        hf_error_set(error, "cannot write %s/" CLIENT_FILE ": %s", directory, strerror(-r));
+    hf_cut(ret->text, sizeof(ret->text), "--defaults-file=%s/" CLIENT_FILE, directory);
+    return r;
 }
 
 struct session {

@@ -244,6 +244,10 @@ static int split(struct hf_ship *ship, struct span *span, unsigned number)
 static int replay(struct hf_ship *ship, const struct span *span)
 {
     char words[700];
+    struct hf_mariadb_argument options;
+    int r = hf_mariadb_client_options(ship->user, ship->into, &options, &ship->error);
+    if (r < 0)
+        return r;
     int ends[2], said = memfd_create("said", MFD_CLOEXEC);
     if (said < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return hf_ship_fail(ship, "cannot start mariadb-binlog: %s", strerror(errno));
@@ -254,8 +258,7 @@ static int replay(struct hf_ship *ship, const struct span *span)
     hf_ship_add(reader, "--verify-binlog-checksum");
     json_t *player =
         json_pack("[s, s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb").path,
-                  hf_mariadb_client_options(ship->user, ship->into).text, "--binary-mode",
-                  "--max-allowed-packet=1G");
+                  options.text, "--binary-mode", "--max-allowed-packet=1G");
     hf_ship_add(reader, "--start-position=%llu", span->from);
     hf_ship_add(reader, "--stop-position=%llu", span->to);
     for (unsigned n = span->first; n <= span->last; n++)

@@ -115,12 +115,16 @@ static int relay_stream(struct hf_ship *ship, int from, int to)
                : 0;
 }
 
-static json_t *command(const struct hf_ship *ship, const char *target)
+/* Returns NULL with an error in `ship`. */
+static json_t *command(struct hf_ship *ship, const char *target)
 {
-    return json_pack(
-        "[s, s, s, o]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
-        hf_mariadb_client_options(ship->user, hf_mariadb_ship_directory(ship).text).text,
-        "--backup", json_sprintf("--target-dir=%s", target));
+    struct hf_mariadb_argument options;
+    if (hf_mariadb_client_options(ship->user, hf_mariadb_ship_directory(ship).text, &options,
+                                  &ship->error) < 0)
+        return NULL;
+    return json_pack("[s, s, s, o]",
+                     hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path, options.text,
+                     "--backup", json_sprintf("--target-dir=%s", target));
 }
 
 /* The GTID position at an offset of one of the server's binary logs, or NULL. */
@@ -162,12 +166,15 @@ static int run_backup(struct hf_ship *ship, int to, json_t *manifest)
 {
     char words[700];
     int ends[2];
+    json_t *argv = command(ship, hf_mariadb_ship_directory(ship).text);
+    if (!argv)
+        return -EIO;
     int errors = memfd_create("errors", MFD_CLOEXEC);
     if (errors < 0 || hf_stream_pipe(ends) < 0) {
+        json_decref(argv);
         hf_ship_close(&errors);
         return hf_ship_fail(ship, "cannot start mariadb-backup: %s", strerror(errno));
     }
-    json_t *argv = command(ship, hf_mariadb_ship_directory(ship).text);
     hf_ship_add(argv, "--stream=xbstream");
     pid_t pid =
         hf_ship_start(ship, &(struct hf_ship_program){argv, .out = ends[1], .errors = errors});
@@ -200,7 +207,8 @@ int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifes
     struct hf_base_stream stream;
     bool has_settings = hf_theirs_access(ship->user, settings.text, F_OK) == 0;
     if (!hf_archive_encodes(ship)) {
-        int r = hf_ship_run(ship, NULL, command(ship, directory));
+        json_t *argv = command(ship, directory);
+        int r = argv ? hf_ship_run(ship, NULL, argv) : -EIO;
         return r < 0 || !has_settings
                    ? r
                    : hf_ship_put(settings.text, directory, "my.cnf", &ship->error);

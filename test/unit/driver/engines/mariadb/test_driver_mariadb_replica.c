@@ -490,7 +490,8 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
     struct hf_ship_path login = hf_ship_path(HF_SERVER_RUN "/%s/client.cnf", primary.instance);
     (void)unlink(login.text);
-    mariadb_write(login.text, "[invalid\n"); /* owned by root, so the sender cannot rewrite it */
+    /* The sender can write this file, but mariadb-backup cannot read it. */
+    run((const char *[]){"install", "-m", "200", "-o", SERVER_USER, "/dev/null", login.text, NULL});
     (void)unlink(log.text);
     hf_mariadb_backup_offer(&primary, false);
     /* The sender opens its log after it has read the key. */
@@ -500,6 +501,11 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     assert_int_equal(receive_backup(), HF_TRANSFER_DENIED);
     mariadb_write(CLUSTER_KEY, "the key of this test");
     assert_int_equal(receive_backup(), HF_TRANSFER_INCOMPLETE);
+    assert_int_equal(unlink(login.text), 0);
+    assert_int_equal(symlink("/dev/full", login.text), 0);
+    hf_mariadb_backup_offer(&primary, false);
+    assert_int_equal(receive_backup(), HF_TRANSFER_INCOMPLETE);
+    run((const char *[]){"grep", "-q", "client.cnf: No space left", log.text, NULL});
     assert_int_equal(unlink(login.text), 0);
 }
 
