@@ -1,5 +1,6 @@
 /* members_vacant.c - explains why a replicated instance has no primary. The rules themselves are in
  * core/replication/election.c. */
+#include "base/json.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
@@ -94,8 +95,10 @@ static bool describe_votes(const struct hf_status_input *input, uint16_t group,
             continue;
         if (!listed)
             hf_strbuf_addf(text, ", or %u of these replicas:", hf_rule_slack(rule) + 1U);
-        hf_strbuf_addf(text, "%s %s (%s)", listed++ ? "," : "", node_name(state, members[k]),
-                       hf_member_state(input, members[k]));
+        bool voted = hf_json_uint(hf_copies_now(input, members[k]), "said") & HF_SAID_DETACHED;
+        const char *cause = voted ? "" : hf_copies_amiss(input, members[k]);
+        hf_strbuf_addf(text, "%s %s (%s%s%s)", listed++ ? "," : "", node_name(state, members[k]),
+                       hf_member_state(input, members[k]), cause[0] ? ": " : "", cause);
     }
     return available >> former & 1 || hf_rule_is_covered(rule, (uint8_t)available);
 }

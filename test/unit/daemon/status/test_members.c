@@ -159,6 +159,21 @@ static void an_election_names_the_missing_votes(void **unused)
     assert_string_equal(advice("no-primary", "command"), "holdfast maintenance off orders --force");
 }
 
+static void an_election_names_why_a_vote_is_missing(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    lose(DB1);
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    input.wall_ms += 5000;
+    report_figure(figures, DB2, "said", 0);
+    json_object_set_new(json_object_get(figures, "orders@db2"), "text",
+                        json_string("No space left"));
+    assert_non_null(
+        strstr(advice("no-primary", "text"), "db2 (waiting: No space left), db3 (waiting)"));
+}
+
 static void any_member_with_data_can_be_promoted(void **unused)
 {
     (void)unused;
@@ -409,6 +424,7 @@ int main(void)
         TEST(a_new_data_directory_needs_the_whole_instance_offline),
         TEST(an_unusable_directory_might_be_a_wrong_path),
         TEST(an_election_names_the_missing_votes),
+        TEST(an_election_names_why_a_vote_is_missing),
         TEST(any_member_with_data_can_be_promoted),
         TEST(the_loss_starts_when_the_replica_last_had_everything),
         TEST(a_forced_failover_needs_enough_voters),
