@@ -19,6 +19,7 @@
 #include "daemon/modules/corosync/corosync.h"
 #include "daemon/modules/demand/demand.h"
 #include "daemon/modules/watchdog/watchdog.h"
+#include "driver/engines/server/reserve.h"
 #include "driver/measure/machine.h"
 #include "driver/worker.h"
 
@@ -344,6 +345,7 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     daemon->host.socket_path = socket_path;
     (void)signal(SIGPIPE, SIG_IGN);
     (void)mkdir("/run/holdfast", 0755);
+    hf_reserve_fill();
 
     rc = load(daemon, state_dir, hf_watchdog_begin(&daemon->host, watchdog_path));
     /* On a busy host, the whole start-up can take longer than the watchdog timeout. */

@@ -31,6 +31,24 @@ def test_failover_after_hardening(world):
         orders.wait_healthy()
 
 
+def test_failover_with_full_run(world):
+    """Both replicas have to rewrite their settings: to vote, to follow, and for the new commit rule."""
+    orders = Replicated(world).begin()
+    primary = orders.primary()
+    replicas = [node for node in world.lab.nodes if node.name != primary]
+    with orders.rows() as client:
+        try:
+            for node in replicas:
+                node.run("mount -o remount,size=16M /run")
+                expect("No space left" in node.run("cp /dev/zero /run/filler 2>&1", check=False).out, "/run is full")
+            world.lab.power_off(primary)
+            orders.wait_healthy(1, but=primary)
+            client.wait_rows(30, DEADLINE_S)
+        finally:
+            for node in replicas:
+                node.run("rm -f /run/filler && mount -o remount,size=50% /run")
+
+
 def test_member_fetches_corrected_settings(world):
     """A member that cannot start recovers after the setting is corrected on the primary."""
     orders = Replicated(world).begin()

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "driver/engines/server/reserve.h"
 #include "driver/engines/server/server.h"
 #include "driver/fit.h"
 #include "unit/driver/disk/test_driver_loop.h"
@@ -117,6 +118,34 @@ static void space_for_its_socket(void **unused)
     expect_told("No space left");
 }
 
+static void expect_writes(const char *limits, const char *fill)
+{
+    struct hf_process_user user;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    char found[16];
+    hf_strbuf_init(&text);
+    assert_int_equal(hf_process_find_user("nobody", &user), 0);
+    assert_int_equal(mount("none", "/run", "tmpfs", 0, limits), 0);
+    assert_int_equal(mkdir(HF_SERVER_RUN, 0755), 0);
+    hf_reserve_fill();
+    assert_int_not_equal(run_program((char *[]){"sh", "-c", (char *)fill, NULL}), 0);
+    expect_told("No space left");
+    hf_strbuf_add(&text, "rule");
+    for (unsigned n = 0; n < 100; n++) /* more than the reserve has files */
+        assert_int_equal(hf_server_write_own("db", &user, "file", &text), 0);
+    assert_int_equal(hf_server_read_file("nobody", HF_SERVER_RUN, "db/file", found, sizeof(found)),
+                     0);
+    assert_string_equal(found, "rule");
+    assert_int_equal(umount("/run"), 0);
+}
+
+static void runtime_files_are_written_when_it_is_full(void **unused)
+{
+    (void)unused;
+    expect_writes("size=1M", "cp /dev/zero /run/big");
+    expect_writes("nr_inodes=50", "seq -f /run/%g 20 | xargs touch");
+}
+
 static void a_place_for_its_log(void **unused)
 {
     (void)unused;
@@ -198,6 +227,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(its_mount_point, begin, end),
         cmocka_unit_test_setup_teardown(its_disk, begin, end),
         cmocka_unit_test_setup_teardown(space_for_its_socket, begin, end),
+        cmocka_unit_test_setup_teardown(runtime_files_are_written_when_it_is_full, begin, end),
         cmocka_unit_test_setup_teardown(a_place_for_its_log, begin, end),
         cmocka_unit_test_setup_teardown(the_folders_above, begin, end),
         cmocka_unit_test_setup_teardown(its_port, begin, end),

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/server/reserve.h"
 
 #define READ_MS 10000u
 
@@ -82,14 +83,26 @@ void hf_mariadb_option_line(const char *name, const char *value, struct hf_strbu
     hf_strbuf_add(out, "\"\n");
 }
 
+struct file {
+    const char *user, *path, *text;
+};
+
+static int write_file(void *argument)
+{
+    const struct file *file = argument;
+    int fd = hf_theirs_open(file->user, file->path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0)
+        return -errno;
+    int r = dprintf(fd, "%s", file->text) < 0 || fsync(fd) < 0 ? -errno : 0;
+    (void)close(fd);
+    return r;
+}
+
 int hf_mariadb_write_file(const char *user, const char *data, const char *name, const char *text)
 {
     char path[PATH_MAX];
+    struct file file = {user, path, text};
     (void)snprintf(path, sizeof(path), "%s/%s", data, name);
-    int fd = hf_theirs_open(user, path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
-    if (fd < 0)
-        return -errno;
-    int r = dprintf(fd, "%s", text) < 0 || fsync(fd) < 0 ? -errno : 0;
-    (void)close(fd);
-    return r;
+    bool runtime = strncmp(path, HF_SERVER_RUN "/", strlen(HF_SERVER_RUN "/")) == 0;
+    return runtime ? hf_reserve_write(write_file, &file) : write_file(&file);
 }

@@ -23,6 +23,7 @@ driver_sources += files(
   'progress.c',
   'record.c',
   'recovery.c',
+  'reserve.c',
   'server.c',
   'settings.c',
   'slips.c',

@@ -18,6 +18,7 @@
 
 #include "base/durable_file.h"
 #include "base/theirs.h"
+#include "driver/engines/server/reserve.h"
 #include "driver/process/cgroup.h"
 
 #define PROCESSES_MAX 4096
@@ -111,18 +112,36 @@ int hf_server_open_below(const char *folder, const char *instance,
     return r;
 }
 
+struct own_file {
+    const char *instance, *name;
+    const struct hf_process_user *user;
+    const struct hf_strbuf *text;
+};
+
+/* Several workers can write at the same time, such as a start and a check of the settings. */
+static int write_own(void *argument)
+{
+    const struct own_file *own = argument;
+    char temporary[32];
+    int folder = hf_server_open_directory(own->instance, own->user);
+    if (folder < 0)
+        return folder;
+    (void)snprintf(temporary, sizeof(temporary), "new.%d", getpid());
+    const struct stat like = {.st_mode = 0600, .st_uid = own->user->uid, .st_gid = own->user->gid};
+    const struct hf_durable_file file = {.data = own->text->data,
+                                         .length = own->text->length,
+                                         .like = &like,
+                                         .sync = HF_FSYNC_NONE,
+                                         .temporary = temporary};
+    int r = hf_durable_file_write_at(folder, own->name, &file);
+    (void)close(folder);
+    return r;
+}
+
 int hf_server_write_own(const char *instance, const struct hf_process_user *user, const char *name,
                         const struct hf_strbuf *text)
 {
-    int folder = hf_server_open_directory(instance, user);
-    if (folder < 0)
-        return folder;
-    const struct stat like = {.st_mode = 0600, .st_uid = user->uid, .st_gid = user->gid};
-    const struct hf_durable_file file = {
-        .data = text->data, .length = text->length, .like = &like, .sync = HF_FSYNC_NONE};
-    int r = hf_durable_file_write_at(folder, name, &file);
-    (void)close(folder);
-    return r;
+    return hf_reserve_write(write_own, &(struct own_file){instance, name, user, text});
 }
 
 int hf_server_processes(const char *instance, pid_t *ret, size_t max)

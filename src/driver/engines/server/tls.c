@@ -56,26 +56,12 @@ static int read_theirs(const struct hf_driver_request *request, const char *path
     return hf_pem_read(hf_theirs_open(request->engine.user, full, O_RDONLY, 0), out);
 }
 
-/* A start and a check of the settings can write at the same time. */
 static int write_runtime(const struct hf_driver_request *request, const char *name,
                          const struct hf_strbuf *text)
 {
     struct hf_process_user user;
-    char temporary[32];
     int r = hf_strbuf_ok(text) ? hf_process_find_user(request->engine.user, &user) : -EIO;
-    int directory = r < 0 ? r : hf_server_open_directory(request->instance, &user);
-    if (directory < 0)
-        return directory;
-    hf_cut(temporary, sizeof(temporary), "tls.%d", getpid());
-    const struct stat like = {.st_mode = 0600, .st_uid = user.uid, .st_gid = user.gid};
-    r = hf_durable_file_write_at(directory, name,
-                                 &(struct hf_durable_file){.data = text->data,
-                                                           .length = text->length,
-                                                           .like = &like,
-                                                           .sync = HF_FSYNC_NONE,
-                                                           .temporary = temporary});
-    (void)close(directory);
-    return r;
+    return r < 0 ? r : hf_server_write_own(request->instance, &user, name, text);
 }
 
 /* Debian's packages set up a self-signed certificate that no client verifies. */
