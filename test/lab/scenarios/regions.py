@@ -94,7 +94,7 @@ def test_regions_emergency_promotion(world):
     expect(west.attempt("db4", "promote", "orders").rc != 0, "the promotion needs the loss to be accepted")
     west.wait(lambda: (loss := west.loss()) and west.attempt("db4", "promote", "orders", "--lose", loss).rc == 0,
               "the stated loss is accepted")
-    with world.rows(*west.addresses()):
+    with world.rows(*west.addresses(), *east.addresses()):
         with world.cut_link():
             lab.power_on_site("east")
             east.wait(lambda: "site-unheard" in east.warnings(), "the former primary waits for the other region")
@@ -159,8 +159,8 @@ def test_regions_restore_and_upgrade(world):
     _mark(east, east.wait_primary(), west, "before_mistake")
     target = next_second()
     _mark(east, east.wait_primary(), west, "mistake")
-    refusal = west.attempt("db4", "restore", "orders", "--in-place", "--yes", "--to", target)
-    expect(refusal.rc != 0 and "standby" in refusal.err, f"a standby is not restored: {refusal}")
+    refusal = west.attempt("db4", "upgrade", "orders", "--to", "17", "--yes")
+    expect(refusal.rc != 0 and "standby" in refusal.err, f"a standby's data is not replaced: {refusal}")
     expect("holdfast recopy orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
            "the report names the step at the other site")
     west.wait_retained()
@@ -183,7 +183,7 @@ def test_regions_migrate_from_unmanaged_server(world):
     """The old server is a cluster of Debian's, with its configuration in /etc and on another port."""
     west, old = world.west, world.east.address("db1")
     version, config = database.VERSION, f"/etc/postgresql/{database.VERSION}/old"
-    world.in_node("db1", f"""set -e; cd /; pg_createcluster -p 5433 -d {OLD}-old -o listen_addresses={old} \
+    world.in_node("db1", f"""set -e; cd /; pg_createcluster -p 5433 -d {OLD}-old -o 'listen_addresses=*' \
         -o work_mem=7MB -o ssl=off {version} old -- -A trust
         echo 'host all postgres {CLIENTS} trust' >> {config}/pg_hba.conf
         echo 'host replication,postgres replicator {CLIENTS} scram-sha-256' >> {config}/pg_hba.conf

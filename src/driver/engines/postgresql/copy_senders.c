@@ -4,7 +4,8 @@
  * PostgreSQL waits until every connected replica has confirmed the last record. A replica that is
  * more than 0.5 s behind is disconnected at once, unless the commit rule needs it. Any other is
  * disconnected when its WAL sender has sent nothing for 5 s. The server accepts no session by then,
- * so the position comes from the sender's process title.
+ * so the position comes from the sender's process title. The other site counts as a replica: after a
+ * demotion, it fetches the rest from the restarted server.
  */
 #include <string.h>
 
@@ -23,7 +24,7 @@ static const char question[] =
     "SELECT concat_ws(' ', pid, coalesce(flush_lsn - '0/0', 0), "
     "pg_current_wal_flush_lsn() - '0/0', (sync_priority > 0)::int) "
     "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
-    "WHERE slot_name ~ '^" HF_COPY_PREFIX "[0-9]+_'";
+    "WHERE slot_name ~ '^" HF_COPY_PREFIX "([0-9]+_|site$)'";
 
 static bool read_senders(struct hf_connection *own, struct hf_senders *ret)
 {

@@ -29,7 +29,7 @@ static unsigned count_addresses(const char *list)
 
 static struct hf_site_address address_at(const char *list, unsigned index)
 {
-    struct hf_site_address ret;
+    struct hf_site_address ret = {""};
     for (index %= count_addresses(list); index; index--)
         list += strcspn(list, ",") + 1;
     hf_cut(ret.text, sizeof(ret.text), "%.*s", (int)strcspn(list, ","), list);
