@@ -86,6 +86,14 @@ static bool states_cross_site(const struct writer *w, const struct hf_instance_s
             hf_yaml_get(copies, "cross_site"));
 }
 
+/* With labels, its default depends on replicas.cross_site, which only the daemon may know. */
+static bool states_required(const struct writer *w, const struct hf_instance_spec *instance)
+{
+    const struct hf_yaml *copies = hf_yaml_get(hf_yaml_get(w->original, instance->name), "copies");
+    return hf_spec_is_group(instance) && hf_zones_are_labelled(w->spec, instance) &&
+           hf_yaml_get(copies, "required");
+}
+
 static bool states_tls(const struct writer *w, const struct hf_instance_spec *instance)
 {
     return !instance->copies.follows &&
@@ -122,6 +130,8 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
         w->instance.copies.quorum = !instance->copies.quorum;
     if (states_cross_site(w, instance))
         w->instance.copies.cross_site = !instance->copies.cross_site;
+    if (states_required(w, instance))
+        w->instance.copies.required = !instance->copies.required;
     if (states_tls(w, instance))
         w->instance.tls.mode = instance->tls.mode ? HF_TLS_OFF : HF_TLS_ON;
     hf_strbuf_add(w->out, "  ");

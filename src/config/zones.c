@@ -84,34 +84,33 @@ static void refuse_unlabelled(struct hf_reader *r, const struct hf_yaml *at, con
 
 /* Adding or removing a node, or forcing quorum, can leave a layout that would be refused. A file
  * may describe that state. */
-static bool is_unchanged(const struct hf_reader *r, const struct hf_instance_spec *group,
+static bool keeps_layout(const struct hf_reader *r, const struct hf_instance_spec *group,
                          const struct hf_instance_spec *before)
 {
-    if (!before || before->copies.cross_site != group->copies.cross_site)
+    if (!before || before->copies.cross_site < group->copies.cross_site)
         return false;
     struct layout now = layout_of(r->spec, group), had = layout_of(r->current, before);
-    return now.unlabelled == had.unlabelled && now.sites == had.sites &&
-           group->copies.required == before->copies.required &&
-           group->copies.preferred == before->copies.preferred;
+    return now.unlabelled == had.unlabelled && now.sites == had.sites;
 }
 
 void hf_check_zones(struct hf_reader *r, unsigned i, const struct hf_instance_spec *before)
 {
     const struct hf_instance_spec *group = &r->spec->instances[i];
     const struct hf_copies_spec *rule = &group->copies;
-    if (rule->cross_site == HF_CROSS_SITE_OFF || is_unchanged(r, group, before))
+    if (rule->cross_site == HF_CROSS_SITE_OFF)
         return;
     const struct hf_yaml *at = hf_check_at(r->instances[i], "copies");
     bool strict = rule->cross_site == HF_CROSS_SITE_REQUIRED;
     const char *mode = strict ? "required" : "preferred";
     struct layout layout = layout_of(r->spec, group);
+    bool known = keeps_layout(r, group, before);
     if (!hf_spec_is_group(group))
         hf_fault(r, at,
                  "replicas.cross_site needs `storage: replicated`: an instance on shared disks "
                  "has no fixed site.\n  Remove replicas.cross_site.");
-    else if (layout.unlabelled)
+    else if (layout.unlabelled && !known)
         refuse_unlabelled(r, at, mode, layout.unlabelled);
-    else if (layout.sites < 2)
+    else if (layout.sites < 2 && !known)
         hf_fault(r, at,
                  "replicas.cross_site is %s, but all synchronous members are at one site.\n"
                  "  Add a member at another site, or set `replicas: {cross_site: off}`.",
