@@ -73,8 +73,13 @@ bool hf_zones_needs(const struct hf_state *state, uint16_t i)
 
 unsigned hf_zones_wanted(const struct hf_state *state, uint16_t i)
 {
+    return hf_zones_wanted_of(state, i, UINT8_MAX);
+}
+
+unsigned hf_zones_wanted_of(const struct hf_state *state, uint16_t i, uint8_t set)
+{
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned remote = hf_zones_remote(state, hf_copy_leader(state, i));
+    unsigned remote = set & hf_zones_remote(state, hf_copy_leader(state, i));
     unsigned wanted = hf_copy_wanted(state, i), voters = 0;
     bool stand_in = false;
     for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {

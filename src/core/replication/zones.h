@@ -30,6 +30,8 @@ int hf_zones_margin(const struct hf_state *state, uint16_t i, uint8_t set);
 bool hf_zones_needs(const struct hf_state *state, uint16_t i);
 /* hf_copy_wanted, less the places that only local replicas could fill but must not. */
 unsigned hf_zones_wanted(const struct hf_state *state, uint16_t i);
+/* The same, if only the members of this set run. */
+unsigned hf_zones_wanted_of(const struct hf_state *state, uint16_t i, uint8_t set);
 
 /* group.c: hf_copy_substitute within a set. */
 uint16_t hf_copy_substitute_among(const struct hf_state *state, uint16_t i, uint8_t set);
