@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/warning_code.h"
+#include "core/replication/zones.h"
 #include "daemon/control/follow_site.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
@@ -182,11 +183,15 @@ static bool has_substitute(const struct hf_status_input *input, uint16_t member)
     uint16_t members[HF_MEMBERS_MAX];
     unsigned others = 0;
     for (unsigned k = 1, count = hf_copy_members(state, member, members); k < count; k++)
-        others += hf_is_replica_member(state, members[k]) &&
-                  hf_copy_may_be_awaited(state, members[k]) &&
-                  !hf_member_is_excused(state, members[k]) &&
-                  state->instances[members[k]].owner != HF_NODE_NONE;
-    return others >= state->spec.instances[members[0]].copies.required;
+        if (hf_is_replica_member(state, members[k]) && hf_copy_may_be_awaited(state, members[k]) &&
+            !hf_member_is_excused(state, members[k]) &&
+            state->instances[members[k]].owner != HF_NODE_NONE)
+            others |= 1U << k;
+    if (hf_zones_needs(state, member) &&
+        !(others & hf_zones_remote(state, hf_copy_leader(state, member))))
+        return false;
+    return (unsigned)__builtin_popcount(others) >=
+           state->spec.instances[members[0]].copies.required;
 }
 
 enum hf_drain_progress hf_follow_member_drain(const struct hf_control_follow *follow,

@@ -6,6 +6,8 @@
 #include "base/strbuf.h"
 #include "config/member_settings.h"
 #include "core/replication/rule.h"
+#include "core/replication/zones.h"
+#include "daemon/status/zones.h"
 #include "daemon/words/json.h"
 
 json_t *hf_commit_rule_json(const struct hf_state *state, uint16_t i)
@@ -27,11 +29,15 @@ json_t *hf_commit_rule_json(const struct hf_state *state, uint16_t i)
             continue;
         hf_strbuf_addf(&text, "%s%s", json_array_size(names) ? ", " : "",
                        state->spec.instances[members[k]].name);
+        if (hf_zones_mode(state, i) != HF_CROSS_SITE_OFF && hf_zones_site(state, members[k])[0])
+            hf_strbuf_addf(&text, " (site %s)", hf_zones_site(state, members[k]));
         (void)json_array_append_new(names, hf_json_instance(&state->spec, members[k]));
     }
-    return json_pack("{s:s, s:i, s:o, s:s}", "commit",
-                     state->spec.instances[members[0]].copies.quorum ? "quorum" : "all", "needed",
-                     (int)rule.needed, "members", names, "text", text.data);
+    json_t *json = json_pack("{s:s, s:i, s:o, s:s}", "commit",
+                             state->spec.instances[members[0]].copies.quorum ? "quorum" : "all",
+                             "needed", (int)rule.needed, "members", names, "text", text.data);
+    (void)json_object_update_new(json, hf_zones_rule_json(state, i));
+    return json;
 }
 
 json_t *hf_member_role_json(const struct hf_state *state, uint16_t i)

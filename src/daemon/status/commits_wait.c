@@ -6,6 +6,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
+#include "daemon/status/zones.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
@@ -85,16 +86,21 @@ static bool responds(const struct of *of, unsigned k)
            !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
 }
 
+static uint8_t responding_members(const struct of *of)
+{
+    unsigned set = 0;
+    for (unsigned k = 0; k < of->count; k++)
+        set |= (unsigned)responds(of, k) << k;
+    return (uint8_t)set;
+}
+
 /* Under quorum commit, commits can block although no single replica is required. */
 static bool lacks_quorum(const struct of *of)
 {
     struct hf_commit_rule rule = hf_rule_for_commits(of->state, of->i);
-    unsigned responding = 0;
-    for (unsigned k = 0; k < of->count; k++)
-        responding |= (unsigned)responds(of, k) << k;
     return hf_rule_slack(rule) &&
            rule.needed <= of->state->spec.instances[of->members[0]].copies.required &&
-           !hf_rule_is_met(rule, (uint8_t)responding);
+           !hf_rule_is_met(rule, responding_members(of));
 }
 
 static bool is_cut_off_from_all(const struct of *of)
@@ -174,33 +180,37 @@ static const char *retained_successor(const struct of *of, uint16_t replica)
 static bool warn_waits(const struct of *of)
 {
     unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
+    unsigned remote = hf_zones_blocking(of->state, of->i, responding_members(of));
     bool any = false;
     for (unsigned k = 0; k < of->count; k++) {
         const char *name = of->state->spec.instances[of->members[k]].name;
-        bool required = blocking >> k & 1 || hf_copies_needed(of->state, of->members[k]);
+        bool required = (blocking | remote) >> k & 1 || hf_copies_needed(of->state, of->members[k]);
         bool held = is_held(of, of->members[k]);
         char hint[HF_ERROR_TEXT_MAX];
         if (!(required || held) || responds(of, k))
             continue;
         any = true;
-        const char *why =
-            of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT
-                ? "which is stopped with its data retained and is needed for replicas.required"
-            : hf_copies_catching_up(of->input, of->members[k])
-                ? "which is catching up and is needed for replicas.required"
-                : "which is not responding and is needed for replicas.required";
+        const char *why = of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT
+                              ? "which is stopped with its data retained and is needed for "
+                          : hf_copies_catching_up(of->input, of->members[k])
+                              ? "which is catching up and is needed for "
+                              : "which is not responding and is needed for ";
+        const char *key = remote >> k & 1 ? "replicas.cross_site" : "replicas.required";
         json_t *warning = hf_warning(
-            of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
+            of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s%s",
             of->name, name,
             required ? why
-                     : "until a majority of nodes can record that the replica is not synchronized");
+                     : "until a majority of nodes can record that the replica is not synchronized",
+            required ? key : "");
         const char *retained = required ? retained_successor(of, of->members[k]) : NULL;
         if (retained) {
             advise_on_retained(of, retained, warning);
-            continue;
+        } else {
+            advise_waits(of, of->members[k], required, hint);
+            attach_command(of, of->members[k], about(of, warning, hint));
         }
-        advise_waits(of, of->members[k], required, hint);
-        attach_command(of, of->members[k], about(of, warning, hint));
+        if (remote >> k & 1 && hf_remedy_has_majority(of->state))
+            hf_zones_advise_wait(of->state, warning, of->i);
     }
     return any;
 }

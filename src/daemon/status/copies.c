@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/replication/rule.h"
+#include "core/replication/zones.h"
 #include "daemon/status/commit_rule.h"
 #include "daemon/status/other_site.h"
 #include "daemon/status/warning.h"
@@ -78,7 +79,7 @@ bool hf_copies_just_started(const struct hf_status_input *input, uint16_t i)
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(state, i);
-    unsigned count = hf_copy_members(state, i, members), wanted = hf_copy_wanted(state, i),
+    unsigned count = hf_copy_members(state, i, members), wanted = hf_zones_wanted(state, i),
              suitable = 0;
     bool replicated = hf_copy_is_replicated(state, i), limited = replicated || count == 1;
     if (hf_copy_is_standby(state, i))
@@ -120,7 +121,8 @@ bool hf_copies_needed(const struct hf_state *state, uint16_t i)
     unsigned staying = 0;
     for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
         staying += stays(state, members[k]);
-    return stays(state, i) && staying <= state->spec.instances[members[0]].copies.required;
+    return stays(state, i) && (staying <= state->spec.instances[members[0]].copies.required ||
+                               hf_zones_needs(state, i));
 }
 
 bool hf_copies_wanted(const struct hf_instance_state *instance)
@@ -191,6 +193,9 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
     else if (now->copy.stand == HF_STAND_RELEASED)
         hf_strbuf_add(out, "commits no longer wait for the replica, but a failover needs it until "
                            "the other replicas have caught up");
+    else if (hf_zones_in_rule(state, i) &&
+             hf_same_site(hf_zones_site(state, i), hf_zones_site(state, leader)))
+        hf_strbuf_add(out, "commits wait for a replica at another site instead");
     else if (hf_copies_safe(state, i, NULL) >= hf_copy_wanted(state, i))
         hf_strbuf_add(out, "enough other replicas are synchronized");
     else
@@ -364,7 +369,9 @@ static bool has_substitute(const struct hf_state *state, uint16_t i)
 {
     if (!hf_copy_is_replicated(state, i))
         return false;
-    uint16_t other = hf_copy_substitute(state, i);
+    uint8_t among =
+        hf_zones_needs(state, i) ? hf_zones_remote(state, hf_copy_leader(state, i)) : UINT8_MAX;
+    uint16_t other = hf_copy_substitute_among(state, i, among);
     return other != HF_INSTANCE_NONE && state->instances[other].phase == HF_ONLINE;
 }
 

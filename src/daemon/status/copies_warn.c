@@ -9,6 +9,7 @@
 #include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
+#include "daemon/status/zones.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 #include "driver/copy.h"
@@ -336,7 +337,8 @@ static void warn_primary(const struct of *of)
             about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data));
     if (of->now->phase != HF_ONLINE)
         return;
-    if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of))
+    if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of) &&
+        !hf_warn_one_site(of->state, of->list, of->i))
         warn_few(of);
     warn_unprotected(of);
     warn_prepared(of);

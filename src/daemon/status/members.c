@@ -2,6 +2,8 @@
 #include "daemon/status/members.h"
 
 #include "core/maintenance.h"
+#include "core/node_set.h"
+#include "core/replication/zones.h"
 #include "daemon/status/commit_rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
@@ -112,9 +114,11 @@ json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
 unsigned hf_members_expected(const struct hf_state *state, uint16_t instance)
 {
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned present = 0, wanted = hf_copy_wanted(state, instance);
+    unsigned present = 0;
     for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++)
-        present += hf_is_replica_member(state, members[k]) && hf_copy_may_vote(state, members[k]) &&
-                   !hf_member_is_excused(state, members[k]);
-    return present < wanted ? present : wanted;
+        if (hf_is_replica_member(state, members[k]) && hf_copy_may_vote(state, members[k]) &&
+            !hf_member_is_excused(state, members[k]))
+            present |= 1U << k;
+    unsigned wanted = hf_zones_wanted_of(state, instance, (uint8_t)present);
+    return hf_count_bits(present) < wanted ? hf_count_bits(present) : wanted;
 }

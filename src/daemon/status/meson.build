@@ -45,6 +45,7 @@ status_sources = files(
   'warn.c',
   'warning.c',
   'why.c',
+  'zones.c',
 )
 status_lib = static_library('holdfast-status', status_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [config, words, measure])

@@ -1,0 +1,124 @@
+/* zones.c - reports whether commits reach another site, and how to continue without one. */
+#include "daemon/status/zones.h"
+
+#include "base/strbuf.h"
+#include "core/replication/rule.h"
+#include "core/replication/zones.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/group.h"
+#include "daemon/words/json.h"
+
+static bool reaches_other_site(const struct hf_state *state, uint16_t primary)
+{
+    return !hf_rule_is_met(hf_rule_for_commits(state, primary),
+                           (uint8_t)~hf_zones_remote(state, primary));
+}
+
+json_t *hf_zones_rule_json(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX], primary = hf_copy_leader(state, i);
+    enum hf_cross_site mode = hf_zones_mode(state, i);
+    if (mode == HF_CROSS_SITE_OFF)
+        return json_object();
+    json_t *sites = json_object();
+    for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
+        const char *site = hf_zones_site(state, members[k]);
+        (void)json_object_set_new(sites, state->spec.instances[members[k]].name,
+                                  site[0] ? json_string(site) : json_null());
+    }
+    return json_pack("{s:s, s:b, s:o}", "cross_site",
+                     mode == HF_CROSS_SITE_REQUIRED ? "required" : "preferred",
+                     "reaches_other_site", reaches_other_site(state, primary), "sites", sites);
+}
+
+/* The remote members that commits may wait for, whatever their condition. */
+static uint8_t remote_candidates(const struct hf_state *state, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned set = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
+        set |= (unsigned)hf_copy_may_be_awaited(state, members[k]) << k;
+    return (uint8_t)set & hf_zones_remote(state, primary);
+}
+
+static void advise_one_site(const struct hf_state *state, uint16_t primary, struct hf_strbuf *hint)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned remote = remote_candidates(state, primary);
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        if (remote >> k & 1 && !one->wanted && one->copy.role == HF_COPY_FOLLOWS) {
+            hf_strbuf_addf(hint, "To use another site again, run: holdfast online %s",
+                           state->spec.instances[members[k]].name);
+            return;
+        }
+    }
+    if (remote)
+        hf_strbuf_addf(hint,
+                       "Commits use another site automatically when a replica there has caught "
+                       "up. For details, run: holdfast why %s",
+                       state->spec.instances[members[__builtin_ctz(remote)]].name);
+    else
+        hf_strbuf_add(hint, "Add a synchronous member at another site, or set "
+                            "replicas.cross_site to off.");
+}
+
+bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t primary)
+{
+    const char *site = hf_zones_site(state, primary);
+    const char *name = state->spec.instances[hf_group_served(state, primary)].name;
+    if (hf_zones_mode(state, primary) == HF_CROSS_SITE_OFF ||
+        (site[0] && reaches_other_site(state, primary)))
+        return false;
+    struct hf_strbuf HF_STRBUF_CLEANUP hint;
+    json_t *warning = NULL;
+    hf_strbuf_init(&hint);
+    if (site[0]) {
+        warning = hf_warning(list, HF_WARNING_COMMITS_ONE_SITE,
+                             "commits on %s wait for no replica outside site %s: if that site "
+                             "fails, there will be no automatic failover and commits can be lost",
+                             name, site);
+        advise_one_site(state, primary, &hint);
+    } else {
+        warning = hf_warning(list, HF_WARNING_COMMITS_ONE_SITE,
+                             "commits on %s might reach only one site, because the primary's node "
+                             "has no site label",
+                             name);
+        hf_strbuf_add(&hint, "Set `site` on that node in cluster.yaml, and run holdfast apply.");
+    }
+    (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, primary));
+    hf_warning_hint(warning, hint.data);
+    return true;
+}
+
+uint8_t hf_zones_blocking(const struct hf_state *state, uint16_t primary, uint8_t responding)
+{
+    uint8_t awaited = hf_zones_remote(state, primary) & hf_copy_awaited(state, primary);
+    return hf_zones_mode(state, primary) == HF_CROSS_SITE_REQUIRED &&
+                   reaches_other_site(state, primary) && !(awaited & responding)
+               ? awaited
+               : 0;
+}
+
+/* A retained member is already offline, and commits would still wait for it. */
+void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned remote = remote_candidates(state, primary);
+    struct hf_strbuf HF_STRBUF_CLEANUP commands;
+    bool retained = false;
+    hf_strbuf_init(&commands);
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        retained |= remote >> k & 1 && one->copy.role == HF_COPY_KEPT;
+        if (remote >> k & 1 && one->wanted)
+            hf_strbuf_addf(
+                &commands, "%sholdfast offline %s",
+                commands.length ? "; " : ", or run: ", state->spec.instances[members[k]].name);
+    }
+    (void)json_object_set_new(
+        warning, "hint",
+        json_sprintf("Commits continue when a replica at another site has caught up. To continue "
+                     "within one site, set replicas.cross_site to preferred and apply the file%s",
+                     retained || !commands.length ? "." : commands.data));
+}
