@@ -11,6 +11,7 @@
  * isolation.c uses the same pings.
  */
 #include "core/replication/rule.h"
+#include "core/replication/zones.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/commit_stall/isolation.h"
 #include "daemon/modules/corosync/corosync.h"
@@ -44,7 +45,12 @@ static uint64_t nodes_awaited(const struct hf_state *state, uint16_t i, uint8_t 
     uint16_t members[HF_MEMBERS_MAX];
     unsigned count = hf_copy_members(state, i, members), awaited = hf_copy_awaited(state, i);
     uint64_t nodes = 0;
-    if (hf_rule_for_commits(state, i).needed <= state->spec.instances[members[0]].copies.required)
+    uint8_t usable =
+        hf_zones_mode(state, i) == HF_CROSS_SITE_REQUIRED ? hf_zones_remote(state, i) : UINT8_MAX;
+    bool replaceable = hf_zones_mode(state, i) != HF_CROSS_SITE_OFF &&
+                       hf_copy_substitute_among(state, i, usable) != HF_INSTANCE_NONE;
+    if (!replaceable &&
+        hf_rule_for_commits(state, i).needed <= state->spec.instances[members[0]].copies.required)
         return 0;
     for (unsigned k = 0; k < count; k++) {
         uint8_t owner = state->instances[members[k]].owner;
