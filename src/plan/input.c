@@ -162,6 +162,9 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
             uint8_t needed = own->required ? own->required : 1;
             input->instances[slots->instance[s]].quorum =
                 own->quorum && own->preferred > needed ? needed : 0;
+            uint8_t wanted = own->required > own->preferred ? own->required : own->preferred;
+            input->instances[slots->instance[s]].needed = own->quorum && wanted ? needed : wanted;
+            input->instances[slots->instance[s]].cross_site = own->cross_site;
             copy->asynchronous = own->asynchronous;
             copy->manual = own->asynchronous || own->never_promoted;
             copy->safe = !copy->manual && (root->required || root->preferred);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "plan/impl.h"
+#include "plan/sites.h"
 
 /* Budget of all losses together, at 10 to 15 ns a step; and what a loss gets at least and at most.
  */
@@ -63,12 +64,9 @@ static void add_sites(struct hf_plan *plan)
     const struct hf_plan_input *input = plan->input;
     uint64_t seen = 0;
     for (unsigned n = 0; n < input->n_nodes; n++) {
-        uint64_t site = 0;
         if (!input->nodes[n].site[0] || (seen & hf_plan_bit(n)))
             continue;
-        for (unsigned k = n; k < input->n_nodes; k++)
-            if (strcmp(input->nodes[k].site, input->nodes[n].site) == 0)
-                site |= hf_plan_bit(k);
+        uint64_t site = hf_plan_site_nodes(input, n);
         seen |= site;
         site &= hf_plan_in_service(input);
         if (__builtin_popcountll(site) < 2 || site == hf_plan_in_service(input))

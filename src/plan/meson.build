@@ -10,6 +10,7 @@ plan_sources = files(
   'problem.c',
   'replicated.c',
   'simple.c',
+  'sites.c',
   'topology.c',
   'verdict.c',
 )

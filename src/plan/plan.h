@@ -68,7 +68,9 @@ struct hf_plan_instance {
     uint16_t group;   /* of a replicated instance and its members: its number plus one; else 0 */
     uint8_t required; /* of a replicated instance: copies.required */
     uint8_t quorum;   /* of a replicated instance: k if commits wait for k of more replicas, or 0 */
-    bool broken;      /* of a member: it cannot start */
+    uint8_t needed;   /* of a replicated instance: k under either rule */
+    uint8_t cross_site;  /* of a replicated instance: enum hf_cross_site */
+    bool broken;         /* of a member: it cannot start */
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
 
@@ -132,7 +134,7 @@ enum hf_plan_why {
     HF_PLAN_APART,            /* where there is room, an instance runs that it is kept apart from */
     HF_PLAN_TOGETHER,         /* it must share a node with another, and no node has room for both */
     HF_PLAN_NOT_FOUND,        /* no placement was found, and none is proved not to exist */
-    HF_PLAN_FEW_REPLICAS,     /* too few members remain for copies.required */
+    HF_PLAN_FEW_REPLICAS,     /* too few members remain for copies.required or cross_site */
     HF_PLAN_NOT_SYNCHRONIZED, /* no remaining member can be promoted automatically */
 };
 

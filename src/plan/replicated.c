@@ -5,6 +5,7 @@
  * capacity of its own, and is placed on the node of the member that would be promoted.
  */
 #include "plan/impl.h"
+#include "plan/sites.h"
 
 /* Sets of nodes. */
 struct members {
@@ -51,21 +52,36 @@ static int8_t most_preferred(const struct hf_plan_instance *group, uint64_t node
 }
 
 /* Commits do not wait for a member that an administrator took offline. */
-static bool blocks_commits(const struct hf_plan_instance *group, struct members members)
+static bool blocks_commits(const struct hf_plan_input *input, const struct hf_plan_instance *group,
+                           struct members members)
 {
     uint64_t primary = group->now < 0 ? 0 : hf_plan_bit((unsigned)group->now);
     uint64_t counted = ~members.asynchronous | primary;
-    return group->required && __builtin_popcountll(members.running & counted) <= group->required &&
+    uint64_t running = members.running & counted;
+    if (group->cross_site == HF_CROSS_SITE_REQUIRED && running) {
+        uint64_t elsewhere = ~hf_plan_site_nodes(input, (unsigned)__builtin_ctzll(running));
+        if (!(running & elsewhere) && members.wanted & counted & elsewhere)
+            return true;
+    }
+    return group->required && __builtin_popcountll(running) <= group->required &&
            members.wanted & counted & ~members.running;
 }
 
-/* Under quorum commit, any k replicas might be the only ones that have a commit. */
+/* Any k replicas might be the only ones that have a commit. With cross_site, at most k - 1 of them
+ * are at the primary's site. */
 static uint64_t electable(const struct hf_plan_instance *group, struct members members,
-                          uint64_t lost_replicas)
+                          uint64_t lost_replicas, uint64_t site)
 {
-    bool too_few =
-        group->quorum && __builtin_popcountll(members.voters & lost_replicas) >= group->quorum;
-    return too_few ? 0 : members.synchronized;
+    int local = __builtin_popcountll(members.voters & lost_replicas & site);
+    int remote = __builtin_popcountll(members.voters & lost_replicas & ~site);
+    bool crosses = group->cross_site != HF_CROSS_SITE_OFF && members.voters & ~site;
+    if (crosses && local >= group->needed)
+        local = group->needed - 1;
+    if ((group->quorum && local + remote >= group->quorum) ||
+        (group->needed && local >= group->needed))
+        return 0;
+    return crosses && members.synchronized & ~site ? members.synchronized & ~site
+                                                   : members.synchronized;
 }
 
 /* A member has no other node to go to, so it stays on a quarantined one. */
@@ -92,13 +108,14 @@ void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, cons
         struct members members = members_of(input, i, place);
         int8_t at = (int8_t)(from ? from[i] : group->now);
         uint64_t primary = at < 0 ? 0 : hf_plan_bit((unsigned)at);
-        if (blocks_commits(group, members))
+        if (blocks_commits(input, group, members))
             place[i] = HF_PLAN_NOWHERE;
         else if (members.running & primary)
             place[i] = at;
         else if (lost & primary || (primary && !input->nodes[at].up))
-            place[i] = most_preferred(
-                group, electable(group, members, lost & ~primary & hf_plan_in_service(input)));
+            place[i] = most_preferred(group, electable(group, members,
+                                                       lost & ~primary & hf_plan_in_service(input),
+                                                       hf_plan_site_nodes(input, (unsigned)at)));
         else
             place[i] = most_preferred(group, members.running &
                                                  ~members.manual); /* a start or a switchover */
@@ -111,8 +128,8 @@ enum hf_plan_why hf_plan_explain_group(const struct hf_plan_input *input, const 
     struct members members = members_of(input, group, place);
     if (!members.running)
         return HF_PLAN_NO_OWNER;
-    return blocks_commits(&input->instances[group], members) ? HF_PLAN_FEW_REPLICAS
-                                                             : HF_PLAN_NOT_SYNCHRONIZED;
+    return blocks_commits(input, &input->instances[group], members) ? HF_PLAN_FEW_REPLICAS
+                                                                    : HF_PLAN_NOT_SYNCHRONIZED;
 }
 
 static bool is_synchronized(const struct hf_plan *plan, unsigned group)

@@ -4,6 +4,7 @@
 
 #include "base/match.h"
 #include "config/config.h"
+#include "core/replication/zones.h"
 #include "validate/rules.h"
 
 static unsigned count_nodes(const struct hf_run *run)
@@ -42,7 +43,7 @@ static void sites(struct hf_run *run)
         unsigned count = 0;
         bool first = true;
         for (unsigned k = 0; k < HF_NODES_MAX; k++) {
-            bool same = run->spec->nodes[k].name[0] && strcmp(run->spec->nodes[k].site, site) == 0;
+            bool same = run->spec->nodes[k].name[0] && hf_same_site(run->spec->nodes[k].site, site);
             count += same;
             first &= !same || k >= n;
         }

@@ -47,6 +47,52 @@ def loss(answer, name):
     return next(one for one in answer["losses"] if one["name"] == name)
 
 
+def zones(labels, instance="", capacity="64GiB"):
+    nodes = "".join(f"  db{n}: {{public: 10.0.1.{n}, site: {label}, capacity: {{memory: {capacity}}}}}\n"
+                    for n, label in enumerate(labels, 1))
+    return (f"cluster: prod\nnodes:\n{nodes}instances:\n  orders:\n    storage: replicated\n"
+            f"    engine: {{type: postgresql, data: /var/lib/orders}}\n{instance}")
+
+
+class Sites(unittest.TestCase):
+    FOUR = "    owners: {possible: [db1, db2, db3, db4]}\n"
+
+    def judge(self, *args):
+        _, answer = plan_json("-", text=zones(*args))
+        return {site["site"]: ([part for part in ("quorum", "data", "capacity") if not site[part]],
+                               site["instances"][0]["commits"]) for site in answer["sites"]}
+
+    def test_three_sites_survive_each_loss(self):
+        for labels in ("abc", "aabbc", "aAbBc"):
+            with self.subTest(labels):
+                self.assertEqual(self.judge(labels), dict.fromkeys("abc", ([], "cross-site")))
+        code, out, _ = plan("-", text=zones("aabbc"))
+        self.assertEqual(code, 0)
+        self.assertIn("site a: quorum ok (3 of 5 votes), data ok, capacity ok\n"
+                      "  orders: fails over to db3; commits continue and still reach two sites\n", out)
+
+    def test_two_data_sites_and_a_voter(self):
+        self.assertEqual(self.judge("aabbc", self.FOUR),
+                         {"a": ([], "one-site"), "b": ([], "one-site"), "c": ([], "cross-site")})
+        self.assertEqual(self.judge("aabbc", self.FOUR + "    replicas: {cross_site: required}\n"),
+                         {"a": (["data"], "blocked"), "b": (["data"], "blocked"), "c": ([], "cross-site")})
+
+    def test_the_pair_of_three_members_is_lost(self):
+        self.assertEqual(self.judge("aabcc", "    owners: {possible: [db1, db2, db3]}\n")["a"], ([], "no-replica"))
+        self.assertEqual(self.judge("aab")["a"], (["quorum"], "stopped"))
+
+    def test_without_the_key_commits_can_stay_at_one_site(self):
+        for rule in ("commit: quorum", "commit: all, preferred: 1"):
+            with self.subTest(rule):
+                sites = self.judge("aabbc", f"    replicas: {{cross_site: off, {rule}}}\n")
+                self.assertEqual(sites, {"a": (["data"], "stopped"), "b": (["data"], "one-site"), "c": ([], "one-site")})
+
+    def test_capacity_includes_other_instances(self):
+        app = "".join(f"  app{n}: {{engine: {{type: service, unit: app{n}.service}}, demand: {{memory: 40GiB}}}}\n"
+                      for n in range(4))
+        self.assertEqual([failed for failed, _ in self.judge("aabbc", app).values()], [["capacity"], ["capacity"], []])
+
+
 class Examples(unittest.TestCase):
     def test_stated_verdicts(self):
         stated = {path: found[1] for path in sorted(EXAMPLES.glob("*.yaml"))

@@ -225,13 +225,14 @@ static json_t *report_json(const struct hf_plan_report *report, json_t *cases)
     json_t *topologies = json_array();
     for (unsigned k = 0; k < report->n_topologies; k++)
         (void)json_array_append_new(topologies, topology_json(&report->topologies[k]));
-    return json_pack("{s:i, s:s, s:s, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "format",
-                     1, "cluster", plan->input->cluster, "from", report->live ? "cluster" : "file",
-                     "votes", (int)plan->votes, "votes_needed", (int)plan->needed,
-                     "reserve_percent", plan->input->reserve, "verdict",
+    return json_pack("{s:i, s:s, s:s, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o*, s:o*}",
+                     "format", 1, "cluster", plan->input->cluster, "from",
+                     report->live ? "cluster" : "file", "votes", (int)plan->votes, "votes_needed",
+                     (int)plan->needed, "reserve_percent", plan->input->reserve, "verdict",
                      hf_plan_verdict_json(plan, &report->verdict), "nodes", nodes_json(plan->input),
                      "instances", instances_json(plan), "losses", cases, "heal", heal_json(report),
-                     "topologies", topologies, "arrays", hf_plan_arrays_json(plan->input));
+                     "topologies", topologies, "arrays", hf_plan_arrays_json(plan->input), "sites",
+                     hf_plan_sites_json(plan));
 }
 
 static json_t *loss_json(const void *user, unsigned k)

@@ -10,6 +10,7 @@ cli_sources += files(
   'admit_tried.c',
   'admit_words.c',
   'arrays.c',
+  'sites.c',
   'heat.c',
   'html.c',
   'json.c',

@@ -274,6 +274,18 @@ static void show_arrays(const struct hf_plan_input *input, const struct hf_termi
     hf_strbuf_add(out, lines.data);
 }
 
+static void show_sites(const struct hf_plan *plan, const struct hf_terminal *terminal,
+                       struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lines;
+    hf_strbuf_init(&lines);
+    hf_plan_say_sites(plan, &lines);
+    if (!lines.length)
+        return;
+    head(terminal, "If a whole site fails", out);
+    hf_strbuf_add(out, lines.data);
+}
+
 void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal *terminal,
                   struct hf_strbuf *out)
 {
@@ -291,6 +303,7 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
         hf_plan_show_heat(report, terminal, out);
         show_why(report, terminal, out);
         show_arrays(plan->input, terminal, out);
+        show_sites(plan, terminal, out);
     } else {
         head(terminal, "Topologies, assuming that all nodes have the capacity of the first node",
              out);

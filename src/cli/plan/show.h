@@ -37,6 +37,11 @@ void hf_plan_show_heat(const struct hf_plan_report *report, const struct hf_term
 void hf_plan_say_arrays(const struct hf_plan_input *input, struct hf_strbuf *out);
 json_t *hf_plan_arrays_json(const struct hf_plan_input *input);
 
+/* sites.c: what the loss of each site would do. Nothing, and NULL, unless the cluster has several
+ * sites and a replicated instance. */
+void hf_plan_say_sites(const struct hf_plan *plan, struct hf_strbuf *out);
+json_t *hf_plan_sites_json(const struct hf_plan *plan);
+
 /* The comparison of topologies. */
 void hf_plan_show_topologies(const struct hf_plan_report *report,
                              const struct hf_terminal *terminal, struct hf_strbuf *out);

@@ -158,11 +158,14 @@ static void take_members(const json_t *json, struct hf_plan_input *input)
         one->broken = hf_json_is(member, "state", "failed");
         /* With enough synchronized replicas, another that streams would replace one that leaves. */
         const json_t *copy = json_object_get(member, "copy");
+        const json_t *rule = json_object_get(json_object_get(json, "copy"), "rule");
         if (hf_json_bool(copy, "standby")) { /* any member can lead, and no commit waits */
             one->copy.safe = !one->copy.manual;
             input->instances[group].required = input->instances[group].quorum = 0;
+            input->instances[group].needed = input->instances[group].cross_site = 0;
         } else if (hf_json_is(json, "phase", "online") && hf_json_is(member, "role", "replica") &&
-                   hf_json_int(copy, "safe_copies") < hf_json_int(copy, "wanted"))
+                   (hf_json_int(copy, "safe_copies") < hf_json_int(copy, "wanted") ||
+                    json_is_false(json_object_get(rule, "reaches_other_site"))))
             one->copy.safe &= hf_json_bool(member, "synchronized");
     }
 }

@@ -308,8 +308,11 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
         return;
     case HF_PLAN_FEW_REPLICAS:
         hf_strbuf_addf(
-            out, "commits would block, because replicas.required is %u and fewer replicas remain",
-            (unsigned)input->instances[left_out->instance].required);
+            out, "commits would block, because replicas.required is %u and fewer replicas remain%s",
+            (unsigned)input->instances[left_out->instance].required,
+            input->instances[left_out->instance].cross_site == HF_CROSS_SITE_REQUIRED
+                ? ", or none at another site for replicas.cross_site"
+                : "");
         return;
     case HF_PLAN_NOT_SYNCHRONIZED:
         hf_strbuf_add(
