@@ -54,7 +54,7 @@ inline record_promotion(winner, is_proved) {
 
 #define IS_PRIMARY(m) server[m].primary
 #define HAS_UNFLUSHED(m) (server[m].log != server[m].flushed)
-#define CAN_VOTE (voters & ~(THOSE(IS_PRIMARY) | THOSE(HAS_UNFLUSHED) | group.rewinding | group.kept))
+#define CAN_VOTE (voters & ~(THOSE(IS_PRIMARY) | THOSE(HAS_UNFLUSHED) | group.rewinding | group.kept | cut_off))
 #define IS_ENOUGH(votes) (HAS(votes, group.leader) || COUNT(votes) > group.slack || \
                           (PLANTED(FAULT_ONE_VOTE_ELECTS) && (votes)))
 hidden byte furthest, complete, ballot_proved;
@@ -70,6 +70,16 @@ inline count_votes(ballot) {
     EACH(i) { WHEN(HAS(ballot, i) && (POSITION(i) == furthest || (!group.slack && !HAS(set, i))), ADD(complete, i)) }
 }
 
+/* hf_update_await_remote. The members of `named` are the remote ones that run. */
+inline await_remote(named) {
+    locate();
+    EACH(i) {
+        WHEN(HAS(remote, i) && group.stand[i] == OUT && COUNT(in_rule) <= group.slack && (HAS(named, i) || !in_rule) &&
+             !PLANTED(FAULT_FIRST_RULE_LOCAL), group.stand[i] = NAMED; ADD(in_rule, i))
+    }
+    WHEN(sites && COUNT(in_rule) <= group.slack && !PLANTED(FAULT_SWITCHOVER_KEEPS_SLACK), revoke_votes(NAMED))
+}
+
 /* The members of `ballot` detach. The new primary awaits the members of `first`. */
 inline elect(winner, ballot, first) {
     EACH(i) { WHEN(!PLANTED(FAULT_ATTACHED_VOTES), server[i].followers = server[i].followers & ~ballot) }
@@ -79,6 +89,7 @@ inline elect(winner, ballot, first) {
     record_promotion(winner, ballot_proved);
     WHEN(!HAS(ballot, former) && MAY_REWIND(former), ADD(group.rewinding, former));
     WHEN(!ballot_proved && restored, forfeited = forfeited | ((BIT(commits) - 1) & ~server[winner].flushed));
+    await_remote(ballot);
     elections++
 }
 
@@ -86,5 +97,6 @@ inline finish_switchover(target) {
     EACH(i) { WHEN(!VOTES(i), group.stand[i] = OUT) }
     record_promotion(target, true);
     WHEN(group.slack, group.stand[former] = group.stand[target]; lapse(former));
-    group.stand[target] = OUT
+    group.stand[target] = OUT;
+    await_remote(~cut_off)
 }

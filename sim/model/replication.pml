@@ -14,8 +14,11 @@
 #define REPLICATES (!LEADS && !server[m].primary && !HAS(group.rewinding | group.kept, m))
 #define SERVES (group.turn == SERVING && LEADER.primary)
 #define STANDS(value) (group.stand[m] == value && SERVES && !LEADS && (!max_changes || changes < max_changes))
-#define MAY_SUCCEED (m <= 1 || elections || switchovers) /* the replicas are symmetric at first */
+#define MAY_SUCCEED (m <= 1 || elections || switchovers || sites) /* the replicas are symmetric at first */
 #define DIVERGED (!SUBSET(server[m].log, LEADER.log))
+/* With sites, the rule keeps more remote members than slack. */
+#define MAY_LEAVE (!HAS(remote, m) || COUNT(in_rule) > group.slack || PLANTED(FAULT_LAST_REMOTE_LEAVES))
+#define MAY_ADD (!sites || HAS(remote, m) || COUNT(voters & remote) > group.slack + 1 || PLANTED(FAULT_LOCAL_ADDED))
 #define IS_PROVED (HAS(proved, m) && (!HAS(group.lapsed & ~group.rechecked, m) || PLANTED(FAULT_NO_RECHECK)))
 
 inline server_step() {
@@ -24,7 +27,7 @@ inline server_step() {
     :: STEP("receive on", THOSE(SENDS_TO_M), receive(m))
     :: STEP("flush on", HAS_UNFLUSHED(m), server[m].flushed = server[m].log)
     :: STEP("attach", REPLICATES && LEADER.primary && group.turn != VACANT && !DIVERGED &&
-            !HAS(LEADER.followers & ~group.missed, m),
+            HAS(cut_off, m) == HAS(cut_off, group.leader) && !HAS(LEADER.followers & ~group.missed, m),
             disconnect(m); ADD(LEADER.followers, m); REMOVE(group.missed, m); REMOVE(group.unproved, m))
     :: STEP("send the rule to", LEADS && SERVES && !rule_sent, send_rule(m); WHEN(!delays, apply_rule(m)))
     :: STEP("apply the rule on", delays && server[m].primary && !(LEADS && rule_seen), apply_rule(m))
@@ -32,6 +35,8 @@ inline server_step() {
             (!group.resumed || DURABLE_UNLESS(FAULT_RESUMED_BEFORE_DURABLE)), serve(m))
     :: STEP("rewind", HAS(group.rewinding, m) && SERVES, rewind(m))
     :: STEP("restart", server[m].primary || HAS_UNFLUSHED(m) || (max_restores && group.stand[m] != OUT), restart(m))
+    :: STEP("cut off the site of", !cut_off && outages < max_outages, cut_off_site(m))
+    :: STEP("reconnect the site of", HAS(cut_off, m), cut_off = 0)
     :: max_restores && !restored && server[m].flushed ->
         select(choice : 0 .. commits - 1); skip;
         STEP("restore", true, restore(m, choice))
@@ -46,9 +51,9 @@ inline sync_set_step() {
         choice = SAFE
     :: STANDS(SAFE) && HAS(group.rechecked, m) && IS_PROVED -> choice = SAFE
     :: STANDS(NAMED) || STANDS(SAFE) -> choice = LEAVING
-    :: STANDS(LEAVING) && DURABLE_UNLESS(FAULT_OUT_BEFORE_DURABLE) -> choice = OUT
+    :: STANDS(LEAVING) && MAY_LEAVE && DURABLE_UNLESS(FAULT_OUT_BEFORE_DURABLE) -> choice = OUT
     :: STANDS(LEAVING) && DURABLE -> choice = NAMED
-    :: STANDS(OUT) && HAS(LEADER.followers, m) && voters &&
+    :: STANDS(OUT) && HAS(LEADER.followers, m) && voters && MAY_ADD &&
        (group.slack || !(voters & group.missed) || PLANTED(FAULT_HISTORIES_MIXED)) -> choice = ADDED
     :: STANDS(ADDED) && DURABLE_UNLESS(FAULT_ADDED_BEFORE_DURABLE) -> choice = SAFE
     :: STANDS(SAFE) && HAS_SLACK -> choice = RELEASED
@@ -60,12 +65,13 @@ inline sync_set_step() {
     d_step { printm(choice); printf(" %d\n", m); change_stand(m, choice); changes = changes + (max_changes > 0) }
 }
 
-/* decide_on_data in decide.c, and prove_again in sync_set.c */
+/* decide_on_data in decide.c, and prove_again and drop_slack in sync_set.c */
 inline data_step() {
     if
     :: STEP("REWIND", SERVES && REPLICATES && DIVERGED && MAY_REWIND(m), ADD(group.rewinding, m); withdraw(m))
     :: STEP("KEEP", SERVES && REPLICATES && DIVERGED && !MAY_REWIND(m),
             REACH(GOAL_ONLY_COPY_KEPT, server[m].log & acknowledged & ~LEADER.log); ADD(group.kept, m); withdraw(m))
+    :: STEP("drop the slack of", sites && LEADS && SERVES && group.slack, revoke_votes(NAMED); new_order())
     :: STEP("RECHECK", (STANDS(NAMED) || STANDS(SAFE)) && HAS(group.lapsed & ~group.rechecked, m),
             ADD(group.rechecked, m); new_order())
     fi
@@ -140,13 +146,17 @@ init {
             max_restores = atoi(getenv("restores"));
             max_rollbacks = atoi(getenv("rollbacks"));
             delays = atoi(getenv("delays"));
+            sites = atoi(getenv("sites"));
+            max_outages = atoi(getenv("outages"));
             variant = atoi(getenv("variant"));
         };
         select(m : 0 .. members - 2);
-        group.slack = m;
+        set = EVERYONE & ~PEERS(0);
+        group.slack = (sites && m >= COUNT(set) -> 0 : m);
         d_step {
             EACH(i) { group.stand[i] = (i -> SAFE : OUT) }
-            group.turn = SERVING; voters = THOSE(VOTES); awaited = voters; server[0].followers = voters
+            group.turn = SERVING; voters = THOSE(VOTES); awaited = voters; server[0].followers = voters;
+            locate()
         };
         EACH(m) { run member(m) }
     }

@@ -56,7 +56,7 @@ inline write_commit(m) {
 
 /* A primary sends only what it has flushed, oldest first. */
 #define SENDS_TO_M(p) (server[p].primary && HAS(server[p].followers, m) && server[p].flushed & ~server[m].log && \
-                       SUBSET(server[m].log, server[p].log))
+                       SUBSET(server[m].log, server[p].log) && HAS(cut_off, p) == HAS(cut_off, m))
 inline receive(m) {
     EACH(i) {
         set = server[i].flushed & ~server[m].log;
@@ -71,6 +71,12 @@ inline rewind(m) {
     restart(m);
     disconnect(m);
     REMOVE(group.rewinding, m)
+}
+
+/* An isolated site keeps running. A lost one is the same, except that its servers take no further step. */
+inline cut_off_site(m) {
+    cut_off = EVERYONE & PEERS(m);
+    outages++
 }
 
 /* The snapshot has the member's log as it was before that commit. Its confirmations end with its connection. */
@@ -90,6 +96,9 @@ inline acknowledge(p) {
     if
     :: COUNT(confirmed[c] & server[p].rule.replicas) >= server[p].rule.k ->
         REQUIRE(one_primary, HAS(server[newest].flushed | forfeited, c) || HAS(restored, newest));
+        set = PEERS(p);
+        REQUIRE(commit_is_elsewhere, !sites || confirmed[c] & ~set);
+        REACH(GOAL_COMMIT_AFTER_SITE_LOSS, HAS(cut_off, 0) && !HAS(cut_off, p) && acknowledged);
         REACH(GOAL_QUORUM_COMMIT, !SUBSET(server[p].rule.replicas, confirmed[c]));
         REACH(GOAL_OLD_RULE_COMMIT, group.turn == SERVING && p == group.leader && server[p].rule.k < COMMIT_K);
         REACH(GOAL_DEPOSED_COMMIT, p != newest);
@@ -126,6 +135,9 @@ inline normalize(p) {
 inline finish_step() {
     voters = THOSE(VOTES);
     awaited = THOSE(IS_AWAITED);
+    locate();
+    REQUIRE(others_can_elect, !sites || variant || group.turn != SERVING || !SUBSET(awaited, voters) ||
+                              COUNT(voters & remote) > group.slack);
     group.lapsed = group.lapsed & (voters | awaited);
     group.rechecked = group.rechecked & group.lapsed;
     EACH(i) { WHEN(!delays, server[i].flushed = server[i].log) }

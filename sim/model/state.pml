@@ -7,6 +7,8 @@ hidden byte max_elections, max_switchovers, max_restores;
 hidden byte max_changes;    /* steps of sync_set.c; 0 = any number */
 hidden byte max_rollbacks;  /* cluster restarts that lose decisions; up to 2 */
 hidden byte delays;         /* flushing a record and applying a rule are separate steps */
+hidden byte sites;          /* two bits for each member's site under cross_site: required; 0 = off */
+hidden byte max_outages;    /* sites that are lost or isolated, one at a time */
 hidden byte variant;        /* a planted fault or a goal; 0 = none */
 
 /* The runner numbers the names that begin with FAULT_ and GOAL_. */
@@ -14,6 +16,7 @@ hidden byte variant;        /* a planted fault or a goal; 0 = none */
 #define REACH(name, condition) goal_not_reached = !(variant == name && (condition)); assert(goal_not_reached)
 #define REQUIRE(property, condition) property = (condition); assert(property)
 hidden byte no_commit_lost, one_primary, within_slack, rewind_is_safe, failsafe_is_primary, goal_not_reached;
+hidden byte commit_is_elsewhere, others_can_elect;
 
 /* Sets of members and sets of commits are bit masks. */
 #define MEMBERS 4
@@ -70,6 +73,20 @@ byte voters, awaited;         /* sets, derived from group.stand */
 #define ELECTION_K (COUNT(voters) - group.slack)
 #define HAS_SLACK (COUNT(awaited) > COMMIT_K)
 
+/* ---- Sites (zones.c) ---- */
+
+#define SITE(m) ((sites >> 2 * (m)) & 3)
+#define PEERS(m) ((SITE(0) == SITE(m)) | (SITE(1) == SITE(m)) << 1 | (SITE(2) == SITE(m)) << 2 | (SITE(3) == SITE(m)) << 3)
+#define IN_RULE(m) (group.stand[m] != OUT && group.stand[m] != LEAVING)
+byte remote;                  /* set of the members at other sites than the leader's */
+byte in_rule;                 /* set of the remote members that are neither out nor leaving */
+byte cut_off;                 /* set of the members at the site that is lost or isolated */
+
+inline locate() {
+    remote = EVERYONE & ~PEERS(group.leader);
+    in_rule = THOSE(IN_RULE) & remote
+}
+
 /* ---- The database servers ---- */
 
 typedef Rule { byte replicas, k };
@@ -94,7 +111,7 @@ byte proved;                  /* set: HF_SAID_PROVED */
 
 /* ---- What only the checker knows ---- */
 
-byte commits, changes, elections, switchovers, rollbacks;
+byte commits, changes, elections, switchovers, rollbacks, outages;
 byte acknowledged;
 byte forfeited;               /* commits that the winner of an unproved election lacked after a restore */
 byte newest;                  /* the member that most recently began to serve */
