@@ -149,6 +149,15 @@ static unsigned others_proved(const struct set *set, unsigned but)
     return count;
 }
 
+static bool another_remote_proved(const struct set *set, unsigned but)
+{
+    for (unsigned k = 1; k < set->g->count; k++) {
+        if (k != but && set->reached >> k & 1 && set->said & HF_SAID_PROVED(k))
+            return true;
+    }
+    return false;
+}
+
 /* ---- Leaving ---- */
 
 /* If several running replicas lose contact together, the fault lies with the primary. */
@@ -181,7 +190,8 @@ static bool is_surplus(const struct set *set, unsigned k)
     bool named = member(set, k)->copy.stand == HF_STAND_NAMED;
     unsigned required = set->g->spec->required;
     if (!may_vote(set, k))
-        return set->needed > required && !set->joining && others_proved(set, k) >= required;
+        return set->needed > required && !set->joining && others_proved(set, k) >= required &&
+               (!is_remote(set, k) || another_remote_proved(set, k));
     if (set->needed <= set->want_k + set->stand_ins || set->alive <= set->want_k)
         return false;
     if (named)
@@ -211,7 +221,7 @@ static enum hf_reason_code why_leave(const struct set *set, unsigned k)
 /* After a fallback, a local voter stays for a while in case the other site fails again. */
 static bool yields_to_remote(const struct set *set, unsigned k)
 {
-    return set->crosses && set->reached && k == set->lowest && hf_sync_local_places(set) < 0 &&
+    return another_remote_proved(set, k) && k == set->lowest && hf_sync_local_places(set) < 0 &&
            set->needed <= set->want_k + set->stand_ins && others_proved(set, k) >= set->needed &&
            !HF_PLANTED(LOCAL_VOTER_STAYS) &&
            (set->strict ||
