@@ -98,9 +98,9 @@ struct sim_family {
     bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
     uint32_t acknowledged_of[SIM_WRITERS]; /* each writer's last acknowledged row, even if lost */
     void (*on_record)(struct sim_world *world, const struct hf_state *state); /* of any journal */
-    uint8_t required;     /* replicated: every commit must wait for so many */
-    char site[SIM_NODES]; /* each node's label */
-    uint8_t must_cross;   /* commits must reach another site while one of these slots is there */
+    uint8_t required;      /* replicated: every commit must wait for so many */
+    char label[SIM_NODES]; /* each node's site */
+    uint8_t must_cross;    /* commits must reach another site while one of these slots is there */
     struct sim_member member[HF_MEMBERS_MAX];
     struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
     struct sim_log acknowledged;

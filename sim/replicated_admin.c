@@ -35,7 +35,7 @@ static void reconfigure(struct sim_world *world, enum sim_command command, uint1
     *world->spec = sim_state_of(world)->spec;
     struct hf_copies_spec *rule = &world->spec->instances[0].copies;
     struct hf_instance_spec *member = &world->spec->instances[i];
-    if (command == SIM_CHANGE_RULE && family->site[0] && which >> 12 & 1) {
+    if (command == SIM_CHANGE_RULE && family->label[0] && which >> 12 & 1) {
         sim_zones_reconfigure(world, which >> 13);
     } else if (command == SIM_CHANGE_RULE && which & 3) {
         rule->quorum = !rule->quorum;

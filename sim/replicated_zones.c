@@ -40,14 +40,14 @@ uint64_t sim_zones_nodes(const struct sim_world *world, char site)
 {
     uint64_t nodes = 0;
     for (unsigned n = 0; n < world->nodes; n++)
-        nodes |= world->family->site[n] == site ? sim_bit(n) : 0;
+        nodes |= world->family->label[n] == site ? sim_bit(n) : 0;
     return nodes;
 }
 
 /* Slots of the members at the same site as member i. */
 static unsigned neighbours(const struct sim_world *world, uint16_t i)
 {
-    return (unsigned)sim_zones_nodes(world, world->family->site[i - 1]) << 1;
+    return (unsigned)sim_zones_nodes(world, world->family->label[i - 1]) << 1;
 }
 
 void sim_zones_note(struct sim_world *world)
@@ -57,7 +57,7 @@ void sim_zones_note(struct sim_world *world)
     bool required = spec->instances[0].copies.cross_site == HF_CROSS_SITE_REQUIRED;
     family->must_cross = 0;
     for (unsigned n = 0; n < world->nodes; n++)
-        family->site[n] = spec->nodes[n].site[0];
+        family->label[n] = spec->nodes[n].site[0];
     for (uint16_t i = 1; required && i < (uint16_t)family->count; i++)
         family->must_cross |= (uint8_t)(!spec->instances[i].copies.asynchronous << i);
 }
@@ -66,7 +66,7 @@ void sim_zones_note(struct sim_world *world)
 
 void sim_zones_fault(struct sim_world *world, struct sim_fault fault, bool begins)
 {
-    uint64_t nodes = sim_zones_nodes(world, world->family->site[fault.a]);
+    uint64_t nodes = sim_zones_nodes(world, world->family->label[fault.a]);
     void (*const act)(struct sim_world *, const struct sim_fault *) =
         begins ? sim_fault_start : sim_fault_end;
     if (fault.kind == SIM_F_PARTITION) {
@@ -184,11 +184,11 @@ void sim_zones_lose_site(struct sim_world *world, uint8_t node, uint8_t kind)
 {
     struct sim_family *family = world->family;
     sim_zones_note(world);
-    uint64_t lost = sim_zones_nodes(world, family->site[node]);
+    uint64_t lost = sim_zones_nodes(world, family->label[node]);
     enum outcome outcome = outcome_of(world, lost);
     bool lossy = member(world, 0)->copy.lossy;
     family->own_network = false;
-    sim_trace(world, "FAULT site %c is lost", family->site[node]);
+    sim_trace(world, "FAULT site %c is lost", family->label[node]);
     sim_zones_fault(world, (struct sim_fault){.kind = kind, .a = node}, true);
     pass(world, RECOVERY_MS);
     if (outcome == UNDEFINED || world->violation[0])
