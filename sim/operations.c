@@ -19,6 +19,14 @@ static const struct sim_layout layouts[] = {
     {.nodes = 3, .members = 3, .preferred = 1, .holder = 1},
     {.nodes = 3, .members = 2, .required = 1, .preferred = 1, .holder = 1},
     {.nodes = 3}, /* a shared disk */
+    {.nodes = 3,
+     .members = 3,
+     .required = 1,
+     .preferred = 2,
+     .quorum = true,
+     .holder = 1,
+     .sites = "aab",
+     .cross_site = HF_CROSS_SITE_REQUIRED},
 };
 
 static const struct variant {
@@ -239,7 +247,7 @@ static unsigned play(struct sim_world *world, const struct plan *plan)
     world->family->on_record = on_record;
     world->rng = (struct sim_rng){plan->seed};
     if (variant->options & HF_WITH_REQUIRED_LIFTED)
-        world->family->required = 0;
+        world->family->required = world->family->must_cross = 0;
     uint32_t omitted = layouts[plan->layout].members ? 0 : HF_WITH_KEEPER;
     sim_operation_ask(
         world, &run.operation, (uint8_t)sim_between(&world->rng, 0, 2), HF_INSTANCE_NONE,
@@ -291,7 +299,7 @@ unsigned sim_operation_seeds(struct sim_world *world, uint64_t first, uint64_t c
     unsigned bad = 0;
     for (uint64_t seed = first; seed < first + count && bad < 10; seed++) {
         struct sim_rng rng = {seed};
-        struct plan plan = {.layout = seed / SIM_FAMILY_ALIKE % LAYOUTS,
+        struct plan plan = {.layout = (unsigned)(seed / SIM_FAMILY_ALIKE % LAYOUTS),
                             .variant = (unsigned)sim_between(&rng, 0, 4),
                             .count = (unsigned)sim_between(&rng, 2, STRIKES_MAX),
                             .seed = seed};

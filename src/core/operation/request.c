@@ -9,6 +9,7 @@
 #include "core/node_set.h"
 #include "core/operation/decide.h"
 #include "core/replication/decide.h"
+#include "core/replication/zones.h"
 
 static struct hf_reason because(enum hf_reason_code code, uint16_t instance)
 {
@@ -109,18 +110,21 @@ static bool can_receive(const struct hf_core *core, const struct hf_operation_wi
 }
 
 /* The number of HF_OPERATION_JOIN, or 0 if the members do not suffice. The keeper is the replica
- * that commits depend on least. */
+ * that commits depend on least, and therefore not the only one at another site. */
 static uint64_t choose_parts(const struct hf_core *core, const struct hf_operation_wish *wish,
                              uint16_t named)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned count = hf_copy_members(&core->state, named, members);
     unsigned source = choose_source(core, named, members, count), replicas = 0, keeper = 0;
+    for (unsigned k = 0; k < count; k++)
+        replicas |= (unsigned)(k != source && can_receive(core, wish, members[k])) << k;
+    unsigned remote =
+        source < count ? replicas & hf_zones_remote(&core->state, members[source]) : 0;
+    unsigned keepers =
+        hf_count_bits(remote) == 1 && remote != replicas ? replicas & ~remote : replicas;
     for (unsigned k = 0; k < count; k++) {
-        if (k == source || !can_receive(core, wish, members[k]))
-            continue;
-        replicas |= 1U << k;
-        if (wish->options & HF_WITH_KEEPER &&
+        if (wish->options & HF_WITH_KEEPER && keepers >> k & 1 &&
             (!keeper || hf_copy_may_vote(&core->state, members[__builtin_ctz(keeper)])))
             keeper = 1U << k;
     }
