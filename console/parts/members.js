@@ -35,7 +35,8 @@ export function memberDetail({ role, state, synchronized, lag, progress, synchro
         return "data retained";
     const configured = delay_ms ? `delayed by ${duration(delay_ms)}`
         : [synchronous === false && "asynchronous", promote === false && "never promoted"].filter(Boolean).join(", ");
-    const standing = standby_leader ? "standby leader" : synchronized ? "synchronized" : configured || "not synchronized";
+    const standing = standby_leader ? "standby leader"
+        : synchronized ? "synchronized" : configured || "not synchronized";
     return `${standing} · ${sayLag(lag, state === "streaming")}`;
 }
 

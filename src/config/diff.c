@@ -112,7 +112,8 @@ static void elide_unchanged(char *from, char *to)
 static bool applies_live(const struct pair *pair, const struct hf_key *key)
 {
     return (key == hf_key_find(hf_copies_keys, "site") ||
-            key == hf_key_find(hf_copies_keys, "site_port")) &&
+            key == hf_key_find(hf_copies_keys, "site_port") ||
+            key == hf_key_find(hf_copies_keys, "credentials")) &&
            hf_spec_is_group(pair->to);
 }
 

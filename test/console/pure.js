@@ -5,6 +5,8 @@ import { csv } from "../../console/lib/csv.js";
 import { diff } from "../../console/lib/diff.js";
 import { merge } from "../../console/lib/merge.js";
 import { takeoversOf } from "../../console/model/past.js";
+import { sayRole } from "../../console/model/verdict.js";
+import { memberDetail, saySite } from "../../console/parts/members.js";
 import { problemsOf, sentences } from "../../console/model/problems.js";
 
 /** Every text of up to so many lines of a, b or c. */
@@ -88,6 +90,17 @@ export default {
             [["main lags by 5 s", "main lags by 6 s", "main lags by 6 s"], ["main lags by 5 s.", "main lags by 6 s."]],
             [["holdfastd is old", "wal_level is low"], ["holdfastd is old.", "wal_level is low."]]])
             assert.deepEqual(sentences(texts, names), lines);
+    },
+
+    a_standby_is_not_shown_as_a_fault() {
+        const other_site = { addresses: ["10.9.0.1"], streams: false, lag: { bytes: null, ms: null } };
+        const standby = { name: "orders", wanted: true, primary: null, members: [],
+            copy: { role: "copy", standby: true, other_site } };
+        assert.equal(sayRole(standby), "standby of the other site");
+        assert.equal(saySite(standby), "other site: not replicating");
+        assert.equal(saySite({ copy: { role: "primary", other_site } }), "other site: not replicating");
+        assert.equal(saySite({ copy: { role: "primary", other_site: null } }), "");
+        assert.match(memberDetail({ role: "replica", state: "streaming", standby_leader: true }), /^standby leader/);
     },
 
     csv_has_no_formula() {

@@ -138,6 +138,12 @@ class Texts(unittest.TestCase):
         self.assertEqual(scrape("copies lag").by("prepared_oldest_seconds", "name"), {"msgbox": 4})
         self.assertFalse([name for name in scrape("").names if "cop" in name])
 
+    def test_other_site(self):
+        m = scrape("copies lag site")
+        for name, value in (("standby", 0), ("streams", 1), ("lag_bytes", 700), ("lag_seconds", 3)):
+            self.assertEqual(m.by(f"site_{name}", "name"), {"msgbox": value})
+        self.assertEqual(scrape("copies lag").by("site_standby", "name"), {})
+
     def test_largest(self):
         m = scrape("plan measured largest")
         self.assertEqual((len(m.by("node_up", "node")), len(m.by("instance_wanted", "name"))), (64, 1000))

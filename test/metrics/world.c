@@ -174,6 +174,15 @@ static void lag(void)
                                         "position", 300, "prepared_ms", 4000));
 }
 
+/* After `lag`: the primary has a second site. */
+static void site(void)
+{
+    (void)snprintf(state->spec.instances[MSGBOX].copies.site, HF_ADDRESS_MAX, "10.9.0.1");
+    (void)json_object_update_new(json_object_get(input.figures, "msgbox"),
+                                 json_pack("{s:[{}, {}, {}, {}, {s:b, s:i}], s:i}", "of", "streams",
+                                           true, "behind", 700, "site_lag_ms", 3000));
+}
+
 static void backups(void)
 {
     state->spec.instances[MSGBOX].ship = HF_SHIP_FOLDER;
@@ -264,6 +273,7 @@ static const struct {
     {"largest", largest},
     {"copies", copies},
     {"lag", lag},
+    {"site", site},
     {"backups", backups},
     {"commits-wait", commits_wait},
     {"promotion", promotion},

@@ -76,7 +76,7 @@ static void tell_promoted(const struct hf_endpoint *list, size_t count,
     json_auto_t *status = NULL;
     bool copies = false;
     for (size_t i = 0; i < count; i++)
-        copies |= list[i].source != NULL;
+        copies |= list[i].source != NULL || list[i].instance->copies.site[0];
     if (copies && hf_answer_get(json_pack("{s:s}", "verb", "status"), &status) == HF_EXIT_OK)
         hf_endpoint_promoted(json_object_get(status, "data"), terminal, out);
 }

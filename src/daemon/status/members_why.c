@@ -64,11 +64,13 @@ static void explain_vacancy(const struct hf_status_input *input, uint16_t group,
     (void)hf_vacancy_explain(input, group, &text, &hint);
     if (hf_copy_is_standby(state, group)) {
         (void)json_object_update_new(
-            why, json_pack("{s:o, s:n, s:o, s:o}", "what",
-                           json_sprintf("%s is a standby without a leader",
-                                        state->spec.instances[group].name),
-                           "because", "condition", hf_control_text(text.data), "hint",
-                           hf_control_text(hint.length ? hint.data : NULL)));
+            why,
+            json_pack(
+                "{s:I, s:o, s:n, s:o, s:o}", "since_ms",
+                (json_int_t)state->instances[hf_copy_leader(state, group)].since_ms, "what",
+                json_sprintf("%s is a standby without a leader", state->spec.instances[group].name),
+                "because", "condition", hf_control_text(text.data), "hint",
+                hf_control_text(hint.length ? hint.data : NULL)));
         return;
     }
     (void)json_object_update_new(

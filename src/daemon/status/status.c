@@ -298,7 +298,12 @@ static json_t *group_json(const struct hf_status_input *input, uint16_t group)
         (void)json_object_set_new(
             json, "target",
             hf_json_node(&state->spec, hf_member_node(&state->spec.instances[copy->successor])));
-    if (server == group && copy->term && !copy->standby)
+    if (server == group && copy->standby)
+        (void)json_object_set_new(
+            json, "since_ms",
+            json_integer(
+                since_json(input, state->instances[hf_copy_leader(state, group)].since_ms)));
+    else if (server == group && copy->term)
         (void)json_object_update_new(json,
                                      json_pack("{s:o, s:o, s:I}", "last_owner",
                                                hf_json_node(&state->spec, vacancy->from), "reason",

@@ -84,7 +84,9 @@ void hf_cause_text(const struct hf_reason *cause, const struct hf_spec *spec, ch
     case HF_REASON_WAITS_FOR:
         if (cause->instance < HF_INSTANCES_MAX &&
             hf_spec_is_group(&spec->instances[cause->instance]))
-            (void)snprintf(text, room, "a primary was selected for %s", other);
+            (void)snprintf(
+                text, room, "a primary%s was selected for %s",
+                spec->instances[cause->instance].copies.site[0] ? " or standby leader" : "", other);
         else
             (void)snprintf(text, room, "the instance was waiting for %s to come online", other);
         return;

@@ -212,7 +212,11 @@ static void a_loss_is_accepted_by_nobody_but_the_caller(void **unused)
     assert_string_equal(said.out, "{\n  \"text\": \"so\"\n}\n");
     said = run("recopy c --yes", ANSWERS(LOSS, DONE));
     assert_non_null(strstr(said.request, "\"lose\":\"c\",\"follow\":true}"));
-    assert_int_equal(run("promote c --yes", NULL).code, HF_EXIT_USAGE);
+    said = run("promote c --yes", ANSWERS(LOSS, DONE));
+    assert_null(strstr(said.request, "lose"));
+    said = run("promote c --yes",
+               ANSWERS("{\"ok\":true,\"data\":{\"source_stopped\":true,\"lose\":\"x\"}}\n", DONE));
+    assert_non_null(strstr(said.request, "\"lose\":\"x\""));
     assert_int_equal(run("promote c --lose", NULL).code, HF_EXIT_USAGE);
 }
 
@@ -222,6 +226,16 @@ static void a_swap_of_sites_waits_until_the_other_is_heard_to_rest(void **unused
     struct said said = run("promote c", ANSWERS("{\"ok\":false,\"error\":{\"settles\":true}}\n",
                                                 "{\"ok\":true,\"data\":{}}\n", DONE));
     assert_int_equal(said.code, HF_EXIT_OK);
+}
+
+static void a_switchover_that_times_out_continues(void **unused)
+{
+    (void)unused;
+    struct said said =
+        run("demote c --switchover --timeout 1", ANSWERS("{\"ok\":true,\"data\":{}}\n", ""));
+    assert_int_equal(said.code, HF_EXIT_TIMED_OUT);
+    assert_non_null(strstr(said.request, "\"switchover\":true"));
+    assert_non_null(strstr(said.err, "before you promote either site"));
 }
 
 static void no_wait_returns_at_once(void **unused)
@@ -537,6 +551,7 @@ int main(void)
         cmocka_unit_test(small_verbs),
         cmocka_unit_test(a_loss_is_accepted_by_nobody_but_the_caller),
         cmocka_unit_test(a_swap_of_sites_waits_until_the_other_is_heard_to_rest),
+        cmocka_unit_test(a_switchover_that_times_out_continues),
         cmocka_unit_test(every_verb_is_complete),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -84,8 +84,8 @@ static void test_examples(void **state)
 /* The witness is a disk or a host; an instance is a copy or has some, and then no companions. */
 static bool stays_out(const char *line)
 {
-    static const char *const keys[] = {
-        "#disk:", "#follows:", "#required:", "#site: 10.", "#follows_site:", "#members:"};
+    static const char *const keys[] = {"#disk:",      "#follows:",      "#required:", "#site: 10.",
+                                       "#site_port:", "#follows_site:", "#members:"};
     for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++)
         if (strncmp(line, keys[k], strlen(keys[k])) == 0)
             return true;

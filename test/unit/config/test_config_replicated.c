@@ -86,7 +86,7 @@ static void conflicts_are_refused(void **unused)
         {"postgresql", "    disks: [{device: /dev/disk/by-id/wwn-1, mount: /srv/a}]",
          "disks cannot be used"},
         {"postgresql", "    companions: [{unit: a.service}]", "companions cannot be used"},
-        {"postgresql", "    copies: {site: 10.9.0.1}", "replicas.site cannot be used"},
+        {"postgresql", "    copies: {site: 10.9.0.1}", "requires replicas.credentials"},
         {"postgresql", "    copies: {required: 3}", "the number of replicas is 2"},
         {"postgresql", "  app: {engine: {type: service, unit: a.service}, together_with: [orders]}",
          "Only `after`"},

@@ -182,12 +182,14 @@ static int choose(struct hf_restore_points *points, const char *only, struct hf_
         if (!name[0] || hf_spec_find_instance(&state->spec, name) == HF_INSTANCE_NONE)
             return -ENOENT;
     }
+    bool standby = false;
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
         char why[160];
         if (!spec->name[0] || (spec->copies.follows && !(only && is_named(only, spec->name))))
             continue;
         find_obstacle(points, i, why, sizeof(why));
+        standby |= follows_site(state, i);
         bool wanted = only ? is_named(only, spec->name)
                            : spec->ship != HF_SHIP_NO && !follows_site(state, i) &&
                                  (points->own.connection || should_be_online(state, i));
@@ -201,8 +203,9 @@ static int choose(struct hf_restore_points *points, const char *only, struct hf_
     }
     hf_error_set(error,
                  "a restore point requires 1 to %u instances that are online and have `backup` set "
-                 "in cluster.yaml",
-                 PARTS_MAX);
+                 "in cluster.yaml%s",
+                 PARTS_MAX,
+                 standby ? "; create restore points of a standby at the other site" : "");
     return json_object_size(chosen) && json_object_size(chosen) <= PARTS_MAX ? 0 : -EINVAL;
 }
 

@@ -437,6 +437,28 @@ static void lifecycle_is_printable(void **unused)
     assert_non_null(strstr(out.data, "    recovering --> online : ready\n"));
 }
 
+static void a_standby_shows_its_leader_and_the_other_site(void **unused)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    (void)unused;
+    hf_strbuf_init(&out);
+    json_auto_t *data = json_loads(status_json, 0, NULL);
+    json_auto_t *copy =
+        json_pack("{s:s, s:s, s:b, s:{s:[s, s], s:b, s:{s:i, s:i}}}", "role", "copy", "source",
+                  "msgbox", "standby", true, "other_site", "addresses", "10.9.0.1", "10.9.0.2",
+                  "streams", false, "lag", "bytes", 0, "ms", 30000);
+    json_object_update_new(json_array_get(json_object_get(data, "instances"), 0),
+                           json_pack("{s:O, s:[{s:s, s:s, s:b, s:O}]}", "copy", copy, "members",
+                                     "name", "msgbox@db3", "role", "replica", "standby_leader",
+                                     true, "copy", copy));
+    hf_show_status(data, &(struct hf_terminal){0}, &out);
+    assert_non_null(strstr(out.data, "online, standby"));
+    assert_non_null(strstr(out.data, "msgbox@db3  standby leader"));
+    assert_non_null(
+        strstr(out.data, "other site (10.9.0.1, 10.9.0.2): not responding; lag 0, 30 s"));
+    assert_null(strstr(out.data, "10.77.0.101"));
+}
+
 int main(void)
 {
     setenv("TZ", "UTC", 1);
@@ -444,6 +466,7 @@ int main(void)
         cmocka_unit_test(failures_are_shown_with_their_logs),
         cmocka_unit_test(a_recovery_time_is_shown_where_it_counts),
         cmocka_unit_test(the_estimate_excludes_routing_without_an_address),
+        cmocka_unit_test(a_standby_shows_its_leader_and_the_other_site),
         cmocka_unit_test(pages_are_golden),
         cmocka_unit_test(nothing_wraps_at_80),
         cmocka_unit_test(survives_strange_replies),
