@@ -130,14 +130,12 @@ json_t *hf_promote_site(struct hf_copy_ask *ask)
 {
     const json_t *view = hf_other_site_view(ask->input, ask->i);
     const struct hf_copy_state *root = root_of(ask);
-    /* A leader that is still attaching reports a demoted site without its position. */
-    bool demoted =
-        hf_json_bool(view, "source_rests") && (!root->standby || hf_json_uint(view, "rested_ms"));
     ask->settles = view || (ask->lead->copy.role == HF_COPY_FOLLOWS && ask->lead->wanted);
     ask->estimated = root->standby;
     if (hf_json_bool(view, "source_serves"))
         return refuse_second_primary(ask);
-    if (!root->offered && demoted && has_reached(ask, hf_json_uint(view, "source_position")))
+    if (!root->offered && hf_json_bool(view, "source_rests") &&
+        has_reached(ask, hf_json_uint(view, "source_position")))
         swap_sites(ask, view);
     else if (!root->offered && root->standby && hf_json_bool(view, "source_stopped") &&
              has_reached(ask, hf_json_uint(view, "position")))

@@ -162,8 +162,8 @@ static void warn_following(const struct of *of)
     if (!own || !there || hf_copy_is_vacant(of->state, of->i) || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
-    if (site &&
-        (hf_json_bool(own, "source_rests") || of->state->instances[of->members[0]].copy.offered))
+    if (site && (hf_json_bool(hf_other_site_view(of->input, of->i), "source_rests") ||
+                 of->state->instances[of->members[0]].copy.offered))
         return; /* other_site_warn.c reports that neither site is the primary */
     if (!hf_json_bool(own, "streams")) {
         advise_cut_off(of, own, site, hint);

@@ -46,7 +46,11 @@ const json_t *hf_other_site_follower(const struct hf_status_input *input, uint16
 
 const json_t *hf_other_site_view(const struct hf_status_input *input, uint16_t instance)
 {
-    return leader_figures(input, instance, HF_COPY_FOLLOWS);
+    const json_t *figures = leader_figures(input, instance, HF_COPY_FOLLOWS);
+    /* Until a new leader has attached, its figures can describe the previous leader. */
+    bool outdated = hf_copy_is_standby(input->state, instance) &&
+                    hf_json_bool(figures, "source_rests") && !hf_json_uint(figures, "rested_ms");
+    return outdated ? NULL : figures;
 }
 
 static const json_t *figures_of_follower(const struct hf_status_input *input, uint16_t member)

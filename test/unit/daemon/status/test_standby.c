@@ -274,6 +274,17 @@ static void the_loss_survives_a_change_of_leader(void **unused)
     expect_text(answer, "text", "At least 3");
 }
 
+static void a_new_leader_does_not_take_the_old_one_for_the_other_site(void **unused)
+{
+    (void)unused;
+    demote();
+    stream(1000);
+    decide(DB2, HF_COPY_LEAD, HF_REASON_SITE_LEADER, 0);
+    assert_int_equal(count_warnings(), 0);
+    assert_true(json_is_null(json_object_get(other_site(), "role")));
+    assert_string_equal(str(ASK(PROMOTE, ORDERS, 0), "code"), "not-accepted");
+}
+
 static void a_member_that_lags_does_not_inherit_the_leaders_time(void **unused)
 {
     (void)unused;
@@ -380,6 +391,7 @@ int main(void)
         SITE_TEST(promote_needs_no_confirmation_after_a_demotion),
         SITE_TEST(promote_chooses_the_eligible_member_with_the_most_log),
         SITE_TEST(the_loss_survives_a_change_of_leader),
+        SITE_TEST(a_new_leader_does_not_take_the_old_one_for_the_other_site),
         SITE_TEST(a_member_that_lags_does_not_inherit_the_leaders_time),
         SITE_TEST(a_clean_shutdown_needs_only_a_confirmation),
         SITE_TEST(promote_ends_the_wait_for_the_other_site),
