@@ -215,7 +215,8 @@ static bool decide_standby(const struct hf_replication *g, const struct hf_case 
 {
     bool group = v->i == g->members[0];
     bool moves = head->verb == HF_VERB_MOVE && (group || v->i == g->leader);
-    if (g->root->offered && (moves || (head->verb == HF_VERB_RECOPY && !group)))
+    bool busy = g->root->offered || g->lead->copy.turn != HF_TURN_NONE;
+    if (busy && (moves || (head->verb == HF_VERB_RECOPY && !group)))
         return refuse(change, HF_REASON_PROMOTION_BUSY, g->members[0]);
     if (moves)
         return move_leader(g, head->node, change);
