@@ -174,6 +174,18 @@ static void demotion_is_lost(struct sim_world *world, unsigned variant)
     pass(world, 60000);
 }
 
+static void moved_during_demotion(struct sim_world *world, unsigned variant)
+{
+    ask(world, HF_VERB_DEMOTE, 0, HF_NODE_NONE);
+    pass(world, 50);
+    block_journals(world, 5000);
+    pass(world, 3000);
+    expect(world, root(world)->standby, "the demotion is decided");
+    (void)sim_ask(world, sim_member(world), HF_VERB_MOVE, 0, node_of(follower(world, variant)),
+                  NULL);
+    pass(world, 5000);
+}
+
 /* No other member has the last commits. */
 static void demoted_primary_is_lost(struct sim_world *world, unsigned variant)
 {
@@ -358,6 +370,7 @@ unsigned sim_standby_stories(struct sim_world *world)
         {"a lagging member is promoted", lagging_member_is_promoted, &three, false},
         {"there and back", there_and_back, &three, false},
         {"the demotion is lost", demotion_is_lost, &three, false},
+        {"the leader is moved during the demotion", moved_during_demotion, &three, false},
         {"the demoted primary is lost", demoted_primary_is_lost, &three, false},
         {"the leader fails", leader_fails, &three, true},
         {"the other site fails over", other_site_fails_over, &three, true},
