@@ -32,7 +32,7 @@ def do_prepare(_lab, _args):
 
 def do_up(lab, args):
     lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths, args.arrays,
-           args.systemd)
+           args.systemd, sites=args.sites, rtt_ms=args.rtt)
     print_disks(lab)
 
 
@@ -63,6 +63,11 @@ def do_power(lab, args):
 
 def do_destroy(lab: Lab, args: argparse.Namespace) -> None:
     lab.destroy_array(args.array)
+
+
+def do_site(lab: Lab, args: argparse.Namespace) -> None:
+    actions = {"isolate": lab.isolate_site, "heal": lab.heal_site, "off": lab.power_off_site, "on": lab.power_on_site}
+    actions[args.what](args.site)
 
 
 def do_net(lab, args):
@@ -182,6 +187,12 @@ def parser():
                    help="nodes as namespaces on this machine's kernel: its speed, no reservations")
     p.add_argument("--paths", type=int, default=1, help="2: a second storage network, and multipathd")
     p.add_argument("--arrays", type=int, default=1, help="2: array2 as well, with as many data disks")
+    p.add_argument("--sites", type=places.split_sites, metavar="2+2+1",
+                   help="native nodes at the sites a, b, ..., each a routed subnet")
+    p.add_argument("--rtt", type=int, default=0, metavar="MS", help="round trip between two sites; even")
+    p = verb("site", do_site, "isolate or heal a site, or switch its power")
+    p.add_argument("what", choices=["isolate", "heal", "off", "on"])
+    p.add_argument("site")
     verb("destroy", do_destroy, "an array loses its power and all it held; `power on` brings an empty one"
          ).add_argument("array")
     verb("down", do_down, "end the lab, leave nothing behind")

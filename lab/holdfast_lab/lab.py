@@ -17,7 +17,7 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from . import disks, guard, kernel, loops, native, network, places, processes, systemd
+from . import disks, guard, kernel, loops, native, network, places, processes, systemd, wire
 from . import sites as routing
 from .node import Node, NodeGone
 from .waiting import DeadlineMissed, wait_until
@@ -215,7 +215,7 @@ class Lab:
         except (LabError, ValueError):
             pass
         native.clean(self.name)
-        routing.clean(self.name)
+        wire.clean(self.name)
         network.delete(self.name)
         shutil.rmtree(self.folder, ignore_errors=True)
         shutil.rmtree(places.disk_folder(self.name), ignore_errors=True)

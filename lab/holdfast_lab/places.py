@@ -84,6 +84,13 @@ def networks_of(node, paths=1):
     return (*usual, SECOND) if paths > 1 else usual
 
 
+def split_sites(layout: str) -> dict[str, list[str]]:
+    """For example, "2+1" puts db1 and db2 at the site a, and db3 at the site b."""
+    sizes = [int(size) for size in layout.split("+")]
+    names = iter(node_names(sum(sizes)))
+    return {chr(ord("a") + site): [next(names) for _ in range(size)] for site, size in enumerate(sizes)}
+
+
 def site_of(config: dict[str, Any], node: str) -> str | None:
     return next((site for site, nodes in config.get("sites", {}).items() if node in nodes), None)
 

@@ -30,6 +30,7 @@ class LayoutWorld(World):
     """The nodes have joined without --private, and no cluster.yaml is applied. $N in a script is the node's number."""
 
     native = False
+    sites: dict[str, list[str]] = {}
     public = private = ""       # a node's address, without the node's number at {}
     node_script = host_script = fencing = ""
 
@@ -37,7 +38,8 @@ class LayoutWorld(World):
         return (self.public if network_name == "public" else self.private).format(node[2:])
 
     def bring_up(self, bare: bool = False) -> None:
-        self.lab.up(self.size, luns=4, lun_size="512M", install=self.install, on_host=self.native)
+        self.lab.up(self.size, luns=4, lun_size="512M", install=self.install, on_host=self.native,
+                    sites=self.sites)
         try:
             self.lab.client_run(["sh", "-ec", "ip addr add fd77::1/64 dev public nodad\n" + self.host_script]
                                 ).check_returncode()
@@ -70,17 +72,14 @@ class LayoutWorld(World):
 
 
 class RoutedWorld(LayoutWorld):
-    """Each node has its own subnet, and the host is the router. 10.77.0.0/24 remains as a shared client network."""
+    """Each node is a site with its own subnet. All nodes also have 10.77.0.0/24, as a shared client network."""
 
     native = True
-    public, private = "10.78.{}.11", "10.77.1.1{}"
+    sites = places.split_sites("1+1+1")
+    public, private = "10.78.{0}.1{0}", "10.77.1.1{}"
     fencing = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n"
-    host_script = """
-        sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.public.send_redirects=0
-        for N in 1 2 3; do ip addr add 10.78.$N.1/24 dev public; done"""
     node_script = """
-        ip addr add 10.78.$N.11/24 dev public0
-        ip route add 10.78.0.0/16 via 10.78.$N.1
+        ip addr add 10.77.0.1$N/24 dev public0
         ip addr add fd77::1$N/64 dev public0 nodad"""
 
 

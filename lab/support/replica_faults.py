@@ -1,11 +1,5 @@
 """Faults that slow or stall replication on native nodes. Each lasts for a `with` block."""
 
-import fcntl
-import os
-import select
-import struct
-import time
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
@@ -16,12 +10,10 @@ import psycopg2  # type: ignore[import]
 from . import database
 from .faults import filtered, repeated
 from .replicated import DEADLINE_S
-from holdfast_lab import Lab, network, places, wait_until
+from holdfast_lab import Lab, network, places, wait_until, wire
 
 RECEIVER = "SELECT pid FROM pg_stat_wal_receiver"
 BLOCKED = "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event_type = 'Lock'"
-TUNSETIFF = 0x400454CA
-IFF_TAP_NO_PI = 0x1002
 
 
 def _in_network(lab: Lab, function: Callable[[], Any]) -> Any:
@@ -82,28 +74,15 @@ def replay_blocked(lab: Lab, primary: str, replicas: Sequence[str]) -> Iterator[
 
 
 @contextmanager
-def distant(lab: Lab, node: str, round_trip_s: float = 0.04) -> Iterator[None]:
-    """Delays all public traffic of a node. A relay between two tap devices works on kernels without netem."""
-    queue: deque[tuple[float, int, bytes]] = deque()
-    taps: list[int] = []
-    port = places.tap(node, "public")
-
-    def ip(*lines: str) -> None:
-        lab.client_run(["ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True).check_returncode()
-
-    def relay() -> None:
-        for tap in select.select(taps, [], [], max(0, queue[0][0] - time.monotonic()) if queue else 0.1)[0]:
-            queue.append((time.monotonic() + round_trip_s / 2, taps[1 - taps.index(tap)], os.read(tap, 65536)))
-        while queue and queue[0][0] <= time.monotonic():
-            os.write(*queue.popleft()[1:])
+def distant(lab: Lab, node: str, rtt_ms: int = 40) -> Iterator[None]:
+    """Delays all public traffic of a node."""
+    port, ends = places.tap(node, "public"), ("near", "far")
     with ExitStack() as stack:
-        for name in (b"near", b"far"):
-            taps.append(_in_network(lab, lambda: os.open("/dev/net/tun", os.O_RDWR)))
-            stack.callback(os.close, taps[-1])
-            fcntl.ioctl(taps[-1], TUNSETIFF, struct.pack("16sH22x", name, IFF_TAP_NO_PI))
-        ip("link add distant up type bridge", "link set near up master public", "link set far up master distant")
-        stack.callback(ip, "link delete distant")
-        stack.enter_context(repeated(relay))
-        ip(f"link set {port} master distant")
-        stack.callback(ip, "link set near nomaster", f"link set {port} master public")
+        wire.create(lab.name, ends, rtt_ms)
+        stack.callback(wire.delete, lab.name, ends)
+        network.ip(lab.name, ["link add distant up type bridge", "link set near up master public",
+                              "link set far up master distant"])
+        stack.callback(network.ip, lab.name, ["link delete distant"])
+        network.ip(lab.name, [f"link set {port} master distant"])
+        stack.callback(network.ip, lab.name, ["link set near nomaster", f"link set {port} master public"])
         yield
