@@ -89,6 +89,10 @@ def write_image(image: Path, subnet: str = "10.77.0.0/24", for_systemd: bool = F
                         "-d", root, image], stdin=subprocess.DEVNULL, check=True)
 
 
+def pgbench(lab: Lab, node: str, *options: str) -> list[str]:
+    return [f"{BIN}/pgbench", "-h", lab[node].address(), "-U", "postgres", *options, "postgres"]
+
+
 def sql(lab, address, statement, timeout=30, connect_s=0):
     """Run one statement through the instance's address; returns its output."""
     done = lab.client_run([f"{BIN}/psql", "-X", "-A", "-t", "-h", address, "-U", "postgres", "-d",

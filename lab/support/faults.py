@@ -81,6 +81,27 @@ def node_frozen(lab: Lab, node: str) -> Iterator[None]:
         lab.thaw(node)
 
 
+# -- Sites
+
+@contextmanager
+def site_lost(lab: Lab, site: str) -> Iterator[None]:
+    lab.power_off_site(site)
+    try:
+        yield
+    finally:
+        lab.power_on_site(site)
+
+
+@contextmanager
+def site_isolated(lab: Lab, site: str) -> Iterator[None]:
+    """The site loses the other sites, but not its clients."""
+    lab.isolate_site(site)
+    try:
+        yield
+    finally:
+        lab.heal_site(site)
+
+
 # -- Networks
 
 @contextmanager

@@ -19,7 +19,7 @@ def routed(lab: Lab, *options: str) -> Iterator[GuardHost]:
     web.start_web(lab)
     host = GuardHost(f"{build}/src/guard/holdfast-guard", network.client_argv(lab.name, []))
     try:
-        nodes = ",".join(web.address(node.name) for node in lab.nodes)
+        nodes = ",".join(node.address() for node in lab.nodes)
         done = host.guard("setup", "orders", "--nodes", nodes, "--trust-nodes", *options,
                           stdin=web.api_token(lab["db1"], "root", "--role", "view"))
         expect(done.returncode == 0, f"setup succeeds: {done}")

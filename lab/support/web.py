@@ -28,7 +28,8 @@ def address(node: str) -> str:
 
 def fetch(lab: Lab, node: str, path: str, session: str = "", body: Any = None, options: Iterable[str] = ()) -> Answer:
     """From the lab's client. The API is asked with TLS, all else without."""
-    url = f"https://{address(node)}:{PORT}" if path.startswith("/api/") else f"http://{address(node)}:{PLAIN_PORT}"
+    host = lab[node].address()
+    url = f"https://{host}:{PORT}" if path.startswith("/api/") else f"http://{host}:{PLAIN_PORT}"
     argv = ["curl", "-sk", "--noproxy", "*", "--connect-timeout", "5", "--max-time", "180", "-w", "\n%{http_code}",
             *options, url + path]
     argv += ["-H", f"Authorization: Bearer {session}"] if session else []

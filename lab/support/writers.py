@@ -11,7 +11,7 @@ A commit counts as acknowledged if the server reports success without a warning.
 import itertools
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 from typing import Any, NamedTuple
 
@@ -22,7 +22,8 @@ from .world import expect
 from holdfast_lab import Lab, network, wait_until
 
 TABLE = "CREATE TABLE written (id bigint PRIMARY KEY)"
-INSERT = "INSERT INTO written VALUES (%s) RETURNING left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+INSERT = ("INSERT INTO written VALUES (%s) "
+          "RETURNING left(pg_walfile_name(pg_current_wal_lsn()), 8), host(inet_server_addr())")
 # A connection outlives a short freeze, so that a late acknowledgement by the old primary is seen.
 CONNECTION = ("user=postgres dbname=postgres application_name=writer sslmode=disable gssencmode=disable "
               "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=10000 "
@@ -53,35 +54,43 @@ def find_second_writer(commits: Sequence[Commit]) -> tuple[Commit, Commit] | Non
 
 
 class Writers:
-    """One thread for each node. The caller creates TABLE first. Times are those of time.monotonic()."""
+    """One thread for each of `nodes` (default: all), and for each named connection string in `routes`.
 
-    def __init__(self, lab: Lab, pause_s: float = 0.01) -> None:
+    The caller creates TABLE first. Times are those of time.monotonic().
+    """
+
+    def __init__(self, lab: Lab, pause_s: float = 0.01, nodes: Sequence[str] = (),
+                 routes: Mapping[str, str] | None = None) -> None:
         self.lab, self.pause_s = lab, pause_s
+        self._nodes = {lab[node].address(): node for node in nodes or [node.name for node in lab.nodes]}
+        self._strings = {node: f"hostaddr={address} {CONNECTION}" for address, node in self._nodes.items()}
+        self._strings |= routes or {}
         self.commits: list[Commit] = []
         self.warned: list[int] = []
-        self._answered = {node.name: 0.0 for node in lab.nodes}
+        self._by_thread: dict[str, list[Commit]] = {name: [] for name in self._strings}
+        self._answered = dict.fromkeys(self._strings, 0.0)
         self._rows = itertools.count(time.time_ns() // 1000)
         self._stop = threading.Event()
 
     def __enter__(self) -> "Writers":
-        for node in self.lab.nodes:
-            threading.Thread(target=self._run, args=(node.name, node.address()), daemon=True).start()
+        for name in self._strings:
+            threading.Thread(target=self._run, args=(name,), daemon=True).start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._stop.set()
 
-    def _run(self, node: str, address: str) -> None:
+    def _run(self, name: str) -> None:
         network.enter(self.lab.name)
         while not self._stop.wait(RECONNECT_S):
-            with suppress(psycopg2.Error), closing(psycopg2.connect(f"hostaddr={address} {CONNECTION}")) as connection:
+            with suppress(psycopg2.Error), closing(psycopg2.connect(self._strings[name])) as connection:
                 connection.autocommit = True
                 while not self._stop.is_set():
-                    self._insert(node, connection)
-                    self._answered[node] = time.monotonic()
+                    self._insert(name, connection)
+                    self._answered[name] = time.monotonic()
                     self._stop.wait(self.pause_s)
 
-    def _insert(self, node: str, connection: Any) -> None:
+    def _insert(self, name: str, connection: Any) -> None:
         row, sent, cursor = next(self._rows), time.monotonic(), connection.cursor()
         connection.notices.clear()
         try:
@@ -93,7 +102,10 @@ class Writers:
         if connection.notices:
             self.warned.append(row)
         else:
-            self.commits.append(Commit(row, node, int(cursor.fetchone()[0], 16), sent, time.monotonic()))
+            timeline, address = cursor.fetchone()
+            commit = Commit(row, self._nodes[address], int(timeline, 16), sent, time.monotonic())
+            self.commits.append(commit)
+            self._by_thread[name].append(commit)
 
     def wait_connected(self) -> None:
         since = time.monotonic()
@@ -108,9 +120,13 @@ class Writers:
             return nodes[-1] if len(nodes) >= count else None
         return str(wait_until(enough, DEADLINE_S, f"commits on a node other than {but}" if but else "commits"))
 
-    def outage_ms(self, since: float) -> int:
+    def wait_route(self, route: str) -> None:
+        since, commits = time.monotonic(), self._by_thread[route]
+        wait_until(lambda: commits and commits[-1].sent > since, DEADLINE_S, f"a commit through {route}")
+
+    def outage_ms(self, since: float, route: str | None = None) -> int:
         """The longest gap between two acknowledgements that ended after `since`."""
-        times = sorted(commit.acknowledged for commit in self.commits)
+        times = sorted(commit.acknowledged for commit in (self._by_thread[route] if route else self.commits))
         return round(1000 * max(end - start for start, end in itertools.pairwise(times) if end > since))
 
     def verify(self) -> int:

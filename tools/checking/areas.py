@@ -22,6 +22,7 @@ AREAS = {
     "sqlserver": ("sqlserver*", "sqlserver_move_and_drain"),
     "replicas": ("copies* arrays sites", "copy_takes_the_place_of_a_lost_disk"),
     "replicated": ("replicated* regions", "replicated_power_cut"),
+    "zones": ("zones*", "zones_mariadb"),
     "backups": ("marks* life_cycle*", "marks_folder"),
     "differential": ("differential", "differential_postgresql differential_mariadb"),
     "applications": ("poolers guard strings", "poolers_hold_every_planned_move"),
