@@ -12,10 +12,13 @@ from support.writers import Commit
 
 
 class Clients:
-    """The `timeline` of a commit numbers the server processes, in the order of their first commits."""
+    """The `timeline` of a commit numbers the server processes, in the order of their first commits.
+
+    In zones there is no virtual IP address. A client of ADDRESS then tries `hosts` in turn, as with a list of hosts.
+    """
 
     def __init__(self, lab: str, engine: Engine) -> None:
-        self.lab, self.engine = lab, engine
+        self.lab, self.engine, self.hosts = lab, engine, [ADDRESS]
         self.commits: list[Commit] = []
         self.served: list[Commit] = []      # those through the virtual IP address
         self.error = ""                     # the latest there
@@ -36,9 +39,10 @@ class Clients:
     def _write(self, address: str, pause_s: float, timeout_s: float | None, stop: threading.Event) -> None:
         # A session with a node outlives a short freeze, so that a late acknowledgement by an old primary is seen.
         silence_s = 2 if address == ADDRESS else 10
+        hosts = itertools.cycle(self.hosts if address == ADDRESS else [address])
         while not stop.wait(pause_s):
             try:
-                with Session(self.lab, self.engine, address, "app", silence_s) as session:
+                with Session(self.lab, self.engine, next(hosts), "app", silence_s) as session:
                     server = session.sql(self.engine.identity, timeout_s)[0]
                     while not stop.is_set():
                         with suppress(*(() if address == ADDRESS else (ReadOnly,))):

@@ -1,4 +1,4 @@
-"""The cluster of the soak test: one instance on three native nodes, its clients and a receiver for its alerts.
+"""The cluster of the soak test: one instance on native nodes, its clients and a receiver for its alerts.
 
 Each node keeps its cluster state, and a replicated database, on its own loop device. A power cut therefore loses
 unsynced writes, the file system can fill up or hang, and a copy of the device is a snapshot of the node.
@@ -10,6 +10,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,8 @@ from support.evidence import kept
 from support.marks import ID
 from support.native_world import SWITCH, connect_switch
 from support.replicated import ADDRESS, DATA, DEADLINE_S, DISK, YAML, ReplicatedWorld
-from holdfast_lab import NodeGone, wait_until
+from support.zones import RTT_MS
+from holdfast_lab import NodeGone, places, wait_until
 
 RECEIVER = "10.77.9.1"
 SHARED = "/srv/orders"
@@ -50,16 +52,20 @@ Status = dict[str, Any]
 
 
 class SoakCluster:
-    def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool) -> None:
-        self.world = ReplicatedWorld(name, folder, install, len(NODES), YAML)
-        self.world.disk_size = "2G"
+    def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool) -> None:
+        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if engine is MARIADB
+                       else Layout(required=1, quorum_commit=True))
+        sites = places.split_sites("1+1+1" if engine is MARIADB else "2+2+1") if zones else {}
+        self.layout = replace(self.layout, sites=tuple(map(tuple, sites.values())))
+        if engine is POSTGRESQL:
+            self.layout = replace(self.layout, members=self.layout.nodes)
+        self.world = ReplicatedWorld(name, folder, install, len(self.layout.nodes), YAML)
+        self.world.disk_size, self.world.sites, self.world.rtt_ms = "2G", sites, RTT_MS * zones
         self.lab, self.engine, self.folder = self.world.lab, engine, Path(folder)
         self.clients = Clients(name, engine)
         self.mount, self.data = (SHARED, f"{SHARED}/data") if shared else (DISK, DATA)
-        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if engine is MARIADB
-                       else Layout(required=1, quorum_commit=True))
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
-        self.last_fault = dict.fromkeys(NODES, 0.0)
+        self.last_fault = dict.fromkeys(self.layout.nodes, 0.0)
         self.remedies: list[judge.Remedy] = []
 
     @contextmanager
@@ -71,6 +77,7 @@ class SoakCluster:
             self.apply()
             self._create_schema()
             direct = [] if self.layout.shared else [self.lab[node].address() for node in self.layout.members]
+            self.clients.hosts = direct if self.layout.sites else [ADDRESS]
             with self.clients.writing([ADDRESS]), self.clients.writing(direct, 0.2):
                 self.wait_whole()
                 yield
@@ -83,7 +90,8 @@ class SoakCluster:
         return f"{RECEIVER}:{(self.folder / 'port').read_text()}"
 
     def _configuration(self, receiver: str) -> str:
-        text = CONFIGURATION.format(receiver=receiver, engine=self.engine.name, data=self.data, address=ADDRESS,
+        text = CONFIGURATION.format(receiver=receiver, engine=self.engine.name, data=self.data,
+                                    address="none" if self.layout.sites else ADDRESS,
                                     settings=MARIADB_SETTINGS if self.engine is MARIADB else "",
                                     members=", ".join(self.layout.members))
         if not self.layout.shared:
@@ -109,18 +117,21 @@ class SoakCluster:
     def _create_schema(self) -> None:
         owner = self.world.cluster.wait_online("orders", deadline_s=DEADLINE_S)["owner"]
         if self.engine is POSTGRESQL:
-            database.sql(self.lab, ADDRESS, POSTGRESQL_ACCOUNTS, DEADLINE_S)
+            database.sql(self.lab, self._address(owner), POSTGRESQL_ACCOUNTS, DEADLINE_S)
         else:
             self.lab[owner].run(f"mariadb --no-defaults -S /run/holdfast/orders*/mariadb.sock -e '{MARIADB_ACCOUNTS}'")
-        self.sql(*self.engine.schema)
+        self.sql(*self.engine.schema, node=owner)
 
     def apply(self, more: str = "") -> None:
         """`more` has further keys of the instance."""
         self.world.cluster.apply(self.world.yaml + more, NODES[0], "--yes", "--no-wait")
 
+    def _address(self, node: str | None) -> str:
+        node = node or (self.primary() if self.layout.sites else None)
+        return self.lab[node].address() if node and not self.layout.shared else ADDRESS
+
     def session(self, node: str | None = None, user: str = "dba") -> Session:
-        address = self.lab[node].address() if node and not self.layout.shared else ADDRESS
-        return Session(self.lab.name, self.engine, address, user)
+        return Session(self.lab.name, self.engine, self._address(node), user)
 
     def sql(self, *statements: str, node: str | None = None) -> list[tuple[Any, ...]]:
         """Returns the rows of the last statement."""
@@ -146,7 +157,7 @@ class SoakCluster:
 
     def latest_history(self) -> list[str]:
         """For the output of a failed round, which may be all that a CI service keeps."""
-        for node in NODES:
+        for node in self.layout.nodes:
             with suppress(NodeGone, OSError, subprocess.TimeoutExpired):
                 if text := self.world.cluster.attempt(node, "history", "-n", "14", timeout=5).out:
                     return [line[11:150] for line in text.splitlines()]
@@ -163,9 +174,12 @@ class SoakCluster:
             return f"no-redundancy: {node} does not see all nodes as members"
         instance = status["instances"][0]
         for member in instance.get("members") or ():
-            if member["role"] != "primary" and not (member["phase"] == "online" and member["synchronized"]
-                                                    and member["copy"]["streams"]):
+            if member["role"] != "primary" and not (member["phase"] == "online" and member["copy"]["streams"]
+                                                    and (member["synchronized"] or self.layout.sites)):
                 return f"no-redundancy: {member['name']} is not synchronized ({member['state']})"
+        if self.layout.sites and not any(one["synchronized"] and one["owner"] not in self.layout.site_of(self.primary())
+                                         for one in instance["members"]):
+            return "no-redundancy: no replica at another site is synchronized"
         if not instance["next"] or any(warning["code"] == "copies-few" for warning in status["warnings"]):
             return "no-redundancy: there is no failover target, or too few replicas are synchronized"
         if instance["owner"] != self.primary() or not instance["health"]["available"]:
@@ -177,11 +191,11 @@ class SoakCluster:
         if not self.clients.serving(max(since, time.time() - 3)):
             return "no-service: clients cannot commit, although no fault remains"
         last = self.clients.served[-3]
-        if found := next(filter(None, map(self._status_defect, NODES)), None):
+        if found := next(filter(None, map(self._status_defect, self.layout.nodes)), None):
             return found
         try:
-            holders = [node for node in NODES if self.lab[node].run(["ip", "-o", "address", "show", "to", ADDRESS]).out]
-            if holders != [last.node]:
+            holders = [node.name for node in self.lab.nodes if node.run(f"ip -o address show to {ADDRESS}").out]
+            if holders != ([] if self.layout.sites else [last.node]):
                 return f"wrong-address: {last.node} is the primary, but the virtual IP address is on {holders}"
             return next(judge.checksums({node: self._checksum(node, last.row) for node in self.servers()}), None)
         except (SqlError, NodeGone) as error:

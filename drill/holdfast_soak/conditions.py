@@ -127,6 +127,6 @@ WORKLOADS = {"storm": Condition(storm), "bulk": Condition(bulk), "report": Condi
 HISTORIES = {
     "root-password": Condition(root_password), "float": Condition(float_column), "stray-files": Condition(stray_files),
     "expired-login": Condition(expired_login, "replicated"), "role-settings": Condition(role_settings, "postgresql"),
-    "required-0": Condition(partial(commit_rule, 0), "replicated"),
-    "required-1": Condition(partial(commit_rule, 1), "replicated"),
+    "required-0": Condition(partial(commit_rule, 0), "replicated one-site"),
+    "required-1": Condition(partial(commit_rule, 1), "replicated one-site"),
 }

@@ -30,6 +30,18 @@ class Layout:
     shared: bool = False
     required: int = 0
     quorum_commit: bool = False
+    sites: tuple[tuple[str, ...], ...] = ()
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        return sum(self.sites, ()) or NODES
+
+    def site_of(self, node: str) -> tuple[str, ...]:
+        """The nodes of its site. Without sites, each node fails alone."""
+        return next((site for site in self.sites if node in site), (node,))
+
+    def others(self, node: str) -> list[str]:
+        return [other for other in self.nodes if other != node]
 
 
 def harmed(harms: Mapping[str, Harm], kind: Harm) -> set[str]:
@@ -43,10 +55,25 @@ def harm_to(layout: Layout, node: str, harm: Harm, earlier: Mapping[str, Harm]) 
     return harm | Harm.PROOF if harm == Harm.VOTE and alone else harm
 
 
+def _has_majority(layout: Layout, harms: Mapping[str, Harm]) -> bool:
+    return 2 * len(harmed(harms, Harm.CLUSTER)) < len(layout.nodes)
+
+
+def _zones_must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
+    """Any one site may fail. After faults at several, a healthy primary needs a majority and a remote replica."""
+    victims = harmed(harms, Harm.ALL)
+    if len(set(map(layout.site_of, victims))) < 2:
+        return True
+    remote = set(layout.members) - set(layout.site_of(primary)) - victims
+    return primary not in victims and bool(remote) and _has_majority(layout, harms)
+
+
 def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
+    if any(len(site) > 1 for site in layout.sites):
+        return _zones_must_serve(layout, primary, harms)
     broken, absent = harmed(harms, Harm.DATA) & set(layout.members), harmed(harms, Harm.CLUSTER)
     spare = set(layout.members) - broken - harmed(harms, Harm.STANDBY) - {primary}
-    majority = 2 * len(absent) < len(NODES)
+    majority = _has_majority(layout, harms)
     if layout.shared:
         return majority and bool(set(layout.members) - broken - absent)
     if primary in broken:
@@ -69,9 +96,9 @@ def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -
     return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)
 
 
-def can_record(harms: Mapping[str, Harm]) -> bool:
+def can_record(layout: Layout, harms: Mapping[str, Harm]) -> bool:
     """False if the disk under the cluster state hangs on a node that the majority needs. No command returns then."""
-    return HUNG_DISK not in harms.values() or 2 * len(harmed(harms, Harm.CLUSTER)) < len(NODES)
+    return HUNG_DISK not in harms.values() or _has_majority(layout, harms)
 
 
 def may_lack_proof(harms: Mapping[str, Harm]) -> bool:

@@ -9,7 +9,6 @@ from functools import partial
 from . import sequences
 from .cluster import SoakCluster
 from .expectation import HUNG_DISK, Harm
-from .sequences import others
 from .sessions import POSTGRESQL, SqlError
 from support import faults
 from support.replicated import DISK
@@ -24,7 +23,7 @@ class Kind:
     harm: Harm
     roles: str = "primary replica"
     hold_s: float = 2           # at least so long, unless the primary changes
-    needs: str = ""             # an engine, a kind of storage or both
+    needs: str = ""             # any of an engine, a kind of storage, and "zones" or "one-site"
     untimed: bool = False       # some commits still succeed, or status calls the outage's length unknown
     planned: bool = False       # a change of primary needs no alert
     alone: bool = False         # never combined with anything
@@ -33,6 +32,16 @@ class Kind:
 def short_cut(seconds: float, cluster: SoakCluster, node: str) -> None:
     with faults.unplugged(cluster.lab, node):
         time.sleep(seconds)
+
+
+def short_isolation(cluster: SoakCluster, node: str) -> None:
+    with faults.site_isolated(cluster.lab, cluster.lab.site_of(node)):
+        time.sleep(1)
+
+
+def site_reset(cluster: SoakCluster, node: str) -> None:
+    cluster.lab.power_off_site(cluster.lab.site_of(node))
+    cluster.lab.power_on_site(cluster.lab.site_of(node))
 
 
 @contextmanager
@@ -47,7 +56,7 @@ def full_disk(cluster: SoakCluster, node: str, user: str = "") -> Iterator[None]
 
 
 def replication_blocked(cluster: SoakCluster, node: str) -> faults.Fault:
-    peers = ", ".join(cluster.lab[other].address() for other in others(node))
+    peers = ", ".join(cluster.lab[other].address() for other in cluster.layout.others(node))
     return faults.filtered(cluster.lab, node, f"ip saddr {{ {peers} }} meta l4proto tcp drop")
 
 
@@ -60,6 +69,7 @@ def end_senders(cluster: SoakCluster, _: str) -> None:
 
 
 ANY = "primary replica others"
+EACH = "primary replica third"
 FAULTS = {
     "none": Kind(lambda c, n: None, Harm.NONE, "", 10),
     "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third"),
@@ -70,14 +80,19 @@ FAULTS = {
     "cut-1s": Kind(partial(short_cut, 1), Harm.ALL),
     "cut-5s": Kind(partial(short_cut, 5), Harm.ALL, "replica", 0),
     "partition": Kind(lambda c, n: faults.partitioned(c.lab, n), Harm.ALL),
-    "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, others(n), [n]), Harm.ALL),
-    "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)), Harm.ALL),
-    "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], others(n)[:1]), Harm.ALL, "primary", REACTION_S,
-                          untimed=True, alone=True),
+    "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, c.layout.others(n), [n]), Harm.ALL),
+    "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)), Harm.ALL),
+    "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)[:1]), Harm.ALL, "primary",
+                          REACTION_S, untimed=True, alone=True),
     "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, hold_s=REACTION_S, untimed=True),
     "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, needs="replicated"),
     "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, "replica others", needs="replicated"),
     "end-senders": Kind(end_senders, Harm.REPLICATION, "primary", needs="replicated"),
+
+    "site-loss": Kind(lambda c, n: faults.site_lost(c.lab, c.lab.site_of(n)), Harm.ALL, EACH, needs="zones"),
+    "site-isolation": Kind(lambda c, n: faults.site_isolated(c.lab, c.lab.site_of(n)), Harm.ALL, EACH, needs="zones"),
+    "site-reset": Kind(site_reset, Harm.ALL, EACH, needs="zones", untimed=True),
+    "site-cut-1s": Kind(short_isolation, Harm.ALL, EACH, needs="zones"),
 
     "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), HUNG_DISK),
     "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, hold_s=4,

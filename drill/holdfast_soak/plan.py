@@ -1,4 +1,4 @@
-"""Draws the rounds from the seed, the engine and the kind of storage, and from nothing else.
+"""Draws the rounds from the seed, the engine, the kind of storage and the layout, and from nothing else.
 
 A draw is written as words with plus signs between them: `power-cut/replica+storm+required-1`.
 """
@@ -40,8 +40,12 @@ class Draw:
         return [(name, role) for name, _, role in (word.partition("/") for word in self.words) if role]
 
     def fits(self, setup: Set[str]) -> bool:
-        """Whether all words are known and apply to this engine and kind of storage."""
+        """Whether all words are known and apply to this engine, kind of storage and layout."""
         return bool(self.faults) and all(_fits(word, setup) for word in self.words)
+
+
+def setup_of(engine: str, storage: str, zones: bool = False) -> set[str]:
+    return {engine, storage, "zones" if zones else "one-site"}
 
 
 def _fits(word: str, setup: Set[str]) -> bool:
@@ -69,11 +73,16 @@ def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str
 
 
 def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:
-    """Every fault in each of its roles, and every incident, begins a round before any is repeated."""
+    """Every fault in each of its roles, and every incident, begins a round before any is repeated.
+
+    With zones, each round begins with the fault of a site, and the other faults can follow.
+    """
     dice = random.Random(seed)
     singles = [f"{name}/{role}" for name, kind in FAULTS.items() for role in kind.roles.split()
                if _fits(f"{name}/{role}", setup)]
     deck = singles + [incident for incident in INCIDENTS if Draw(incident).fits(setup)]
+    if "zones" in setup:
+        deck = [single for single in singles if "zones" in FAULTS[single.partition("/")[0]].needs]
     while True:
         for first in dice.sample(deck, len(deck)):
             yield _combine(dice, first, singles, setup)

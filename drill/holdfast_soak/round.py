@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from . import judge
 from .cluster import Finding, SoakCluster, Status
 from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
-from .expectation import NODES, Harm, can_record, harm_to, harmed, may_lack_proof, must_keep_primary, must_serve
+from .expectation import Harm, can_record, harm_to, harmed, may_lack_proof, must_keep_primary, must_serve
 from .faults import FAULTS, REACTION_S, Kind
 from .plan import AT_ONCE, LONG, UNATTENDED, Draw
 from .sessions import SqlError
@@ -26,8 +26,10 @@ class Round:
         self.kinds = [FAULTS[name] for name, _ in draw.faults]
         self.primary = cluster.primary()
         # The replicas take turns, because Holdfast keeps one that fails repeatedly out for longer and longer.
-        self.others = sorted((node for node in NODES if node != self.primary),
-                             key=lambda node: (node not in cluster.layout.members, cluster.last_fault[node]))
+        layout, self.nodes = cluster.layout, cluster.layout.nodes
+        in_turn = sorted((node for node in self.nodes if node not in layout.site_of(self.primary)),
+                         key=lambda node: (node not in layout.members, cluster.last_fault[node]))
+        self.others = [min(site, key=in_turn.index) for site in dict.fromkeys(map(layout.site_of, in_turn))]
         self.possible_primaries = {self.primary}
         self.harms: dict[str, Harm] = {}
         self.lasting = False                    # some fault is still in effect
@@ -57,7 +59,7 @@ class Round:
         return bool(replicas - harmed(self.harms, Harm.ALL) or (replicas & voters) - self.blind)
 
     def _sample(self) -> None:
-        nodes = sorted(set(NODES) - (harmed(self.harms, Harm.CLUSTER) if self.lasting else set()))
+        nodes = sorted(set(self.nodes) - (harmed(self.harms, Harm.CLUSTER) if self.lasting else set()))
         node = nodes[next(self._turn) % len(nodes)] if nodes else ""
         self.status, self._asked = self.cluster.status(node) if node else None, time.time()
         if self.status:
@@ -92,7 +94,7 @@ class Round:
 
     def _power_on_fenced(self) -> None:
         if self.cluster.layout.shared and not self.lasting:
-            for node in set(NODES) - set(self.cluster.world.cluster.members()):
+            for node in set(self.nodes) - set(self.cluster.world.cluster.members()):
                 self.cluster.lab.power_on(node)
 
     def _remove_named_file(self) -> None:
@@ -125,7 +127,7 @@ class Round:
     def _follow_advice(self) -> None:
         """While an intact member exists, each command must lead to service or to a further command."""
         self._sample()
-        if not (command := self._advice()) or not can_record(self.harms):
+        if not (command := self._advice()) or not can_record(self.cluster.layout, self.harms):
             return
         self._run(command)
         since = time.time()
@@ -160,7 +162,7 @@ class Round:
         if self.primary in self.harms:
             self.possible_primaries = set(self.cluster.layout.members)
         victims = {"primary": [self.primary], "replica": others[:1], "third": others[1:], "others": others,
-                   "all": list(NODES)}[role]
+                   "all": list(self.nodes)}[role]
         for node in victims:
             self._note(f"{name} on {node}")
             self.cluster.last_fault[node] = time.time()
@@ -175,7 +177,8 @@ class Round:
                 if not self.harms:
                     raise
                 self._note(f"an earlier fault has removed the target: {error}")
-            for hit in NODES if name == "cold-start" else [node]:
+            site = self.cluster.layout.site_of(node) if "zones" in kind.needs else [node]
+            for hit in self.nodes if name == "cold-start" else site:
                 self.harms[hit] = self.harms.get(hit, Harm.NONE) | harm
 
     def _must_serve(self) -> bool:

@@ -4,7 +4,6 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from .cluster import SoakCluster
-from .expectation import NODES
 from support import faults
 from support.replicated import DEADLINE_S
 from holdfast_lab import places
@@ -25,10 +24,6 @@ while True:
 """
 
 
-def others(node: str) -> list[str]:
-    return [other for other in NODES if other != node]
-
-
 def switchover(cluster: SoakCluster, node: str) -> None:
     cluster.world.cluster.run(node, "move", "orders")
 
@@ -37,14 +32,14 @@ def cold_start(cluster: SoakCluster, node: str) -> None:
     """All nodes lose power, and the victim returns only after the other two have resumed service."""
     with faults.powered_off(cluster.lab, node):
         for action in (cluster.lab.power_off, cluster.lab.power_on):
-            for other in others(node):
+            for other in cluster.layout.others(node):
                 action(other)
         cluster.wait_served(but=node)
 
 
 def restore_snapshot(cluster: SoakCluster, node: str, old_role: bool = False) -> None:
     """The node boots with a database and a cluster state that lack acknowledged commits, or even a switchover."""
-    image = places.disk_folder(cluster.lab.name) / f"lun{NODES.index(node) + 1}.img"
+    image = places.disk_folder(cluster.lab.name) / f"lun{cluster.layout.nodes.index(node) + 1}.img"
     with faults.disk_hung(cluster.lab, node):
         subprocess.run(["cp", "--sparse=always", image, image.with_name("snapshot")], check=True)
     cluster.wait_whole()
@@ -58,7 +53,7 @@ def restore_snapshot(cluster: SoakCluster, node: str, old_role: bool = False) ->
 def _begin_rewind(cluster: SoakCluster, node: str) -> tuple[str, int]:
     """Returns the new primary, and the process ID of the stopped pg_rewind on the old one."""
     with ThreadPoolExecutor() as pool:
-        with cluster.session(node) as session, faults.one_way(cluster.lab, [node], others(node)):
+        with cluster.session(node) as session, faults.one_way(cluster.lab, [node], cluster.layout.others(node)):
             session.sql("SET synchronous_commit = local; CREATE TABLE diverged ()")
             stopped = pool.submit(cluster.lab[node].run, ["/usr/bin/python3", "-c", STOP_REWIND], timeout=DEADLINE_S)
             primary = cluster.wait_served(but=node)

@@ -92,6 +92,17 @@ class Service(unittest.TestCase):
                 self.assertEqual(must_serve(layout, "db1", harms), serves)
                 self.assertEqual(must_keep_primary(layout, "db1", harms), keeps)
 
+    def test_zones(self):
+        sites = (("db1", "db2"), ("db3", "db4"), ("db5",))
+        zones = Layout(sum(sites, ()), required=1, quorum_commit=True, sites=sites)
+        for lost, hung, serves, keeps in (("db1 db2", "", True, False), ("db3 db4", "", True, True),
+                                          ("db3 db5", "", True, True), ("db3 db4 db5", "", False, False),
+                                          ("db3 db4", "db5", False, False), ("db1 db2", "db3", False, False)):
+            with self.subTest(lost=lost, hung=hung):
+                harms = dict.fromkeys(lost.split(), Harm.ALL) | dict.fromkeys(hung.split(), Harm.SERVER)
+                self.assertEqual(must_serve(zones, "db1", harms), serves)
+                self.assertEqual(must_keep_primary(zones, "db1", harms), keeps)
+
     def test_only_a_lone_primary_may_stop_without_quorum(self):
         pair, strict = Layout(("db1", "db2")), Layout(("db1", "db2"), required=1)
         stopped = Harm.MANAGER | Harm.STANDBY
@@ -145,21 +156,26 @@ class Reports(unittest.TestCase):
 
 class Plan(unittest.TestCase):
     def draws(self, seed, *setup):
-        return list(itertools.islice(plan.draws(seed, set(setup)), 150))
+        return list(itertools.islice(plan.draws(seed, plan.setup_of(*setup)), 150))
 
     def test_the_seed_determines_rounds_that_fit(self):
-        for setup in itertools.product(("postgresql", "mariadb"), ("shared", "replicated")):
+        for setup in itertools.product(("postgresql", "mariadb"), ("shared", "replicated"), (False, True)):
             self.assertEqual(self.draws(1, *setup), self.draws(1, *setup))
             self.assertNotEqual(self.draws(1, *setup), self.draws(2, *setup))
-            self.assertTrue(all(draw.fits(set(setup)) for draw in self.draws(1, *setup)))
+            self.assertTrue(all(draw.fits(plan.setup_of(*setup)) for draw in self.draws(1, *setup)))
 
     def test_a_run_draws_everything(self):
-        words = {word.partition("/")[0] for draw in self.draws(1, "postgresql", "replicated") for word in draw.words}
+        words = {word.partition("/")[0] for zones in (False, True)
+                 for draw in self.draws(1, "postgresql", "replicated", zones) for word in draw.words}
         self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
 
+    def test_with_zones_each_round_has_a_site_fault(self):
+        self.assertTrue(all(draw.text.startswith("site-") for draw in self.draws(1, "mariadb", "replicated", True)))
+
     def test_wrong_draws(self):
-        for text in ("storm", "reset", "reset/db1", "reset/primary+strom", "reset/primary+role-settings"):
-            self.assertFalse(plan.Draw(text).fits({"mariadb", "replicated"}), text)
+        for text in ("site-loss/primary", "storm", "reset", "reset/db1", "reset/primary+strom",
+                     "reset/primary+role-settings"):
+            self.assertFalse(plan.Draw(text).fits(plan.setup_of("mariadb", "replicated")), text)
 
 
 if __name__ == "__main__":

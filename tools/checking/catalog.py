@@ -194,6 +194,8 @@ def soak(full: bool) -> Iterator[Job]:
         return
     for engine in ("postgresql", "mariadb"):
         yield job(f"unobserved/{engine}", "--engine", engine, "--draw", "hung-server/replica+hung-disk/primary+long")
+        yield job(f"zones/{engine}", "--engine", engine, "--zones", "--rounds", "12",
+                  "--seed", str(secrets.randbelow(10 ** 6)))
         for storage, rounds in (("replicated", "25"), ("shared", "10")):
             yield job(f"{storage}/{engine}", "--engine", engine, "--storage", storage, "--rounds", rounds,
                       "--seed", str(secrets.randbelow(10 ** 6)))
