@@ -28,6 +28,7 @@
 # make bench-marks    create 1,000 restore points under load and restore 100
 # make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
 # make bench-drivers  power cuts with real drivers over each route; ARGS="--cuts 5"
+# make bench-zones    commit latency for each layout of sites, and outages when a zone is lost
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
 # make bench-election time the phases of a replicated failover
 # make bench-operations downtime of a restore and an upgrade, at two sizes
@@ -50,7 +51,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak soak-array sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-operations bench-backup
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-zones bench-operations bench-backup
 .NOTPARALLEL:
 
 all: build
@@ -143,10 +144,10 @@ bench-compare: stage
 	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
 	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
 
-bench-drivers: stage
+bench-drivers bench-zones: stage
 	@tools/install-packages drivers
 	@tools/install-javascript
-	@$(IN_LAB) bench/drivers $(ARGS)
+	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-busy bench-rest: stage
 	@tools/install-packages pacemaker

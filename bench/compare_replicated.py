@@ -37,12 +37,8 @@ QUIET_S = 60
 Results = dict[str, dict[str, list[float]]]     # by kind and contender
 
 
-def pgbench(lab: Lab, node: str, *options: str) -> list[str]:
-    return [f"{database.BIN}/pgbench", "-h", lab[node].address(), "-U", "postgres", *options, "postgres"]
-
-
 def run_pgbench(lab: Lab, node: str, *options: str, seconds: int = 0) -> str:
-    done = lab.client_run(pgbench(lab, node, *options), capture_output=True, text=True, timeout=seconds + DEADLINE_S)
+    done = lab.client_run(database.pgbench(lab, node, *options), capture_output=True, text=True, timeout=seconds + DEADLINE_S)
     expect(done.returncode == 0, f"pgbench failed: {done.stderr}")
     return str(done.stdout)
 
@@ -58,7 +54,7 @@ def throughput(servers: Servers, seconds: int) -> float:
 
 @contextmanager
 def load(lab: Lab, node: str, seconds: int) -> Iterator[None]:
-    process = lab.client_popen(pgbench(lab, node, "-n", f"-c{CLIENTS}", f"-T{seconds + DEADLINE_S}"),
+    process = lab.client_popen(database.pgbench(lab, node, "-n", f"-c{CLIENTS}", f"-T{seconds + DEADLINE_S}"),
                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         time.sleep(seconds)
