@@ -240,6 +240,18 @@
     X(STAMP_NOT_AT_STOP, 0, "a clean stop does not advance the data stamp")                        \
     X(STAMP_RECORDED_UNWRITTEN, 0, "a data stamp is recorded although its write failed")           \
     X(OPERATION_JOB_EARLY, 0, "a job runs before its step is durable")                             \
+    X(COMPANIONS_ON_REPLICA, 0, "companions also run beside a replica")                            \
+    X(COMPANIONS_BEFORE_PROMOTION, 0, "companions start before the promotion has finished")        \
+    X(COMPANIONS_OVERLAP, 0, "companions start while the former primary stops its own")            \
+    X(COMPANION_SWITCHES_FOR_EVER, 0, "a failing companion causes switchovers without limit")      \
+    X(PRIMARY_RULES_IGNORED, 0, "an instance starts regardless of a replicated primary")           \
+    X(PRIMARY_NOT_FOLLOWED, 0, "an instance stays where it is when the primary changes")           \
+    X(PRIMARY_NEVER_YIELDS, 0, "a primary that breaks a rule is never switched over")              \
+    X(OLDER_PRIMARY_FOLLOWED, 0, "a rule undoes a requested switchover")                           \
+    X(EVERY_PRIMARY_FAILS_BACK, 0, "primaries that are kept together fail back in turn")           \
+    X(SWITCHOVER_BREAKS_RULE, 0, "a failback ignores the placement rules")                         \
+    X(ELECTION_IGNORES_RULES, 0, "placement rules break no tie in an election")                    \
+    X(RULES_STAY_WITH_NAME, 0, "a rule stays with a former primary on shared disks")               \
     X(OPERATION_UNDONE_EARLY, 0, "the old data serves before the undo is durable")                 \
     X(OPERATION_NOT_FROZEN, 0, "a replica is elected while the primary is converted")              \
     X(OPERATION_IGNORES_FAILOVER, 0, "an operation continues after a change of primary")           \
