@@ -100,6 +100,8 @@ struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t no
                                       enum hf_reason_code code);
 /* Proposes a switchover unless there is an obstacle. */
 bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code);
+/* The same, with a reason that names another instance or a companion. */
+bool hf_switch_over_for(const struct hf_replication *g, uint8_t node, const struct hf_reason *why);
 /* For a drain or a failback. */
 bool hf_decide_switchover(const struct hf_replication *g);
 

@@ -156,15 +156,24 @@ static bool was_rolled_back(const struct hf_replication *g)
 }
 
 /* A drain cannot wait for failover slots, because a node's shutdown is one. */
-bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code)
+bool hf_switch_over_for(const struct hf_replication *g, uint8_t node, const struct hf_reason *why)
 {
+    enum hf_reason_code code = (enum hf_reason_code)why->code;
     if (node == HF_NODE_NONE || was_rolled_back(g) ||
         (code != HF_REASON_DRAINED && lacks_slots(g->core, g->leader, node)) ||
         hf_switchover_obstacle(g->core, g->leader, node).code != HF_REASON_NONE ||
         !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
         return false;
     struct hf_change change = hf_switchover_change(g, node, code);
+    if (why->instance != HF_INSTANCE_NONE)
+        change.reason = *why;
     return hf_replication_propose(g, &change, true);
+}
+
+bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason_code code)
+{
+    struct hf_reason why = hf_reason_make(code);
+    return hf_switch_over_for(g, node, &why);
 }
 
 bool hf_decide_switchover(const struct hf_replication *g)
