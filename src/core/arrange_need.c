@@ -16,6 +16,7 @@
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/node_set.h"
+#include "core/placement.h"
 
 static bool waits_for_retry(const struct hf_core *core, const struct hf_instance_state *state)
 {
@@ -26,7 +27,8 @@ static bool waits_for_retry(const struct hf_core *core, const struct hf_instance
 
 static bool usable(const struct hf_core *core, uint16_t i, uint8_t node)
 {
-    return node != HF_NODE_NONE && hf_node_obstacle(core, i, node) == HF_REASON_NONE;
+    return node != HF_NODE_NONE && hf_node_obstacle(core, i, node) == HF_REASON_NONE &&
+           hf_placement_obstacle(&core->state, &core->relations, i, node).code == HF_REASON_NONE;
 }
 
 /* Whether it waits for others to start. Those that ran and were moved by the arrangement, perhaps
@@ -118,6 +120,9 @@ static enum hf_need need_of(struct hf_core *core, uint16_t i)
                    : HF_NEED_ABSENT;
     if (ahead_at(core, i) != HF_NODE_NONE)
         return HF_NEED_MOVING;
+    bool runs = hf_up_nodes(core) & hf_bit(state->owner) && state->goal == HF_GOAL_RUN;
+    if (!runs && hf_placement_waits_for(core, i) != HF_INSTANCE_NONE)
+        return HF_NEED_ABSENT;
     if (state->owner == HF_NODE_NONE)
         return need_of_ownerless(core, i);
     return hf_up_nodes(core) & hf_bit(state->owner) ? need_of_owned(core, i)

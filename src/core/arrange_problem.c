@@ -17,6 +17,7 @@
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/placement.h"
 #include "core/replication/group.h"
 #include "core/times.h"
 
@@ -49,7 +50,8 @@ static uint64_t usable_nodes(const struct hf_core *core, uint16_t i)
     uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
     for (uint64_t left = possible & hf_up_nodes(core); left; left &= left - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(left);
-        if (hf_node_obstacle(core, i, n) == HF_REASON_NONE)
+        if (hf_node_obstacle(core, i, n) == HF_REASON_NONE &&
+            hf_placement_obstacle(&core->state, &core->relations, i, n).code == HF_REASON_NONE)
             usable |= hf_bit(n);
     }
     return usable;

@@ -78,6 +78,8 @@ uint8_t hf_goes_back_to(const struct hf_instance_state *state);
 
 /* decide_companion.c: true when it is to leave its node for one of them. */
 bool hf_case_companions(const struct hf_case *v, const struct hf_report *report);
+/* A switchover for a primary whose companion keeps failing. */
+void hf_propose_companions(struct hf_core *core, struct hf_proposal *proposal);
 
 /* decide_failure.c */
 /* Whether a reason says that an instance failed on a node, whatever failed there. */

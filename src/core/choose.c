@@ -14,6 +14,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/path.h"
+#include "core/placement.h"
 #include "core/replication/decide.h"
 
 static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too);
@@ -49,6 +50,9 @@ static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined
     for (; left; left &= left - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(left);
         bool has = core->state.instances[i].owner == n && hf_up_nodes(core) & hf_bit(n);
+        if (hf_has_relations(core) &&
+            hf_placement_obstacle(&core->state, &core->relations, i, n).code != HF_REASON_NONE)
+            continue;
         if ((quarantined_too || !core->state.nodes[n].quarantined) && !hf_lacks_unfit(core, i, n) &&
             (has || hf_node_obstacle(core, i, n) == HF_REASON_NONE))
             return true;
@@ -71,6 +75,15 @@ static uint16_t rival_at(const struct hf_core *core, uint16_t i, uint8_t node, b
             return j;
     }
     return HF_INSTANCE_NONE;
+}
+
+static bool rejected_by_primary(const struct hf_core *core, uint16_t i, uint8_t node,
+                                struct hf_reason *ret_reason)
+{
+    struct hf_reason reason = hf_placement_obstacle(&core->state, &core->relations, i, node);
+    if (reason.code != HF_REASON_NONE)
+        *ret_reason = reason;
+    return reason.code != HF_REASON_NONE;
 }
 
 static bool rejected_by_rival(const struct hf_core *core, uint16_t i, uint8_t node, bool here,
@@ -133,14 +146,16 @@ bool hf_case_rejected(const struct hf_case *v, uint8_t node, bool forced,
             continue;
         uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[j]);
         enum hf_reason_code code = hf_node_obstacle(core, j, node);
-        if (forced && code == HF_REASON_NODE_UNFIT)
+        bool there = core->relations.has_primary[j] && core->state.instances[j].owner == node;
+        if ((forced && code == HF_REASON_NODE_UNFIT) || (there && code == HF_REASON_NODE_UNCLEAN))
             code = HF_REASON_NONE;
         if (j != v->i && (code != HF_REASON_NONE || !(possible & hf_bit(node))))
             code = HF_REASON_MATE_CANNOT;
         *ret_reason = hf_reason_node(code, node);
         ret_reason->instance = j == v->i ? (uint16_t)HF_INSTANCE_NONE : j;
         if (code != HF_REASON_NONE || rejected_by_rival(core, j, node, false, ret_reason) ||
-            rejected_by_rival(core, j, node, true, ret_reason))
+            rejected_by_rival(core, j, node, true, ret_reason) ||
+            rejected_by_primary(core, j, node, ret_reason))
             return true;
         for (unsigned r = 0; r < HF_RESOURCES; r++)
             more[r] += hf_demand(&core->state, j, r);
@@ -241,7 +256,7 @@ static struct hf_reason against(const struct hf_case *v, uint8_t node)
     struct hf_reason reason = hf_reason_node(hf_node_obstacle(core, v->i, node), node);
     uint64_t load[HF_RESOURCES], more[HF_RESOURCES];
     if (reason.code != HF_REASON_NONE || rejected_by_rival(core, v->i, node, false, &reason) ||
-        mate_elsewhere(v, node, &reason))
+        rejected_by_primary(core, v->i, node, &reason) || mate_elsewhere(v, node, &reason))
         return reason;
     sum_load(v, node, false, false, load);
     for (unsigned r = 0; r < HF_RESOURCES; r++)
@@ -262,16 +277,6 @@ void hf_case_passed_over(const struct hf_case *v, uint8_t from, uint8_t chosen,
             change->rejections[change->rejection_count++] =
                 (struct hf_rejection){order[k], against(v, order[k])};
     }
-}
-
-static bool keeps_apart(const struct hf_spec *spec, uint16_t a, uint16_t b)
-{
-    const struct hf_instance_spec *from = &spec->instances[a];
-    for (unsigned k = 0; k < from->apart_count; k++) {
-        if (from->apart_from[k] == b)
-            return true;
-    }
-    return false;
 }
 
 /* Beside what is as important there, or more: the rest makes room. */
@@ -295,14 +300,16 @@ static bool has_room(const struct hf_state *state, uint16_t i, uint8_t node)
     return true;
 }
 
-static bool has_rival(const struct hf_state *state, uint16_t i, uint8_t node)
+static bool has_rival(const struct hf_core *core, uint16_t i, uint8_t node)
 {
-    for (uint16_t j = 0; j < state->instance_end; j++) {
-        if (state->instances[j].owner == node && state->spec.instances[j].name[0] &&
-            (keeps_apart(&state->spec, i, j) || keeps_apart(&state->spec, j, i)))
+    const struct hf_relations *relations = &core->relations;
+    for (unsigned e = relations->rival_start[i]; e < relations->rival_start[i + 1]; e++) {
+        if (core->state.instances[relations->rival[e]].owner == node)
             return true;
     }
-    return false;
+    /* A primary that fails with the same node is elected elsewhere. */
+    struct hf_reason reason = hf_placement_obstacle(&core->state, relations, i, node);
+    return reason.code != HF_REASON_NONE && reason.node != core->state.instances[i].owner;
 }
 
 uint8_t hf_core_next(const struct hf_core *core, uint16_t i)
@@ -314,7 +321,7 @@ uint8_t hf_core_next(const struct hf_core *core, uint16_t i)
     unsigned count = hf_owners_order(state, i, owner, order);
     for (unsigned k = 0; k < count; k++) {
         if (order[k] == owner || hf_node_obstacle(core, i, order[k]) != HF_REASON_NONE ||
-            has_rival(state, i, order[k]))
+            (hf_has_relations(core) && has_rival(core, i, order[k])))
             continue;
         if (has_room(state, i, order[k]))
             return order[k];

@@ -12,6 +12,7 @@
 #include "core/actions.h"
 #include "core/arrange.h"
 #include "core/boot.h"
+#include "core/case.h"
 #include "core/decide.h"
 #include "core/decide_format.h"
 #include "core/decide_patch.h"
@@ -23,6 +24,7 @@
 #include "core/node_set.h"
 #include "core/operation/decide.h"
 #include "core/path.h"
+#include "core/placement.h"
 #include "core/power.h"
 #include "core/remove.h"
 #include "core/replication/decide.h"
@@ -61,7 +63,7 @@ void hf_order_instances(struct hf_core *core)
         core->order[at] = i;
     }
     HF_ASSERT(core->order_count <= core->state.instance_end);
-    hf_relations_init(&core->relations, &core->state.spec, core->order, core->order_count);
+    hf_relations_init(&core->relations, &core->state, core->order, core->order_count);
     core->order_version = core->state.config_version;
 }
 
@@ -298,7 +300,6 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
         return;
     hf_propose_format(core, proposal);
     hf_propose_power(core, proposal);
-    hf_order_instances(core);
     hf_arrange(core);
     if (core->queue_count) {
         for (unsigned q = 0; q < core->queue_count && !proposal->full; q++)
@@ -312,6 +313,10 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
         hf_propose_operations(core, proposal);
     if (!proposal->count)
         hf_propose_patch(core, proposal);
+    if (!proposal->count)
+        hf_propose_placement(core, proposal);
+    if (!proposal->count)
+        hf_propose_companions(core, proposal);
     if (!proposal->count)
         hf_propose_heirs(core, proposal);
     if (!proposal->count) /* what is decided with a demand has it in the state already */
@@ -345,6 +350,7 @@ static void send_proposal(struct hf_core *core, struct hf_proposal *proposal)
 
 void hf_decide(struct hf_core *core)
 {
+    hf_order_instances(core); /* on every node, whose status names the next owners */
     bool rest = core->now_ms < core->tilt_until_ms || core->behind;
     if (rest || (!hf_has_quorum(core) && !HF_PLANTED(DECIDE_WITHOUT_QUORUM)) ||
         hf_coordinator(core) != core->config.node)

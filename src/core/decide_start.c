@@ -20,6 +20,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/path.h"
+#include "core/placement.h"
 #include "core/power.h"
 #include "core/replication/decide.h"
 #include "core/times.h"
@@ -188,7 +189,8 @@ uint16_t hf_waits_after(const struct hf_core *core, uint16_t i)
             core->state.instances[other].phase != HF_ONLINE && !hf_does_without(core, i, other))
             return other;
     }
-    return hf_copy_waits_for(&core->state, i);
+    uint16_t group = hf_placement_waits_for(core, i);
+    return group == HF_INSTANCE_NONE ? hf_copy_waits_for(&core->state, i) : group;
 }
 
 static bool is_lost(struct hf_core *core, uint16_t i)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/message.h"
+#include "core/relation.h"
 #include "core/tables.h"
 
 static uint16_t later(uint16_t a, uint16_t b)
@@ -46,6 +47,16 @@ static bool has_own_settings(const struct hf_spec *spec, const struct hf_instanc
                0;
 }
 
+/* Older daemons would leave companions and placement rules behind after a promotion. */
+static bool follows_primary(const struct hf_spec *spec, uint16_t i)
+{
+    const struct hf_instance_spec *one = &spec->instances[i];
+    if (one->copies.follows)
+        return spec->instances[one->copies.follows - 1].companion_count;
+    return (one->copies.site[0] && one->companion_count) ||
+           (hf_spec_is_group(one) && hf_has_placement_rule(spec, i));
+}
+
 uint16_t hf_spec_format(const struct hf_spec *spec)
 {
     uint16_t needs = hf_table_needs(&hf_table_cluster_spec, &spec->cluster);
@@ -57,7 +68,7 @@ uint16_t hf_spec_format(const struct hf_spec *spec)
         if (spec->instances[i].name[0] && exceeds_second_format(&spec->instances[i]))
             needs = later(needs, HF_FORMAT_THIRD);
         if (spec->instances[i].name[0] &&
-            (has_own_settings(spec, &spec->instances[i]) ||
+            (has_own_settings(spec, &spec->instances[i]) || follows_primary(spec, (uint16_t)i) ||
              (hf_spec_is_group(&spec->instances[i]) && spec->instances[i].copies.site[0])))
             needs = later(needs, HF_FORMAT_FOURTH);
         if (spec->instances[i].name[0])

@@ -324,6 +324,24 @@ static void acquire_again(struct hf_core *core, uint16_t i)
     hf_local_submit(core, i, &local->main, HF_STEP_ACQUIRE, ACQUIRE_MS);
 }
 
+static void run_online(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    if (hf_local_hold(core, i) || hf_local_restart_requested(core, i))
+        return;
+    bool serves = hf_local_copy_run(core, i);
+    if (serves && local->attempt != core->state.instances[i].attempt && !hf_early(core, i)) {
+        local->attempt = core->state.instances[i].attempt; /* adopted: it runs already */
+        local->report = true;
+    }
+    announce(core, i);
+    hf_local_size(core, i);
+    hf_local_stamp_run(core, i);
+    hf_local_health(core, i);
+    if (local->phase == HF_ONLINE)
+        hf_local_companions(core, i, serves);
+}
+
 static void run(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
@@ -337,19 +355,7 @@ static void run(struct hf_core *core, uint16_t i)
             mounting(core, i);
         return;
     case HF_ONLINE:
-        if (hf_local_hold(core, i) || hf_local_restart_requested(core, i))
-            return;
-        if (hf_local_copy_run(core, i) && local->attempt != core->state.instances[i].attempt &&
-            !hf_early(core, i)) {
-            local->attempt = core->state.instances[i].attempt; /* adopted: it runs already */
-            local->report = true;
-        }
-        announce(core, i);
-        hf_local_size(core, i);
-        hf_local_stamp_run(core, i);
-        hf_local_health(core, i);
-        if (local->phase == HF_ONLINE)
-            hf_local_companions(core, i);
+        run_online(core, i);
         return;
     case HF_FAILED:
         if (hf_may_act(core))

@@ -6,6 +6,9 @@
  * (decide_companion.c). They are stopped before the engine; when that must be killed, after it. A
  * restart of the engine in place leaves them alone.
  *
+ * With replicas, they run beside the primary once it accepts writes. A member that loses that role
+ * always stops, and they stop with it.
+ *
  * What was started may run until a stop said that it does not: a daemon that comes back asks its
  * driver, and an instance is not clean on a node where they may still run.
  */
@@ -13,6 +16,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/companion.h"
 #include "core/inside.h"
 #include "core/local.h"
 
@@ -29,13 +33,38 @@ static void seen(struct hf_core *core, uint16_t i, uint8_t down, uint8_t failing
     local->companions_failing = failing;
 }
 
+unsigned hf_companion_count(const struct hf_state *state, uint16_t i)
+{
+    uint8_t role = state->instances[i].copy.role;
+    bool replica = role == HF_COPY_FOLLOWS || role == HF_COPY_KEPT;
+    return replica && !HF_PLANTED(COMPANIONS_ON_REPLICA)
+               ? 0
+               : state->spec.instances[hf_copy_root(state, i)].companion_count;
+}
+
+/* As in a takeover on shared disks, a stop that has outlasted its timeout is not awaited. */
+bool hf_companions_wait(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_instance_state *other = &state->instances[members[k]];
+        if (members[k] != i && other->owner != HF_NODE_NONE && state->nodes[other->owner].up &&
+            other->goal == HF_GOAL_STOP && other->reason.code != HF_REASON_STOP_HANGS)
+            return !HF_PLANTED(COMPANIONS_OVERLAP);
+    }
+    return false;
+}
+
 /* Also with an empty list, when there may be some left that the file had before. */
-void hf_local_companions(struct hf_core *core, uint16_t i)
+void hf_local_companions(struct hf_core *core, uint16_t i, bool serves)
 {
     struct hf_local *local = &core->local[i];
-    bool any = core->state.spec.instances[i].companion_count || local->companions_up;
+    bool any = hf_companion_count(&core->state, i) || local->companions_up;
     HF_ASSERT(local->phase == HF_ONLINE);
     if (local->companion_id || !any)
+        return;
+    if ((!serves && !HF_PLANTED(COMPANIONS_BEFORE_PROMOTION)) ||
+        (!local->companions_up && hf_companions_wait(&core->state, i)))
         return;
     if (core->now_ms < local->companion_retry_ms) {
         hf_wake_at(core, local->companion_retry_ms);

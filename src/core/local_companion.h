@@ -6,7 +6,8 @@
 
 struct hf_core;
 
-void hf_local_companions(struct hf_core *core, uint16_t instance);
+/* serves: the server has the role that the state gives it. */
+void hf_local_companions(struct hf_core *core, uint16_t instance, bool serves);
 void hf_local_companions_seen(struct hf_core *core, uint16_t instance,
                               const struct hf_event_step *step);
 void hf_local_companions_leave(struct hf_core *core, uint16_t instance);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/planted.h"
+#include "core/state.h"
 
 static bool exists(const struct hf_spec *spec, uint16_t i)
 {
@@ -20,11 +21,53 @@ static bool names(const struct hf_spec *spec, uint16_t a, uint16_t b)
     return false;
 }
 
+static bool are_related(const struct hf_spec *spec, uint16_t a, uint16_t b)
+{
+    uint16_t x = spec->instances[a].copies.follows, y = spec->instances[b].copies.follows;
+    return (x ? x - 1 : a) == (y ? y - 1 : b);
+}
+
+static bool links(const struct hf_spec *spec, uint16_t a, const uint16_t *others, unsigned count,
+                  uint16_t i)
+{
+    for (unsigned k = 0; k < count; k++) {
+        if ((a == i || others[k] == i) && exists(spec, others[k]) &&
+            !are_related(spec, a, others[k]))
+            return true;
+    }
+    return false;
+}
+
+bool hf_has_placement_rule(const struct hf_spec *spec, uint16_t i)
+{
+    for (uint16_t a = 0; a < HF_INSTANCES_MAX; a++) {
+        const struct hf_instance_spec *one = &spec->instances[a];
+        if (one->name[0] && (links(spec, a, one->apart_from, one->apart_count, i) ||
+                             links(spec, a, one->together_with, one->together_count, i)))
+            return true;
+    }
+    return false;
+}
+
+/* The instance that i stands for in a rule with other. */
+static uint16_t resolve(struct hf_relations *relations, const struct hf_state *state, uint16_t i,
+                        uint16_t other)
+{
+    const struct hf_instance_spec *one = &state->spec.instances[i];
+    bool follows = one->copies.rules_follow && !HF_PLANTED(RULES_STAY_WITH_NAME);
+    if (!(follows || hf_spec_is_group(one)) || are_related(&state->spec, i, other))
+        return i;
+    uint16_t meant = hf_spec_is_group(one) ? i : hf_copy_meant(state, i);
+    relations->primary[meant] = relations->any_primary = true;
+    return meant;
+}
+
 /* Calls for both sides of each pair, each pair once, however often it is stated. */
-static void each_rival(struct hf_relations *relations, const struct hf_spec *spec,
+static void each_rival(struct hf_relations *relations, const struct hf_state *state,
                        const uint16_t *order, unsigned count,
                        void (*use)(struct hf_relations *, uint16_t, uint16_t))
 {
+    const struct hf_spec *spec = &state->spec;
     for (unsigned k = 0; k < count; k++) {
         const struct hf_instance_spec *instance = &spec->instances[order[k]];
         for (unsigned a = 0; a < instance->apart_count; a++) {
@@ -32,9 +75,15 @@ static void each_rival(struct hf_relations *relations, const struct hf_spec *spe
             if (!exists(spec, other) || other == order[k] ||
                 (other < order[k] && names(spec, other, order[k])))
                 continue;
-            use(relations, order[k], other);
+            uint16_t x = resolve(relations, state, order[k], other);
+            uint16_t y = resolve(relations, state, other, order[k]);
+            /* A replica's own rule can contradict the primary's, which it has inherited. */
+            if ((relations->primary[x] || relations->primary[y]) &&
+                relations->leader[x] == relations->leader[y] && !are_related(spec, x, y))
+                continue;
+            use(relations, x, y);
             if (!HF_PLANTED(APART_ONE_WAY))
-                use(relations, other, order[k]);
+                use(relations, y, x);
         }
     }
 }
@@ -78,22 +127,18 @@ static void join(struct hf_relations *relations, const uint16_t *order, unsigned
     relations->leader[first ? b : a] = first ? a : b;
 }
 
-void hf_relations_init(struct hf_relations *relations, const struct hf_spec *spec,
-                       const uint16_t *order, unsigned count)
+static void find_groups(struct hf_relations *relations, const struct hf_state *state,
+                        const uint16_t *order, unsigned count)
 {
-    memset(relations, 0, sizeof(*relations));
-    each_rival(relations, spec, order, count, count_rival);
-    for (unsigned i = 1; i <= HF_INSTANCES_MAX; i++)
-        relations->rival_start[i] =
-            (uint16_t)(relations->rival_start[i] + relations->rival_start[i - 1]);
-    each_rival(relations, spec, order, count, list_rival);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
         relations->leader[i] = (uint16_t)i;
     for (unsigned k = 0; k < count; k++) {
-        const struct hf_instance_spec *instance = &spec->instances[order[k]];
+        const struct hf_instance_spec *instance = &state->spec.instances[order[k]];
         for (unsigned t = 0; t < instance->together_count; t++) {
-            if (exists(spec, instance->together_with[t]))
-                join(relations, order, count, order[k], instance->together_with[t]);
+            uint16_t other = instance->together_with[t];
+            if (exists(&state->spec, other))
+                join(relations, order, count, resolve(relations, state, order[k], other),
+                     resolve(relations, state, other, order[k]));
         }
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -101,6 +146,22 @@ void hf_relations_init(struct hf_relations *relations, const struct hf_spec *spe
         if (relations->leader[i] != i)
             relations->grouped[i] = relations->grouped[relations->leader[i]] = true;
     }
+}
+
+void hf_relations_init(struct hf_relations *relations, const struct hf_state *state,
+                       const uint16_t *order, unsigned count)
+{
+    memset(relations, 0, sizeof(*relations));
+    find_groups(relations, state, order, count);
+    each_rival(relations, state, order, count, count_rival);
+    for (unsigned i = 1; i <= HF_INSTANCES_MAX; i++)
+        relations->rival_start[i] =
+            (uint16_t)(relations->rival_start[i] + relations->rival_start[i - 1]);
+    each_rival(relations, state, order, count, list_rival);
+    for (unsigned k = 0; k < count; k++)
+        relations->has_primary[relations->leader[order[k]]] |= relations->primary[order[k]];
+    for (unsigned k = 0; k < count; k++)
+        relations->has_primary[order[k]] = relations->has_primary[relations->leader[order[k]]];
 }
 
 void hf_weigh(const struct hf_spec *spec, unsigned end, int32_t weight[HF_INSTANCES_MAX])

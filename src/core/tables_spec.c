@@ -232,6 +232,7 @@ static const struct hf_field instance_rows[] = {
     HF_U8_SINCE(4, I, 168, copies.cross_site),
     HF_U16_SINCE(4, I, 169, copies.site_port),
     HF_TEXT_SINCE(4, I, 170, copies.site_more),
+    HF_BOOL_SINCE(4, I, 175, copies.rules_follow),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

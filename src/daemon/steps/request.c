@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "config/config.h"
 #include "config/reserved_port.h"
+#include "core/companion.h"
 #include "core/force.h"
 #include "daemon/module/module.h"
 #include "daemon/status/status.h"
@@ -111,13 +112,13 @@ static void fill_health(const struct hf_health_spec *spec, struct hf_driver_requ
     }
 }
 
-static void fill_companions(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
+static void fill_companions(const struct hf_state *state, uint16_t i, struct hf_driver_request *ret)
 {
     _Static_assert(HF_COMPANIONS_MAX <= HF_DRIVER_COMPANIONS_MAX, "all of them go along");
-    HF_ASSERT(spec->companion_count <= HF_COMPANIONS_MAX);
-    ret->companion_count = spec->companion_count;
-    for (unsigned c = 0; c < spec->companion_count; c++)
-        copy(ret->companions[c], sizeof(ret->companions[c]), spec->companions[c].unit);
+    ret->companion_count = hf_companion_count(state, i);
+    HF_ASSERT(ret->companion_count <= HF_COMPANIONS_MAX);
+    for (unsigned c = 0; c < ret->companion_count; c++)
+        copy(ret->companions[c], sizeof(ret->companions[c]), hf_companions_of(state, i)[c].unit);
 }
 
 /* Picks the peers that follow this node in ID order, which spreads probes over a large cluster. */
@@ -245,7 +246,7 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     HF_NOTIFY(host, prepare, host, action, ret);
     fill_degraded(spec, action->degraded, ret);
     fill_health(&spec->health, ret);
-    fill_companions(spec, ret);
+    fill_companions(state, action->instance, ret);
     fill_owner(&state->spec, action, ret);
     hf_family_request(state, hf_core_self(host->core), action, ret);
     hf_reserved_port_add(&state->spec, spec, ret->engine.settings);

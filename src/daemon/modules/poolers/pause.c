@@ -374,7 +374,7 @@ static void handle_request(struct hf_poolers *poolers, const char *name, uint8_t
                                  .hurry = anyway};
         checkpoint(target);
     } else if (hold && pause && hold->stage == HF_HOLD_CHECKED &&
-               !state->spec.instances[i]
+               !state->spec.instances[hf_copy_root(state, i)]
                     .companion_count) { /* companions stop first and might need the pooler */
         hold->command = command;
         hold->asker = node;

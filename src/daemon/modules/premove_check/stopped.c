@@ -52,13 +52,13 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (state->spec.instances[i].name[0])
             all[count++] = i;
-    hf_relations_init(&relations, &state->spec, all, count);
+    hf_relations_init(&relations, state, all, count);
     for (unsigned k = 0; k < count; k++)
-        goes[relations.leader[all[k]]] |= is_moved(state, request, all[k]);
+        goes[relations.leader[hf_group_served(state, all[k])]] |= is_moved(state, request, all[k]);
     for (unsigned k = 0; k < count; k++) {
         const struct hf_instance_spec *spec = &state->spec.instances[all[k]];
-        if ((goes[relations.leader[all[k]]] || all[k] == restarted) && serves(state, all[k]) &&
-            hf_engine(spec->engine.type)->is & HF_IS_DATABASE)
+        if ((goes[relations.leader[hf_group_served(state, all[k])]] || all[k] == restarted) &&
+            serves(state, all[k]) && hf_engine(spec->engine.type)->is & HF_IS_DATABASE)
             (void)json_object_set_new(stopped, spec->name,
                                       json_integer(state->instances[all[k]].owner));
     }
