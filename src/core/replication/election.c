@@ -10,6 +10,7 @@
 #include "core/inside.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/placement.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 #include "core/tiebreak.h"
@@ -167,6 +168,10 @@ static bool is_better(const struct ballot *ballot, unsigned k, unsigned other)
         return ballot->position[k] > ballot->position[other];
     if (k == g->root->lead || other == g->root->lead)
         return k == g->root->lead;
+    if (hf_placement_tiebreak(g->core, g->members[k], g->members[other]).code != HF_REASON_NONE)
+        return true;
+    if (hf_placement_tiebreak(g->core, g->members[other], g->members[k]).code != HF_REASON_NONE)
+        return false;
     uint16_t members[HF_MEMBERS_MAX];
     for (unsigned p = 0, count = by_preference(g, members); p < count; p++) {
         if (members[p] == g->members[k] || members[p] == g->members[other])
@@ -253,6 +258,9 @@ static void note_losers(const struct ballot *ballot, unsigned winner, struct hf_
         struct hf_reason reason = hf_reason_node(why_not_elected(ballot, k, winner), node);
         reason.node2 = node_of(g, g->members[winner]);
         reason.instance = g->members[reason.code == HF_REASON_NEVER_PROMOTED ? 0 : k];
+        struct hf_reason rule = hf_placement_tiebreak(g->core, g->members[winner], g->members[k]);
+        if (reason.code == HF_REASON_ELECTION_TIED && rule.code != HF_REASON_NONE)
+            reason = rule;
         change->rejections[change->rejection_count++] = (struct hf_rejection){node, reason};
     }
 }

@@ -5,6 +5,7 @@
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/placement.h"
 #include "core/replication/decide.h"
 
 static bool answer(struct hf_change *change, enum hf_change_type type, enum hf_reason_code code,
@@ -108,6 +109,8 @@ static bool switch_over(const struct hf_replication *g, uint8_t node, enum hf_re
                       g->members[0]);
     change->type = HF_CHANGE_REFUSED;
     change->reason = hf_switchover_obstacle(g->core, g->leader, node);
+    if (change->reason.code == HF_REASON_NONE)
+        change->reason = hf_placement_conflict(g->core, g->leader, node);
     if (change->reason.code == HF_REASON_NONE)
         *change = hf_switchover_change(g, node, code);
     return true;

@@ -6,6 +6,7 @@
 #include "core/network.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/placement.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 #include "core/tiebreak.h"
@@ -116,24 +117,27 @@ static bool lacks_slots(const struct hf_core *core, uint16_t i, uint8_t node)
 
 /* An asynchronous member becomes the primary only if an administrator names it. A member with
  * paused replay comes last, because its switchover is rolled back unless replay is resumed. Before
- * it comes a member that lacks a failover slot. */
+ * it comes a member that lacks a failover slot. Only a drain accepts a target against the rules. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint8_t nodes[HF_NODES_MAX], from = state->instances[hf_copy_leader(state, i)].owner;
-    uint8_t paused = HF_NODE_NONE, lacking = HF_NODE_NONE;
+    uint8_t paused = HF_NODE_NONE, lacking = HF_NODE_NONE, ruled_out = HF_NODE_NONE;
     for (unsigned k = 0, count = hf_owners_order(state, hf_copy_root(state, i), from, nodes);
          k < count; k++) {
         if (hf_switchover_obstacle(core, i, nodes[k]).code != HF_REASON_NONE ||
             !hf_copy_may_vote(state, hf_copy_member_on(state, i, nodes[k])))
             continue;
-        if (is_paused(core, i, nodes[k]))
+        if (hf_placement_conflict(core, i, nodes[k]).code != HF_REASON_NONE)
+            ruled_out = ruled_out == HF_NODE_NONE ? nodes[k] : ruled_out;
+        else if (is_paused(core, i, nodes[k]))
             paused = paused == HF_NODE_NONE ? nodes[k] : paused;
         else if (lacks_slots(core, i, nodes[k]))
             lacking = lacking == HF_NODE_NONE ? nodes[k] : lacking;
         else
             return nodes[k];
     }
+    paused = paused == HF_NODE_NONE ? ruled_out : paused;
     return lacking == HF_NODE_NONE ? paused : lacking;
 }
 
@@ -160,6 +164,7 @@ bool hf_switch_over_for(const struct hf_replication *g, uint8_t node, const stru
 {
     enum hf_reason_code code = (enum hf_reason_code)why->code;
     if (node == HF_NODE_NONE || was_rolled_back(g) ||
+        !hf_placement_allows(g->core, g->leader, node, code) ||
         (code != HF_REASON_DRAINED && lacks_slots(g->core, g->leader, node)) ||
         hf_switchover_obstacle(g->core, g->leader, node).code != HF_REASON_NONE ||
         !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
