@@ -32,6 +32,8 @@ void hf_check_overrides(struct hf_reader *r, const struct hf_instance_spec *one,
 
 /* after has no circle; apart_from and together_with do not contradict each other. */
 void hf_check_relations(struct hf_reader *r);
+/* Whether replicas.placement_rules has an effect on this instance. */
+bool hf_rules_can_follow(const struct hf_spec *spec, uint16_t i);
 
 /* A systemd unit belongs to one instance. */
 void hf_check_units(struct hf_reader *r);

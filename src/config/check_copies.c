@@ -98,12 +98,11 @@ static void check_member(struct hf_reader *r, unsigned i)
 {
     const struct hf_instance_spec *one = &r->spec->instances[i];
     hf_check_role(r, one, hf_yaml_get(r->instances[i], "copies"));
-    if (one->companion_count)
-        hf_fault(
-            r, hf_check_at(r->instances[i], "companions"),
-            "companions cannot be used with replication because these services would not move to a "
-            "promoted replica.\n"
-            "  Define each as an instance of type service, and list the primary in its `after`.");
+    if (one->companion_count && one->copies.follows)
+        hf_fault(r, hf_check_at(r->instances[i], "companions"),
+                 "companions cannot be set on a replica.\n"
+                 "  Set them on the primary, %s; they then run beside the current primary.",
+                 r->spec->instances[one->copies.follows - 1].name);
     if (!one->disk_count)
         hf_fault(r, r->instances[i],
                  "a primary and each of its replicas need their own disks.\n"

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "config/check.h"
+#include "core/format.h"
+#include "core/relation.h"
 
 enum color { UNSEEN, OPEN, DONE };
 
@@ -135,6 +137,33 @@ static void check_together(struct hf_reader *r)
     }
 }
 
+bool hf_rules_can_follow(const struct hf_spec *spec, uint16_t i)
+{
+    bool has_replicas = false;
+    for (unsigned j = 0; j < HF_INSTANCES_MAX; j++)
+        has_replicas |= spec->instances[j].name[0] && spec->instances[j].copies.follows == i + 1;
+    return has_replicas && !hf_spec_is_group(&spec->instances[i]) && hf_has_placement_rule(spec, i);
+}
+
+/* In released versions, a rule stayed with the named instance. Existing rules keep that meaning. */
+static void resolve_meaning(struct hf_reader *r, uint16_t i)
+{
+    struct hf_instance_spec *one = &r->spec->instances[i];
+    const struct hf_yaml *key =
+        hf_yaml_get(hf_yaml_get(r->instances[i], "copies"), "placement_rules");
+    if (key && (one->copies.follows || hf_spec_is_group(one)))
+        hf_fault(r, key, "replicas.placement_rules cannot be set %s.\n  Remove the key.",
+                 one->copies.follows
+                     ? "on a replica, only on its primary"
+                     : "with `storage: replicated`, where a rule always means the primary");
+    if (key || !hf_rules_can_follow(r->spec, i))
+        return;
+    uint16_t before = r->current ? hf_spec_find_instance(r->current, one->name) : HF_INSTANCE_NONE;
+    one->copies.rules_follow = before != HF_INSTANCE_NONE && hf_rules_can_follow(r->current, before)
+                                   ? r->current->instances[before].copies.rules_follow
+                                   : r->format >= HF_FORMAT_FOURTH;
+}
+
 void hf_check_relations(struct hf_reader *r)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -144,6 +173,7 @@ void hf_check_relations(struct hf_reader *r)
         hf_reader_enter(r, "instance", instance->name);
         check_self(r, i, "apart_from", instance->apart_from, instance->apart_count);
         check_self(r, i, "together_with", instance->together_with, instance->together_count);
+        resolve_meaning(r, (uint16_t)i);
     }
     check_after(r);
     check_together(r);

@@ -134,10 +134,6 @@ static void check_keys(struct hf_reader *r, unsigned i)
     } rules[] = {
         {one->disk_count, "disks", "disks", "each node keeps its data in a local directory"},
         {one->copies.follows, "engine", "engine.follows", "the instance has its own primary"},
-        {one->companion_count, "companions", "companions", "they would not follow the primary"},
-        {one->apart_count, "apart_from", "apart_from", "a member runs on every possible owner"},
-        {one->together_count, "together_with", "together_with",
-         "a member runs on every possible owner"},
         {one->copies.delay_ms, "copies", "replicas.delay", PER_MEMBER},
         {one->copies.asynchronous, "copies", "replicas.synchronous", PER_MEMBER},
         {one->copies.never_promoted, "copies", "replicas.promote", PER_MEMBER},
@@ -210,16 +206,12 @@ static void check_neighbour(struct hf_reader *r, unsigned i, unsigned j)
     bool refers = other->copies.follows == i + 1;
     bool clash =
         (j < i || !hf_spec_is_group(other)) && overlaps(group->engine.data, other->engine.data);
-    for (unsigned k = 0; k < other->apart_count; k++)
-        refers |= other->apart_from[k] == i;
-    for (unsigned k = 0; k < other->together_count; k++)
-        refers |= other->together_with[k] == i;
     for (unsigned d = 0; d < other->disk_count; d++)
         clash |= overlaps(group->engine.data, other->disks[d].mount);
     if (refers)
         hf_fault(r, r->instances[j],
-                 "instance %s names this replicated instance in engine.follows, apart_from or "
-                 "together_with.\n  Remove the entry. Only `after` can name a replicated instance.",
+                 "instance %s names this replicated instance in engine.follows.\n"
+                 "  Remove the entry. To add a replica, add a node to owners.possible.",
                  other->name);
     if (clash && hf_spec_possible(r->spec, group) & hf_spec_possible(r->spec, other))
         hf_fault(r, hf_check_at(r->instances[i], "engine"),
@@ -242,7 +234,11 @@ static void derive_member(struct hf_instance_spec *member, const struct hf_insta
     memset(member->engine.settings, 0, strlen(member->engine.settings));
     memset(&member->copies, 0, sizeof(member->copies));
     memset(&member->tls, 0, sizeof(member->tls));
+    memset(member->apart_from, 0, sizeof(member->apart_from));
+    memset(member->together_with, 0, sizeof(member->together_with));
+    memset(member->companions, 0, sizeof(member->companions));
     member->database_count = member->preferred_count = 0;
+    member->apart_count = member->together_count = member->companion_count = 0;
     member->priority = hf_spec_priority(group);
     member->priority_stated = true;
     member->failback = HF_FAILBACK_NEVER;

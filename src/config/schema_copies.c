@@ -5,6 +5,7 @@
 
 enum { SECOND = 1000, HOUR = 3600 * SECOND };
 
+static const char *const placement_names[] = {"instance", "primary", NULL};
 static const char *const commit_names[] = {"all", "quorum", NULL};
 static const char *const cross_site_names[] = {"off", "preferred", "required", NULL};
 
@@ -131,6 +132,18 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_COPIES_FAR,
      .example = "5433",
      .doc = "port of the database servers at the other site"},
+    {.name = "placement_rules",
+     .kind = HF_KIND_CHOICE,
+     COPIES(rules_follow),
+     .choices = placement_names,
+     .effect = HF_EFFECT_MAY_MOVE,
+     .unset = "instance",
+     .varies = "primary, unless the instance already had replicas and placement rules",
+     .engines = HF_CAN_COPY,
+     .example = "primary",
+     .doc = "on shared disks, whether apart_from and together_with mean the current primary, or "
+            "this instance even after a promotion. With replicated storage, they always mean the "
+            "primary"},
     {.name = "follows_site",
      .kind = HF_KIND_SWITCH,
      COPIES(site_copy),

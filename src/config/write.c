@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "config/check.h"
 #include "config/commit_rule.h"
 #include "config/kind.h"
 #include "config/replicated.h"
@@ -132,6 +133,9 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
         w->instance.copies.cross_site = !instance->copies.cross_site;
     if (states_required(w, instance))
         w->instance.copies.required = !instance->copies.required;
+    if (w->format >= HF_FORMAT_FOURTH &&
+        hf_rules_can_follow(w->spec, (uint16_t)(instance - w->spec->instances)))
+        w->instance.copies.rules_follow = !instance->copies.rules_follow;
     if (states_tls(w, instance))
         w->instance.tls.mode = instance->tls.mode ? HF_TLS_OFF : HF_TLS_ON;
     hf_strbuf_add(w->out, "  ");

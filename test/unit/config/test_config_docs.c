@@ -81,7 +81,7 @@ static void test_examples(void **state)
     assert_string_equal(spec->instances[2].engine.unit, "keyserver.service");
 }
 
-/* The witness is a disk or a host; an instance is a copy or has some, and then no companions. */
+/* The witness is a disk or a host; an instance is a copy or has some. */
 static bool stays_out(const char *line)
 {
     static const char *const keys[] = {"#disk:",      "#follows:",      "#required:", "#site: 10.",

@@ -85,11 +85,8 @@ static void conflicts_are_refused(void **unused)
     static const char *const cases[][3] = {
         {"postgresql", "    disks: [{device: /dev/disk/by-id/wwn-1, mount: /srv/a}]",
          "disks cannot be used"},
-        {"postgresql", "    companions: [{unit: a.service}]", "companions cannot be used"},
         {"postgresql", "    copies: {site: 10.9.0.1}", "requires replicas.credentials"},
         {"postgresql", "    copies: {required: 3}", "the number of replicas is 2"},
-        {"postgresql", "  app: {engine: {type: service, unit: a.service}, together_with: [orders]}",
-         "Only `after`"},
         {"postgresql",
          "  b: {engine: {type: postgresql, data: /var/lib/orders/b, port: 5433}, storage: "
          "replicated}",
