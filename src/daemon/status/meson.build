@@ -26,6 +26,7 @@ status_sources = files(
   'remedy.c',
   'roles.c',
   'routes.c',
+  'placement.c',
   'said.c',
   'serving.c',
   'shipping.c',

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/companion.h"
 #include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
@@ -195,15 +196,16 @@ void hf_status_add_times(const struct hf_status_input *input, uint16_t instance,
 /* [{"unit","failover","up"}]; up null: it does not run anywhere, or that is not known. */
 static json_t *companions_json(const struct hf_status_input *input, uint16_t i)
 {
-    const struct hf_instance_spec *spec = &input->state->spec.instances[i];
+    const struct hf_companion_spec *companions = hf_companions_of(input->state, i);
     const struct hf_instance_state *now = &input->state->instances[i];
-    bool known = hf_status_current(input) && now->phase == HF_ONLINE;
+    bool known =
+        hf_status_current(input) && now->phase == HF_ONLINE && !hf_companions_wait(input->state, i);
     json_t *list = json_array();
-    for (unsigned c = 0; c < spec->companion_count; c++) {
+    for (unsigned c = 0; c < hf_companion_count(input->state, i); c++) {
         json_t *up = known ? json_boolean(!(now->companions_down >> c & 1)) : json_null();
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:b, s:o}", "unit", hf_control_text(spec->companions[c].unit),
-                            "failover", spec->companions[c].failover, "up", up));
+        (void)json_array_append_new(list, json_pack("{s:o, s:b, s:o}", "unit",
+                                                    hf_control_text(companions[c].unit), "failover",
+                                                    companions[c].failover, "up", up));
     }
     return list;
 }

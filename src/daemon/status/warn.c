@@ -2,10 +2,12 @@
 
 #include "base/error.h"
 #include "base/strbuf.h"
+#include "core/companion.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/other_site.h"
 #include "daemon/status/patch.h"
+#include "daemon/status/placement.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/warning.h"
@@ -341,12 +343,12 @@ static void warn_size(const struct hf_status_input *input, json_t *list, uint16_
 /* The instance serves all the same. */
 static void warn_companions(const struct hf_state *state, json_t *list, uint16_t i)
 {
-    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    const struct hf_instance_spec *spec = &state->spec.instances[hf_group_of(state, i)];
     const struct hf_instance_state *now = &state->instances[i];
-    for (unsigned c = 0; now->phase == HF_ONLINE && c < spec->companion_count; c++) {
+    for (unsigned c = 0; now->phase == HF_ONLINE && c < hf_companion_count(state, i); c++) {
         char hint[HF_PATH_MAX + HF_NAME_MAX + 64];
         const char *owner = hf_name_node(&state->spec, now->owner);
-        const char *unit = spec->companions[c].unit;
+        const char *unit = hf_companions_of(state, i)[c].unit;
         if (!(now->companions_down >> c & 1))
             continue;
         json_t *warning = hf_warning(list, HF_WARNING_COMPANION_DOWN,
@@ -420,6 +422,8 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
     hf_warn_votes(input, list);
     if (current)
         hf_warn_patch(input, list);
+    if (current)
+        hf_warn_placement(input->state, list);
     hf_warn_shipping(input, list);
     for (uint8_t n = 0; current && n < HF_NODES_MAX; n++)
         if (spec->nodes[n].name[0])

@@ -7,6 +7,7 @@
 #include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
+#include "daemon/status/placement.h"
 #include "daemon/status/said.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/status.h"
@@ -14,22 +15,6 @@
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
-
-/* A reason against node from the neighbours the instance is to be kept apart from. */
-static struct hf_reason apart_obstacle(const struct hf_state *state, uint16_t instance,
-                                       uint8_t node)
-{
-    const struct hf_instance_spec *spec = &state->spec.instances[instance];
-    for (unsigned a = 0; a < spec->apart_count; a++) {
-        uint16_t other = spec->apart_from[a];
-        if (other < HF_INSTANCES_MAX && state->instances[other].owner == node) {
-            struct hf_reason reason = hf_reason_node(HF_REASON_KEPT_APART, node);
-            reason.instance = other;
-            return reason;
-        }
-    }
-    return hf_reason_make(HF_REASON_NONE);
-}
 
 struct hf_reason hf_status_obstacle(const struct hf_state *state, uint16_t instance, uint8_t node)
 {
@@ -44,7 +29,7 @@ struct hf_reason hf_status_obstacle(const struct hf_state *state, uint16_t insta
         return hf_reason_node(HF_REASON_NODE_QUARANTINED, node);
     if (state->instances[instance].excluded >> node & 1)
         return hf_reason_node(HF_REASON_NODE_FAILED_HERE, node);
-    return apart_obstacle(state, instance, node);
+    return hf_status_rule_obstacle(state, instance, node);
 }
 
 /* What the decision said of node, when the present state has nothing against it. */
