@@ -19,6 +19,7 @@ unit_tests = {
   'cli/setup/test_setup_journal': [cli],
   'cli/show/test_cli_show': [cli],
   'config/test_config_copies': [cli],
+  'config/test_config_placement': [cli],
   'config/test_config_replicated': [config],
   'config/test_config_roles': [config],
   'config/test_config_zones': [config],

@@ -78,6 +78,7 @@ struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint6
 {
     struct hf_plan_left_out out = {.instance = (uint16_t)instance, .node = HF_PLAN_NOWHERE};
     uint64_t owners = input->instances[instance].owners & left;
+    uint64_t beside = owners & hf_plan_owners_beside(input, place, instance);
     struct shortage shortage = {.node = HF_PLAN_NOWHERE};
     bool too_big = owners && least_shortage(input, owners, NULL, instance, &shortage);
     uint64_t apart = apart_nodes(input, place, instance, &out.other, &out.node);
@@ -86,8 +87,8 @@ struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint6
     } else if (!owners) {
         out.why = HF_PLAN_NO_OWNER;
         out.node = HF_PLAN_NOWHERE;
-    } else if (too_big || ((owners & ~apart) &&
-                           least_shortage(input, owners & ~apart, shared, instance, &shortage))) {
+    } else if (too_big || ((beside & ~apart) &&
+                           least_shortage(input, beside & ~apart, shared, instance, &shortage))) {
         out.why = too_big ? HF_PLAN_TOO_BIG : HF_PLAN_NO_ROOM;
         out.node = shortage.node;
         out.resource = shortage.resource;

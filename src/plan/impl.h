@@ -35,6 +35,9 @@ struct hf_plan_solver {
 
     uint16_t least_first[HF_INSTANCES_MAX]; /* the rows by priority */
 
+    bool primary_rules;               /* a placement rule names a replicated instance */
+    int8_t primary[HF_INSTANCES_MAX]; /* then: the node of each one's primary after this loss */
+
     struct hf_place_problem problem;
     struct hf_place_problem part; /* of near.c */
     struct hf_plan_pattern pattern;
@@ -90,6 +93,20 @@ static inline int64_t hf_plan_row_need(const struct hf_place_instance *row, unsi
 /* By the coordinator's simple rule, into the node of each row. False: it leaves out what a node
  * could have; else no placement serves more. */
 bool hf_plan_place_simply(const struct hf_place_problem *problem, int8_t *node);
+
+/* primaries.c: placement rules that name an instance with replicas. */
+bool hf_plan_has_primary_rules(const struct hf_plan_input *input);
+/* The node of each replicated instance's primary, after the switchovers that its rules cause. */
+void hf_plan_predict_primaries(const struct hf_plan_input *input, uint64_t lost, const int8_t *from,
+                               int8_t *primary);
+/* The possible owners of an instance that those primaries leave to it. */
+uint64_t hf_plan_owners_beside(const struct hf_plan_input *input, const int8_t *primary,
+                               unsigned i);
+/* Passes the rules of a shared-disk root to the replica that leads now. */
+void hf_plan_pass_rules(struct hf_plan_input *input, unsigned root, unsigned leader);
+/* replicated.c: the nodes with a member that a switchover could promote. */
+uint64_t hf_plan_switchover_targets(const struct hf_plan_input *input, unsigned group,
+                                    const int8_t *place);
 
 /* What an instance needs of a node that it shares. */
 static inline int64_t hf_plan_need(const struct hf_plan_instance *instance, unsigned r)

@@ -136,6 +136,8 @@ void hf_plan_input_leads(struct hf_plan_input *input, unsigned i)
         one->priority = leader->priority;
         leader->priority = priority;
         one->copy.leads = false;
+        if (one->copy.rules_follow && one != leader)
+            hf_plan_pass_rules(input, (unsigned)(one - input->instances), i);
     }
     leader->copy.leads = true;
     for (struct hf_plan_instance *one = input->instances; one < end; one++)
@@ -156,6 +158,7 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
             continue;
         struct hf_plan_copy *copy = &input->instances[slots->instance[s]].copy;
         copy->disks = spec->instances[s].disk_count > 0;
+        copy->rules_follow = own->rules_follow;
         if (spec->instances[s].storage == HF_STORAGE_REPLICATED) {
             input->instances[slots->instance[s]].group = (uint16_t)(slots->instance[r] + 1);
             input->instances[slots->instance[s]].required = own->required;

@@ -7,6 +7,7 @@ plan_sources = files(
   'make.c',
   'many.c',
   'near.c',
+  'primaries.c',
   'problem.c',
   'replicated.c',
   'simple.c',

@@ -45,6 +45,7 @@ struct hf_plan_copy {
     bool asynchronous, manual; /* of a member: never awaited; not promoted automatically */
     bool stands;               /* it does not run now */
     bool site;                 /* its family has another one */
+    bool rules_follow;         /* of a root: its placement rules pass to the leader */
 };
 
 struct hf_plan_instance {

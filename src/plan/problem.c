@@ -154,6 +154,7 @@ void hf_plan_solver_set(struct hf_plan_solver *s, const struct hf_plan_input *in
     set_together(s, input);
     set_apart(s, input);
     set_least_first(s);
+    s->primary_rules = hf_plan_has_primary_rules(input);
     s->pattern = (struct hf_plan_pattern){0};
 }
 
@@ -190,6 +191,24 @@ static bool all_in_service(const struct hf_plan_input *input)
     return (unsigned)__builtin_popcountll(hf_plan_in_service(input)) == input->n_nodes;
 }
 
+/* The primaries are settled first, and the other instances follow or avoid them. */
+static void follow_primaries(struct hf_plan_solver *s, const struct hf_plan_input *input,
+                             uint64_t lost, const int8_t *from)
+{
+    hf_plan_predict_primaries(input, lost, from, s->primary);
+    for (unsigned row = 0; row < s->n_wanted; row++) {
+        struct hf_place_instance *to = &s->problem.instances[row];
+        uint8_t count = 0;
+        to->owners = hf_plan_owners_beside(input, s->primary, s->wanted[row]);
+        for (unsigned p = 0; p < to->n_preferred; p++)
+            if (to->owners & hf_plan_bit(to->preferred[p]))
+                to->preferred[count++] = to->preferred[p];
+        to->n_preferred = count;
+        if (to->current >= 0 && !(to->owners & hf_plan_bit((unsigned)to->current)))
+            to->current = HF_PLACE_NONE;
+    }
+}
+
 /* In normal times passive nodes are kept free; after a loss they are what they are there for. */
 static void set_loss(struct hf_plan_solver *s, const struct hf_plan_input *input, uint64_t lost,
                      const int8_t *from)
@@ -214,6 +233,8 @@ static void set_loss(struct hf_plan_solver *s, const struct hf_plan_input *input
             set_order(input, &input->instances[i], at, passive, s->by_number, to);
         }
     }
+    if (s->primary_rules)
+        follow_primaries(s, input, lost, from);
 }
 
 /* A search that was cut short is no better than the simple rule where that serves all. */
@@ -300,6 +321,10 @@ static unsigned take_result(struct hf_plan_solver *s, const struct hf_plan_input
     for (unsigned row = 0; row < s->n_wanted; row++)
         place[s->wanted[row]] = s->result.node[row];
     hf_plan_place_groups(input, lost, from, place);
+    for (unsigned i = 0; s->primary_rules && i < input->n_instances; i++)
+        if (place[i] >= 0 && s->primary[i] >= 0 &&
+            hf_plan_switchover_targets(input, i, place) & hf_plan_bit((unsigned)s->primary[i]))
+            place[i] = s->primary[i];
     uint64_t left = hf_plan_in_service(input) & ~lost;
     for (unsigned i = 0; i < input->n_instances; i++)
         left_out += place[i] < 0 && hf_plan_needs_place(input, i, left);

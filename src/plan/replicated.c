@@ -122,6 +122,13 @@ void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, cons
     }
 }
 
+uint64_t hf_plan_switchover_targets(const struct hf_plan_input *input, unsigned group,
+                                    const int8_t *place)
+{
+    struct members members = members_of(input, group, place);
+    return members.running & ~members.manual;
+}
+
 enum hf_plan_why hf_plan_explain_group(const struct hf_plan_input *input, const int8_t *place,
                                        unsigned group)
 {

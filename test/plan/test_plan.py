@@ -115,12 +115,33 @@ class Examples(unittest.TestCase):
         wanted = {"BizTalkMsgBoxDb", "BizTalkMgmtDb", "BizTalkDTADb", "SSODB",
                   "BizTalkRuleEngineDb", "BAMPrimaryImport", "BAMStarSchema", "BAMAnalysis",
                   "BAMArchive"}
-        for name in ("active-passive", "active-active", "active-active-passive",
+        for name in ("active-passive", "active-active", "active-active-passive", "replicated",
                      "active-active-active-passive"):
             found = set(re.findall(r"name: (\w+), written_by",
                                    (EXAMPLES / f"bts-{name}.yaml").read_text()))
             self.assertEqual(wanted - found, set(), name)
         self.assertLessEqual({"BizTalkMsgBoxDb2", "BizTalkMsgBoxDb3"}, found)
+
+    def test_rules_follow_the_primary(self):
+        def after_loss_of_db1(rules, more):
+            text = ("cluster: c\nnodes: {db1: 10.0.0.1, db2: 10.0.0.2, db3: 10.0.0.3}\ninstances:\n"
+                    "  a: {storage: replicated, engine: {type: postgresql, data: /srv/a}, "
+                    f"owners: {{preferred: [db1, db2]}}, {rules}: [b]}}\n  b: {{{more}}}\n")
+            case = loss(plan_json("-", text=text)[1], "db1")
+            return ({move["instance"]: move["to"] for move in case["moves"] if "@" not in move["instance"]},
+                    [one["instance"] for one in case["left_out"]])
+        service = "engine: {type: service, unit: b.service}, owners: "
+        other = "storage: replicated, engine: {type: postgresql, data: /srv/b, port: 5433}, owners: "
+        for rules, more, expected in (
+                ("together_with", service + "{preferred: [db3]}", ({"a": "db2", "b": "db2"}, [])),
+                ("together_with", service + "{possible: [db1, db3]}", ({"a": "db3", "b": "db3"}, [])),
+                ("together_with", service + "{possible: [db1]}", ({"a": "db2"}, ["b"])),
+                ("apart_from", service + "{possible: [db2]}", ({"a": "db3"}, [])),
+                ("apart_from", service + "{preferred: [db2]}", ({"a": "db3"}, [])),
+                ("apart_from", other + "{preferred: [db2]}", ({"a": "db3"}, [])),
+                ("together_with", other + "{preferred: [db1, db3]}", ({"a": "db2", "b": "db2"}, []))):
+            with self.subTest(rules=rules, more=more):
+                self.assertEqual(after_loss_of_db1(rules, more), expected)
 
     def test_proposed_node_heals(self):
         """The passive node that the plan proposes, written into the file, carries everything."""
@@ -149,6 +170,7 @@ class Golden(unittest.TestCase):
         self.check("active_active", "examples/bts-active-active.yaml")
         self.check("active_active_active_passive", "--all",
                    "examples/bts-active-active-active-passive.yaml")
+        self.check("replicated_platform", "examples/bts-replicated.yaml")
         self.check("unknown", "examples/bts-prod.yaml")
 
     def test_topologies(self):

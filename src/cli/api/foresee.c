@@ -70,7 +70,11 @@ struct hf_reason hf_api_no_place(const struct hf_plan_input *input, unsigned ins
             (goes ? more : load)[r] += one->degraded[r];
         if (goes)
             reason = against_one(input, i, node);
-        if (goes && i != instance && !((one->owners | one->unable) >> node & 1)) {
+        if (goes && hf_plan_is_group(input, i) && !input->instances[instance].group &&
+            one->now != (int)node) {
+            reason = hf_reason_node(HF_REASON_KEPT_TOGETHER, (uint8_t)one->now);
+            reason.instance = (uint16_t)i;
+        } else if (goes && i != instance && !((one->owners | one->unable) >> node & 1)) {
             reason.code = HF_REASON_MATE_CANNOT;
             reason.instance = (uint16_t)i;
         }
