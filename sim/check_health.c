@@ -4,7 +4,7 @@
  * node gets nothing, and somebody is always left to carry.
  */
 #include "core/membership.h"
-#include "world.h"
+#include "placement.h"
 
 static void says(struct sim_world *world, uint8_t n, uint16_t i, unsigned least, const char *what)
 {
@@ -143,7 +143,8 @@ static bool another_takes(const struct sim_world *world, uint8_t n, uint16_t i)
         const struct hf_node_state *node = &state->nodes[m];
         if (hf_spec_possible(&state->spec, &state->spec.instances[i]) & ~kept & sim_bit(m) &&
             node->joined_epoch && !node->drained && !node->quarantined &&
-            !sim_network_less(world, state, i, m))
+            !sim_network_less(world, state, i, m) &&
+            sim_offended_primary(state, i, m) == HF_INSTANCE_NONE)
             return true;
     }
     return false;

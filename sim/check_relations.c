@@ -5,7 +5,7 @@
  * What runs against a relation that came later is no violation until one of them gets an owner
  * again. A start anew where it is already (its generation was behind) chooses no node.
  */
-#include "world.h"
+#include "placement.h"
 
 static bool names(const uint16_t *list, unsigned count, uint16_t which)
 {
@@ -99,6 +99,9 @@ void sim_check_relations(struct sim_world *world, uint8_t n, const struct hf_his
         record->reason.code == HF_REASON_GENERATION_BEHIND ||
         state->instances[i].owner != record->node)
         return;
+    sim_check_primary_rules(world, state, i);
+    if (state->spec.instances[0].copies.rules_follow && state->instances[0].copy.lead)
+        return; /* the rules of the first instance have passed to a replica */
     for (uint16_t j = 0; j < SIM_INSTANCES; j++) {
         if (j != i && state->spec.instances[j].name[0] &&
             state->instances[j].owner == record->node && sim_apart(&state->spec, i, j))

@@ -3,7 +3,8 @@
  * they run where their instance is online and, once all is quiet, nowhere else; they begin after
  * the engine and are asked to end before it; only one that the file names moves an instance.
  */
-#include "world.h"
+#include "core/companion.h"
+#include "family.h"
 
 static void say(struct sim_world *world, uint8_t n, uint16_t i)
 {
@@ -16,12 +17,14 @@ static void say(struct sim_world *world, uint8_t n, uint16_t i)
 void sim_companions_begin(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
     struct sim_real *real = &world->node[n].real[action->instance];
-    const struct hf_spec *spec = &hf_core_state(world->node[n].core)->spec;
     if (world->node[n].core->local[action->instance].phase != HF_ONLINE)
         sim_violation(world, "companions of %u begin on %s while it is not online",
                       action->instance, sim_node_name(world, n));
     real->companion_id = action->id;
-    real->companions = spec->instances[action->instance].companion_count > 0;
+    real->companions = hf_companion_count(hf_core_state(world->node[n].core), action->instance);
+    if (real->companions && sim_is_member(world, action->instance) &&
+        world->family->server[n][action->instance].role != HF_COPY_PRIMARY)
+        sim_violation(world, "companions begin on %s beside a replica", sim_node_name(world, n));
     say(world, n, action->instance);
 }
 
@@ -71,7 +74,8 @@ void sim_check_companions_order(struct sim_world *world, uint8_t n, const struct
 {
     const struct sim_real *real = &world->node[n].real[action->instance];
     const struct hf_local *local = &world->node[n].core->local[action->instance];
-    if (action->step == HF_STEP_ENGINE_STOP && real->companions && !local->companions_asked)
+    if (action->step == HF_STEP_ENGINE_STOP && real->companions && !local->companions_asked &&
+        local->phase == HF_STOPPING)
         sim_violation(world, "the engine of %u on %s is stopped before its companions",
                       action->instance, sim_node_name(world, n));
 }
@@ -99,7 +103,8 @@ void sim_check_companion_moves(struct sim_world *world, uint8_t n,
     if (record->index != state->index || record->type != HF_CHANGE_GOAL_STOP ||
         record->reason.code != HF_REASON_COMPANION_FAILS)
         return;
-    const struct hf_instance_spec *spec = &state->spec.instances[record->instance];
+    const struct hf_instance_spec *spec =
+        &state->spec.instances[hf_copy_root(state, record->instance)];
     uint64_t number = record->reason.number;
     if (number >= spec->companion_count || !spec->companions[number].failover)
         sim_violation(world, "%s leaves its node for a companion that does not matter", spec->name);

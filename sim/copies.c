@@ -7,12 +7,14 @@
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
+ *   copies --placement             companions and placement rules (placement.h)
  *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "operations.h"
+#include "placement.h"
 #include "standby.h"
 
 #define TOLD_MAX 10u
@@ -34,6 +36,7 @@ static int usage(void)
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
         "       copies --zones [--trace]\n"
+        "       copies --placement [--trace]\n"
         "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
         stderr);
     return 2;
@@ -88,6 +91,8 @@ int main(int argc, char **argv)
     static struct sim_coverage coverage;
     if (is(argc, argv, 1, "--operations"))
         return run_operations(&coverage, argc, argv);
+    if (is(argc, argv, 1, "--placement"))
+        return tell_stories(&coverage, sim_placement_stories, is(argc, argv, 2, "--trace"));
     if (is(argc, argv, 1, "--zones"))
         return tell_stories(&coverage, sim_zones, is(argc, argv, 2, "--trace"));
     bool replicated = is(argc, argv, 1, "--replicated");

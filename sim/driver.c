@@ -4,7 +4,7 @@
  * A step has an effect at one time and an answer at a later one; it may fail, hang beyond its
  * deadline (and still have its effect afterwards), or outlive the daemon that asked for it.
  */
-#include "family.h"
+#include "placement.h"
 
 #include <string.h>
 
@@ -140,7 +140,8 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
         sim_companions_begin(world, n, action);
         return;
     }
-    if (sim_heartbeat_begin(world, n, action) || sim_family_begin(world, n, action))
+    if (sim_heartbeat_begin(world, n, action) || sim_family_begin(world, n, action) ||
+        sim_twin_begin(world, n, action))
         return;
     if (stream(action->step)) {
         stream_begin(world, n, action);
@@ -354,7 +355,7 @@ static void do_step(struct sim_world *world, struct sim_pending *pending)
             sim_disk_release(&world->disk[i], n);
         return;
     case HF_STEP_MOUNT:
-        if (sim_has_disks(world, n, i) || sim_is_member(world, i))
+        if (sim_has_disks(world, n, i) || sim_is_member(world, i) || sim_is_twin(world, n, i))
             pending->key = sim_stamp_read(world, n, i);
         if (!sim_has_disks(world, n, i))
             return;

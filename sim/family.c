@@ -6,7 +6,7 @@
  * reach any more. I2: whatever is acknowledged comes behind all that was before, and at most
  * `slack` voters lack it.
  */
-#include "family.h"
+#include "placement.h"
 
 #include "core/membership.h"
 #include "core/replication/rule.h"
@@ -240,6 +240,7 @@ void sim_family_tick(struct sim_world *world)
     sim_site_tick(world);
     check_safe_set(world);
     sim_family_streams(world);
+    sim_twin_tick(world);
 }
 
 void sim_array_lies(struct sim_world *world, uint16_t i)

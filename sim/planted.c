@@ -13,6 +13,7 @@
 
 #include "base/planted.h"
 #include "operations.h"
+#include "placement.h"
 #include "prefixes.h"
 #include "standby.h"
 
@@ -188,6 +189,18 @@ static const struct directed {
     {HF_PLANT_OFFER_STAYS, sim_standby_stories},
     {HF_PLANT_STANDBY_LEADER_STAYS, sim_standby_stories},
     {HF_PLANT_LAST_STANDBY_COPY_ERASED, sim_standby_stories},
+    {HF_PLANT_COMPANIONS_ON_REPLICA, sim_placement_stories},
+    {HF_PLANT_COMPANIONS_BEFORE_PROMOTION, sim_placement_stories},
+    {HF_PLANT_COMPANIONS_OVERLAP, sim_placement_stories},
+    {HF_PLANT_COMPANION_SWITCHES_FOR_EVER, sim_placement_stories},
+    {HF_PLANT_PRIMARY_RULES_IGNORED, sim_placement_stories},
+    {HF_PLANT_PRIMARY_NOT_FOLLOWED, sim_placement_stories},
+    {HF_PLANT_PRIMARY_NEVER_YIELDS, sim_placement_stories},
+    {HF_PLANT_OLDER_PRIMARY_FOLLOWED, sim_placement_stories},
+    {HF_PLANT_EVERY_PRIMARY_FAILS_BACK, sim_placement_stories},
+    {HF_PLANT_SWITCHOVER_BREAKS_RULE, sim_placement_stories},
+    {HF_PLANT_ELECTION_IGNORES_RULES, sim_placement_stories},
+    {HF_PLANT_RULES_STAY_WITH_NAME, sim_placement_stories},
     {HF_PLANT_OPERATION_JOB_EARLY, sim_operations},
     {HF_PLANT_OPERATION_UNDONE_EARLY, sim_operations},
     {HF_PLANT_OPERATION_NOT_FROZEN, sim_operations},

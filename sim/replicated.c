@@ -5,6 +5,7 @@
 
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
+#include "placement.h"
 
 void sim_replicated_member(struct hf_spec *spec, uint16_t i)
 {
@@ -42,6 +43,8 @@ static void configure(struct hf_spec *spec, const struct sim_layout *layout)
         spec->instances[layout->members + 1].after_count = 1;
         spec->instances[layout->members + 1].failure.retry_ms = 60000;
     }
+    if (layout->rule)
+        sim_placement_configure(spec, layout->members + 1U, layout->rule == 2);
     if (layout->witness_host)
         (void)snprintf(spec->cluster.witness_host, HF_PATH_MAX, "qnetd");
     else if (layout->nodes == 2)
@@ -85,6 +88,8 @@ bool sim_replicated_is_whole(struct sim_world *world)
     unsigned safe = 0, candidates = 0, required = state->spec.instances[0].copies.required;
     for (uint16_t i = 1; i < state->instance_end; i++) {
         const struct hf_instance_state *one = &state->instances[i];
+        if (sim_is_twin(world, sim_member(world), i) || hf_spec_is_group(&state->spec.instances[i]))
+            continue;
         if (one->phase != HF_ONLINE || !sim_server_runs(world, one->owner, i))
             return false;
         safe += one->copy.stand == HF_STAND_SAFE && one->copy.proof == HF_PROOF_HOLDS;
@@ -134,6 +139,8 @@ void sim_replicated_finish(struct sim_world *world)
 {
     sim_replicated_heal(world);
     expect_whole(world);
+    if (!world->violation[0] && sim_state_of(world)->spec.instances[0].companion_count)
+        sim_placement_settles(world);
 }
 
 void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old)

@@ -11,7 +11,8 @@ struct sim_layout {
     uint8_t nodes, members, required, preferred;
     uint8_t holder; /* the member that has a database at first; 0 = none */
     bool witness_host, failback, neighbour, quorum;
-    bool old_format;                      /* the nodes begin with format 3 */
+    uint8_t rule;    /* of `app` with the primary (placement.h): 1 = apart, 2 = together */
+    bool old_format; /* the nodes begin with format 3 */
     uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */
     uint8_t cross_site;
     const char *sites; /* one letter for each node, or NULL */

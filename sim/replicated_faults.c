@@ -2,6 +2,7 @@
 #include "replicated.h"
 
 #include "core/hash.h"
+#include "placement.h"
 
 /* Beside those of fault.h. COMMAND is followed by the other values of enum sim_command. */
 enum {
@@ -59,6 +60,8 @@ static struct sim_layout draw_layout(uint64_t cluster)
     layout.failback = sim_chance(&rng, 200);
     layout.neighbour = sim_chance(&rng, 150);
     layout.old_format = sim_chance(&rng, 100);
+    if (cluster >= SIM_PLACEMENT_SEEDS / SIM_FAMILY_ALIKE && !layout.old_format)
+        layout.rule = (uint8_t)(1 + cluster % 2);
     if (layout.old_format || layout.members < 3)
         return layout;
     layout.quorum = sim_chance(&rng, 750);

@@ -97,6 +97,7 @@ def simulator(full: bool) -> Iterator[Job]:
     yield job("standby-stories", "copies", "--standby", "--stories")
     yield job("interrupted-site-switchovers", "copies", "--standby", "--orders")
     yield job("zones", "copies", "--zones")
+    yield job("placement-stories", "copies", "--placement")
     yield job("fixed-module-seeds", "modules", "--seeds", 300)
     yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
     yield Job("sim/published-result", ["tools/verified", "check"])
