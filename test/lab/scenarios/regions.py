@@ -177,6 +177,8 @@ def test_regions_restore_and_upgrade(world):
     west.wait_value("SELECT current_setting('server_version_num')::int / 10000", "17")
     east.holdfast("demote", "orders", "--switchover")
     _mark(west, west.wait_primary(), east, "switched")
+    west.holdfast("backup", "orders")
+    _wait_quiet(west)
 
 
 def test_regions_migrate_from_unmanaged_server(world):

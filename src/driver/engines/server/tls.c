@@ -424,7 +424,7 @@ struct hf_tls_policy hf_tls_policy(const struct hf_driver_request *request, cons
     hf_cut(path, sizeof(path), IDS_FILE, request->instance);
     if (strlen(text) > 3 && hf_file_text(path, ids, sizeof(ids)) > 0 && !strstr(ids, text + 3))
         policy.verify = HF_VERIFY_NOTHING;
-    if (address[0] && strcmp(address, request->copy.site) == 0 && !site_trusted)
-        policy.verify = HF_VERIFY_NOTHING;
+    if (address[0] && strcmp(address, request->copy.site) == 0) /* no commit waits for that link */
+        policy.verify = site_trusted && policy.on ? HF_VERIFY_FULL : HF_VERIFY_NOTHING;
     return policy;
 }
