@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "plan/impl.h"
-#include "plan/sites.h"
 
 /* Budget of all losses together, at 10 to 15 ns a step; and what a loss gets at least and at most.
  */

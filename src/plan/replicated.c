@@ -5,7 +5,6 @@
  * capacity of its own, and is placed on the node of the member that would be promoted.
  */
 #include "plan/impl.h"
-#include "plan/sites.h"
 
 /* Sets of nodes. */
 struct members {

@@ -1,6 +1,4 @@
 /* sites.c - judges the loss of each site, from the cases that the plan already has. */
-#include "plan/sites.h"
-
 #include "core/replication/zones.h"
 #include "plan/impl.h"
 

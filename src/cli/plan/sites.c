@@ -1,5 +1,4 @@
 /* sites.c - shows what the loss of each site does to a cluster with replicated instances. */
-#include "plan/sites.h"
 #include "cli/plan/show.h"
 
 static const struct {
