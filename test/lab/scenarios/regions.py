@@ -171,7 +171,7 @@ def test_regions_restore_and_upgrade(world):
         raise unittest.SkipTest(f"{NEW_VERSION} is not installed")
     east.holdfast("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--yes")
     west.wait_retained()
-    world.configure(west, backups=True, engine=f", bindir: {NEW_VERSION}/bin")
+    world.configure(west, backups=True, engine=f", version: 17, bindir: {NEW_VERSION}/bin")
     west.holdfast("recopy", "orders", "--yes")
     _mark(east, east.wait_primary(), west, "upgraded")
     west.wait_value("SELECT current_setting('server_version_num')::int / 10000", "17")

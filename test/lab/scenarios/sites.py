@@ -171,7 +171,7 @@ def test_site_follows_an_upgrade(world):
     world.cluster.run(HERE, *upgrade, timeout=5 * SOON_S)
     _wait(world, THERE, "kept", "offline")
     text = world.in_node(THERE, ["cat", YAML_IN_NODE]).out
-    world.cluster.apply(text.replace("engine: {", f"engine: {{bindir: {NEW_VERSION}/bin, "), THERE)
+    world.cluster.apply(text.replace("engine: {", f"engine: {{version: 17, bindir: {NEW_VERSION}/bin, "), THERE)
     world.cluster.run(THERE, "recopy", "orders", "--yes")
     _wait(world, THERE, "copy")
     _swap(world, HERE, THERE, one_command=True)

@@ -16,7 +16,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -74,6 +73,7 @@ enum hf_catch_up_offer hf_catch_up_begin(struct hf_catch_up *catch_up, struct hf
     hf_catch_up_end(catch_up);
     hf_cut(catch_up->archive, sizeof(catch_up->archive), "%s", site->value);
     hf_strbuf_init(&catch_up->history);
+    catch_up->engine = &request->engine;
     catch_up->timeline = source->timeline;
     catch_up->system = source->system;
     catch_up->segment_bytes = wal.file_bytes;
@@ -97,6 +97,7 @@ static struct hf_ship_path segment_at(const struct hf_catch_up *catch_up, uint64
     return hf_ship_path("%s", name);
 }
 
+/* Runs as the engine's user. */
 static int install(struct hf_ship *ship, const struct hf_catch_up *catch_up, const char *stored)
 {
     struct hf_ship_path directory = hf_ship_path("%s/pg_wal", ship->data);
@@ -126,7 +127,7 @@ static int fetch_batch(struct hf_ship *ship, const struct hf_catch_up *catch_up)
 {
     json_auto_t *names = json_array();
     int r = hf_ship_mounted(ship->folder, &ship->error) < 0 ? -EIO : hf_ship_become(ship);
-    if (r < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
+    if (r < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) /* a change of user clears it */
         return -EIO;
     hf_repo_refresh();
     hf_archive_forget();
@@ -149,33 +150,39 @@ static int fetch_batch(struct hf_ship *ship, const struct hf_catch_up *catch_up)
     return 0;
 }
 
-static void start_batch(struct hf_catch_up *catch_up, const struct hf_driver_request *request)
+static int run_batch(void *user, int fd)
 {
+    const struct hf_catch_up *catch_up = user;
+    const struct hf_driver_engine *engine = catch_up->engine;
+    json_auto_t *order = json_loads(engine->backups, 0, NULL);
     struct hf_ship ship;
-    *catch_up->result = (struct hf_catch_up_result){
-        .next = catch_up->next, .status = -EIO, .error = {"the download was interrupted"}};
-    pid_t pid = fork();
-    catch_up->pid = pid > 0 ? pid : 0;
-    if (pid != 0)
-        return;
-    json_t *order = json_loads(request->engine.backups, 0, NULL);
+    (void)fd;
     hf_ship_set_text(order, "home",
                      hf_ship_path("%s/%s", hf_json_text(order, "folder"), catch_up->archive).text);
-    hf_ship_set_text(order, "user", request->engine.user);
-    hf_ship_set_text(order, "data", request->engine.data);
+    hf_ship_set_text(order, "user", engine->user);
+    hf_ship_set_text(order, "data", engine->data);
     hf_access_load(order);
     hf_ship_init(&ship, order);
     int r = fetch_batch(&ship, catch_up);
     catch_up->result->error = ship.error;
     catch_up->result->status = r;
-    _exit(0);
+    return 0;
+}
+
+static void start_batch(struct hf_catch_up *catch_up)
+{
+    const struct hf_child_spec spec = {
+        .run = run_batch, .user = catch_up, .name = "hf:catch-up", .flags = HF_CHILD_TIED};
+    *catch_up->result = (struct hf_catch_up_result){
+        .next = catch_up->next, .status = -EIO, .error = {"the download was interrupted"}};
+    if (hf_child_spawn(&spec, &catch_up->child) < 0)
+        catch_up->retry_ms = hf_monotonic_ms() + RETRY_MS;
 }
 
 /* Returns false if the repository has no more. */
 static bool finish_batch(struct hf_catch_up *catch_up)
 {
     const struct hf_catch_up_result *result = catch_up->result;
-    catch_up->pid = 0;
     catch_up->next = result->next;
     catch_up->text[0] = '\0';
     if (result->status == -ENOENT) {
@@ -191,12 +198,11 @@ static bool finish_batch(struct hf_catch_up *catch_up)
     return true;
 }
 
-bool hf_catch_up_poll(struct hf_catch_up *catch_up, const struct hf_driver_request *request,
-                      uint64_t replayed, bool streams)
+bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed, bool streams)
 {
     if (!catch_up->archive[0])
         return false;
-    bool done = catch_up->pid && waitpid(catch_up->pid, NULL, WNOHANG) != 0;
+    bool done = catch_up->child.pid && hf_child_wait(&catch_up->child, 0) != -ETIMEDOUT;
     if ((done && !finish_batch(catch_up)) || streams) {
         catch_up->missing = streams ? 0 : catch_up->missing;
         hf_catch_up_end(catch_up);
@@ -205,16 +211,16 @@ bool hf_catch_up_poll(struct hf_catch_up *catch_up, const struct hf_driver_reque
     if (!catch_up->text[0])
         hf_cut(catch_up->text, sizeof(catch_up->text),
                "catching up from the backups, because the other site no longer has the WAL");
-    if (!catch_up->pid && catch_up->next <= replayed + BATCH_BYTES &&
+    if (!catch_up->child.pid && catch_up->next <= replayed + BATCH_BYTES &&
         hf_monotonic_ms() >= catch_up->retry_ms)
-        start_batch(catch_up, request);
+        start_batch(catch_up);
     return true;
 }
 
 void hf_catch_up_end(struct hf_catch_up *catch_up)
 {
-    if (catch_up->pid && kill(catch_up->pid, SIGKILL) == 0)
-        (void)waitpid(catch_up->pid, NULL, 0);
+    if (catch_up->child.pid)
+        (void)hf_child_stop(&catch_up->child);
     if (catch_up->result)
         (void)munmap(catch_up->result, sizeof(*catch_up->result));
     if (catch_up->archive[0])

@@ -2,6 +2,7 @@
 #ifndef HF_DRIVER_POSTGRESQL_COPY_CATCH_UP_H
 #define HF_DRIVER_POSTGRESQL_COPY_CATCH_UP_H
 
+#include "base/child.h"
 #include "driver/engines/postgresql/copy.h"
 
 struct hf_catch_up_result;
@@ -16,7 +17,8 @@ struct hf_catch_up {
     uint64_t first, next; /* the WAL between these has been fetched */
     uint64_t segment_bytes, retry_ms;
     uint64_t missing; /* `first` of an attempt that ended at a missing segment; 0 = none */
-    pid_t pid;        /* of the process that fetches a batch */
+    const struct hf_driver_engine *engine;
+    struct hf_child child; /* fetches a batch */
     struct hf_catch_up_result *result;
     char text[HF_DRIVER_TEXT_MAX]; /* progress, or the last failure */
 };
@@ -30,8 +32,7 @@ enum hf_catch_up_offer { HF_CATCH_UP_IMPOSSIBLE, HF_CATCH_UP_BEGUN, HF_CATCH_UP_
 enum hf_catch_up_offer hf_catch_up_begin(struct hf_catch_up *catch_up, struct hf_source *source,
                                          uint64_t replayed);
 /* Never waits. Returns false when the catch-up is over, or has not begun. */
-bool hf_catch_up_poll(struct hf_catch_up *catch_up, const struct hf_driver_request *request,
-                      uint64_t replayed, bool streams);
+bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed, bool streams);
 void hf_catch_up_end(struct hf_catch_up *catch_up);
 
 #endif

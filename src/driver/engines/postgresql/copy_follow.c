@@ -541,7 +541,7 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
                                  f.facts[f.reply.copies.unapplied ? RECEIVED : XID]);
         if (!f.verdict)
             compare_with_primary(&f);
-        if (hf_catch_up_poll(&f.catch_up, request, f.facts[REPLAYED], f.reply.copies.streams))
+        if (hf_catch_up_poll(&f.catch_up, f.facts[REPLAYED], f.reply.copies.streams))
             f.moved_ms = now_ms;
         hf_postgresql_link_poll(request, &f.main, &f.link,
                                 f.facts[RECEIVER] || !f.main.pg || f.verdict, &f.reply.copies);

@@ -4,8 +4,8 @@
  * PostgreSQL waits until every connected replica has confirmed the last record. A replica that is
  * more than 0.5 s behind is disconnected at once, unless the commit rule needs it. Any other is
  * disconnected when its WAL sender has sent nothing for 5 s. The server accepts no session by then,
- * so the position comes from the sender's process title. The other site counts as a replica: after a
- * demotion, it fetches the rest from the restarted server.
+ * so the position comes from the sender's process title. The other site counts as a replica: after
+ * a demotion, it fetches the rest from the restarted server.
  */
 #include <string.h>
 
