@@ -320,9 +320,12 @@ static void take_from_other(struct sim_world *world, uint16_t i)
     site->newest = site->split = false;
     set_serving(family, false);
     family->acknowledged = *log;
-    /* At the primary site, the other site's proofs no longer count. */
+    /* From now on, nothing proves that a standby's extra rows were not acknowledged. A former
+     * leader that still runs can get more of them. */
     for (unsigned k = 1; k < family->count; k++)
-        family->unproved |= !sim_log_within(&family->member[k].log, log);
+        family->unproved |= !sim_log_within(&family->member[k].log, log) ||
+                            (family->replicated && family->server[k - 1][k].site.leads &&
+                             world->node[k - 1].real[k].engine);
 }
 
 void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i)

@@ -158,6 +158,7 @@ void sim_standby_build(struct sim_world *world, const struct sim_layout *layout,
     sim_run(world, world->now + 3 * SIM_S);
     family->required = layout->required;
     family->unproved = false;
+    sim_zones_note(world);
 }
 
 /* ---- Faults ---- */
@@ -279,6 +280,11 @@ static struct sim_layout draw_layout(uint64_t cluster)
 {
     static const uint8_t shapes[][2] = {{3, 3}, {3, 3}, {3, 3}, {3, 2}, {2, 2}, {4, 3}, {5, 5}};
     struct sim_rng rng = {cluster * 0xd1342543de82ef95ULL + 11};
+    if (cluster % 8 >= 6) { /* this site has zones of its own */
+        struct sim_layout zones = sim_zones_layout(cluster);
+        zones.holder = 0;
+        return zones;
+    }
     const uint8_t *shape = shapes[sim_between(&rng, 0, sizeof(shapes) / sizeof(shapes[0]) - 1)];
     struct sim_layout layout = {.nodes = shape[0], .members = shape[1]};
     layout.preferred = (uint8_t)sim_between(&rng, 1, layout.members - 1U);
