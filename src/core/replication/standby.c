@@ -55,7 +55,8 @@ enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t
         return HF_REASON_NODE_DRAINED;
     if (hf_network_worse(g->core, g->members[0], node))
         return HF_REASON_NETWORK_BAD;
-    bool failed = one->phase == HF_FAILED || one->phase == HF_STRANDED;
+    bool failed = one->phase == HF_FAILED || one->phase == HF_STRANDED ||
+                  (one->owner == HF_NODE_NONE && one->excluded & hf_bit(node));
     return one->copy.role != HF_COPY_FOLLOWS || !one->wanted || failed || hf_standby_spares(g, i)
                ? HF_REASON_NO_REPLICA_READY
                : HF_REASON_NONE;
@@ -107,8 +108,13 @@ struct hf_change hf_standby_change(const struct hf_replication *g, uint16_t i)
 static bool should_yield(const struct hf_replication *g, uint16_t next)
 {
     const struct hf_instance_spec *specs = g->core->state.spec.instances;
-    if (!g->root->lead || !rank(g, g->leader))
-        return !g->root->lead || !HF_PLANTED(STANDBY_LEADER_STAYS);
+    if (!g->root->lead)
+        return true;
+    /* A member that waits for the leader shows only as the leader that it cannot start either. */
+    if (!rank(g, g->leader))
+        return !HF_PLANTED(STANDBY_LEADER_STAYS) &&
+               (hf_member_runs(g->core, next) ||
+                hf_replication_waited(g, HF_WAIT_ABSENT, RESTART_MS));
     if (!g->lead->copy.made || !hf_member_runs(g->core, next))
         return false;
     if (!hf_member_runs(g->core, g->leader))
