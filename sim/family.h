@@ -59,7 +59,7 @@ struct sim_site {
     uint64_t accepts_us,
         delay_us;       /* when it takes over on an offer; and how much later than usual */
     uint64_t chosen_us; /* an administrator has promoted this site; 0 = not lately */
-    uint64_t served_us, quorum_us, commits; /* of this site, as last seen */
+    uint64_t served_us, quorum_us, commits, term; /* of this site, as last seen */
 };
 
 /* A member's server on one node. */

@@ -6,10 +6,11 @@
  */
 #include "standby.h"
 
-#define UNACKNOWLEDGED 2U           /* rows that the other site sends before it acknowledges them */
-#define OUTAGE_US (45 * SIM_S)      /* then its administrator may promote it */
-#define NO_QUORUM_US (10 * SIM_S)   /* the same for a site without quorum */
-#define COMMAND_US (20 * SIM_S)     /* a command has been decided or lost by then */
+#define UNACKNOWLEDGED 2U         /* rows that the other site sends before it acknowledges them */
+#define OUTAGE_US (45 * SIM_S)    /* then its administrator may promote it */
+#define NO_QUORUM_US (10 * SIM_S) /* the same for a site without quorum */
+#define COMMAND_US (20 * SIM_S)   /* a command has been decided or lost by then */
+#define TERMS_PER_TICK 20U
 #define NO_VERDICT HF_SAID_VERIFIES /* fails a start without a statement about the data */
 
 struct sim_member *sim_other_site(struct sim_family *family)
@@ -243,6 +244,17 @@ static void resume_starts(struct sim_world *world)
     }
 }
 
+static void check_terms(struct sim_world *world)
+{
+    const struct hf_state *state = sim_state_of(world);
+    if (sim_member(world) == HF_NODE_NONE)
+        return;
+    uint32_t term = state->instances[0].copy.term;
+    if (term > world->family->site.term + TERMS_PER_TICK)
+        sim_violation(world, "I4: the leader changes without pause");
+    world->family->site.term = term;
+}
+
 void sim_site_tick(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -257,6 +269,7 @@ void sim_site_tick(struct sim_world *world)
         site->chosen_us = world->now > site->chosen_us + COMMAND_US ? 0 : site->chosen_us;
     }
     site->commits = family->commits;
+    check_terms(world);
     if (site->serves && family->replicated)
         commit(family);
     if (!site->newest)

@@ -252,6 +252,15 @@ static void rebuilds_fail(struct sim_world *world, unsigned variant)
     }
 }
 
+static void no_member_can_start(struct sim_world *world, unsigned variant)
+{
+    if (variant % 2)
+        sim_site_happens(world, SIM_SITE_LOSES_LOG);
+    pass(world, UINT64_C(1500) * variant);
+    set_disks(world, true);
+    pass(world, 90000);
+}
+
 static void standby_is_patched(struct sim_world *world, unsigned variant)
 {
     (void)variant;
@@ -375,6 +384,7 @@ unsigned sim_standby_stories(struct sim_world *world)
         {"the leader fails", leader_fails, &three, true},
         {"the other site fails over", other_site_fails_over, &three, true},
         {"the standby is patched", standby_is_patched, &three, true},
+        {"no member can start", no_member_can_start, &three, true},
         {"rebuilds fail", rebuilds_fail, &three, true},
         {"the other site has a new address", other_site_has_new_address, &three, true}};
     unsigned bad = 0;
