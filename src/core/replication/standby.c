@@ -113,7 +113,7 @@ static bool should_yield(const struct hf_replication *g, uint16_t next)
     /* A member that waits for the leader shows only as the leader that it cannot start either. */
     if (!rank(g, g->leader))
         return !HF_PLANTED(STANDBY_LEADER_STAYS) &&
-               (hf_member_runs(g->core, next) ||
+               (hf_member_runs(g->core, next) || hf_member_runs(g->core, g->leader) ||
                 hf_replication_waited(g, HF_WAIT_ABSENT, RESTART_MS));
     if (!g->lead->copy.made || !hf_member_runs(g->core, next))
         return false;
