@@ -101,11 +101,10 @@ static void promoted_while_other_site_is_silent(struct sim_world *world, unsigne
     power_cycle(world, 7);
     pass(world, 40000);
     expect(world, root(world)->unsure, "this site waits for the other one");
-    uint16_t i = leader(world);
-    world->node[node_of(i)].real[i].broken = variant % 2 ? SIM_BROKEN_START : SIM_BROKEN_NOT;
-    promote(world, i);
+    promote(world, leader(world));
+    set_disks(world, variant % 2);
     pass(world, 40000);
-    world->node[node_of(i)].real[i].broken = SIM_BROKEN_NOT;
+    set_disks(world, false);
     (void)serves_after(world, 90000);
 }
 
