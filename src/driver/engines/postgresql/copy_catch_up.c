@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -87,42 +88,81 @@ enum hf_catch_up_offer hf_catch_up_begin(struct hf_catch_up *catch_up, struct hf
     return HF_CATCH_UP_UNKNOWN;
 }
 
-/* The first segment of a timeline also has the end of the previous one. */
-static struct hf_ship_path segment_at(const struct hf_catch_up *catch_up, uint64_t position)
+static struct hf_ship_path segment_name(const struct hf_catch_up *catch_up, uint32_t timeline,
+                                        uint64_t position)
 {
     char name[HF_WAL_NAME_MAX];
-    uint32_t timeline = hf_postgresql_timeline_in(catch_up->history.data, catch_up->timeline,
-                                                  position + catch_up->segment_bytes - 1);
     hf_wal_name(timeline, position, catch_up->segment_bytes, name);
     return hf_ship_path("%s", name);
 }
 
-/* Runs as the engine's user. */
+/* The first segment of a timeline also has the end of the previous one. */
+static uint32_t timeline_of(const struct hf_catch_up *catch_up, uint64_t segment)
+{
+    uint32_t timeline = 1;
+    while (timeline < catch_up->timeline &&
+           hf_postgresql_timeline_end(catch_up->history.data, timeline) <
+               segment + catch_up->segment_bytes)
+        timeline++;
+    return timeline;
+}
+
+/* A WAL sender may have the file open, and would go on sending from one that is replaced. */
+static int overwrite(int from, const char *path, uint64_t bytes)
+{
+    int to = open(path, O_WRONLY | O_CLOEXEC);
+    int r = to < 0 ? -errno : 0;
+    for (off_t at = 0; r == 0 && (uint64_t)at < bytes;) {
+        ssize_t n = sendfile(to, from, &at, bytes - (uint64_t)at);
+        r = n > 0 ? 0 : n < 0 ? -errno : -EIO;
+    }
+    if (r == 0 && fsync(to) < 0)
+        r = -errno;
+    hf_ship_close(&to);
+    return r;
+}
+
+/* Completes the files of earlier timelines that end in this segment, and then the segment's own. */
+static int place(const struct hf_catch_up *catch_up, int from, const char *draft, uint64_t segment)
+{
+    uint32_t own = timeline_of(catch_up, segment);
+    struct hf_ship_path path = {""};
+    int r = 0;
+    for (uint32_t timeline = 1; timeline <= own && (r == 0 || r == -ENOENT); timeline++) {
+        uint64_t end = timeline < own ? hf_postgresql_timeline_end(catch_up->history.data, timeline)
+                                      : segment + catch_up->segment_bytes;
+        path = hf_ship_path("%s/pg_wal/%s", catch_up->engine->data,
+                            segment_name(catch_up, timeline, segment).text);
+        r = end > segment ? overwrite(from, path.text, end - segment) : 0;
+    }
+    if (r != -ENOENT)
+        return r;
+    /* The server reuses old segments, and then relies on their space being allocated. */
+    r = -posix_fallocate(from, 0, (off_t)catch_up->segment_bytes);
+    return r == 0 && (fsync(from) < 0 || rename(draft, path.text) < 0) ? -errno : r;
+}
+
 static int install(struct hf_ship *ship, const struct hf_catch_up *catch_up, const char *stored)
 {
     struct hf_ship_path directory = hf_ship_path("%s/pg_wal", ship->data);
     struct hf_ship_path draft = hf_ship_path("%s/" DRAFT, directory.text);
-    struct hf_ship_path path =
-        hf_ship_path("%s/%.*s", directory.text, (int)strcspn(stored, "."), stored);
     struct hf_segment_header header;
     int r = hf_archive_get(ship, HF_ARCHIVE_LOG, stored, draft.text);
     if (r < 0)
         return r;
-    if (!hf_postgresql_read_segment(ship->user, draft.text, &header) ||
-        header.system != catch_up->system) {
-        (void)unlink(draft.text);
-        return -ENOENT;
-    }
-    /* The server reuses old segments, and then relies on their space being allocated. */
-    int fd = open(draft.text, O_WRONLY | O_CLOEXEC);
-    r = fd < 0 ? -errno : -posix_fallocate(fd, 0, (off_t)catch_up->segment_bytes);
-    if (r == 0 && (fsync(fd) < 0 || rename(draft.text, path.text) < 0))
-        r = -errno;
+    bool ours = hf_postgresql_read_segment(ship->user, draft.text, &header) &&
+                header.system == catch_up->system;
+    int fd = ours ? open(draft.text, O_RDWR | O_CLOEXEC) : -1;
+    r = fd >= 0 ? place(catch_up, fd, draft.text, catch_up->result->next) : ours ? -errno : -ENOENT;
     hf_ship_close(&fd);
+    (void)unlink(draft.text);
     r = r < 0 ? r : hf_ship_sync(directory.text);
-    return r < 0 ? hf_ship_fail(ship, "cannot write %s: %s", path.text, strerror(-r)) : 0;
+    return r < 0 && ours
+               ? hf_ship_fail(ship, "cannot write to %s: %s", directory.text, strerror(-r))
+               : r;
 }
 
+/* This and the functions that it calls run as the engine's user. */
 static int fetch_batch(struct hf_ship *ship, const struct hf_catch_up *catch_up)
 {
     json_auto_t *names = json_array();
@@ -135,7 +175,8 @@ static int fetch_batch(struct hf_ship *ship, const struct hf_catch_up *catch_up)
     if (!listed && errno != ENOENT)
         return hf_ship_fail(ship, "cannot list %s: %s", ship->home, hf_repo_strerror(errno));
     for (uint64_t done = 0; done < BATCH_BYTES; done += catch_up->segment_bytes) {
-        struct hf_ship_path name = segment_at(catch_up, catch_up->next + done);
+        uint64_t segment = catch_up->next + done;
+        struct hf_ship_path name = segment_name(catch_up, timeline_of(catch_up, segment), segment);
         struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name.text, catch_up->system);
         hf_ship_add(names, "%s", hf_archive_has(ship, own.text) ? own.text : name.text);
     }

@@ -15,6 +15,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
+#define FIRST_RECORD 40U /* offset in a segment */
 #define SAMPLE_BYTES 48U /* includes the record's checksum, even across a page header */
 
 static struct hf_ship_path lsn(uint64_t position)
@@ -23,25 +24,44 @@ static struct hf_ship_path lsn(uint64_t position)
 }
 
 /* Returns the same as hf_source_has_wal. Uses its own connection, which that call closes. */
-static int find_last_record(const struct hf_driver_request *request, const struct hf_wal *wal)
+static int find_bytes(const struct hf_driver_request *request, const struct hf_wal *wal,
+                      uint64_t position, uint64_t length)
 {
     char name[HF_WAL_NAME_MAX], sample[SAMPLE_BYTES];
     struct hf_source source;
-    uint64_t length = hf_wal_end(wal) - wal->last;
-    hf_wal_name(wal->timeline, wal->last, wal->file_bytes, name);
+    hf_wal_name(wal->timeline, position, wal->file_bytes, name);
     int fd =
         hf_theirs_open(wal->user, hf_ship_path("%s/pg_wal/%s", wal->data, name).text, O_RDONLY, 0);
     if (fd < 0)
         return -ENOENT;
     ssize_t n = pread(fd, sample, length < sizeof(sample) ? length : sizeof(sample),
-                      (off_t)(wal->last % wal->file_bytes));
+                      (off_t)(position % wal->file_bytes));
     (void)close(fd);
     hf_source_init(&source, request, request->copy.source);
     if (n <= 0 || hf_source_look(&source, UINT64_MAX) != HF_ANSWER_YES) {
         hf_source_request_sender(&source);
         return -EAGAIN;
     }
-    return hf_source_has_wal(&source, wal->last, wal->timeline, sample, (size_t)n);
+    return hf_source_has_wal(&source, position, wal->timeline, sample, (size_t)n);
+}
+
+/* A primary that was reverted to a snapshot keeps its timeline, so the history alone does not show
+ * that the WAL before the fork is common to both. */
+uint64_t hf_postgresql_fork_proof(struct hf_source *source)
+{
+    const struct hf_driver_request *request = source->request;
+    struct hf_wal wal;
+    uint64_t fork = 0;
+    if (!(request->copy.standby || request->copy.leads) || hf_unmanaged_read(request).cause[0] ||
+        hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE) ||
+        hf_postgresql_lineage(source, &fork) != HF_LINEAGE_ANCESTOR || fork < SAMPLE_BYTES ||
+        !hf_postgresql_promotions_proved(source) ||
+        hf_postgresql_read_from(&request->engine, fork, &wal) < 0)
+        return 0;
+    /* A fork at a segment boundary follows a WAL switch, and the rest of that segment is unused. */
+    uint64_t position =
+        fork % wal.file_bytes ? fork - SAMPLE_BYTES : fork - wal.file_bytes + FIRST_RECORD;
+    return find_bytes(request, &wal, position, SAMPLE_BYTES) == 0 ? HF_SAID_FORK_PROVED : 0;
 }
 
 /* If the primary has recycled the record, the timeline history has to be enough. It is not enough
@@ -49,7 +69,7 @@ static int find_last_record(const struct hf_driver_request *request, const struc
 static int confirm(const struct hf_source *source, const struct hf_wal *wal, bool standby,
                    struct hf_error *error)
 {
-    int r = find_last_record(source->request, wal);
+    int r = find_bytes(source->request, wal, wal->last, hf_wal_end(wal) - wal->last);
     hf_error_set(error, "its WAL at %s on timeline %u %s the primary's", lsn(wal->last).text,
                  wal->timeline, r == -ENOENT ? "is too old to compare with" : "differs from");
     if (r != -ENOENT)

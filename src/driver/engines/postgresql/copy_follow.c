@@ -279,14 +279,13 @@ static void note_site(struct follow *f, bool answered)
 {
     const struct hf_source *source = &f->source;
     struct hf_driver_copies *copies = &f->reply.copies;
-    uint32_t timeline = hf_postgresql_timelines(&f->request->engine).written;
     f->of_site = 0;
     f->unmanaged = answered ? hf_site_is_unmanaged(source) : f->unmanaged;
     copies->source_stopped = f->unmanaged && !answered && !f->facts[RECEIVER] &&
                              hf_site_ends_with_shutdown(f->request, f->facts[RECEIVED]);
     if (answered && source->serves && f->request->copy.offered)
         f->of_site = HF_SAID_OTHER_SITE;
-    else if (answered && hf_site_hands_over(source, timeline, f->facts[REPLAYED]))
+    else if (answered && hf_site_hands_over(source, f->facts[REPLAYED]))
         f->of_site = HF_SAID_HANDED_OVER;
     /* A member that replaced the demoted primary as the leader can lack the last records. */
     if (answered && !source->serves && copies->source_position < source->demoted_at)

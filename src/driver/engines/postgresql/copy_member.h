@@ -61,8 +61,8 @@ struct hf_timelines {
 };
 struct hf_timelines hf_postgresql_timelines(const struct hf_driver_engine *engine);
 
-/* The timeline of the byte at that position, by the history file of `latest`. */
-uint32_t hf_postgresql_timeline_in(const char *history, uint32_t latest, uint64_t position);
+/* Where an earlier timeline ends according to a history file, or 0 if it is not listed. */
+uint64_t hf_postgresql_timeline_end(const char *history, uint32_t timeline);
 
 enum hf_lineage {
     HF_LINEAGE_UNKNOWN,   /* the source did not answer */
@@ -72,9 +72,9 @@ enum hf_lineage {
 };
 /* The source's connection must be open. */
 enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork);
-/* For a standby that has diverged: HF_SAID_FORK_PROVED if the other site's history shows that the
- * extra WAL was never acknowledged, or 0. The source's connection must be open. */
-uint64_t hf_postgresql_fork_proof(struct hf_source *source);
+/* Whether each of the source's promotions since the local timeline kept every acknowledged commit.
+ * The source's connection must be open. */
+bool hf_postgresql_promotions_proved(struct hf_source *source);
 /* Whether local WAL that the source lacks has diverged. Otherwise the source may yet catch up. */
 bool hf_source_can_reject(const struct hf_source *source);
 /* Removes the history of timelines that a stopped standby has heard of but never entered. */
@@ -95,6 +95,10 @@ uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request,
 /* Returns 0 if the source has all local WAL, -EAGAIN if the caller must ask again, or -ERANGE with
  * an error that says where the two diverge. The source's connection must be open. */
 int hf_postgresql_compare(struct hf_source *source, struct hf_error *error);
+
+/* For a standby that has diverged: HF_SAID_FORK_PROVED if its extra WAL was never acknowledged at
+ * the other site, or 0. The source's connection must be open. */
+uint64_t hf_postgresql_fork_proof(struct hf_source *source);
 
 /* ---- copy_evidence.c ---- */
 

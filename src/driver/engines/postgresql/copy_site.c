@@ -97,11 +97,15 @@ bool hf_site_accept(const struct hf_source *source)
     return true;
 }
 
-/* An offer that is still published after this site has served once no longer matches the log. */
-bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint64_t applied)
+/* demoted_at lies just after the start of the shutdown checkpoint. If other records follow that
+ * one, the offer dates from before this site's last time as the primary. */
+bool hf_site_hands_over(const struct hf_source *source, uint64_t applied)
 {
-    return source->offers && !source->serves && source->timeline == timeline &&
-           applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES;
+    struct hf_wal wal;
+    return source->offers && !source->serves && source->demoted_at &&
+           applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES &&
+           hf_postgresql_read_from(&source->request->engine, source->demoted_at - 1, &wal) == 0 &&
+           wal.last == source->demoted_at - 1 && wal.timeline == source->timeline;
 }
 
 bool hf_site_is_unmanaged(const struct hf_source *source)

@@ -20,7 +20,7 @@ void hf_site_missed(void);
 /* Whether the server that has just answered leads its site. hf_site_resolve then returns it. */
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
-bool hf_site_hands_over(const struct hf_source *source, uint64_t timeline, uint64_t applied);
+bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);
 
 /* Whether the server that has just answered runs without Holdfast. */
 bool hf_site_is_unmanaged(const struct hf_source *source);

@@ -70,14 +70,11 @@ static size_t find_entry(const char *history, uint32_t parent, uint64_t *ret_pos
     return length;
 }
 
-uint32_t hf_postgresql_timeline_in(const char *history, uint32_t latest, uint64_t position)
+uint64_t hf_postgresql_timeline_end(const char *history, uint32_t timeline)
 {
-    for (uint32_t timeline = 1; timeline < latest; timeline++) {
-        uint64_t end = 0;
-        if (find_entry(history, timeline, &end) && position < end)
-            return timeline;
-    }
-    return latest;
+    uint64_t end = 0;
+    (void)find_entry(history, timeline, &end);
+    return end;
 }
 
 /* Comments after the last entry belong to a later promotion. */
@@ -149,19 +146,12 @@ static bool all_proved(char *history, uint32_t since)
     return found;
 }
 
-uint64_t hf_postgresql_fork_proof(struct hf_source *source)
+bool hf_postgresql_promotions_proved(struct hf_source *source)
 {
-    const struct hf_driver_request *request = source->request;
     struct hf_strbuf HF_STRBUF_CLEANUP history;
-    uint64_t fork = 0;
     hf_strbuf_init(&history);
-    bool proved = (request->copy.standby || request->copy.leads) &&
-                  !hf_unmanaged_read(request).cause[0] &&
-                  !hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE) &&
-                  hf_postgresql_lineage(source, &fork) == HF_LINEAGE_ANCESTOR &&
-                  hf_source_history(source, source->timeline, &history) && history.length &&
-                  all_proved(history.data, hf_postgresql_timelines(&request->engine).written);
-    return proved ? HF_SAID_FORK_PROVED : 0;
+    return hf_source_history(source, source->timeline, &history) && history.length &&
+           all_proved(history.data, hf_postgresql_timelines(&source->request->engine).written);
 }
 
 bool hf_source_can_reject(const struct hf_source *source)
