@@ -38,7 +38,8 @@ Results = dict[str, dict[str, list[float]]]     # by kind and contender
 
 
 def run_pgbench(lab: Lab, node: str, *options: str, seconds: int = 0) -> str:
-    done = lab.client_run(database.pgbench(lab, node, *options), capture_output=True, text=True, timeout=seconds + DEADLINE_S)
+    done = lab.client_run(database.pgbench(lab, node, *options), capture_output=True, text=True,
+                          timeout=seconds + DEADLINE_S)
     expect(done.returncode == 0, f"pgbench failed: {done.stderr}")
     return str(done.stdout)
 

@@ -69,9 +69,10 @@ class ReplicatedWorld(World):
 
     def nodes_yaml(self, names: list[str] | None = None) -> str:
         """The key `nodes` of cluster.yaml, with site labels if the lab has sites."""
-        return "nodes:\n" + "".join(
-            f"  {name}: {{public: {self.lab[name].address()}{f', site: {self.lab.site_of(name)}' * bool(self.sites)}}}\n"
-            for name in names or [node.name for node in self.lab.nodes])
+        def line(name: str) -> str:
+            site = f", site: {self.lab.site_of(name)}" if self.sites else ""
+            return f"  {name}: {{public: {self.lab[name].address()}{site}}}\n"
+        return "nodes:\n" + "".join(map(line, names or [node.name for node in self.lab.nodes]))
 
     def form_cluster(self) -> None:
         if self.sites:
