@@ -55,11 +55,21 @@ enum hf_plan_commits hf_plan_commits_after(const struct hf_plan *plan,
     if (!loss->quorum || loss->place[group] < 0)
         return HF_PLAN_COMMITS_STOP;
     unsigned primary = (unsigned)loss->place[group];
-    uint64_t replicas = 0;
+    const struct hf_plan_instance *rule = &input->instances[group];
+    uint64_t replicas = 0, others = 0;
     for (unsigned i = 0; i < input->n_instances; i++) {
-        if (is_synchronous(input, group, i) && loss->place[i] >= 0 && !input->instances[i].broken)
-            replicas |= hf_plan_bit((unsigned)loss->place[i]) & ~hf_plan_bit(primary);
+        const struct hf_plan_instance *one = &input->instances[i];
+        if (!is_synchronous(input, group, i) || loss->place[i] < 0 || one->broken)
+            continue;
+        uint64_t node = hf_plan_bit((unsigned)loss->place[i]) & ~hf_plan_bit(primary);
+        others |= node;
+        replicas |= one->copy.stands ? 0 : node; /* it is still being built, for example */
     }
+    uint64_t counted = rule->cross_site == HF_CROSS_SITE_REQUIRED
+                           ? ~hf_plan_site_nodes(input, primary)
+                           : UINT64_MAX;
+    if (rule->required && others & counted && !(replicas & counted))
+        return HF_PLAN_COMMITS_BLOCK;
     if (!replicas || !input->instances[group].needed)
         return HF_PLAN_COMMITS_ALONE;
     return input->instances[group].cross_site != HF_CROSS_SITE_OFF &&
@@ -89,7 +99,8 @@ bool hf_plan_judge_site(const struct hf_plan *plan, unsigned n, struct hf_plan_s
     }
     for (unsigned i = 0; i < input->n_instances; i++) {
         if (hf_plan_is_group(input, i) && input->instances[i].wanted)
-            ret->data &= !hf_plan_is_exposed(input, i, nodes);
+            ret->data &= !hf_plan_is_exposed(input, i, nodes) &&
+                         hf_plan_commits_after(plan, ret->loss, i) != HF_PLAN_COMMITS_BLOCK;
     }
     return true;
 }

@@ -1,9 +1,11 @@
 #include "cli/plan/admit_tried.h"
+#include "cli/answer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/pages.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_installed.h"
@@ -235,6 +237,22 @@ static void tell(struct trying *trying, const struct tried *one, const struct hf
                   seen->node[0] ? ": " : "", seen->text);
 }
 
+/* After an upgrade at the other site, a standby needs the new version before it is copied again. */
+static bool awaits_recopy(const struct hf_spec *spec, const struct hf_instance_spec *instance)
+{
+    const struct hf_instance_spec *root =
+        instance->copies.follows ? &spec->instances[instance->copies.follows - 1] : instance;
+    json_auto_t *answer = NULL;
+    if (!root->copies.site[0] ||
+        hf_answer_get(json_pack("{s:s}", "verb", "status"), &answer) != HF_EXIT_OK)
+        return false;
+    const json_t *found =
+        hf_json_named(json_object_get(json_object_get(answer, "data"), "instances"), root->name);
+    const json_t *copy = json_object_get(found, "copy");
+    return (hf_json_bool(copy, "standby") && !hf_json_is(found, "phase", "online")) ||
+           hf_json_is(copy, "role", "kept");
+}
+
 static void try_one(struct trying *trying, const struct tried *one,
                     const struct hf_instance_spec *instance)
 {
@@ -242,7 +260,9 @@ static void try_one(struct trying *trying, const struct tried *one,
     struct hf_outcome outcome = {0}, before = {0};
     unsigned told = trying->told;
     if (run(one, *trying->input, trying->alone, instance, &outcome) == 0 &&
-        outcome.result == HF_RESULT_FAIL) {
+        outcome.result == HF_RESULT_FAIL &&
+        (strcmp(one->check, "engine.data-version") != 0 ||
+         !awaits_recopy(trying->input->spec, instance))) {
         if (was && ask_now(trying))
             (void)run(one, trying->now.input, trying->now.spec, was, &before);
         for (size_t k = 0; k < outcome.n_seen; k++)

@@ -123,6 +123,10 @@ void hf_update_resume_retained(const struct hf_group_update *g, enum hf_copy_dat
 
 bool hf_update_rejoin(const struct hf_group_update *g)
 {
+    for (unsigned k = 1; g->root->standby && g->change->flags & HF_FLAG_ON && k < g->count; k++) {
+        if (hf_rejoins_with_all(g->state, g->members[k]))
+            hf_update_keep(g, member(g, k));
+    }
     if (g->root->standby)
         hf_update_resume_retained(g, HF_DATA_REJOIN);
     return g->root->standby;

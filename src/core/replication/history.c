@@ -71,3 +71,9 @@ void hf_history_record(struct hf_state *state, const struct hf_change *promotion
             hf_history_doubt(state, copy);
     }
 }
+
+/* A delayed member keeps its data for as long as it can. */
+bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].wanted && !state->spec.instances[i].copies.delay_ms;
+}

@@ -31,4 +31,9 @@ void hf_history_doubt(const struct hf_state *state, struct hf_copy_state *copy);
 /* The member has nothing that the primary lacks. */
 void hf_history_clear(struct hf_copy_state *copy);
 
+/* Members of a standby are found to have diverged one after another. With this text, `recopy` of
+ * the instance also covers those that are still running; the change then has HF_FLAG_ON. */
+#define HF_REJOIN_ALL "all"
+bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i);
+
 #endif

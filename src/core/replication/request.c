@@ -1,5 +1,8 @@
 /* request.c - an administrator's commands for a member of a replication group. */
 #include "core/request.h"
+
+#include <string.h>
+
 #include "base/planted.h"
 #include "core/decision.h"
 #include "core/inside.h"
@@ -7,6 +10,7 @@
 #include "core/node_set.h"
 #include "core/placement.h"
 #include "core/replication/decide.h"
+#include "core/replication/history.h"
 
 static bool answer(struct hf_change *change, enum hf_change_type type, enum hf_reason_code code,
                    uint16_t other)
@@ -203,8 +207,10 @@ static bool move_leader(const struct hf_replication *g, uint8_t node, struct hf_
     return true;
 }
 
-static bool rejoin(const struct hf_replication *g, struct hf_change *change)
+static bool rejoin(const struct hf_replication *g, const struct hf_head *head,
+                   struct hf_change *change)
 {
+    change->flags = strcmp(head->text, HF_REJOIN_ALL) == 0 ? HF_FLAG_ON : 0;
     for (unsigned k = 1; k < g->count; k++) {
         if (g->core->state.instances[g->members[k]].copy.role == HF_COPY_KEPT)
             return decide(change, HF_COPY_REJOIN, HF_REASON_REQUESTED_ANEW, g->members[0]);
@@ -224,7 +230,7 @@ static bool decide_standby(const struct hf_replication *g, const struct hf_case 
     if (moves)
         return move_leader(g, head->node, change);
     if (head->verb == HF_VERB_RECOPY)
-        return group ? rejoin(g, change) : rebuild(g, v, change);
+        return group ? rejoin(g, head, change) : rebuild(g, v, change);
     if (head->verb != HF_VERB_PROMOTE || group)
         return false;
     if (!hf_copy_has_data(&g->core->state, v->i))
@@ -293,6 +299,13 @@ void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
     if (change->type == HF_CHANGE_COPY && change->phase != HF_COPY_LEAD &&
         (change->phase != HF_COPY_PROMOTE || !v.state->copy.made) && v.state->owner != HF_NODE_NONE)
         hf_case_stop(&v, &change->reason, HF_NODE_NONE, 0);
+    bool all_rejoin = change->type == HF_CHANGE_COPY && change->phase == HF_COPY_REJOIN &&
+                      change->flags & HF_FLAG_ON;
+    for (unsigned k = 1; all_rejoin && k < g.count; k++) {
+        v = hf_case_of(core, g.members[k], proposal);
+        if (v.state->owner != HF_NODE_NONE && hf_rejoins_with_all(&core->state, v.i))
+            hf_case_stop(&v, &change->reason, HF_NODE_NONE, 0);
+    }
     if (head->verb != HF_VERB_OFFLINE || i == g.leader ||
         hf_spec_is_group(&core->state.spec.instances[head->instance]) || !is_forced(&g, head))
         return;

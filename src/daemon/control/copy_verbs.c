@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "core/replication/history.h"
 #include "daemon/control/promote.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
@@ -46,14 +47,23 @@ static json_t *refuse_without_leader(const struct hf_copy_ask *ask)
                              ask->name);
 }
 
-/* The name of a standby stands for all members with retained data. */
+static bool rejoins_all(const struct hf_copy_ask *ask)
+{
+    return ask->request->verb == HF_CONTROL_RECOPY && hf_is_group(ask->state, ask->i) &&
+           !hf_json_bool(hf_other_site_view(ask->input, ask->i), "streams");
+}
+
+/* The name of a standby stands for all members with retained data. Unless the leader replicates, it
+ * also stands for those that have not been compared yet. */
 static json_t *rejoin(struct hf_copy_ask *ask)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned retained = 0, count = hf_copy_members(ask->state, ask->i, members);
     for (unsigned k = 1; k < count; k++) {
-        if (ask->state->instances[members[k]].copy.role == HF_COPY_KEPT)
-            hf_strbuf_addf(&ask->text, "%s%s", retained++ ? ", " : "The retained data of ",
+        bool kept = ask->state->instances[members[k]].copy.role == HF_COPY_KEPT;
+        retained += kept;
+        if (kept || (rejoins_all(ask) && hf_rejoins_with_all(ask->state, members[k])))
+            hf_strbuf_addf(&ask->text, "%s%s", ask->text.length ? ", " : "The data of ",
                            ask->state->spec.instances[members[k]].name);
     }
     if (!retained || !ask->one->copy.standby)
@@ -210,6 +220,8 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
     json_t *answer = judge(&ask);
     hf_strbuf_release(&ask.text);
     (void)snprintf(event->text, sizeof(event->text), "%s",
-                   ask.swaps_sites ? "nothing" : ask.loss.typed);
+                   ask.swaps_sites     ? "nothing"
+                   : rejoins_all(&ask) ? HF_REJOIN_ALL
+                                       : ask.loss.typed);
     return answer ? with_loss(&ask, answer) : NULL;
 }

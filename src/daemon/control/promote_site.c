@@ -8,6 +8,7 @@
 #include "daemon/words/group.h"
 
 #define STAYS_STOPPED "the old primary stays stopped"
+#define LAST_RECORD_BYTES 256U /* demoted_at lies within the last record */
 
 static const struct hf_copy_state *root_of(const struct hf_copy_ask *ask)
 {
@@ -102,8 +103,13 @@ static void say_gap(struct hf_copy_ask *ask)
 
 static void accept_loss(struct hf_copy_ask *ask, const json_t *view)
 {
+    uint64_t demoted_at = root_of(ask)->demoted_at;
+    uint64_t position = hf_json_uint(hf_copies_now(ask->input, ask->i), "position");
     hf_promote_say_loss(ask);
-    if (root_of(ask)->standby)
+    if (demoted_at && position >= demoted_at && position < demoted_at + LAST_RECORD_BYTES)
+        hf_strbuf_add(&ask->text, " It has every commit from before this site was demoted, so "
+                                  "nothing is lost unless the other site was promoted since.");
+    else if (root_of(ask)->standby)
         say_gap(ask);
     else if (ask->i != ask->leader && ask->lead->copy.role == HF_COPY_FOLLOWS)
         hf_strbuf_addf(&ask->text,

@@ -138,6 +138,10 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                        "A delayed replica reconnects only "
                        "after it has applied the WAL that it already received. The primary retains "
                        "newer WAL until then.");
+    else if (answers && site)
+        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
+                       "The other site answers, and the replica keeps retrying. Check this "
+                       "replica's server log, and pg_stat_replication at the other site.");
     else if (answers)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX,
                        "The primary is reachable and the replica keeps retrying. If the problem "

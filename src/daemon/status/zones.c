@@ -47,7 +47,8 @@ static void advise_one_site(const struct hf_state *state, uint16_t primary, stru
     unsigned remote = remote_candidates(state, primary);
     for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
         const struct hf_instance_state *one = &state->instances[members[k]];
-        if (remote >> k & 1 && !one->wanted && one->copy.role == HF_COPY_FOLLOWS) {
+        if (remote >> k & 1 && !one->wanted && one->copy.role == HF_COPY_FOLLOWS &&
+            state->nodes[hf_member_node(&state->spec.instances[members[k]])].up) {
             hf_strbuf_addf(hint, "To use another site again, run: holdfast online %s",
                            state->spec.instances[members[k]].name);
             return;

@@ -1,5 +1,7 @@
 """A standby cluster in another region, with the commands of docs/how-to/disaster-recovery.md."""
 
+import json
+import time
 import unittest
 
 from support import database
@@ -113,6 +115,28 @@ def test_regions_emergency_promotion(world):
         _mark(east, east.wait_primary(), west, "failed_back")
 
 
+def test_regions_state_the_loss_after_a_restore(world):
+    """A standby that reconnects to another history has received nothing new."""
+    east, west = world.east, world.west
+    world.begin(backups=True)
+    east.holdfast("backup", "orders")
+    _mark(east, east.wait_primary(), west, "before_mistake")
+    target = next_second()
+    east.sql(east.wait_primary(), "CREATE TABLE mistake AS SELECT generate_series(1, 500000)")
+    _mark(east, east.wait_primary(), west, "after_mistake")
+    with world.cut_link():
+        cut = time.time()
+        east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
+    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
+    world.lab.power_off_site("east")
+    for node in west.nodes:
+        def stated():
+            answer = json.loads(west.attempt(node, "promote", "orders", node, "--dry-run", "--json").out)  # noqa: B023
+            return answer.get("data", answer) if "error" not in answer else None
+        loss = west.wait(stated, "promote states the loss")
+        expect((loss["after_ms"] or 0) <= cut * 1000 + 1000, f"the loss includes the whole gap: {loss}")
+
+
 def test_regions_isolated_primary_steps_down(world):
     east, west = world.east, world.west
     world.begin()
@@ -163,7 +187,8 @@ def test_regions_restore_and_upgrade(world):
     expect(refusal.rc != 0 and "standby" in refusal.err, f"a standby's data is not replaced: {refusal}")
     expect("holdfast recopy orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
            "the report names the step at the other site")
-    west.wait_retained()
+    # The command also covers the members that are not retained yet.
+    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
     west.holdfast("recopy", "orders", "--yes")
     _mark(east, east.wait_primary(), west, "restored")
     west.wait_value("SELECT to_regclass('mistake') IS NULL", "t")

@@ -25,6 +25,9 @@
 #define STALE_TEXT                                                                                 \
     "logical failover slots deliver nothing, because synchronized_standby_slots lists the "        \
     "inactive or missing slot %.80s; remove that setting"
+#define ARCHIVER_TEXT                                                                              \
+    "the server's own archive_command has never succeeded, so WAL will fill the disk; correct or " \
+    "remove it"
 #define STRANDED_TEXT                                                                              \
     "logical slot %.64s has no consumer and retains WAL on this replica; if it was made on the "   \
     "primary, move the instance back here to resume its feed, or else drop it"
@@ -81,6 +84,10 @@ static const char stranded_slots[] =
 static const char failover_slots[] =
     "SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots s WHERE "
     "slot_type = 'logical' AND NOT temporary AND wal_status <> 'lost' AND " HF_SLOT_CARRIES_SQL;
+
+/* A command that was copied with the database may work only on the old host. */
+static const char archiver_fails[] =
+    "SELECT 1 FROM pg_stat_archiver WHERE failed_count >= 6 AND archived_count = 0";
 
 static const char prepared[] =
     "SELECT coalesce(max(greatest(1, extract(epoch FROM now() - prepared) * 1000))::bigint, 0) "
@@ -211,6 +218,8 @@ static void audit_primary_slots(const struct hf_driver_request *request, struct 
     }
     if (audit->none_lost && ask(own, stale_slots))
         hf_cut(audit->stale, sizeof(audit->stale), own->value[0] ? STALE_TEXT : "%s", own->value);
+    if (!audit->stale[0] && !request->engine.ship[0] && ask(own, archiver_fails) && own->value[0])
+        hf_cut(audit->stale, sizeof(audit->stale), ARCHIVER_TEXT);
 }
 
 void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_connection *own,

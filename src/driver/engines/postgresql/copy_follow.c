@@ -39,6 +39,10 @@
 
 enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
 
+/* A switchover between sites cannot be rolled back, so nothing may hold up replay. */
+#define UNBLOCK_SQL                                                                                \
+    "SELECT pg_wal_replay_resume(); " HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2"
+
 #define MS(time) "coalesce((extract(epoch FROM " time ") * 1000)::bigint, 0)"
 
 /* clang-format off */
@@ -83,6 +87,9 @@ struct follow {
      * what it had got. */
     uint64_t receiver, began, got;
     uint64_t verdict;
+    /* A leader's WAL receiver also connects to a site that has another history. `verified` is the
+     * last one that was seen to follow the current history, by a look that began at `asked_at`. */
+    uint64_t verified, asked_at;
     uint64_t of_site;  /* a leader's observations of the other site */
     uint64_t login_ms; /* next check that a new session is possible */
     bool announced;    /* the connection to the other site is named HF_SITE_READY */
@@ -175,7 +182,8 @@ static bool look(struct follow *f, uint64_t now_ms)
     if (copies->source_position < f->facts[SOURCE_END])
         copies->source_position = f->facts[SOURCE_END];
     /* A keepalive message lowers SOURCE_END to the position that was sent. */
-    if (f->facts[RECEIVED] >= copies->source_position)
+    if (f->facts[RECEIVED] >= copies->source_position &&
+        (!f->request->copy.leads || f->verified == f->facts[RECEIVER]))
         copies->heard_ms = f->facts[HEARD_MS];
     return true;
 }
@@ -263,6 +271,7 @@ static bool is_ready(const struct follow *f)
 static void begin_look(struct follow *f)
 {
     f->asked_ms = hf_wall_ms();
+    f->asked_at = f->facts[RECEIVED];
     if (!f->facts[RECEIVER])
         write_settings(f);
     if (f->source.connection.pg)
@@ -287,12 +296,19 @@ static void note_site(struct follow *f, bool answered)
         f->of_site = HF_SAID_OTHER_SITE;
     else if (answered && hf_site_hands_over(source, f->facts[REPLAYED]))
         f->of_site = HF_SAID_HANDED_OVER;
+    if (!answered)
+        return;
+    bool current = source->timeline == f->timeline && source->position >= f->asked_at;
+    f->verified = current && copies->streams ? f->facts[RECEIVER] : 0;
     /* A member that replaced the demoted primary as the leader can lack the last records. */
-    if (answered && !source->serves && copies->source_position < source->demoted_at)
+    if (!source->serves && copies->source_position < source->demoted_at)
         copies->source_position = source->demoted_at;
-    if (answered && source->offers)
-        (void)hf_postgresql_own_ask(&f->main, HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2",
-                                    hf_monotonic_ms() + ASK_MS);
+    /* Positions on different timelines cannot be compared. */
+    if (source->timeline > hf_postgresql_timelines(&f->request->engine).written &&
+        copies->source_position <= f->facts[RECEIVED])
+        copies->source_position = f->facts[RECEIVED] + 1;
+    if (source->offers && f->request->copy.may_take_over)
+        (void)hf_postgresql_own_ask(&f->main, UNBLOCK_SQL, hf_monotonic_ms() + ASK_MS);
 }
 
 /* The other site has a new leader. */

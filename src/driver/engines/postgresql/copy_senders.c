@@ -22,7 +22,9 @@ enum { PID, CONFIRMED, DUE, AWAITED, FACTS };
 
 static const char question[] =
     "SELECT concat_ws(' ', pid, coalesce(flush_lsn - '0/0', 0), "
-    "pg_current_wal_flush_lsn() - '0/0', (sync_priority > 0)::int) "
+    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() "
+    "END "
+    "- '0/0', (sync_priority > 0)::int) "
     "FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid "
     "WHERE slot_name ~ '^" HF_COPY_PREFIX "([0-9]+_|site$)'";
 
@@ -66,7 +68,7 @@ void hf_postgresql_list_senders(const struct hf_driver_request *request, struct 
     const struct hf_driver_copy *copy = &request->copy;
     int missing = __builtin_popcount(copy->awaited) - copy->slack;
     ret->count = 0;
-    if (copy->role != HF_COPY_PRIMARY || !read_senders(own, ret))
+    if ((copy->role != HF_COPY_PRIMARY && !copy->leads) || !read_senders(own, ret))
         return;
     uint64_t until_ms = hf_monotonic_ms() + STALLED_MS;
     for (struct hf_senders now = *ret; compare(ret, &now) && hf_monotonic_ms() < until_ms;) {
