@@ -16,6 +16,8 @@
 #include "core/maintenance.h"
 #include "core/replication/decide.h"
 
+#define REPEAT_MS 60000U
+
 static uint8_t all_of(const struct hf_case *v)
 {
     return (uint8_t)((1u << hf_companion_count(&v->core->state, v->i)) - 1u);
@@ -117,6 +119,11 @@ static bool switch_over(const struct hf_case *v)
     struct hf_case counted = hf_case_of(core, g.replicated ? g.members[0] : v->i, v->proposal);
     struct hf_reason reason = reason_of(v, HF_REASON_COMPANION_FAILS, fatal);
     if (!hf_case_failovers_left(&counted) && !HF_PLANTED(COMPANION_SWITCHES_FOR_EVER))
+        return false;
+    /* The companion may fail on every node, and each switchover disconnects the clients. */
+    if (counted.state->takeover.cause.code == HF_REASON_COMPANION_FAILS &&
+        counted.state->failover_count > 1 && !HF_PLANTED(COMPANION_SWITCHES_FOR_EVER) &&
+        !hf_replication_elapsed(&g, g.lead->copy.since_ms, REPEAT_MS))
         return false;
     return g.replicated ? hf_switch_over_for(&g, hf_switchover_target(core, v->i), &reason)
                         : promote_shared(&g, &reason);

@@ -1,6 +1,8 @@
 /* zones.c - reports whether commits reach another site, and how to continue without one. */
 #include "daemon/status/zones.h"
 
+#include <stdio.h>
+
 #include "base/strbuf.h"
 #include "core/replication/rule.h"
 #include "core/replication/zones.h"
@@ -54,7 +56,15 @@ static void advise_one_site(const struct hf_state *state, uint16_t primary, stru
             return;
         }
     }
-    if (remote)
+    unsigned retained = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
+        retained |= (unsigned)(state->instances[members[k]].copy.role == HF_COPY_KEPT) << k;
+    if (remote && !(remote & ~retained))
+        hf_strbuf_addf(hint,
+                       "The members at the other sites are stopped with their data retained. To "
+                       "discard that data and use one again, run: holdfast recopy %s",
+                       state->spec.instances[members[__builtin_ctz(remote)]].name);
+    else if (remote)
         hf_strbuf_addf(hint,
                        "Commits use another site automatically when a replica there has caught "
                        "up. For details, run: holdfast why %s",
@@ -108,18 +118,24 @@ void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_
     unsigned remote = remote_candidates(state, primary);
     struct hf_strbuf HF_STRBUF_CLEANUP commands;
     bool retained = false;
+    unsigned local = 0;
     hf_strbuf_init(&commands);
     for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
         const struct hf_instance_state *one = &state->instances[members[k]];
         retained |= remote >> k & 1 && one->copy.role == HF_COPY_KEPT;
+        local += !(remote >> k & 1) && members[k] != primary && one->phase == HF_ONLINE &&
+                 hf_copy_may_be_awaited(state, members[k]);
         if (remote >> k & 1 && one->wanted)
             hf_strbuf_addf(
                 &commands, "%sholdfast offline %s",
                 commands.length ? "; " : ", or run: ", state->spec.instances[members[k]].name);
     }
+    char lower[40] = "";
+    if (local < state->spec.instances[members[0]].copies.required)
+        (void)snprintf(lower, sizeof(lower), " and replicas.required to %u,", local);
     (void)json_object_set_new(
         warning, "hint",
         json_sprintf("Commits continue when a replica at another site has caught up. To continue "
-                     "within one site, set replicas.cross_site to preferred and apply the file%s",
-                     retained || !commands.length ? "." : commands.data));
+                     "within one site, set replicas.cross_site to preferred%s and apply the file%s",
+                     lower, retained || !commands.length ? "." : commands.data));
 }

@@ -148,6 +148,25 @@ def test_regions_isolated_primary_steps_down(world):
     west.wait_primary()
 
 
+def test_regions_rebuild_at_a_switch_point(world):
+    """A member that stopped exactly at a promotion needs WAL of the next timeline, which is gone."""
+    east, west = world.east, world.west
+    world.begin()
+    east.holdfast("demote", "orders")
+    leader = east.wait_standby()
+    member = next(node for node in east.nodes if node != leader)
+    east.wait_value("SELECT pg_last_wal_replay_lsn()", east.sql(leader, "SELECT pg_last_wal_replay_lsn()"))
+    east.holdfast("offline", f"orders@{member}", "--yes")
+    west.holdfast("promote", "orders")
+    primary = west.wait_primary()
+    for _ in range(3):
+        west.sql(primary, "CREATE TABLE IF NOT EXISTS filler (n int); INSERT INTO filler VALUES (1)")
+        west.sql(primary, "SELECT pg_switch_wal()")
+    east.holdfast("recopy", f"orders@{leader}", "--yes")
+    east.attempt(leader, "online", f"orders@{member}", "--no-wait")
+    _mark(west, primary, east, "rebuilt")
+
+
 def test_regions_catch_up_from_backups(world):
     east, west = world.east, world.west
     world.begin(backups=True)

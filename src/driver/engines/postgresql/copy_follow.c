@@ -243,8 +243,10 @@ static void find_out(struct follow *f)
         return;
     if (f->request->copy.replicated) /* pg_control lags behind a timeline switch */
         timeline = hf_postgresql_timelines(&f->request->engine).written;
-    uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
-                                         timeline > f->timeline ? timeline : f->timeline);
+    timeline = hf_postgresql_next_timeline(
+        &f->source, (uint32_t)(timeline > f->timeline ? timeline : f->timeline),
+        f->facts[REPLAYED]);
+    uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED], timeline);
     if (said == HF_SAID_LOG_GONE)
         said = confirm_log_gone(f);
     if (said == HF_SAID_LOG_GONE &&

@@ -64,6 +64,11 @@ struct hf_timelines hf_postgresql_timelines(const struct hf_driver_engine *engin
 /* Where an earlier timeline ends according to a history file, or 0 if it is not listed. */
 uint64_t hf_postgresql_timeline_end(const char *history, uint32_t timeline);
 
+/* The source's timeline that continues at that position: a later one if `timeline` ends exactly
+ * there. The source's connection must be open. */
+uint32_t hf_postgresql_next_timeline(struct hf_source *source, uint32_t timeline,
+                                     uint64_t position);
+
 enum hf_lineage {
     HF_LINEAGE_UNKNOWN,   /* the source did not answer */
     HF_LINEAGE_ANCESTOR,  /* the source has the local timeline up to *ret_fork */

@@ -77,6 +77,34 @@ uint64_t hf_postgresql_timeline_end(const char *history, uint32_t timeline)
     return end;
 }
 
+uint32_t hf_postgresql_next_timeline(struct hf_source *source, uint32_t timeline, uint64_t position)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    hf_strbuf_init(&history);
+    if (timeline >= source->timeline || !hf_source_history(source, source->timeline, &history) ||
+        hf_postgresql_timeline_end(history.data, timeline) != position)
+        return timeline;
+    while (timeline < source->timeline &&
+           hf_postgresql_timeline_end(history.data, timeline) <= position)
+        timeline++;
+    return timeline;
+}
+
+/* Where two histories that use the same timeline number first differ, but at most `latest`. */
+static uint64_t first_difference(const char *first, const char *second, uint32_t timelines,
+                                 uint64_t latest)
+{
+    for (uint32_t timeline = 1; timeline < timelines; timeline++) {
+        uint64_t a = hf_postgresql_timeline_end(first, timeline);
+        uint64_t b = hf_postgresql_timeline_end(second, timeline);
+        if (a != b) {
+            uint64_t earlier = a && (!b || a < b) ? a : b;
+            return earlier < latest ? earlier : latest;
+        }
+    }
+    return latest;
+}
+
 /* Comments after the last entry belong to a later promotion. */
 static bool conflict(const char *first, const char *second)
 {
@@ -116,8 +144,10 @@ enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fo
     (void)hf_copy_data_read(request, history_name(shared).text, &local);
     if (!hf_source_history(source, shared, &remote))
         return HF_LINEAGE_UNKNOWN;
-    if (conflict(local.data, remote.data))
+    if (conflict(local.data, remote.data)) {
+        *ret_fork = first_difference(local.data, remote.data, shared, *ret_fork);
         return HF_LINEAGE_AMBIGUOUS;
+    }
     if (!own.written || own.known > source->timeline)
         return HF_LINEAGE_BRANCH;
     if (own.written == source->timeline) {
