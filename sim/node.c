@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/history.h"
 
 #define WALL_2026_MS 1767225600000ull
 #define UNAWARE_US (10 * SIM_S) /* after a pause: until its duty without quorum is over */
@@ -463,6 +464,8 @@ uint64_t sim_ask(struct sim_world *world, uint8_t n, enum hf_verb verb, uint16_t
     event.request.force = world->force;
     world->force = false;
     event.request.text[0] = verb == HF_VERB_PROMOTE ? '!' : '\0'; /* any loss is accepted */
+    if (verb == HF_VERB_RECOPY && world->request_count % 2)
+        strcpy(event.request.text, HF_REJOIN_ALL);
     if (verb == HF_VERB_REMOVE && target < SIM_NODES)
         world->removals |= sim_bit(target);
     if (verb == HF_VERB_JOIN) {
