@@ -16,6 +16,7 @@ from support.zones import Zoned
 
 CLUSTER = "zones"
 ROUTES = ("guard", "list")
+PARTIAL_S = 40  # includes several attempts of the excluded zone to rejoin
 
 
 def _wait_routes(writers):
@@ -79,6 +80,26 @@ def test_zones_isolated(world):
 
 def test_zones_isolated_with_voter(world):
     _lose_each_zone(world, faults.site_isolated, voter="c")
+
+
+def test_zones_partial_link(world):
+    """Zones a and b lose their link, and c reaches both. Commits resume before the link is repaired."""
+    orders, lab = Zoned(world).begin(), world.lab
+    orders.sql(TABLE, orders.primary())
+    a, b = ([node.name for node in lab.nodes if lab.site_of(node.name) == site] for site in "ab")
+    with Writers(lab, 0.02, orders.nodes) as writers:
+        for site in "ab":
+            orders.move_to(site)
+            writers.wait_commits()
+            since = time.monotonic()
+            with faults.one_way(lab, a, b), faults.one_way(lab, b, a):
+                while time.monotonic() < since + PARTIAL_S:
+                    primary = writers.wait_commits(50)
+            orders.cluster.wait_members(len(lab.nodes), DEADLINE_S)
+            orders.wait_healthy()
+            writers.wait_commits()
+            print(f"  primary at {site}, then {primary}; longest wait {writers.outage_ms(since)} ms; "
+                  f"{writers.verify()} rows", flush=True)
 
 
 def test_zones_validate(world):
