@@ -78,6 +78,18 @@ static void follow_shutdown(struct hf_copy_ask *ask)
                    ask->site, ask->name);
 }
 
+static void say_unseen_members(struct hf_copy_ask *ask)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 1, count = hf_copy_members(ask->state, ask->i, members); k < count; k++) {
+        uint16_t other = members[k];
+        if (other != ask->i && hf_copy_has_data(ask->state, other) &&
+            ask->state->instances[other].phase != HF_ONLINE)
+            hf_strbuf_addf(&ask->text, " %s is not running, and might have newer data.",
+                           ask->state->spec.instances[other].name);
+    }
+}
+
 static void say_gap(struct hf_copy_ask *ask)
 {
     struct hf_site_gap gap = hf_other_site_gap(ask->input, ask->i);
@@ -98,6 +110,7 @@ static void say_gap(struct hf_copy_ask *ask)
             hf_json_uint(hf_copies_last(ask->input, ask->i), "position"))
         hf_strbuf_addf(&ask->text, " %s has more complete data; promote that member instead.",
                        ask->state->spec.instances[best].name);
+    say_unseen_members(ask);
     hf_promote_say_condition(ask);
 }
 

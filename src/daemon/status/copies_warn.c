@@ -399,7 +399,8 @@ static void warn_promoted(const struct of *of)
                     of->list, HF_WARNING_PROMOTION_WAITS,
                     "%s will accept writes once a majority of nodes has recorded its promotion",
                     of->name),
-                "Start more nodes. If they are permanently lost, run: holdfast force-quorum"),
+                "Start more nodes, or repair the network between them. If they are permanently "
+                "lost, run: holdfast force-quorum"),
           of->now->copy.since_ms);
 }
 
