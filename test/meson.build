@@ -95,6 +95,7 @@ unit_tests = {
   'daemon/modules/premove_check/test_rehearse': [fake_host],
   'daemon/modules/recovery_target/test_targets': [fake_host],
   'daemon/modules/recovery_work/test_recovery_work': [fake_host],
+  'daemon/modules/routes/test_bridge': [daemon_modules],
   'daemon/modules/routes/test_stranded': [daemon_modules],
   'daemon/modules/sessions/test_session': [fake_host],
   'daemon/modules/shutdown/test_orderly': [daemon_modules],

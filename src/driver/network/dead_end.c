@@ -8,9 +8,10 @@
 
 #include "driver/network/netlink.h"
 
-#define TABLE 5405u           /* of routes; ours alone */
-#define PRIORITY 40000u       /* of the rule: behind the main table (32766) and the default one */
-#define MUTE_PRIORITY 1u      /* directly after the local table */
+#define TABLE 5405u      /* of routes; ours alone */
+#define PRIORITY 40000u  /* of the rule: behind the main table (32766) and the default one */
+#define MUTE_PRIORITY 1u /* directly after the local table */
+#define IGNORE_PRIORITY 2u
 #define METRIC 100u           /* behind the route that comes with the address on its interface */
 #define FIRST_PORT 5405u      /* corosync's, of link 0 ... */
 #define LAST_PORT 5406u       /* ... and of link 1 */
@@ -52,7 +53,8 @@ static int route(uint16_t type, uint16_t flags, int family, uint32_t table, uint
 }
 
 /* Only packets of corosync from this address: whatever else is sent there fails as ever. */
-static int rule(uint16_t type, uint16_t flags, const struct hf_address *own, uint32_t priority)
+static int rule(uint16_t type, uint16_t flags, const struct hf_address *own,
+                const struct hf_address *to, uint32_t priority)
 {
     char room[256];
     const struct fib_rule_port_range ports = {FIRST_PORT, LAST_PORT};
@@ -62,6 +64,10 @@ static int rule(uint16_t type, uint16_t flags, const struct hf_address *own, uin
     header->src_len = (uint8_t)(own->length * 8);
     header->action = FR_ACT_TO_TBL;
     mnl_attr_put(request, FRA_SRC, own->length, own->bytes);
+    if (to) {
+        header->dst_len = (uint8_t)(to->length * 8);
+        mnl_attr_put(request, FRA_DST, to->length, to->bytes);
+    }
     mnl_attr_put_u32(request, FRA_PRIORITY, priority);
     mnl_attr_put_u32(request, FRA_TABLE, TABLE);
     mnl_attr_put_u8(request, FRA_IP_PROTO, IPPROTO_UDP);
@@ -82,7 +88,7 @@ int hf_dead_end_make(const struct hf_address *own)
     const uint16_t new = NLM_F_CREATE | NLM_F_EXCL;
     int rc = route(RTM_NEWROUTE, new, own->family, TABLE, end_of(own->family), NULL);
     if (rc == 0)
-        rc = rule(RTM_NEWRULE, new, own, PRIORITY);
+        rc = rule(RTM_NEWRULE, new, own, NULL, PRIORITY);
     if (rc == 0 && own->family == AF_INET)
         rc = route(RTM_NEWROUTE, new, own->family, RT_TABLE_LOCAL, RTN_LOCAL, own);
     return rc;
@@ -91,15 +97,29 @@ int hf_dead_end_make(const struct hf_address *own)
 int hf_dead_end_mute(const struct hf_address *own, bool mute)
 {
     if (mute)
-        return rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, own, MUTE_PRIORITY);
-    int rc = rule(RTM_DELRULE, 0, own, MUTE_PRIORITY);
+        return rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, own, NULL, MUTE_PRIORITY);
+    int rc = rule(RTM_DELRULE, 0, own, NULL, MUTE_PRIORITY);
     return rc == -ENOENT ? 0 : rc;
+}
+
+int hf_dead_end_ignore(const struct hf_address *own, const struct hf_address *peer)
+{
+    return rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, own, peer, IGNORE_PRIORITY);
+}
+
+/* A request without a destination deletes the first rule that matches otherwise. */
+void hf_dead_end_ignore_nobody(const struct hf_address *own)
+{
+    int rc = 0;
+    while (rc == 0)
+        rc = rule(RTM_DELRULE, 0, own, NULL, IGNORE_PRIORITY);
 }
 
 /* The route stays: without a rule nothing comes to it. */
 void hf_dead_end_remove(const struct hf_address *own)
 {
-    (void)rule(RTM_DELRULE, 0, own, PRIORITY);
+    (void)rule(RTM_DELRULE, 0, own, NULL, PRIORITY);
+    hf_dead_end_ignore_nobody(own);
     (void)hf_dead_end_mute(own, false);
     if (own->family == AF_INET)
         (void)route(RTM_DELROUTE, 0, own->family, RT_TABLE_LOCAL, RTN_LOCAL, own);

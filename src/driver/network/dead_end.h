@@ -24,6 +24,12 @@ int hf_dead_end_make(const struct hf_address *own);
  * Returns 0, also if nothing had to change, or a negative errno. */
 int hf_dead_end_mute(const struct hf_address *own, bool mute);
 
+/* Discards only those to `peer`. Returns 0 or a negative errno. */
+int hf_dead_end_ignore(const struct hf_address *own, const struct hf_address *peer);
+
+/* Undoes hf_dead_end_ignore for all peers. */
+void hf_dead_end_ignore_nobody(const struct hf_address *own);
+
 /* Of this address; what is not there is no error. */
 void hf_dead_end_remove(const struct hf_address *own);
 

@@ -95,8 +95,11 @@ def test_zones_partial_link(world):
             with faults.one_way(lab, a, b), faults.one_way(lab, b, a):
                 while time.monotonic() < since + PARTIAL_S:
                     primary = writers.wait_commits(50)
+                ignored = world.in_node("db5", "ip rule show priority 2").out
+                expect(ignored, "the node that reaches both zones ignores one of them")
             orders.cluster.wait_members(len(lab.nodes), DEADLINE_S)
             orders.wait_healthy()
+            expect(not world.in_node("db5", "ip rule show priority 2").out, "no node is ignored after the repair")
             writers.wait_commits()
             print(f"  primary at {site}, then {primary}; longest wait {writers.outage_ms(since)} ms; "
                   f"{writers.verify()} rows", flush=True)

@@ -1,4 +1,5 @@
 module_sources += files(
+  'bridge.c',
   'routes.c',
   'stranded.c',
 )

@@ -7,10 +7,11 @@
  * harmless while both interfaces are up.
  *
  * The same routes contain a partial partition. Corosync never settles while an excluded node
- * reaches only some of the members, and they eventually lose quorum too. That node sees the same
- * ring without quorum again and again. It then discards its Corosync packets for a while, which
- * the other nodes handle as an ordinary partition. If the excluded node has a primary that no
- * member can replace, the nodes that cannot reach it do the same, so that it joins in their place.
+ * reaches only some of the members, and they eventually lose quorum too. Those members therefore
+ * discard their Corosync packets to it (bridge.h). If no ring has quorum for long enough, a node
+ * that sees the same ring without quorum again and again discards all its packets for a while. If
+ * the excluded node has a primary that no member can replace, the nodes that cannot reach it do
+ * the same, so that it joins in their place. Each case looks like an ordinary partition.
  */
 #include "daemon/modules/routes/routes.h"
 
@@ -18,13 +19,16 @@
 
 #include "core/node_set.h"
 #include "daemon/modules/corosync/corosync.h"
+#include "daemon/modules/routes/bridge.h"
 #include "daemon/modules/routes/stranded.h"
 #include "driver/network/dead_end.h"
+#include "group/corosync_conf.h"
 
 #define FAILED_JOINS 2U
 #define MUTE_FIRST_MS 5000U
 #define MUTE_MAX_MS 40000U
 #define JOIN_SLACK_MS 5000U
+#define REPORTS_MS 4000U  /* several reports, without the time to form a ring */
 #define EVIDENCE_MS 8000U /* a failed join and the reports about it arrive within this time */
 
 struct routes {
@@ -32,6 +36,9 @@ struct routes {
     char private_address[HF_ADDRESS_MAX], public_address[HF_ADDRESS_MAX];
     bool made; /* since the last network change */
     bool muted;
+    struct hf_bridge bridge;
+    uint64_t ignored;            /* nodes that have a rule */
+    uint64_t hold_ms;            /* how long a rule outlasts the last objection */
     uint64_t reached, unreached; /* nodes, when the links were last known */
     struct hf_event_quorum last; /* of the current ring */
     uint64_t ring_ms;            /* when that ring formed */
@@ -73,6 +80,48 @@ static void mute(struct routes *routes)
     hf_host_timer(routes->host, unmute, routes, routes->mute_ms);
 }
 
+static void ignore_peer(const char *own, const char *peer)
+{
+    struct hf_address from, to;
+    if (hf_address_parse(own, &from) != 0 || hf_address_parse(peer, &to) != 0)
+        return;
+    int rc = hf_dead_end_ignore(&from, &to);
+    if (rc < 0)
+        hf_log_error("cannot suspend corosync's traffic to %s: %s; check `ip rule`", peer,
+                     uv_strerror(rc));
+}
+
+static void set_ignored(struct routes *routes, uint64_t nodes)
+{
+    const char *own[] = {routes->private_address, routes->public_address};
+    for (unsigned a = 0; a < 2; a++) {
+        struct hf_address address;
+        if (hf_address_parse(own[a], &address) == 0)
+            hf_dead_end_ignore_nobody(&address);
+    }
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        if (!(nodes & hf_bit(n)))
+            continue;
+        const struct hf_node_spec *node = &hf_core_state(routes->host->core)->spec.nodes[n];
+        ignore_peer(routes->private_address, node->private_address);
+        ignore_peer(routes->public_address, node->public_address);
+        if (!(routes->ignored & hf_bit(n)))
+            hf_log_warning("%s reaches this node but not all members, and disturbs them; this node "
+                           "ignores it until they reach it; check the network between each pair "
+                           "of nodes",
+                           node->name);
+    }
+    routes->ignored = nodes;
+}
+
+static void review_ignored(struct routes *routes)
+{
+    uint64_t nodes = hf_bridge_review(&routes->bridge, routes->reached, routes->hold_ms,
+                                      hf_host_now_ms(routes->host));
+    if (nodes != routes->ignored)
+        set_ignored(routes, nodes);
+}
+
 /* The pause outlasts the longest one of the other node. */
 static void admit(struct routes *routes, uint8_t node)
 {
@@ -98,9 +147,12 @@ static void review_stranded(struct routes *routes)
                                      .unreached = routes->unreached};
     if (routes->muted || hf_core_condition(host->core) != HF_CORE_MEMBER)
         return;
-    if (routes->reached & hf_stranded_nodes(state, partition.ring))
+    uint64_t reached = routes->reached | routes->ignored;
+    uint64_t objections = hf_bridge_objections(&routes->bridge, routes->unreached, now_ms);
+    if (objections || reached & hf_stranded_nodes(state, partition.ring))
         (void)hf_message_send(host, &hf_routes_module,
-                              json_pack("{s:I}", "reached", (json_int_t)routes->reached));
+                              json_pack("{s:I, s:I}", "reached", (json_int_t)reached, "objections",
+                                        (json_int_t)objections));
     if (!routes->disturbed_ms || now_ms > routes->disturbed_ms + EVIDENCE_MS)
         return;
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
@@ -119,6 +171,11 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
         return;
     routes->reports[node].reached = (uint64_t)json_integer_value(json_object_get(json, "reached"));
     routes->reports[node].at_ms = hf_host_now_ms(host);
+    if (routes->last.quorate)
+        hf_bridge_extend(&routes->bridge,
+                         (uint64_t)json_integer_value(json_object_get(json, "objections")),
+                         hf_stranded_nodes(hf_core_state(host->core), routes->last.nodes),
+                         routes->hold_ms, hf_host_now_ms(host));
 }
 
 static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
@@ -128,6 +185,7 @@ static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
     uint64_t absent = hf_state_voters(hf_core_state(host->core)) & ~quorum->nodes;
     uint32_t token_ms = 0, consensus_ms = 0;
     hf_timings_usable(host, &token_ms, &consensus_ms);
+    routes->hold_ms = REPORTS_MS + hf_corosync_detect_ms(token_ms, consensus_ms);
     if (!absent)
         routes->mute_ms = 0;
     if (quorum->quorate || routes->muted || quorum->nodes != routes->last.nodes ||
@@ -139,8 +197,11 @@ static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
         routes->disturbed_ms = 0;
     else if (quorum->ring.seq != routes->last.ring.seq)
         routes->disturbed_ms = now_ms;
+    if (quorum->quorate && (quorum->ring.seq != routes->last.ring.seq || !routes->last.quorate))
+        hf_bridge_ring(&routes->bridge, quorum->nodes, !absent, now_ms);
     routes->last = *quorum;
     routes->ring_ms = now_ms;
+    review_ignored(routes);
     if (routes->failed_joins >= FAILED_JOINS && routes->unreached && hf_count_bits(absent) >= 2)
         mute(routes);
 }
@@ -160,6 +221,7 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
 static void on_close(struct hf_host *host)
 {
     unmute(HF_STATE(host, routes));
+    set_ignored(HF_STATE(host, routes), 0);
 }
 
 static void replace_route(char current[static HF_ADDRESS_MAX], const char *now)
@@ -180,6 +242,7 @@ static void on_tick(struct hf_host *host)
 {
     struct routes *routes = HF_STATE(host, routes);
     const struct hf_node_spec *self = &hf_core_state(host->core)->spec.nodes[host->node.id - 1];
+    review_ignored(routes);
     review_stranded(routes);
     if (routes->made && strcmp(routes->private_address, self->private_address) == 0 &&
         strcmp(routes->public_address, self->public_address) == 0)
@@ -188,6 +251,7 @@ static void on_tick(struct hf_host *host)
     replace_route(routes->private_address, self->private_address);
     replace_route(routes->public_address, self->public_address);
     set_muted(routes, routes->muted); /* a daemon that crashed can have left its rule */
+    set_ignored(routes, routes->ignored);
 }
 
 void hf_routes_remove(struct hf_host *host)
