@@ -3,6 +3,7 @@
 import json
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from support import database
 from support.client import wall_ms
@@ -53,6 +54,27 @@ def test_regions_switch_over_and_back(world):
         west.holdfast("promote", "orders")
         _mark(west, west.wait_primary(), east, "two_commands")
     expect(before == _file_numbers(world, east) + _file_numbers(world, west), "no member was copied again")
+
+
+def test_regions_switch_over_with_blocked_replicas(world):
+    """One replica of the standby has paused replay, and a query blocks replay on the other."""
+    east, west = world.east, world.west
+    world.begin()
+    primary, leader = east.wait_primary(), west.wait_standby()
+    _mark(east, primary, west, "report")
+    paused, reading = (node for node in west.nodes if node != leader)
+    west.sql(paused, "SELECT pg_wal_replay_pause()")
+    west.sql(reading, "ALTER SYSTEM SET max_standby_streaming_delay = -1")
+    west.sql(reading, "SELECT pg_reload_conf()")
+    with ThreadPoolExecutor() as pool:
+        query = pool.submit(west.sql, reading, "SELECT pg_sleep(600) FROM report")
+        west.wait(lambda: west.sql(reading, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1",
+                  "the query runs")
+        east.sql(primary, "TRUNCATE report")
+        east.holdfast("demote", "orders", "--switchover")
+        expect("terminating connection" in str(query.exception()), f"the query is ended: {query.exception()}")
+    _mark(west, west.wait_primary(), east, "switched")
+    west.wait_value("SELECT n FROM switched", "1")
 
 
 def test_regions_follow_failovers(world):

@@ -320,6 +320,17 @@ static bool has_moved(const struct follow *f)
            !hf_postgresql_is_attached(f->request);
 }
 
+/* A standby's leader was promoted. This replica confirms no commit until its replay has reached the
+ * new timeline. */
+static bool is_held_back(const struct follow *f)
+{
+    const struct hf_driver_copy *copy = &f->request->copy;
+    const struct hf_driver_copies *copies = &f->reply.copies;
+    return copy->replicated && !copy->leads && !copy->delay_ms && copies->source_serves &&
+           !copies->streams && f->source.timeline > f->timeline &&
+           (copies->readers_block || copies->replay_paused);
+}
+
 static void ask_source(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -345,6 +356,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     }
     if (f->request->copy.leads)
         note_site(f, answered && !foreign);
+    if (is_held_back(f))
+        (void)hf_postgresql_own_ask(&f->main, UNBLOCK_SQL, hf_monotonic_ms() + ASK_MS);
     if (answered && has_moved(f)) {
         f->moved = true;
         hf_source_close(&f->source);
@@ -387,7 +400,7 @@ static void save_progress(struct follow *f)
 /* A pause, a delay or a blocking reader does not count, because a promotion ends those. */
 static bool is_stalled(const struct follow *f)
 {
-    return f->main.pg && f->reply.copies.streams && f->replays_ms &&
+    return f->main.pg && (f->reply.copies.streams || f->source.offers) && f->replays_ms &&
            hf_monotonic_ms() >= f->replays_ms + STALLED_MS;
 }
 
