@@ -26,7 +26,7 @@ PASSWORD = "b0th-regions"
 OTHER_CA = "/etc/holdfast/other-site.crt"
 
 
-class Region(Cluster):  # type: ignore[misc]
+class Region(Cluster):
     """One of the clusters."""
 
     def __init__(self, lab: Lab, name: str, tolerant: bool) -> None:
@@ -52,9 +52,15 @@ class Region(Cluster):  # type: ignore[misc]
                 self.run(node, "join", *identity, stdin=self.run(self.nodes[0], "node", "add", node))
             self.wait_members(count)
 
-    def configure(self, replicas: str, more: str = "", engine: str = "", top: str = "") -> None:
+    def _without_instances(self, top: str = "") -> str:
         nodes = "".join(f"  {node}: {{public: {self.address(node)}}}\n" for node in self.nodes)
-        self.apply(f"cluster: {self.name}\n{self.timings}{top}nodes:\n{nodes}instances:\n  orders:\n"
+        return f"cluster: {self.name}\n{self.timings}{top}nodes:\n{nodes}"
+
+    def remove(self) -> None:
+        self.apply(self._without_instances(), self.any_member(), "--yes")
+
+    def configure(self, replicas: str, more: str = "", engine: str = "", top: str = "") -> None:
+        self.apply(f"{self._without_instances(top)}instances:\n  orders:\n"
                    f"    engine: {{type: postgresql, data: {DATA}{engine}}}\n    storage: replicated\n"
                    f"    replicas: {{credentials: {LOGIN_FILE}{replicas}}}\n{more}", self.any_member(), "--yes")
 
@@ -165,7 +171,7 @@ class RegionsWorld(ReplicatedWorld):
         self.lab.heal_site("west")
 
     @contextmanager
-    def rows(self, *hosts: str) -> Iterator[RowClient]:  # type: ignore[override]
+    def rows(self, *hosts: str) -> Iterator[RowClient]:
         """A client that finds the primary among all nodes, or these hosts. No acknowledged row may be lost."""
         client = AnyPrimaryClient(self.lab, list(hosts) or self.east.addresses() + self.west.addresses(), self.folder)
         try:
@@ -179,7 +185,7 @@ class RegionsWorld(ReplicatedWorld):
         expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
 
 
-class AnyPrimaryClient(RowClient):  # type: ignore[misc]
+class AnyPrimaryClient(RowClient):
     def __init__(self, lab: Lab, hosts: list[str], folder: str) -> None:
         self.dsn = (f"hostaddr={','.join(host.partition(':')[0] for host in hosts)} "
                     f"port={','.join(host.partition(':')[2] or '5432' for host in hosts)} "

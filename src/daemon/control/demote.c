@@ -49,7 +49,8 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
         code = "site-not-ready";
         (void)snprintf(cause, sizeof(cause),
                        "cannot take over automatically. Its replica might be delayed, late in "
-                       "applying the log, in maintenance mode or on an older Holdfast version");
+                       "applying the log, unable to log in, in maintenance mode or on an older "
+                       "Holdfast version");
     } else {
         hf_strbuf_addf(&ask->text,
                        "%s will stop, which disconnects its clients, and restart as a replica. The "
@@ -60,9 +61,11 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
     ask->settles = true;
     (void)snprintf(hint, sizeof(hint),
                    "The primary was not stopped. Run `holdfast status` at the other site to see "
-                   "the cause. To switch in two steps instead, run `holdfast demote %s` here, and "
-                   "then `holdfast promote` at the other site.",
-                   name);
+                   "the cause.%s",
+                   hf_json_bool(follower, "streams")
+                       ? " To switch in two steps instead, run `holdfast demote` without "
+                         "--switchover here, and then `holdfast promote` at the other site."
+                       : "");
     return hf_control_errorf(code, hint, "cannot switch over %s: the other site (%s) %s", name,
                              ask->site, cause);
 }

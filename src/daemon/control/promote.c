@@ -259,6 +259,13 @@ static json_t *adopt(struct hf_copy_ask *ask)
                    "The database of %s (%s) will become the primary. Other databases are retained "
                    "until you run `holdfast recopy`.",
                    ask->name, data);
+    if (ask->site[0]) {
+        (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "all at the other site");
+        hf_strbuf_addf(&ask->text,
+                       " THE OTHER SITE (%s) MUST NOT HAVE A PRIMARY; otherwise both sites will "
+                       "accept writes (split brain).",
+                       ask->site);
+    }
     return NULL;
 }
 

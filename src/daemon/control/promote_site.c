@@ -129,6 +129,9 @@ static void accept_loss(struct hf_copy_ask *ask, const json_t *view)
                        " %s, which replicates from the other site, would be stopped. To swap the "
                        "sites instead, run `holdfast promote %s`.",
                        ask->lead_name, ask->lead_name);
+    if (hf_json_bool(view, "streams") && !hf_json_bool(view, "source_rests"))
+        hf_strbuf_add(&ask->text, " The replication connection is still open, so THE OTHER SITE "
+                                  "MIGHT STILL BE RUNNING. Check its status first.");
     if (root_of(ask)->offered)
         hf_strbuf_add(&ask->text, " A switchover to the other site has not finished, so THAT SITE "
                                   "MIGHT BE PROMOTING ITSELF NOW. Check its status first.");

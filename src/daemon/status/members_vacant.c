@@ -63,6 +63,9 @@ static bool explain_adoption(const struct hf_status_input *input, uint16_t group
         hf_strbuf_add(hint, "Only replicas were found, and they might lack the latest commits.");
     else
         return false;
+    if (found[HF_HOLDS_REPLICA] && spec->copies.site[0])
+        hf_strbuf_add(hint, " If the other site has the primary, remove the instance, and add it "
+                            "again with replicas.follows_site.");
     if (found[HF_HOLDS_PRIMARY] || found[HF_HOLDS_REPLICA])
         hf_strbuf_addf(hint, " To choose the primary yourself, run: holdfast promote %s NODE",
                        spec->name);

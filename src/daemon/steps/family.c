@@ -54,6 +54,9 @@ static bool was_down(const struct hf_state *state, uint16_t i)
     for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
         const struct hf_history_record *record =
             &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->instance == i && record->type == HF_CHANGE_COPY &&
+            record->phase == HF_COPY_ADOPT)
+            return true;
         if (record->instance != i || record->type != HF_CHANGE_PHASE)
             continue;
         if (record->phase == HF_STRANDED)

@@ -68,7 +68,7 @@ def test_regions_switch_over_with_blocked_replicas(world):
     west.sql(reading, "SELECT pg_reload_conf()")
     with ThreadPoolExecutor() as pool:
         query = pool.submit(west.sql, reading, "SELECT pg_sleep(600) FROM report")
-        west.wait(lambda: west.sql(reading, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1",
+        west.wait(lambda: west.sql(reading, "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"),
                   "the query runs")
         east.sql(primary, "TRUNCATE report")
         east.holdfast("demote", "orders", "--switchover")
@@ -157,6 +157,35 @@ def test_regions_state_the_loss_after_a_restore(world):
             return answer.get("data", answer) if "error" not in answer else None
         loss = west.wait(stated, "promote states the loss")
         expect((loss["after_ms"] or 0) <= cut * 1000 + 1000, f"the loss includes the whole gap: {loss}")
+
+
+def test_regions_diverge_within_one_wal_file(world):
+    """The restored primary sends the start of that file, so the standby seems to replicate."""
+    east, west = world.east, world.west
+    world.begin(backups=True)
+    east.holdfast("backup", "orders")
+    _mark(east, east.wait_primary(), west, "before_mistake")
+    target = next_second()
+    _mark(east, east.wait_primary(), west, "mistake")
+    with world.cut_link():
+        east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
+    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
+
+
+def test_regions_add_the_standby_again(world):
+    """The data of a removed standby does not become a second primary."""
+    east, west = world.east, world.west
+    world.begin()
+    west.holdfast("offline", "orders")
+    west.remove()
+    west.configure(f", site: [{', '.join(east.addresses())}]")
+    west.wait(lambda: "follows_site" in west.attempt("db4", "status").out, "status names the key")
+    refusal = west.attempt("db4", "promote", "orders", "db4")
+    expect(refusal.rc != 0 and "split brain" in refusal.err, f"the promotion needs consent: {refusal}")
+    west.holdfast("offline", "orders")
+    west.remove()
+    world.configure(west)
+    _mark(east, east.wait_primary(), west, "added_again")
 
 
 def test_regions_isolated_primary_steps_down(world):

@@ -80,7 +80,8 @@ struct follow {
     uint64_t settings_ms;     /* next check for settings that override ours */
     uint64_t facts[FACTS];
     uint64_t system, timeline;
-    uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
+    uint64_t source_timeline, received_ms; /* as last answered; its received WAL last advanced */
+    uint64_t moved_ms, source_ms;          /* its replay advanced; the source is asked next */
     uint64_t streamed_ms, access_ms;
     uint64_t asked_ms; /* wall clock: the last look at the source began */
     /* The last receiver whose source's start is known, that start (0: before it had copies), and
@@ -154,11 +155,19 @@ static void measure_replay(struct follow *f, uint64_t now_ms)
         (void)hf_postgresql_own_ask(&f->main, HF_END_READERS_SQL, now_ms + ASK_MS);
 }
 
+/* A replica that has diverged within one WAL file requests its old timeline again and again, with
+ * the same receiver. */
+static bool is_on_dead_timeline(const struct follow *f, uint64_t now_ms)
+{
+    return f->source_timeline > f->facts[TIMELINE] && now_ms >= f->received_ms + STILL_MS;
+}
+
 /* One that is turned away is there for a moment, too: it counts from the second look on. */
 static bool look(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
     uint64_t receiver = f->facts[RECEIVER], replayed = f->facts[REPLAYED];
+    uint64_t received = f->facts[RECEIVED];
     if ((!f->main.pg && !connect_to(f)) || !ask(f, "EXECUTE look"))
         return false;
     if (!f->main.value[0])
@@ -166,7 +175,9 @@ static bool look(struct follow *f, uint64_t now_ms)
                  HF_PROMOTED_BY_HAND_TEXT);
     if (!hf_pace_numbers(f->main.value, f->facts, FACTS))
         return false;
-    copies->streams = receiver && receiver == f->facts[RECEIVER];
+    if (received != f->facts[RECEIVED])
+        f->received_ms = now_ms;
+    copies->streams = receiver && receiver == f->facts[RECEIVER] && !is_on_dead_timeline(f, now_ms);
     if (copies->streams || replayed != f->facts[REPLAYED] || !f->moved_ms)
         f->moved_ms = now_ms;
     if (f->receiver && f->receiver == f->facts[RECEIVER])
@@ -352,6 +363,7 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         conclude(f, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);
     } else if (answered) {
         copies->source_position = f->source.position;
+        f->source_timeline = f->source.timeline;
         compare_starts(f);
     }
     if (f->request->copy.leads)
@@ -542,7 +554,7 @@ static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
     if (!hf_postgresql_retarget(f->request, &f->reply, send, user))
         return false;
     f->verdict = f->reply.copies.said;
-    f->moved_ms = 0;
+    f->moved_ms = f->source_timeline = 0;
     /* Commits may be waiting for the new WAL receiver, so these checks come later. */
     f->source_ms = f->audit.next_ms = f->audit.next_scan_ms = hf_monotonic_ms() + TELL_MS / 2;
     return true;
