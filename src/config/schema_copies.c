@@ -26,26 +26,26 @@ const struct hf_key hf_copies_keys[] = {
      COPIES(cross_site),
      .choices = cross_site_names,
      .unset = "off",
-     .varies = "for a new instance, required if its synchronous members are at three or more "
-               "sites, and preferred for two",
+     .varies = "for a new instance, required at three or more sites, preferred at two",
      .engines = HF_CAN_COPY,
      .example = "off",
      .doc = "whether a commit waits for a replica at another site than the primary's, according "
             "to the nodes' site labels. If no such replica responds, `preferred` continues within "
-            "one site and `required` blocks. It needs replicated storage. If the key is omitted, "
-            "an existing instance keeps its value"},
+            "one site and `required` blocks. It needs replicated storage. The default counts the "
+            "sites of "
+            "the synchronous members. If the key is omitted, an existing instance keeps its value"},
     {.name = "required",
      .kind = HF_KIND_NUMBER,
      COPIES(required),
      .unset = "0",
-     .varies = "1 with three or more synchronous members, else 0. With replicas.cross_site, 1 if "
-               "that is required or two such members survive the loss of any site",
+     .varies = "1 with three or more synchronous members, else 0",
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
      .doc = "minimum number of synchronous replicas, enforced once they have caught up. If too few "
             "respond, commits block without a timeout. Taking a failed replica offline unblocks "
-            "the commits"},
+            "the commits. With replicas.cross_site, the default is 1 only if that is required, or "
+            "if two synchronous members survive the loss of any site"},
     {.name = "preferred",
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),
