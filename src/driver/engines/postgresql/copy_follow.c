@@ -19,6 +19,7 @@
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_catch_up.h"
 #include "driver/engines/postgresql/copy_link.h"
+#include "driver/engines/postgresql/copy_login.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/copy_site.h"
@@ -35,7 +36,6 @@
 #define READY_LAG_MS 3000U
 #define SWITCHING_MS 10000U /* a leader looks often for this long after it last streamed */
 #define ACCESS_MS 5000U
-#define REFUSALS_MAX 8U /* one a second; the primary repairs a login sooner */
 
 enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
 
@@ -91,14 +91,12 @@ struct follow {
     /* A leader's WAL receiver also connects to a site that has another history. `verified` is the
      * last one that was seen to follow the current history, by a look that began at `asked_at`. */
     uint64_t verified, asked_at;
-    uint64_t of_site;  /* a leader's observations of the other site */
-    uint64_t login_ms; /* next check that a new session is possible */
-    bool announced;    /* the connection to the other site is named HF_SITE_READY */
-    bool unmanaged;    /* Holdfast does not manage the server at the other site */
-    bool moved;        /* the other site has a new leader, to which this one must attach */
-    bool tried_tls;    /* the connections were reopened because the primary offers TLS */
-    unsigned refusals; /* consecutive failures of that check */
-    char lock_out[HF_DRIVER_TEXT_MAX];
+    uint64_t of_site; /* a leader's observations of the other site */
+    bool announced;   /* the connection to the other site is named HF_SITE_READY */
+    bool unmanaged;   /* Holdfast does not manage the server at the other site */
+    bool moved;       /* the other site has a new leader, to which this one must attach */
+    bool tried_tls;   /* the connections were reopened because the primary offers TLS */
+    struct hf_login_check login;
     char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
 };
 
@@ -482,25 +480,6 @@ static void maintain_access(struct follow *f, uint64_t now_ms)
         hf_cut(f->reply.text, sizeof(f->reply.text), "%s", error.text);
 }
 
-/* An election and a promotion need new sessions, so the open one proves nothing. */
-static void check_login(struct follow *f, uint64_t now_ms)
-{
-    struct hf_connection fresh = {0};
-    char unreadable[HF_DRIVER_TEXT_MAX];
-    if (now_ms < f->login_ms)
-        return;
-    const char *refusal = hf_postgresql_own_session(f->request, &fresh, now_ms + ASK_MS)
-                              ? NULL
-                              : hf_postgresql_refusal(&fresh);
-    f->refusals = refusal ? f->refusals + 1 : 0;
-    f->login_ms = now_ms + (refusal ? TELL_MS : HF_COPY_LOGIN_MS);
-    f->lock_out[0] = '\0';
-    if (refusal && f->refusals >= REFUSALS_MAX)
-        hf_cut(f->lock_out, sizeof(f->lock_out), HF_LOCKED_OUT_TEXT "%s", refusal);
-    hf_connection_close(&fresh);
-    hf_postgresql_check_readable(f->request, unreadable); /* for a rejoin just after a promotion */
-}
-
 /* A server on a full disk may accept no session. */
 static void repair_full_disk(struct follow *f, uint64_t now_ms)
 {
@@ -540,9 +519,9 @@ static void maintain(struct follow *f, uint64_t now_ms)
         tend(f);
     if (f->main.pg)
         maintain_access(f, now_ms);
-    check_login(f, now_ms);
-    if (f->lock_out[0])
-        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->lock_out);
+    hf_postgresql_check_login(f->request, &f->login, now_ms);
+    if (f->login.lock_out[0])
+        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->login.lock_out);
     if (!f->main.pg || !f->reply.copies.streams)
         repair_full_disk(f, now_ms);
 }
@@ -568,7 +547,7 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
     hf_connection_init(&f.main);
-    f.login_ms = hf_monotonic_ms() + STILL_MS;
+    f.login.next_ms = hf_monotonic_ms() + STILL_MS;
     hf_postgresql_free_wal(request);
     f.moved = request->copy.replicated;
     hf_source_init(&f.source, request, request->copy.source);
@@ -595,8 +574,8 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             (switchover && applied != f.reply.copies.applied)) {
             if (!f.verdict && !switchover)
                 maintain(&f, now_ms);
-            f.reply.copies.said =
-                f.verdict | f.of_site | (is_stalled(&f) || f.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
+            f.reply.copies.said = f.verdict | f.of_site |
+                                  (is_stalled(&f) || f.login.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }

@@ -18,6 +18,7 @@ driver_sources += files(
   'copy_inherited.c',
   'copy_limits.c',
   'copy_link.c',
+  'copy_login.c',
   'copy_mirror.c',
   'copy_observer.c',
   'copy_primary.c',
