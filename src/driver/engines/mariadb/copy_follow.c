@@ -35,8 +35,8 @@
 #define RESPITE_MS 30000U /* limits the reconnections of an overloaded asynchronous replica */
 #define TOO_OLD "slave state is too old"
 
-/* Whoever changed one of these by hand has taken from it what it promises. The second
- * digit shows the catch-up mode. */
+/* The first digit shows whether the replica still has the settings that keep its acknowledged
+ * commits durable and in order. The second digit shows the catch-up mode. */
 static const char in_order[] =
     "SELECT CONCAT((@@sync_relay_log = 1 OR " HF_MARIADB_CATCHES_UP ") AND @@sync_binlog = 1 AND "
     "@@innodb_flush_log_at_trx_commit = 1 AND @@slave_parallel_threads <= 1, " HF_MARIADB_CATCHES_UP

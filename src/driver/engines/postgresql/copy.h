@@ -245,7 +245,7 @@ struct hf_source {
     char text[HF_DRIVER_TEXT_MAX]; /* why it does not answer */
 };
 
-/* Reads the login anew. For the other site, each failed look changes the address that is used. */
+/* Rereads the credentials. For the other site, each failed query selects another address. */
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address);
 /* HF_ANSWER_NOT_YET: the next call goes on. After HF_ANSWER_YES the connection is open. */
