@@ -161,7 +161,8 @@ struct hf_engine_rlimits {
 #define HF_ENGINE_SHIPPING_MAX 3u
 
 struct hf_engine {
-    const char *one_copy; /* why it can have no more than one; NULL = it can */
+    const char *one_copy; /* why it can have only one replica on shared disks; NULL = no limit */
+    bool single_ack;      /* a commit can wait for only one acknowledgement */
     const char *word;     /* in cluster.yaml and in answers */
     const char *name;     /* for people */
     bool pooled;          /* a PgBouncer can stand before it; its driver can `settle` then */
@@ -198,9 +199,10 @@ struct hf_engine {
     struct hf_engine_owned owned[HF_ENGINE_OWNED_MAX]; /* setting NULL = the end */
     const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
 
-    const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
-    uint16_t detach_ms;       /* time for a replica to disconnect from a dead primary */
-    uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
+    const char *crash_unsafe;  /* the tables that can lose rows in a crash; NULL = none */
+    uint16_t detach_ms;        /* time for a replica to disconnect from a dead primary */
+    uint16_t backup_port;      /* a new replica fetches its data from this port; 0 = none */
+    const char *reserved_port; /* the setting for base/reserved_port.h; NULL = it has none */
 
     bool one_address;  /* it listens on one IP address or on all, but not on a list */
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */

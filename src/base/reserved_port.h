@@ -6,12 +6,11 @@
 
 /* Administrators tend to space their instances' ports by 1, 10, 100, 1000 or 10000. */
 #define HF_RESERVED_PORT_OFFSET 22000U
-#define HF_RESERVED_PORT_SETTING "extra_port"
 
 /* Returns the default for that client port, or 0 if the engine needs no such port. */
 static inline unsigned hf_engine_reserved_port(unsigned type, unsigned port)
 {
-    if (type != HF_ENGINE_MARIADB)
+    if (!hf_engine(type)->reserved_port)
         return 0;
     return port + HF_RESERVED_PORT_OFFSET <= UINT16_MAX ? port + HF_RESERVED_PORT_OFFSET
                                                         : port - HF_RESERVED_PORT_OFFSET;

@@ -22,6 +22,11 @@
 #define RECORD "reserved-port" /* PORT,ADDRESS,... without addresses if the port is closed */
 #define CONNECTIONS 32U
 
+static const char *setting_of(const struct hf_driver_request *request)
+{
+    return hf_engine(hf_engine_find(request->engine.type))->reserved_port;
+}
+
 static unsigned port_for(const struct hf_driver_request *request, const char *configured)
 {
     unsigned port = request->engine.port ? request->engine.port : MYSQL_PORT;
@@ -45,7 +50,7 @@ int hf_mariadb_reserve(const struct hf_driver_request *request, const json_t *op
 {
     char list[HF_DRIVER_LISTEN_MAX];
     const char *addresses = hf_driver_listen_list(request, list);
-    const char *configured = hf_json_text(options, HF_RESERVED_PORT_SETTING);
+    const char *configured = hf_json_text(options, setting_of(request));
     unsigned port = port_for(request, configured);
     unsigned long theirs = strtoul(hf_json_text(options, "extra_max_connections"), NULL, 10);
     struct hf_strbuf HF_STRBUF_CLEANUP record;
@@ -114,8 +119,7 @@ unsigned hf_mariadb_reserved_port(const struct hf_driver_request *request)
     char directory[HF_DRIVER_PATH_MAX];
     char port[16] = "";
     (void)hf_server_directory(request->instance, directory, sizeof(directory));
-    if (!hf_mariadb_find_setting(request->engine.settings, HF_RESERVED_PORT_SETTING, port,
-                                 sizeof(port)))
+    if (!hf_mariadb_find_setting(request->engine.settings, setting_of(request), port, sizeof(port)))
         (void)hf_mariadb_read_runtime(directory, RECORD, port, sizeof(port));
     return port_for(request, port);
 }
