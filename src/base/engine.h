@@ -154,7 +154,7 @@ struct hf_engine_rlimits {
 #define HF_ENGINE_ALIKE_MAX 4u
 #define HF_ENGINE_YEARS_MAX 4u
 #define HF_ENGINE_LIMITS_MAX 4u
-#define HF_ENGINE_OWNED_MAX 20u
+#define HF_ENGINE_OWNED_MAX 22u
 #define HF_ENGINE_LAYOUTS_MAX 6u
 #define HF_ENGINE_FILES_MAX 2u
 #define HF_ENGINE_DURABLE_MAX 4u

@@ -127,7 +127,7 @@ static bool describe_job(struct command *command)
     job->engine = hf_engine_driver_find(target->engine.type)->provisioner;
     if (!job->engine)
         return hf_provision_fail(job,
-                                 "only PostgreSQL and MariaDB are supported\n"
+                                 "only PostgreSQL, MariaDB and MySQL are supported\n"
                                  "  Add %s with `holdfast apply`.",
                                  instance->name);
     if (instance->copies.follows || instance->copies.site_copy)

@@ -8,19 +8,26 @@
 #define HF_MARIADB_ACCOUNT "holdfast_local"
 #define HF_MARIADB_PASSWORD_SIZE 33U
 
+/* Held by whoever changes read_only, or lifts super_read_only for a moment. */
+#define HF_MARIADB_READ_ONLY_LOCK "'holdfast_read_only'"
+
 /* Files in the directory of the server's socket. */
 #define HF_MARIADB_LOGIN "login.cnf" /* also an option file for the client programs */
 #define HF_MARIADB_INIT "init.sql"
 
 /* ---- account.c ---- */
 
+#define HF_CONNECTION_ADMIN (UINT64_C(1) << 32U) /* in `privileges`, for both dialects */
+
 struct hf_mariadb_account {
     bool needs_tls; /* REQUIRE SSL */
     const char *name;
     const char *password; /* NULL = the administrator chooses how the account authenticates */
     const char *hosts[HF_MEMBERS_MAX + 1]; /* ends with NULL */
-    uint64_t privileges;                   /* bits of "access" in mysql.global_priv */
-    const char *definition;                /* JSON from which a missing row is created, or NULL */
+    bool locked;
+    uint64_t privileges;    /* MariaDB: bits of "access" in mysql.global_priv */
+    const char *grants;     /* MySQL: as in GRANT */
+    const char *definition; /* JSON from which a missing row is created, or NULL */
 };
 
 /* The state of the periodic check of one account. Starts zeroed. */
@@ -32,9 +39,20 @@ struct hf_mariadb_upkeep {
 /* Appends the hash of mysql_native_password. */
 void hf_mariadb_hash_password(const char *password, struct hf_strbuf *out);
 
-/* Appends one line of SQL that creates or repairs the account if necessary. The session must have
- * run HF_MARIADB_SESSION. */
-void hf_mariadb_account_sql(const struct hf_mariadb_account *account, struct hf_strbuf *out);
+/* MariaDB's part of the dialect. The session must have run HF_MARIADB_SESSION. */
+void hf_mariadb_add_check(const struct hf_mariadb_account *account, struct hf_strbuf *out);
+void hf_mariadb_add_repair(const struct hf_mariadb_account *account, struct hf_strbuf *out);
+
+/* Appends the lines of an init_file that create or repair the account. */
+void hf_mariadb_account_sql(const struct hf_mariadb_dialect *dialect,
+                            const struct hf_mariadb_account *account, struct hf_strbuf *out);
+
+/* Runs each line as a statement, like hf_mariadb_account_ask. */
+bool hf_mariadb_account_run(struct hf_mariadb *own, const struct hf_strbuf *statements);
+
+/* Repairs the account at once, if it is damaged or `force` is set. */
+bool hf_mariadb_account_apply(struct hf_mariadb *own, const struct hf_mariadb_account *account,
+                              bool force);
 
 /* Runs a statement on an idle connection, which stays open if the server refuses the statement. */
 bool hf_mariadb_account_ask(struct hf_mariadb *own, const struct hf_strbuf *sql);
@@ -51,8 +69,10 @@ bool hf_mariadb_read_runtime(const char *directory, const char *name, char *ret,
 bool hf_mariadb_read_password(const char *directory, char ret[HF_MARIADB_PASSWORD_SIZE]);
 
 /* Writes HF_MARIADB_LOGIN and HF_MARIADB_INIT, which ends with the statements of the file `then`
- * ("" = none). Returns 0 or a negative errno. */
-int hf_mariadb_write_init(const char *user, const char *directory, const char *then);
+ * ("" = none). With a request, it has a member's accounts too. Returns 0 or a negative errno. */
+int hf_mariadb_write_init(const struct hf_mariadb_dialect *dialect, const char *user,
+                          const char *directory, const struct hf_driver_request *request,
+                          const char *then);
 
 /* Restores Holdfast's account after a dump or a binary log may have changed the account tables. */
 bool hf_mariadb_restore_login(MYSQL *client, const char *directory);

@@ -39,7 +39,8 @@ void hf_mariadb_hash_password(const char *password, struct hf_strbuf *out)
 
 static void add_attributes(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
-    hf_strbuf_add(out, "JSON_OBJECT('account_locked', FALSE, 'password_lifetime', 0");
+    hf_strbuf_addf(out, "JSON_OBJECT('account_locked', %s, 'password_lifetime', 0",
+                   account->locked ? "TRUE" : "FALSE");
     if (account->password || strcmp(account->name, HF_MARIADB_ACCOUNT) == 0)
         hf_strbuf_addf(out, ", 'ssl_type', %d", account->needs_tls);
     if (account->password) {
@@ -52,9 +53,7 @@ static void add_attributes(const struct hf_mariadb_account *account, struct hf_s
     hf_strbuf_add(out, ")");
 }
 
-/* A query that returns 1 if the account is intact, 0 if it is damaged, and -1 if a row is missing.
- */
-static void add_check(const struct hf_mariadb_account *account, struct hf_strbuf *out)
+void hf_mariadb_add_check(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
     unsigned count = 0;
     while (account->hosts[count])
@@ -84,7 +83,7 @@ static void add_repaired_row(const struct hf_mariadb_account *account, struct hf
         account->privileges);
 }
 
-static void add_repair(const struct hf_mariadb_account *account, struct hf_strbuf *out)
+static void add_updates(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
     for (const char *const *host = account->hosts; *host; host++) {
         hf_strbuf_add(out, NO_WAIT "INSERT IGNORE INTO mysql.global_priv VALUES (");
@@ -106,13 +105,26 @@ static void add_repair(const struct hf_mariadb_account *account, struct hf_strbu
                        "FLUSH LOCAL PRIVILEGES; END IF; ");
 }
 
-void hf_mariadb_account_sql(const struct hf_mariadb_account *account, struct hf_strbuf *out)
+void hf_mariadb_add_repair(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
-    hf_strbuf_add(out, "IF (");
-    add_check(account, out);
+    hf_strbuf_add(out, "BEGIN NOT ATOMIC ");
+    add_updates(account, out);
+    hf_strbuf_add(out, "END;\n");
+}
+
+void hf_mariadb_account_sql(const struct hf_mariadb_dialect *dialect,
+                            const struct hf_mariadb_account *account, struct hf_strbuf *out)
+{
+    if (dialect != &hf_mariadb_dialect) {
+        dialect->add_repair(account, out);
+        return;
+    }
+    /* An error would keep the server from running the administrator's statements. */
+    hf_strbuf_add(out, "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END; IF (");
+    hf_mariadb_add_check(account, out);
     hf_strbuf_add(out, ") < 1 THEN ");
-    add_repair(account, out);
-    hf_strbuf_add(out, "END IF");
+    add_updates(account, out);
+    hf_strbuf_add(out, "END IF; END;\n");
 }
 
 bool hf_mariadb_account_ask(struct hf_mariadb *own, const struct hf_strbuf *sql)
@@ -128,30 +140,74 @@ bool hf_mariadb_account_ask(struct hf_mariadb *own, const struct hf_strbuf *sql)
     return answer == HF_ANSWER_YES;
 }
 
+bool hf_mariadb_account_run(struct hf_mariadb *own, const struct hf_strbuf *statements)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP one;
+    bool done = hf_strbuf_ok(statements);
+    hf_strbuf_init(&one);
+    for (const char *at = statements->data; done && at && *at; at += strspn(at, "\n")) {
+        hf_strbuf_clear(&one);
+        hf_strbuf_add_bytes(&one, at, strcspn(at, "\n"));
+        at += strcspn(at, "\n");
+        done = hf_mariadb_account_ask(own, &one);
+    }
+    return done;
+}
+
+/* Leaves the result in own->value. */
+static bool check(struct hf_mariadb *own, const struct hf_mariadb_account *account)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    if (own->state != HF_MARIADB_IDLE)
+        return false;
+    hf_strbuf_add(&sql, HF_SQL_NO_WAIT);
+    hf_dialect_connected(own->client)->add_check(account, &sql);
+    return hf_mariadb_account_ask(own, &sql);
+}
+
+static bool repair(struct hf_mariadb *own, const struct hf_mariadb_account *account)
+{
+    const struct hf_mariadb_dialect *dialect = hf_dialect_connected(own->client);
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    dialect->add_repair(account, &sql);
+    return dialect->write(own, &sql);
+}
+
+bool hf_mariadb_account_apply(struct hf_mariadb *own, const struct hf_mariadb_account *account,
+                              bool force)
+{
+    return check(own, account) && ((own->value[0] == '1' && !force) || repair(own, account));
+}
+
 /* A primary logs that a dropped account exists again. Otherwise a second DROP USER would fail when
  * a restore replays the binary log. The statement changes nothing on this server. */
 static void announce(const struct hf_driver_request *request,
                      const struct hf_mariadb_account *account)
 {
+    static const char commits[] =
+        "SELECT CONCAT(@@read_only) IN ('0', 'OFF') AND NOT EXISTS (SELECT 1 FROM" HF_SQL_STATUS
+        "WHERE (variable_name = 'SLAVES_RUNNING' AND variable_value <> '0') OR (" HF_SQL_WAITS
+        "AND variable_name =" HF_SQL_COUNTER("CLIENTS") "AND variable_value = '0'))";
     struct hf_mariadb session;
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
-    hf_strbuf_add(&sql, "IF CONCAT(@@read_only) IN ('0', 'OFF') AND NOT EXISTS (SELECT 1 FROM "
-                        "information_schema.global_status WHERE (variable_name = 'SLAVES_RUNNING' "
-                        "AND variable_value <> '0') OR (@@rpl_semi_sync_master_enabled AND "
-                        "variable_name = 'RPL_SEMI_SYNC_MASTER_CLIENTS' AND variable_value = '0')) "
-                        "THEN CREATE USER IF NOT EXISTS ");
+    hf_strbuf_add(&sql, "CREATE USER IF NOT EXISTS ");
     for (unsigned h = 0; account->hosts[h]; h++) {
         hf_strbuf_add(&sql, h ? ", " : "");
         hf_mariadb_quote(account->name, &sql);
         hf_strbuf_add(&sql, "@");
         hf_mariadb_quote(account->hosts[h], &sql);
-        hf_strbuf_add(&sql, " IDENTIFIED VIA unix_socket");
+        hf_strbuf_add(&sql, hf_dialect(request) == &hf_mariadb_dialect
+                                ? " IDENTIFIED VIA unix_socket"
+                                : " IDENTIFIED WITH auth_socket");
     }
-    hf_strbuf_add(&sql, "; END IF");
     hf_mariadb_init(&session);
     if (hf_strbuf_ok(&sql) &&
-        hf_mariadb_do(&session, request, "SET sql_log_bin = 1", hf_monotonic_ms() + ASK_MS))
+        hf_mariadb_do(&session, request, "SET sql_log_bin = 1", hf_monotonic_ms() + ASK_MS) &&
+        hf_mariadb_do(&session, request, commits, hf_monotonic_ms() + ASK_MS) &&
+        session.value[0] == '1')
         (void)hf_mariadb_do(&session, request, sql.data, hf_monotonic_ms() + ANNOUNCE_MS);
     hf_mariadb_close(&session);
 }
@@ -160,13 +216,7 @@ bool hf_mariadb_account_keep(struct hf_mariadb *own, const struct hf_driver_requ
                              const struct hf_mariadb_account *account,
                              struct hf_mariadb_upkeep *upkeep)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP check;
-    struct hf_strbuf HF_STRBUF_CLEANUP repair;
-    hf_strbuf_init(&check);
-    hf_strbuf_init(&repair);
-    hf_strbuf_add(&check, NO_WAIT);
-    add_check(account, &check);
-    if (!hf_mariadb_account_ask(own, &check))
+    if (!check(own, account))
         return own->error == ER_LOCK_WAIT_TIMEOUT;
     bool dropped = upkeep->was_intact && own->value[0] == '-';
     /* A script that drops the account and creates it again gets the time of one check to finish. */
@@ -175,10 +225,7 @@ bool hf_mariadb_account_keep(struct hf_mariadb *own, const struct hf_driver_requ
     upkeep->was_intact |= !upkeep->damaged;
     if (!upkeep->damaged || waits)
         return true;
-    hf_strbuf_add(&repair, "BEGIN NOT ATOMIC ");
-    add_repair(account, &repair);
-    hf_strbuf_add(&repair, "END");
-    upkeep->damaged = upkeep->unflushed = !hf_mariadb_account_ask(own, &repair);
+    upkeep->damaged = upkeep->unflushed = !repair(own, account);
     if (upkeep->unflushed)
         return own->error == ER_LOCK_WAIT_TIMEOUT;
     upkeep->was_intact = true;

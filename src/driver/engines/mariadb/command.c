@@ -26,7 +26,7 @@
 
 struct hf_program hf_mariadb_tool(const struct hf_driver_engine *engine, const char *name)
 {
-    return hf_program_find(HF_ENGINE_MARIADB, engine->bindir, 0, name);
+    return hf_program_find(hf_dialect_named(engine->type)->kind, engine->bindir, 0, name);
 }
 
 bool hf_mariadb_is_installed(const struct hf_driver_request *request)
@@ -67,8 +67,17 @@ static const char *option_value(const char *value)
     return strcasecmp(value, "false") == 0 ? "OFF" : value;
 }
 
-static int add_settings(const char *settings, struct hf_server_command *command,
-                        struct hf_error *error)
+bool hf_mariadb_add_options(struct hf_server_command *command, const char *const *options)
+{
+    for (; options && *options; options++) {
+        if (!hf_server_add(command, "--%s", *options))
+            return false;
+    }
+    return true;
+}
+
+static int add_settings(enum hf_engine_kind kind, const char *settings,
+                        struct hf_server_command *command, struct hf_error *error)
 {
     char text[HF_DRIVER_SETTINGS_MAX];
     char *rest = text;
@@ -77,7 +86,7 @@ static int add_settings(const char *settings, struct hf_server_command *command,
     (void)snprintf(text, sizeof(text), "%s", settings);
     while ((r = hf_server_next_setting(&rest, &setting, error)) > 0) {
         hf_mariadb_name(setting.key);
-        if (hf_engine_owned(HF_ENGINE_MARIADB, setting.key)) {
+        if (hf_engine_owned(kind, setting.key)) {
             hf_error_set(error, "setting \"%s\" is managed by Holdfast and cannot be overridden",
                          setting.key);
             return -EINVAL;
@@ -98,7 +107,7 @@ static bool add_defaults(const struct hf_driver_engine *engine, struct hf_server
     (void)snprintf(path, sizeof(path), "%s/my.cnf", engine->data);
     return hf_theirs_access(engine->user, path, F_OK) == 0
                ? hf_server_add(command, "--defaults-file=%s", path)
-               : hf_server_add(command, "--no-defaults");
+               : hf_server_add(command, "%s", hf_dialect_named(engine->type)->no_defaults);
 }
 
 /* Without an address it may have a socket only. */
@@ -114,6 +123,8 @@ static bool add_address(const struct hf_driver_request *request, struct hf_serve
 static bool add_ignored(const struct hf_driver_request *request, struct hf_server_command *command)
 {
     bool whole = false;
+    if (hf_dialect(request)->kind == HF_ENGINE_MYSQL) /* its data dictionary lists the databases */
+        return true;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
         whole |= strcmp(request->disks[d].mount, request->engine.data) == 0;
     if (hf_mariadb_has_file(&request->engine, HF_REPLACE_INSIDE) &&
@@ -125,12 +136,13 @@ static bool add_ignored(const struct hf_driver_request *request, struct hf_serve
 static bool add_places(const struct hf_driver_request *request, const char *folder,
                        struct hf_server_command *command)
 {
+    const char *word = hf_engine(hf_dialect(request)->kind)->word;
     char log[HF_DRIVER_PATH_MAX];
-    return hf_server_log(request->instance, "mariadb", log, sizeof(log)) == 0 &&
+    return hf_server_log(request->instance, word, log, sizeof(log)) == 0 &&
            hf_server_add(command, "--log-error=%s", log) &&
            hf_server_add(command, "--datadir=%s", request->engine.data) &&
-           hf_server_add(command, "--socket=%s/" HF_MARIADB_SOCKET, folder) &&
-           hf_server_add(command, "--pid-file=%s/" HF_MARIADB_PIDFILE, folder) &&
+           hf_server_add(command, "--socket=%s/" HF_MARIADB_SOCKET, folder, word) &&
+           hf_server_add(command, "--pid-file=%s/" HF_MARIADB_PIDFILE, folder, word) &&
            (!request->engine.port ||
             hf_server_add(command, "--port=%u", (unsigned)request->engine.port)) &&
            add_ignored(request, command) && add_address(request, command);
@@ -168,20 +180,29 @@ static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_serv
            (!engine->copied || hf_server_add(command, "--max-binlog-size=64M"));
 }
 
+static int too_long(const struct hf_driver_request *request, struct hf_error *error)
+{
+    hf_error_set(error, "the server command line for %s is too long; move some settings to my.cnf",
+                 request->instance);
+    return -EINVAL;
+}
+
 int hf_mariadb_begin_command(const struct hf_driver_request *request, const char *program,
                              struct hf_server_command *ret, struct hf_error *error)
 {
+    const struct hf_mariadb_dialect *dialect = hf_dialect(request);
+    const struct hf_driver_engine *engine = &request->engine;
     memset(ret, 0, sizeof(*ret));
-    if (!hf_server_add(ret, "%s", program) || !add_defaults(&request->engine, ret) ||
-        !hf_server_add(ret, DURABLE) || !add_binary_log(&request->engine, ret)) {
-        hf_error_set(error,
-                     "the server command line for %s is too long; move some settings to my.cnf",
-                     request->instance);
-        return -EINVAL;
-    }
-    int r = add_settings(request->engine.settings, ret, error);
+    if (!hf_server_add(ret, "%s", program) || !add_defaults(engine, ret) ||
+        !hf_server_add(ret, DURABLE) || !add_binary_log(engine, ret))
+        return too_long(request, error);
+    int r = add_settings(dialect->kind, engine->settings, ret, error);
     if (r == 0 && request->degraded) /* what comes later wins */
-        r = add_settings(request->engine.degraded, ret, error);
+        r = add_settings(dialect->kind, engine->degraded, ret, error);
+    bool logs = engine->ship[0] || engine->copied;
+    if (r == 0 && !(hf_mariadb_add_options(ret, dialect->options) &&
+                    hf_mariadb_add_options(ret, logs ? dialect->log_options : NULL)))
+        return too_long(request, error);
     return r;
 }
 
@@ -213,9 +234,7 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
         add_pool_limit(request, ret) && add_places(request, folder, ret) &&
         hf_mariadb_copy_arguments(request, ret))
         return 0;
-    hf_error_set(error, "the server command line for %s is too long; move some settings to my.cnf",
-                 request->instance);
-    return -EINVAL;
+    return too_long(request, error);
 }
 
 int hf_mariadb_give_secrets(const struct hf_driver_request *request,

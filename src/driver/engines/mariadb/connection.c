@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <errmsg.h>
 #include <mysqld_error.h>
@@ -100,8 +101,17 @@ static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
     (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &yes);
     (void)mysql_options(client, MYSQL_OPT_CONNECT_TIMEOUT, &handshake_s); /* the handshake blocks */
 #if MARIADB_PACKAGE_VERSION_ID >= 30300
-    (void)mysql_options(client, MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password");
+    (void)mysql_options(client, MARIADB_OPT_RESTRICTED_AUTH,
+                        "mysql_native_password,caching_sha2_password");
 #endif
+}
+
+void hf_mariadb_find_socket(const char *directory, char *ret, size_t size)
+{
+    (void)snprintf(ret, size, "%s/" HF_MARIADB_SOCKET, directory, hf_engine(HF_ENGINE_MYSQL)->word);
+    if (access(ret, F_OK) < 0)
+        (void)snprintf(ret, size, "%s/" HF_MARIADB_SOCKET, directory,
+                       hf_engine(HF_ENGINE_MARIADB)->word);
 }
 
 /* The arguments are passed as options, which the library copies: it reads them after this returns.
@@ -117,7 +127,7 @@ static bool begin(struct hf_mariadb *connection, const char *directory)
         return false;
     if (connection->way != HF_MARIADB_AS_OTHER && !hf_mariadb_read_password(directory, password))
         connection->way = HF_MARIADB_AS_OTHER;
-    (void)snprintf(path, sizeof(path), "%s/" HF_MARIADB_SOCKET, directory);
+    hf_mariadb_find_socket(directory, path, sizeof(path));
     MYSQL *client = connection->client = mysql_init(NULL);
     HF_ASSERT(client);
     set_options(client, &route);
@@ -253,6 +263,32 @@ enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *stateme
     enum hf_answer answer = ask(connection, statement, until_ms);
     if (connection->state == HF_MARIADB_IDLE)
         hf_mariadb_set_blocking(connection->client, true);
+    return answer;
+}
+
+static void add_cell(void *out, const char *column, const char *value)
+{
+    (void)column;
+    for (; *value; value += strspn(value, "\n")) { /* MySQL breaks a GTID set into lines */
+        hf_strbuf_add_bytes(out, value, strcspn(value, "\n"));
+        value += strcspn(value, "\n");
+    }
+    hf_strbuf_add(out, "\n");
+}
+
+enum hf_answer hf_mariadb_ask_all(struct hf_mariadb *connection, const char *statement,
+                                  uint64_t until_ms, struct hf_strbuf *out)
+{
+    void (*each)(void *, const char *, const char *) = connection->each;
+    void *user = connection->user;
+    connection->each = add_cell;
+    connection->user = out;
+    hf_strbuf_clear(out);
+    hf_strbuf_add(out, "");
+    enum hf_answer answer = hf_mariadb_ask(connection, statement, until_ms);
+    connection->each = each;
+    connection->user = user;
+    HF_ASSERT(hf_strbuf_ok(out));
     return answer;
 }
 

@@ -18,10 +18,11 @@
 
 #define HF_MARIADB_BINLOG "binlog"
 #define HF_MARIADB_RELAY "holdfast-relay"
-#define HF_MARIADB_SYSTEM_TABLE "mysql/db.frm" /* every database has this file */
 #define HF_MARIADB_PRIVILEGES "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 #define HF_MARIADB_FOR_EVER "100000000000000" /* milliseconds */
-/* Around a condition on PROCESSLIST: those sessions are ended. 1094: one has gone by itself. */
+#define HF_MYSQL_FOR_EVER "4294967295"
+#define HF_SQL_FOR_EVER HF_SQL(HF_MARIADB_FOR_EVER, HF_MYSQL_FOR_EVER)
+/* MariaDB. Around a condition on PROCESSLIST: ends those sessions. 1094: one has already gone. */
 #define HF_MARIADB_END_WHERE                                                                       \
     "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; FOR one IN (SELECT ID FROM "    \
     "information_schema.PROCESSLIST WHERE "
@@ -34,7 +35,7 @@
 #define HF_MARIADB_PROOF "FLUSH /* holdfast_proof */ QUERY CACHE"
 
 /* Makes a query of information_schema.tables skip a table whose DDL waits for the replica. */
-#define HF_MARIADB_SKIP_LOCKED "SET STATEMENT lock_wait_timeout = 1 FOR "
+#define HF_MARIADB_SKIP_LOCKED HF_SQL("SET STATEMENT lock_wait_timeout = 1 FOR", "")
 
 /* Exists in a data directory that has replicated with a filter. A rebuild deletes it. */
 #define HF_MARIADB_FILTERED "holdfast.filtered"
@@ -42,7 +43,7 @@
 /* A dump is consistent only for InnoDB, and rounds FLOAT values to six digits. */
 /* clang-format off */
 #define HF_MARIADB_NON_INNODB \
-    "(SELECT CONCAT('non-InnoDB tables ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
+    "(SELECT CONCAT('non-InnoDB tables ', GROUP_CONCAT(table_schema, '.', table_name" HF_SQL("LIMIT 5", "") ")) " \
     "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS ")"
 #define HF_MARIADB_MEMORY_TABLES \
     "(SELECT CONCAT('convert MEMORY tables: ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
@@ -67,7 +68,17 @@ void hf_mariadb_quote(const char *value, struct hf_strbuf *out);
  * False: it is closed, and its text says why. */
 bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *request,
                    const char *statement, uint64_t until_ms);
-/* Makes commits wait for the copy, or not, as the request says. */
+/* The same with the result of hf_mariadb_ask_all. */
+bool hf_mariadb_read(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     const char *statement, uint64_t until_ms, struct hf_strbuf *out);
+/* Reads the GTIDs that the server has logged. */
+struct hf_gtids;
+bool hf_mariadb_position(struct hf_mariadb *own, const struct hf_driver_request *request,
+                         struct hf_gtids *ret, uint64_t until_ms);
+/* Ends the other sessions that meet a condition on PROCESSLIST. */
+bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *condition, uint64_t until_ms);
+/* Makes commits wait as the request's commit rule says. */
 bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *request,
                       uint64_t until_ms);
 
@@ -85,6 +96,17 @@ bool hf_mariadb_needs_other_port(const struct hf_driver_request *request,
 enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
                                            unsigned connect_s, unsigned answer_s, MYSQL **ret,
                                            struct hf_error *error);
+/* The same with the login of a replica that acknowledges (copy_gate.h). */
+enum hf_source_said hf_mariadb_source_open_as(const struct hf_driver_request *request,
+                                              bool acknowledges, unsigned connect_s,
+                                              unsigned answer_s, MYSQL **ret,
+                                              struct hf_error *error);
+/* Logs in, and waits briefly for the promotion of a new primary, which may still be applying its
+ * relay log. HF_SOURCE_REFUSES also means that it is not promoted yet. */
+enum hf_source_said hf_mariadb_source_reach(const struct hf_driver_request *request, MYSQL **ret,
+                                            struct hf_error *error);
+/* Whether an error number means that the primary has refused the login. */
+bool hf_mariadb_is_denied(unsigned error);
 /* Runs a query with two columns. Returns a new object of strings, or NULL if the query fails. */
 json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query);
 /* Runs a query that returns a list of problems. Returns true if the list is empty. */
@@ -124,7 +146,8 @@ bool hf_mariadb_is_crash_safe(const struct hf_driver_engine *engine);
 /* Before a replica starts: whether it crashed while it had a table that is not crash-safe. */
 bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error);
 
-/* copy_relay.c: the last transaction of each domain. */
+/* copy_relay.c: the last transaction of each domain. MySQL's set counts as one domain, whose
+ * number is the size of the set. */
 #define HF_GTID_DOMAINS 8u
 #define HF_GTID_TEXT (HF_GTID_DOMAINS * 44u)
 struct hf_gtids {
@@ -169,7 +192,7 @@ struct hf_replica {
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
     bool has_ca, verifies_name;
     unsigned receive_error, port;
-    char receive_text[400], apply_text[200], source[48];
+    char receive_text[400], apply_text[200], source[48], login[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
     struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
     char file[256]; /* the relay log has the primary's binary log up to this file and offset */
@@ -178,12 +201,17 @@ struct hf_replica {
 
 bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_request *request,
                              struct hf_replica *ret);
-/* Applies all that it has got, and follows from there. Sets *ret_forked if a local transaction
- * prevents that. */
+/* Fills in what both dialects show in the same way. */
+bool hf_mariadb_replica_status(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               struct hf_replica *ret);
+/* Completes a statement that names the primary with the login, and runs it. `word` is the prefix of
+ * its options. */
+bool hf_mariadb_replica_log_in(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               const char *word, bool acknowledges, struct hf_strbuf *statement);
+/* MariaDB's part of the dialect. */
 bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
-                              bool *ret_forked);
-/* Stops replication. *ret_position counts all complete transactions in the binary and relay logs,
- * so it is comparable between a former primary and its replica. */
+                              uint64_t *ret_said);
+bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
                                uint64_t *ret_position);
 /* Ends all client sessions, whose locks could block the SQL thread. */
@@ -194,6 +222,8 @@ void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_reque
 bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
                           const char *position);
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
+/* Whether a logged statement changes no rows. */
+bool hf_mariadb_is_harmless(const char *statement);
 
 /* copy_backlog.c. Sets `unapplied`, and raises `apply_lag_ms` to the duration of the pending DDL.
  */
@@ -221,6 +251,19 @@ enum hf_mariadb_history {
 
 /* Records in the data directory which instance of which cluster uses it. */
 void hf_mariadb_record_owner(const struct hf_driver_request *request);
+/* Returns 1 for this instance, 0 for another one, or a negative errno. */
+int hf_mariadb_is_owner(const struct hf_driver_request *request);
+
+/* Where one binary log leaves the history of a primary's GTID state. */
+#define HF_MARIADB_DISCARDED_MAX ((off_t)256 << 20)
+struct hf_mariadb_fork {
+    bool earlier;          /* in a previous file */
+    off_t format_end, end; /* of the first event, and of the last complete one */
+    off_t offset;          /* of the first transaction that the primary lacks; 0 = none */
+};
+struct hf_mariadb_fork hf_mariadb_find_fork(const char *user, const json_t *logs, size_t n,
+                                            const char *state);
+
 /* Returns the paths of the binary logs, oldest first. */
 json_t *hf_mariadb_list_logs(const struct hf_driver_request *request);
 /* Stops watching for resets (copy_lineage.h), because the driver resets a replica's log itself. */
@@ -235,28 +278,37 @@ bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_s
 enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
                                                    const char *state, struct hf_error *error);
 /* Saves the logged transactions that the primary lacks, before a rebuild. */
-void hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state);
+bool hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state);
 
 /* copy_evidence.c. Call the first when Holdfast's server runs, and the second before it starts. */
 void hf_mariadb_watch_starts(const struct hf_driver_request *request);
 void hf_mariadb_unwatch_starts(const struct hf_driver_request *request);
 /* Describes a start between those two calls, for hf_unmanaged_record. NULL if there was none. */
 const char *hf_mariadb_unmanaged_cause(const struct hf_driver_request *request);
+/* MariaDB's part of that. */
+const char *hf_mariadb_judge_start(const struct hf_driver_request *request,
+                                   const struct timespec *created);
+/* Whether a file was changed at or after that time. */
+bool hf_mariadb_changed_since(const char *user, const char *path, struct timespec since);
 /* Whether such a server is recorded, and may have made changes that are in no binary log. */
 bool hf_mariadb_ran_unlogged(const struct hf_driver_request *request);
 
 /* copy_member.c */
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);
+bool hf_mariadb_has_database(const struct hf_driver_engine *engine); /* sets errno */
 bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error);
 uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_error *error);
 /* The process that has locked a file in the data directory: 0 = none, -1 = not a local one. */
 pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *name);
-/* Runs mariadb-install-db in an empty or missing data directory. */
+/* Creates a database in an empty or missing data directory. */
 bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user,
                        struct hf_error *error);
 /* Whether an option sets the location of data or transaction logs. */
 bool hf_mariadb_is_location(const char *name);
-extern const struct hf_provisioner hf_mariadb_provisioner;
+extern const struct hf_provisioner hf_mariadb_provisioner, hf_mysql_provisioner;
+/* Adds what this server's settings demand of a replica's account. */
+void hf_mariadb_fit_account(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            struct hf_mariadb_account *account);
 /* Creates or repairs the replication account, if `own` is open. Call it once a second on every
  * member. An error becomes the reply's text. */
 void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *request,

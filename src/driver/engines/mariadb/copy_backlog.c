@@ -20,7 +20,7 @@
 #define PLAUSIBLE_S 172800U /* SET timestamp distorts the recorded duration */
 #define GTID_IS_DDL 32U
 
-enum { QUERY_EVENT = 2, GTID_EVENT = 162, COMPRESSED_QUERY_EVENT = 165 };
+enum { QUERY_EVENT = 2, MYSQL_GTID_EVENT = 33, GTID_EVENT = 162, COMPRESSED_QUERY_EVENT = 165 };
 enum {
     FIRST_EVENT_AT = 4,
     TYPE_AT = 4,
@@ -62,8 +62,8 @@ static void read_events(int fd, struct backlog *backlog)
            pread(fd, event, sizeof(event), backlog->offset) == (ssize_t)sizeof(event) &&
            number_at(event + LENGTH_AT) >= HEADER) {
         backlog->offset += number_at(event + LENGTH_AT);
-        if (event[TYPE_AT] == GTID_EVENT) {
-            backlog->in_ddl = event[FLAGS_AT] & GTID_IS_DDL;
+        if (event[TYPE_AT] == GTID_EVENT || event[TYPE_AT] == MYSQL_GTID_EVENT) {
+            backlog->in_ddl = event[TYPE_AT] == MYSQL_GTID_EVENT || event[FLAGS_AT] & GTID_IS_DDL;
         } else if (backlog->in_ddl &&
                    (event[TYPE_AT] == QUERY_EVENT || event[TYPE_AT] == COMPRESSED_QUERY_EVENT)) {
             uint64_t seconds = number_at(event + DURATION_AT);
@@ -81,7 +81,7 @@ void hf_mariadb_measure_backlog(struct hf_mariadb *own, const struct hf_driver_r
         return;
     own->each = take_position;
     own->user = &backlog;
-    (void)hf_mariadb_do(own, request, "SHOW SLAVE STATUS", hf_monotonic_ms() + ASK_MS);
+    (void)hf_mariadb_do(own, request, "SHOW" HF_SQL_REPLICA "STATUS", hf_monotonic_ms() + ASK_MS);
     own->each = NULL;
     own->user = NULL;
     for (; backlog.file; backlog.file++, backlog.offset = FIRST_EVENT_AT) {

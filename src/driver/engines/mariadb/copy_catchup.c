@@ -22,6 +22,7 @@
 #include "base/cut.h"
 #include "base/json.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/ship/ship.h"
 
 #define ASK_MS 30000U
@@ -32,9 +33,9 @@ enum hf_backlog hf_mariadb_find_backlog(MYSQL *source, const struct hf_gtids *re
 {
     struct hf_gtids current = {0};
     json_auto_t *answer = hf_mariadb_source_pairs(
-        source, "SELECT 'at', @@gtid_binlog_pos UNION ALL SELECT 'waiting', VARIABLE_VALUE * "
-                "@@rpl_semi_sync_master_enabled FROM information_schema.GLOBAL_STATUS "
-                "WHERE VARIABLE_NAME = 'THREADS_RUNNING'");
+        source,
+        "SELECT 'at'," HF_SQL_POSITION "UNION ALL SELECT 'waiting', VARIABLE_VALUE *" HF_SQL_WAITS
+        "FROM" HF_SQL_STATUS "WHERE VARIABLE_NAME = 'THREADS_RUNNING'");
     uint64_t waiting = strtoull(hf_json_text(answer, "waiting"), NULL, 10);
     if (!answer || !hf_gtids_add(&current, hf_json_text(answer, "at")) ||
         hf_gtids_sum(target ? target : &current) <= hf_gtids_sum(received) + waiting)
@@ -69,23 +70,31 @@ static bool sync_relay_log(struct hf_mariadb *own, const struct hf_driver_engine
     return r == 0;
 }
 
+bool hf_mariadb_choose_mode(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            bool catches_up)
+{
+    static const char acknowledge[] =
+        "SET GLOBAL sync_relay_log = 1, GLOBAL" HF_SQL_ACKNOWLEDGES("") "= 1";
+    return (catches_up || sync_relay_log(own, &request->engine)) &&
+           hf_mariadb_do(own, request, catches_up ? HF_MARIADB_CATCH_UP : acknowledge,
+                         hf_monotonic_ms() + ASK_MS);
+}
+
 bool hf_mariadb_set_catch_up(struct hf_mariadb *own, const struct hf_driver_request *request,
                              MYSQL *source, bool on)
 {
-    static const char acknowledge[] =
-        "SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_slave_enabled = 1";
     struct hf_replica now;
-    if (!hf_mariadb_do(own, request, "STOP SLAVE IO_THREAD", hf_monotonic_ms() + ASK_MS) ||
-        (!on && !sync_relay_log(own, &request->engine)))
+    if (!hf_mariadb_do(own, request, "STOP" HF_SQL_REPLICA "IO_THREAD", hf_monotonic_ms() + ASK_MS))
         return false;
-    if (source)
-        hf_mariadb_source_end_senders(request, source);
-    uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
-    if (!hf_mariadb_do(own, request, on ? HF_MARIADB_CATCH_UP : acknowledge, until_ms) ||
-        !hf_mariadb_replica_look(own, request, &now))
+    (void)hf_gate_enter(request, source);
+    if (!hf_mariadb_replica_status(own, request, &now) ||
+        !hf_mariadb_choose_mode(own, request, on || hf_gate_bars(request, &now)))
         return false;
     /* With both threads stopped, the start would discard the relay log. */
+    if (!hf_mariadb_replica_status(own, request, &now))
+        return false;
     if (!now.applies)
         hf_cut(own->text, sizeof(own->text), "%s", now.apply_text);
-    return now.applies && hf_mariadb_do(own, request, "START SLAVE IO_THREAD", until_ms);
+    return now.applies && hf_mariadb_do(own, request, "START" HF_SQL_REPLICA "IO_THREAD",
+                                        hf_monotonic_ms() + ASK_MS);
 }

@@ -5,8 +5,8 @@
 #include "driver/engines/mariadb/copy.h"
 
 /* SQL: enters the catch-up mode while the I/O thread is stopped; tests for that mode. */
-#define HF_MARIADB_CATCH_UP "SET GLOBAL rpl_semi_sync_slave_enabled = 0, GLOBAL sync_relay_log = 0"
-#define HF_MARIADB_CATCHES_UP "(@@rpl_semi_sync_slave_enabled = 0 AND @@sync_relay_log = 0)"
+#define HF_MARIADB_CATCH_UP "SET GLOBAL" HF_SQL_ACKNOWLEDGES("") "= 0, GLOBAL sync_relay_log = 0"
+#define HF_MARIADB_CATCHES_UP "(" HF_SQL_ACKNOWLEDGES("@@") "= 0 AND @@sync_relay_log = 0)"
 
 enum hf_backlog {
     HF_BACKLOG_NONE,     /* only commits that are waiting for the replica, or no answer */
@@ -18,6 +18,10 @@ enum hf_backlog {
  * if `target` is NULL. */
 enum hf_backlog hf_mariadb_find_backlog(MYSQL *source, const struct hf_gtids *received,
                                         const struct hf_gtids *target);
+
+/* Enters or leaves that mode while the I/O thread is stopped. */
+bool hf_mariadb_choose_mode(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            bool catches_up);
 
 /* Reconnects a streaming replica in or out of the catch-up mode. `source` may be NULL. After false,
  * the text of `own` has the cause, and replication may have to be restarted. */

@@ -20,16 +20,19 @@
 
 /* Applications notice when one of these changes in a promotion. */
 #define VISIBLE                                                                                    \
-    HF_MARIADB_RESULT_OPTIONS "autocommit,event_scheduler,init_connect,innodb_lock_wait_timeout,"  \
-                              "log_bin_trust_function_creators,lower_case_table_names,max_"        \
-                              "allowed_packet,max_connections,"                                    \
-                              "binlog_expire_logs_seconds,"                                        \
-                              "max_statement_time,transaction_isolation,wait_timeout,"
+    HF_MARIADB_RESULT_OPTIONS                                                                      \
+    "autocommit,event_scheduler,init_connect,innodb_lock_wait_timeout,"                            \
+    "log_bin_trust_function_creators,lower_case_table_names,max_"                                  \
+    "allowed_packet,max_connections,"                                                              \
+    "binlog_expire_logs_seconds,"                                                                  \
+    "max_statement_time,max_execution_time,transaction_isolation,wait_timeout,"
 
 /* These belong to one server, need a file or a plugin, or would keep the dump from loading. */
 #define NOT_INHERITED                                                                              \
-    "encrypt|^(wsrep|rpl|slave|relay|replicate|report|gtid|sync|server_id|port|"                   \
+    "encrypt|^(wsrep|rpl|slave|relay|replica|report|gtid|sync|server_id|port|"                     \
     "read_only|skip_networking|skip_grant|require_secure|secure_timestamp|aria_block|sql_safe|"    \
+    "super_read_only|offline_mode|admin_|mysqlx|clone_|skip_replica|log_(bin$|replica|slave)|"     \
+    "enforce_gtid|group_replication|"                                                              \
     "max_join|innodb_(force|read_only$|undo_tablespaces|compression_algorithm))"
 
 /* A replica gets these only together, and only if its node has the files. */
@@ -37,25 +40,31 @@
 
 #define VARIABLES                                                                                  \
     "SELECT name, IFNULL(global_value, '') AS value FROM (SELECT *, " HF_MARIADB_OPTION_NAME       \
-    " AS name FROM information_schema.system_variables) AS v WHERE "
+    " AS name FROM" HF_SQL_VARIABLES ") AS v WHERE "
 
 /* A default collation is omitted: it would conflict with a later change of the character set. So
  * are command line options, which might be that server's own engine.settings. */
-static const char inherited[] = VARIABLES
-    "((global_value_origin = 'CONFIG' AND variable_type <> 'VARCHAR' AND name NOT RLIKE "
-    "'" NOT_INHERITED "') "
-    "OR (global_value_origin = 'CONFIG' AND FIND_IN_SET(name, '" TLS_FILES
-    ",require_secure_transport')) OR (FIND_IN_SET(name, '" VISIBLE
-    "innodb_buffer_pool_size') AND (command_line_argument IS NULL OR "
-    "IFNULL(global_value, '') <> IFNULL(default_value, '')))) AND (name <> 'collation_server' OR "
-    "global_value NOT IN (SELECT default_collate_name FROM information_schema.character_sets)) "
-    "AND (global_value_origin <> 'COMMAND-LINE' OR name = 'lower_case_table_names') "
-    "ORDER BY name";
+static const char inherited[] = VARIABLES "((global_value_origin = 'CONFIG' AND" HF_SQL(
+    "variable_type <> 'VARCHAR'",
+    "global_value RLIKE '^[[:alnum:]_,=]+$' AND name NOT RLIKE "
+    "'file|dir|log_error|socket'") "AND name NOT RLIKE "
+                                   "'" NOT_INHERITED "') "
+                                   "OR (global_value_origin = 'CONFIG' AND "
+                                   "FIND_IN_SET(name, '" TLS_FILES
+                                   ",require_secure_transport')) OR (FIND_IN_SET(name, "
+                                   "'" VISIBLE "innodb_buffer_pool_size') AND" HF_SQL_IS_CHANGED
+                                   ")) AND (name <> 'collation_server' OR "
+                                   "global_value NOT IN (SELECT default_collate_name "
+                                   "FROM information_schema.character_sets)) "
+                                   "AND (global_value_origin <> 'COMMAND-LINE' OR name "
+                                   "= 'lower_case_table_names') "
+                                   "ORDER BY name";
 
 /* From 11.4 on, every server has TLS. What matters is whose certificate it presents. */
 static const char compared[] =
     VARIABLES "FIND_IN_SET(name, '" VISIBLE "have_ssl,require_secure_transport') UNION ALL SELECT "
-              "'ssl_cert', IF(@@ssl_cert NOT LIKE '" HF_SERVER_RUN "/%' AND @@ssl_cert <> '', "
+              "'ssl_cert', IF(@@ssl_cert NOT LIKE '" HF_SERVER_RUN
+              "/%' AND @@ssl_cert NOT IN ('', 'server-cert.pem'), "
               "'own', '') ORDER BY name";
 
 json_t *hf_mariadb_config_fetch(MYSQL *source)

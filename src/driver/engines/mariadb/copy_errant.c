@@ -53,7 +53,7 @@ static bool read_history(struct hf_mariadb *own, const struct hf_driver_request 
     return read && !strpbrk(ret->file.text, "'\\");
 }
 
-static bool is_harmless(const char *statement)
+bool hf_mariadb_is_harmless(const char *statement)
 {
     static const char *const verbs[] = {"FLUSH ", "ANALYZE TABLE", "OPTIMIZE TABLE"};
     const char *after_use = strncmp(statement, "use `", 5) == 0 ? strstr(statement, "`; ") : NULL;
@@ -88,7 +88,8 @@ static bool count_local(MYSQL *client, struct history *history, unsigned number)
             history->end.offset = strtoll(row[EVENT_OFFSET], NULL, 10);
         }
         history->local += begins;
-        history->harmless += !strcmp(row[EVENT_TYPE], "Query") && is_harmless(row[EVENT_INFO]);
+        history->harmless +=
+            !strcmp(row[EVENT_TYPE], "Query") && hf_mariadb_is_harmless(row[EVENT_INFO]);
     }
     bool complete = mysql_errno(client) == 0;
     mysql_free_result(events);

@@ -9,9 +9,10 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mysql/mysql.h"
 
 #define ASK_MS 2000u
-#define KEY "HEX(CONCAT(db, CHAR(0), name))"
+#define KEY "HEX(CONCAT(" HF_SQL("db, CHAR(0), name", "event_schema, CHAR(0), event_name") "))"
 #define QUOTED(name) "'`', REPLACE(" name ", '`', '``'), '`'"
 
 /* Only ALTER EVENT updates the scheduler's queue. It also overwrites the definer and the character
@@ -21,6 +22,10 @@ static void alter(struct hf_mariadb *own, const struct hf_driver_request *reques
 {
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
+    if (hf_dialect(request) == &hf_mysql_dialect) {
+        hf_mysql_alter_events(own, request, condition, action);
+        return;
+    }
     /* clang-format off */
     hf_strbuf_addf(&sql,
         "BEGIN NOT ATOMIC FOR e IN (SELECT db, name, definer, modified, character_set_client AS cs, "
@@ -60,8 +65,8 @@ static void copy_status(struct hf_mariadb *own, const struct hf_driver_request *
 void hf_mariadb_events_sync(struct hf_mariadb *own, const struct hf_driver_request *request,
                             MYSQL *source)
 {
-    json_auto_t *events =
-        hf_mariadb_source_pairs(source, "SELECT " KEY ", status FROM mysql.event");
+    json_auto_t *events = hf_mariadb_source_pairs(
+        source, "SELECT " KEY ", status FROM" HF_SQL("mysql.event", "information_schema.events"));
     if (!json_object_size(events))
         return;
     copy_status(own, request, events, "DISABLED", "DISABLE");
@@ -71,10 +76,11 @@ void hf_mariadb_events_sync(struct hf_mariadb *own, const struct hf_driver_reque
 bool hf_mariadb_events_configured(const struct hf_driver_engine *engine)
 {
     static const char *const on[] = {"on", "1", "true"};
-    json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
-                                              engine->user, engine->data, engine->settings);
+    json_auto_t *options = hf_mariadb_configured(engine);
     const char *value = json_string_value(json_object_get(options, "event_scheduler"));
-    return value && hf_server_key_in(value, on, sizeof(on) / sizeof(on[0]));
+    if (!value) /* the default */
+        return hf_dialect_named(engine->type) == &hf_mysql_dialect;
+    return hf_server_key_in(value, on, sizeof(on) / sizeof(on[0]));
 }
 
 void hf_mariadb_events_start(struct hf_mariadb *own, const struct hf_driver_request *request)
@@ -82,7 +88,10 @@ void hf_mariadb_events_start(struct hf_mariadb *own, const struct hf_driver_requ
     if (!hf_mariadb_events_configured(&request->engine))
         return;
     /* The former primary may already have run a one-time event that is due. */
-    alter(own, request, "status = 'ENABLED' AND execute_at <= UTC_TIMESTAMP()", "DISABLE ON SLAVE");
+    alter(own, request,
+          "status = 'ENABLED' AND" HF_SQL(
+              "execute_at", "CONVERT_TZ(execute_at, time_zone, '+00:00')") "<= UTC_TIMESTAMP()",
+          "DISABLE ON SLAVE");
     (void)hf_mariadb_do(own, request, "SET GLOBAL event_scheduler = ON",
                         hf_monotonic_ms() + ASK_MS);
 }

@@ -5,6 +5,7 @@
  * ended, or its login is refused -> it begins again. Its source will not send from where it is ->
  * the log is gone, or it has what its source has not.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include <mysqld_error.h>
@@ -12,14 +13,17 @@
 #include "base/clock.h"
 #include "base/copy_differences.h"
 #include "base/cut.h"
+#include "base/json.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
+#include "driver/ship/ship.h"
 
 #define LOOK_MS 250u
 #define TELL_MS 1000u
@@ -39,11 +43,13 @@
  * commits durable and in order. The second digit shows the catch-up mode. */
 static const char in_order[] =
     "SELECT CONCAT((@@sync_relay_log = 1 OR " HF_MARIADB_CATCHES_UP ") AND @@sync_binlog = 1 AND "
-    "@@innodb_flush_log_at_trx_commit = 1 AND @@slave_parallel_threads <= 1, " HF_MARIADB_CATCHES_UP
-    ")";
+    "@@innodb_flush_log_at_trx_commit = 1 AND" HF_SQL(
+        "@@slave_parallel_threads <= 1",
+        "@@replica_preserve_commit_order") ", " HF_MARIADB_CATCHES_UP ")";
 
 struct follow {
     const struct hf_driver_request *request;
+    const struct hf_mariadb_dialect *dialect;
     struct hf_mariadb own;
     struct hf_driver_reply reply;
     uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
@@ -62,8 +68,10 @@ struct follow {
     uint64_t caught_up_ms;  /* when that mode last ended */
     uint64_t informed_ms;   /* the replica last had a session on the primary, or did not stream */
     struct hf_mariadb_receipt receipt;
-    bool unlogged;   /* it may have changes that are in no binary log */
-    char events[32]; /* checksum of the events and their status */
+    bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
+    uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
+    bool unlogged;             /* MariaDB: it may have changes that are in no binary log */
+    char events[32];           /* checksum of the events and their status */
 };
 
 /* One number stands for all that a source refuses; these words of it are not translated. */
@@ -81,13 +89,19 @@ static uint64_t say(struct follow *f, uint64_t verdict, const char *text)
     return verdict;
 }
 
-/* source may be NULL. */
-static bool is_reset(struct follow *f, MYSQL *source)
+static uint64_t check_history(struct follow *f)
 {
     struct hf_error error;
     f->lineage_ms = hf_monotonic_ms() + TELL_MS;
-    return hf_mariadb_compare_lineage(f->request, source, &error) == HF_LINEAGE_RESET &&
-           say(f, HF_SAID_FOREIGN, error.text);
+    uint64_t verdict = f->dialect->check(&f->own, f->request, f->source, &error);
+    return verdict ? say(f, verdict, error.text) : 0;
+}
+
+static void set_source(struct follow *f, MYSQL *source)
+{
+    mysql_close(f->source);
+    f->source = source;
+    f->confirmed = f->token = 0;
 }
 
 /* The core may erase the replica after a verdict, so the logs are compared first. */
@@ -125,8 +139,7 @@ static void check_source(struct follow *f, uint64_t now_ms)
         hf_mariadb_config_compare(&f->own, f->request, source, &names);
         /* This ends the session if the replica's node fails. */
         (void)mysql_query(source, "SET wait_timeout = 60");
-        mysql_close(f->source);
-        f->source = source;
+        set_source(f, source);
     } else {
         mysql_close(source);
         f->login_ms = said == HF_SOURCE_SILENT ? now_ms + AGAIN_MS : f->login_ms;
@@ -142,10 +155,38 @@ static void check_source(struct follow *f, uint64_t now_ms)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
 }
 
+/* Returns the token of the primary's proof, or 0. */
+static uint64_t read_signals(struct follow *f)
+{
+    const struct hf_driver_copy *copy = &f->request->copy;
+    if (!hf_gate_applies(copy))
+        return 0;
+    json_auto_t *locks = hf_mariadb_source_pairs(
+        f->source, hf_ship_path("SELECT 'admit', IS_USED_LOCK('%s') UNION ALL "
+                                "SELECT 'token', IS_USED_LOCK(" HF_GATE_PROVED ")",
+                                hf_gate_name(copy, copy->self, "admit").text)
+                       .text);
+    f->admitted = json_object_get(locks, "admit") != NULL;
+    return strtoull(hf_json_text(locks, "token"), NULL, 10);
+}
+
+/* Holds the lock "has" with that token, or with none for 0. */
+static void confirm_proof(struct follow *f, uint64_t token)
+{
+    struct hf_gate_name name = hf_gate_name(&f->request->copy, f->request->copy.self, "has");
+    if (!f->source || token == f->confirmed)
+        return;
+    struct hf_ship_path sql = hf_ship_path(
+        "DO RELEASE_LOCK('%s_%llu'), %d AND GET_LOCK('%s_%llu', 0)", name.text,
+        (unsigned long long)f->confirmed, token != 0, name.text, (unsigned long long)token);
+    f->confirmed = mysql_query(f->source, sql.text) == 0 ? token : 0;
+}
+
 static void sample_source(struct follow *f, uint64_t now_ms)
 {
     uint64_t wall_ms = hf_wall_ms();
-    json_auto_t *answer = hf_mariadb_source_pairs(f->source, "SELECT 'at', @@gtid_binlog_pos");
+    f->token = read_signals(f); /* first, so that the position includes the proof */
+    json_auto_t *answer = hf_mariadb_source_pairs(f->source, "SELECT 'at'," HF_SQL_POSITION);
     const char *position = json_string_value(json_object_get(answer, "at"));
     f->asked_ms = hf_monotonic_ms();
     f->misses = 0;
@@ -154,8 +195,7 @@ static void sample_source(struct follow *f, uint64_t now_ms)
         f->sampled_ms = wall_ms;
         return;
     }
-    mysql_close(f->source);
-    f->source = NULL;
+    set_source(f, NULL);
     f->login_ms = now_ms + AGAIN_MS;
 }
 
@@ -173,6 +213,7 @@ static bool measure_lag(struct follow *f, const struct hf_replica *replica, uint
         return false;
     }
     f->reply.copies.heard_ms = f->sampled_ms;
+    confirm_proof(f, f->catches_up ? 0 : f->token);
     f->sampled_ms = 0;
     if (f->lost_ms && hf_copy_data_remove(f->request, HF_MARIADB_LOST) == 0)
         f->lost_ms = f->login_ms = 0; /* the next check of the primary renews the text */
@@ -190,8 +231,9 @@ static void note_loss(struct follow *f, bool again, uint64_t now_ms)
 
 static bool events_changed(struct follow *f, uint64_t now_ms)
 {
-    static const char checksum[] =
-        "SELECT SUM(CRC32(CONCAT(db, name, status, modified))) FROM mysql.event";
+    static const char checksum[] = "SELECT SUM(CRC32(CONCAT(" HF_SQL(
+        "db, name, status, modified))) FROM mysql.event",
+        "event_schema, event_name, status, last_altered))) FROM information_schema.events");
     if (now_ms < f->events_ms)
         return false;
     f->events_ms = now_ms + TELL_MS;
@@ -204,9 +246,9 @@ static bool events_changed(struct follow *f, uint64_t now_ms)
 
 static bool waits_for_lock(struct follow *f, uint64_t now_ms)
 {
-    static const char query[] =
-        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND "
-        "IN ('Slave_SQL', 'Slave_worker') AND STATE LIKE 'Waiting for% lock%'";
+    static const char query[] = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE" HF_SQL(
+        "COMMAND IN ('Slave_SQL', 'Slave_worker')",
+        "USER = 'system user'") "AND STATE LIKE 'Waiting for% lock%'";
     return hf_mariadb_do(&f->own, f->request, query, now_ms + AGAIN_MS) && f->own.value[0] != '0';
 }
 
@@ -241,26 +283,25 @@ static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint6
     struct hf_driver_copies *copies = &f->reply.copies;
     bool detached = copies->said && !replica->receives && !replica->connects;
     copies->streams = copies->source_serves = false;
-    if (!detached && !hf_mariadb_replica_detach(&f->own, f->request, &copies->position))
+    if (!detached && !f->dialect->detach(&f->own, f->request, &copies->position))
         return say(f, 0, f->own.text);
     note_loss(f, false, now_ms);
     return f->lost_ms ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
                       : say(f, HF_SAID_DETACHED, "");
 }
 
+/* With several replicas, commits can wait for this one as soon as a new primary is promoted. */
 static uint64_t restart(struct follow *f)
 {
-    struct hf_error error;
-    bool forked = false;
-    if (hf_mariadb_has_unrecorded_reset(f->request, &error))
-        return say(f, HF_SAID_FOREIGN, error.text);
-    if (is_reset(f, NULL))
-        return HF_SAID_FOREIGN;
-    if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
+    uint64_t verdict = 0;
+    confirm_proof(f, 0);
+    bool begun = f->dialect->begin(&f->own, f->request, &verdict);
+    if (!begun)
         (void)say(f, 0, f->own.text);
-    f->again_ms = hf_monotonic_ms() + AGAIN_MS;
+    f->again_ms = hf_monotonic_ms() + (hf_gate_applies(&f->request->copy) ? LOOK_MS : AGAIN_MS);
     f->sampled_ms = 0;
-    return forked ? HF_SAID_UNMANAGED : 0;
+    f->admitted = false;
+    return verdict;
 }
 
 /* The primary needs a moment to record a reset, which would explain its refusal. */
@@ -280,17 +321,15 @@ static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
                : 0;
 }
 
-static void acknowledge(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+static void acknowledge(struct follow *f, const struct hf_replica *replica)
 {
-    if (f->catches_up || !f->source || !hf_mariadb_acknowledge(&f->receipt, replica, f->source))
-        return;
-    mysql_close(f->source);
-    f->source = NULL;
-    f->login_ms = now_ms;
+    if (!f->catches_up && f->source)
+        hf_mariadb_acknowledge(&f->receipt, f->request, replica, f->source);
 }
 
 static bool set_catch_up(struct follow *f, bool on)
 {
+    confirm_proof(f, 0);
     bool done = hf_mariadb_set_catch_up(&f->own, f->request, f->source, on);
     f->caught_up_ms = hf_monotonic_ms();
     f->catches_up = on || !done;
@@ -302,7 +341,7 @@ static bool set_catch_up(struct follow *f, bool on)
 /* The server does not acknowledge what it received in that mode, so the driver does that next. */
 static void end_catch_up(struct follow *f, const struct hf_replica *replica)
 {
-    if (set_catch_up(f, false))
+    if (!f->barred && set_catch_up(f, false))
         f->receipt = (struct hf_mariadb_receipt){.offset = replica->offset, .waited = true};
 }
 
@@ -334,7 +373,10 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     hurry(f, now_ms);
     (void)say(f, 0, replica->apply_text);
     bool stopped = !replica->applies && !replica->receives && !replica->connects;
-    if (stopped && !is_refused(replica) && !f->unlogged && now_ms >= f->again_ms)
+    if (f->barred && f->source)
+        (void)read_signals(f);
+    if ((stopped || (f->barred && f->admitted)) && !is_refused(replica) && !f->unlogged &&
+        now_ms >= f->again_ms)
         return restart(f);
     if (runs && f->reply.copies.streams && f->catches_up)
         end_catch_up(f, replica);
@@ -345,12 +387,24 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
         f->login_ms = now_ms + AGAIN_MS;
         if (hf_mariadb_source_open(f->request, BRIEF_S, BRIEF_S, &source, &error) ==
             HF_SOURCE_ADMITS)
-            f->source = source;
+            set_source(f, source);
         else
             mysql_close(source);
     }
-    acknowledge(f, replica, now_ms);
+    acknowledge(f, replica);
     return 0;
+}
+
+/* A replica must not acknowledge with the common login, nor keep its own when it has no other. */
+static bool has_right_login(const struct follow *f, const struct hf_replica *replica)
+{
+    const struct hf_driver_copy *copy = &f->request->copy;
+    if (hf_mariadb_is_denied(replica->receive_error))
+        return false;
+    if (f->barred)
+        return f->catches_up && !f->admitted;
+    return hf_gate_applies(copy) ||
+           strcmp(replica->login, hf_gate_name(copy, copy->self, HF_GATE_LOGIN).text) != 0;
 }
 
 static uint64_t one_round(struct follow *f, uint64_t now_ms)
@@ -359,17 +413,16 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     struct hf_replica replica;
     bool streamed = copies->streams, lost = false;
     copies->streams = copies->source_serves = false;
-    if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
-        !hf_mariadb_watch_relay(&f->own, f->request, &replica, &lost))
+    if (!f->dialect->look(&f->own, f->request, &replica, &lost))
         return say(f, 0, f->own.text);
     note_loss(f, lost, now_ms);
     if (!hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
     f->catches_up = f->own.value[1] == '1';
+    f->barred = hf_gate_bars(f->request, &replica);
     bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
                 !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
-                (replica.receives || replica.connects) &&
-                replica.receive_error != ER_ACCESS_DENIED_ERROR &&
+                (replica.receives || replica.connects) && has_right_login(f, &replica) &&
                 !hf_mariadb_needs_other_port(f->request, &replica) &&
                 !hf_mariadb_tls_is_outdated(f->request, &replica);
     copies->streams = copies->source_serves = replica.receives && replica.applies;
@@ -389,17 +442,20 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
-    if (copies->streams && f->source && (!streamed || now_ms >= f->lineage_ms) &&
-        is_reset(f, f->source))
-        return HF_SAID_FOREIGN;
+    bool due = copies->streams && f->source && (!streamed || now_ms >= f->lineage_ms);
+    uint64_t verdict = due ? check_history(f) : 0;
+    if (verdict)
+        return verdict;
+    if (f->barred && f->source && f->sampled_ms)
+        (void)read_signals(f);
     bool level = measure_lag(f, &replica, now_ms);
     if (f->source || !streamed)
         f->informed_ms = now_ms;
     if (runs && copies->streams) {
         choose_mode(f, &replica, level, now_ms);
-        acknowledge(f, &replica, now_ms);
+        acknowledge(f, &replica);
     }
-    uint64_t verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
+    verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
     if (verdict)
         return verdict;
     if (copies->streams && now_ms >= f->purge_ms) {
@@ -413,9 +469,11 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct follow f = {.request = request,
+                       .dialect = hf_dialect(request),
                        .reply.more = true,
                        .began_ms = hf_monotonic_ms(),
-                       .unlogged = hf_mariadb_ran_unlogged(request)};
+                       .unlogged = hf_dialect(request) == &hf_mariadb_dialect &&
+                                   hf_mariadb_ran_unlogged(request)};
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);

@@ -26,7 +26,6 @@
 #define DISCARDED_FILE HF_COPY_NOTE ".discarded"
 #define CONNECT_S 3U
 #define ANSWER_S 20U
-#define DISCARDED_MAX ((off_t)256 << 20)
 
 enum { MAGIC_BYTES = 4, HEADER_BYTES = 19, LIST_ENTRY_BYTES = 16, LIST_COUNT_MASK = 0x0fffffff };
 enum { QUERY_EVENT = 2, STOP_EVENT = 3, ROTATE_EVENT = 4, XID_EVENT = 16 };
@@ -58,8 +57,7 @@ static struct hf_ship_path owner_text(const struct hf_driver_request *request, u
     return hf_ship_path("%x %s\n", hf_mark_tag(request->cluster_tag, mark), request->instance);
 }
 
-/* Returns 1 for this instance, 0 for another one, or a negative errno. */
-static int is_owner(const struct hf_driver_request *request)
+int hf_mariadb_is_owner(const struct hf_driver_request *request)
 {
     const struct hf_driver_engine *engine = &request->engine;
     char text[128];
@@ -72,7 +70,7 @@ static int is_owner(const struct hf_driver_request *request)
 
 void hf_mariadb_record_owner(const struct hf_driver_request *request)
 {
-    if (is_owner(request) != 1)
+    if (hf_mariadb_is_owner(request) != 1)
         (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request, request->mark).text);
 }
 
@@ -81,8 +79,7 @@ static struct hf_ship_path read_index(const struct hf_driver_request *request,
                                       struct hf_strbuf *index)
 {
     const struct hf_driver_engine *engine = &request->engine;
-    json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
-                                              engine->user, engine->data, engine->settings);
+    json_auto_t *options = hf_mariadb_configured(engine);
     const char *const names[] = {json_string_value(json_object_get(options, "log_bin_index")),
                                  json_string_value(json_object_get(options, "log_bin")),
                                  HF_MARIADB_BINLOG};
@@ -339,30 +336,42 @@ static void append(int out, int in, off_t from, off_t to, off_t *budget)
         continue;
 }
 
-/* Writes one file that mariadb-binlog can read. A failure does not prevent the rebuild. */
-void hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state)
+struct hf_mariadb_fork hf_mariadb_find_fork(const char *user, const json_t *logs, size_t n,
+                                            const char *state)
 {
+    struct scan scan = scan_log(user, logs, n, state, NULL);
+    return (struct hf_mariadb_fork){scan.forked_earlier, scan.format_end, scan.end, scan.fork};
+}
+
+/* Writes one file that the log reader can read. Returns whether it is complete; a failure does not
+ * prevent the rebuild. */
+bool hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state)
+{
+    const struct hf_mariadb_dialect *dialect = hf_dialect(request);
     const struct hf_driver_engine *engine = &request->engine;
     json_auto_t *logs = hf_mariadb_list_logs(request);
-    off_t budget = DISCARDED_MAX;
+    off_t budget = HF_MARIADB_DISCARDED_MAX;
     size_t n = json_array_size(logs) - 1;
-    while (n && scan_log(engine->user, logs, n, state, NULL).forked_earlier)
+    while (n && dialect->find_fork(engine->user, logs, n, state).earlier)
         n--;
     int out = hf_theirs_open(engine->user, hf_ship_path("%s/" DISCARDED_FILE, engine->data).text,
                              O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (out < 0)
-        return;
+        return false;
     for (; budget && n < json_array_size(logs); n++) {
-        struct scan scan = scan_log(engine->user, logs, n, state, NULL);
-        int in = scan.fork ? open_log(engine->user, logs, n) : -1;
+        struct hf_mariadb_fork fork = dialect->find_fork(engine->user, logs, n, state);
+        int in = fork.offset ? open_log(engine->user, logs, n) : -1;
         if (in < 0)
             continue;
-        append(out, in, budget == DISCARDED_MAX ? 0 : MAGIC_BYTES, scan.format_end, &budget);
-        append(out, in, scan.fork, scan.end, &budget);
+        append(out, in, budget == HF_MARIADB_DISCARDED_MAX ? 0 : MAGIC_BYTES, fork.format_end,
+               &budget);
+        append(out, in, fork.offset, fork.end, &budget);
         (void)close(in);
     }
-    (void)fsync(out);
+    bool complete =
+        fsync(out) == 0 && budget && lseek(out, 0, SEEK_CUR) == HF_MARIADB_DISCARDED_MAX - budget;
     (void)close(out);
+    return complete;
 }
 
 bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_strbuf *out,
@@ -421,7 +430,7 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
     struct hf_relay relay;
     json_auto_t *logs = hf_mariadb_list_logs(request);
     struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state, NULL);
-    int owner = is_owner(request);
+    int owner = hf_mariadb_is_owner(request);
     /* Older releases record no owner. A comparison may also meet data that was never managed. */
     bool expected = request->copy.data != HF_DATA_COMPARE || replica_id(request);
     bool related = owner == 1

@@ -7,20 +7,25 @@
 
 #include "base/cut.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysql/mysql.h"
 #include "driver/ship/ship.h"
 
 /* HF_MARIADB_PRIVILEGES as bits of mysql.global_priv, in the same order. */
 #define REPLICATION_SLAVE (1U << 19U)
 #define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
 #define PROCESS (1U << 8U) /* for copy_observer.c */
-#define CONNECTION_ADMIN (UINT64_C(1) << 32U)
 
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {
     return hf_theirs_access(engine->user, hf_ship_path("%s/%s", engine->data, name).text, F_OK) ==
            0;
+}
+
+bool hf_mariadb_has_database(const struct hf_driver_engine *engine)
+{
+    return hf_mariadb_has_file(engine, hf_dialect_named(engine->type)->system_file);
 }
 
 pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *name)
@@ -37,10 +42,10 @@ pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *
     return lock.l_pid > 0 ? lock.l_pid : -1;
 }
 
-/* A server can keep its pid file anywhere, but it always locks aria_log_control. */
+/* A server can keep its pid file anywhere, but it always locks the control file. */
 bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error)
 {
-    pid_t pid = hf_mariadb_lock_holder(&request->engine, "aria_log_control");
+    pid_t pid = hf_mariadb_lock_holder(&request->engine, hf_dialect(request)->control_file);
     return pid > 0 && hf_member_has_foreign_server(request, pid, error);
 }
 
@@ -49,13 +54,12 @@ uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_
     const struct hf_driver_engine *engine = &request->engine;
     if (hf_mariadb_has_foreign_server(request, error))
         return 0;
-    if (!hf_mariadb_has_file(engine, HF_MARIADB_SYSTEM_TABLE)) {
-        hf_error_set(error,
-                     "%s is neither empty nor a MariaDB data directory that user %s can read",
-                     engine->data, engine->user);
+    if (!hf_mariadb_has_database(engine)) {
+        hf_error_set(error, "%s is neither empty nor a %s data directory that user %s can read",
+                     engine->data, hf_engine(hf_dialect(request)->kind)->name, engine->user);
         return 0;
     }
-    return hf_mariadb_has_file(engine, HF_COPY_NOTE) || hf_mariadb_has_file(engine, "master.info")
+    return hf_mariadb_has_file(engine, HF_COPY_NOTE) || hf_dialect(request)->is_replica(engine)
                ? HF_SAID_HOLDS_REPLICA
                : HF_SAID_HOLDS_PRIMARY;
 }
@@ -100,15 +104,22 @@ static uint64_t bypass_init_connect(struct hf_mariadb *own)
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
     hf_strbuf_add(&sql, "SELECT LENGTH(@@init_connect) > 0");
-    return hf_mariadb_account_ask(own, &sql) && own->value[0] == '1' ? CONNECTION_ADMIN : 0;
+    return hf_mariadb_account_ask(own, &sql) && own->value[0] == '1' ? HF_CONNECTION_ADMIN : 0;
 }
 
 static bool offers_tls(struct hf_mariadb *own)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
-    hf_strbuf_add(&sql, "SELECT @@have_ssl");
-    return hf_mariadb_account_ask(own, &sql) && strcmp(own->value, "YES") == 0;
+    hf_strbuf_add(&sql, "SELECT" HF_SQL_HAS_TLS);
+    return hf_mariadb_account_ask(own, &sql) && own->value[0] == '1';
+}
+
+void hf_mariadb_fit_account(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            struct hf_mariadb_account *account)
+{
+    account->needs_tls = hf_tls_policy(request, "").on && offers_tls(own);
+    account->privileges |= bypass_init_connect(own);
 }
 
 /* Every member has the account for every node, so that ALTER USER and DROP USER replicate. */
@@ -117,7 +128,8 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
 {
     struct hf_credentials login;
     struct hf_error error;
-    struct hf_mariadb_account account = {.name = login.login, .privileges = PRIVILEGES | PROCESS};
+    struct hf_mariadb_account account = {
+        .name = login.login, .privileges = PRIVILEGES | PROCESS, .grants = HF_MYSQL_PRIVILEGES};
     unsigned count = 0;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         if (request->copy.nodes[k][0])
@@ -132,16 +144,18 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
     }
     if (count) {
         account.password = login.password;
-        account.needs_tls = hf_tls_policy(request, "").on && offers_tls(own);
-        account.privileges |= bypass_init_connect(own);
-    } else {
+        hf_mariadb_fit_account(own, request, &account);
+    } else if (hf_dialect(request) == &hf_mariadb_dialect) {
         remember_account(own, login.login, upkeep);
         account.hosts[0] = upkeep->host;
         account.definition = upkeep->definition;
         account.privileges = REPLICATION_SLAVE;
     }
-    if (account.hosts[0][0] && !hf_mariadb_account_keep(own, request, &account, upkeep))
+    if (account.hosts[0] && account.hosts[0][0] &&
+        !hf_mariadb_account_keep(own, request, &account, upkeep))
         hf_cut(reply->text, sizeof(reply->text), "cannot check the replication account: %s",
                own->text);
+    if (hf_gate_applies(&request->copy))
+        (void)hf_gate_apply(own, request);
     explicit_bzero(&login, sizeof(login));
 }

@@ -17,13 +17,13 @@
 #include "base/file.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_login.h"
+#include "driver/engines/mariadb/copy_senders.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/pace.h"
 
 /* A commit copies the whole transaction to the binary log, and shows no progress meanwhile. That
  * may take this many times as long as the transaction has run. */
 #define COPY_FACTOR 3U
-#define ASK_MS 1000U
 
 enum step { SETUP, ANY_SLOW, DETAILS };
 enum { COMMITTING, LARGE_MS, COMMITS, REPLICA_WAITS, REDO_WRITTEN, REDO_FLUSHED, FACTS };
@@ -40,25 +40,29 @@ static _Thread_local bool lacks_tls;
  * the system's authorities for each connection. */
 static _Thread_local bool needs_tls;
 
+#define RUN_MS HF_SQL("TIME_MS", "TIME * 1000")
 #define SLOW                                                                                       \
-    "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND TIME_MS > 200 AND ID <> CONNECTION_ID()"
-#define STATUS(name) "MAX(IF(VARIABLE_NAME = '" name "', VARIABLE_VALUE, NULL))"
+    "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND" RUN_MS "> 200 AND ID <> CONNECTION_ID()"
+#define STATUS(mariadb, mysql)                                                                     \
+    "MAX(IF(VARIABLE_NAME IN ('" mariadb "', '" mysql "'), VARIABLE_VALUE, NULL))"
 
 /* clang-format off */
 static const char *const questions[] = {
     [SETUP] = "SET SESSION sql_mode = '', autocommit = 1, time_zone = 'SYSTEM', wait_timeout = 10, "
-              "max_statement_time = 0",
+              HF_SQL_TIME_LIMIT "= 0",
     [ANY_SLOW] = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE " SLOW,
     [DETAILS] =
         "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), IFNULL(ROUND(MAX(CASE "
-        "WHEN trx_id IS NULL THEN TIME_MS WHEN trx_rows_modified >= 20 THEN "
-        "GREATEST(TIME_MS, 1000 * (TIMESTAMPDIFF(SECOND, trx_started, NOW()) - 1)) END)), 0)) "
+        "WHEN trx_id IS NULL THEN" RUN_MS "WHEN trx_rows_modified >= 20 THEN "
+        "GREATEST(" RUN_MS ", 1000 * (TIMESTAMPDIFF(SECOND, trx_started, NOW()) - 1)) END)), 0)) "
         "FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON "
         "trx_mysql_thread_id = ID WHERE " SLOW " AND STATE IN ('Commit', 'Writing to binlog', "
-        "'Waiting for someone to free space')), "
-        STATUS("BINLOG_COMMITS") ", " STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS") ", "
-        "IF(@@innodb_flush_log_at_timeout <= 1, " STATUS("INNODB_LSN_CURRENT") ", 0), "
-        STATUS("INNODB_LSN_FLUSHED") ") FROM information_schema.GLOBAL_STATUS",
+        "'Waiting for someone to free space', 'waiting for handler commit')), "
+        STATUS("BINLOG_COMMITS", "RPL_SEMI_SYNC_SOURCE_YES_TX") ", "
+        STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS", "RPL_SEMI_SYNC_SOURCE_WAIT_SESSIONS") ", "
+        "IF(@@innodb_flush_log_at_timeout <= 1, "
+        STATUS("INNODB_LSN_CURRENT", "INNODB_REDO_LOG_CURRENT_LSN") ", 0), "
+        STATUS("INNODB_LSN_FLUSHED", "INNODB_REDO_LOG_FLUSHED_TO_DISK_LSN") ") FROM" HF_SQL_STATUS,
 };
 /* clang-format on */
 
@@ -174,37 +178,18 @@ static void close_channel(struct hf_channel *channel)
     hf_mariadb_close(&session->connection);
 }
 
-/* Returns the port of the newest sender with the replication account, or 0. */
-static uint16_t find_sender(struct hf_mariadb *own, const struct hf_driver_request *request)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP query;
-    struct hf_credentials login;
-    struct hf_error error;
-    uint64_t port = 0;
-    hf_strbuf_init(&query);
-    if (hf_mariadb_copy_login(request, &login, &error) < 0)
-        return 0;
-    hf_strbuf_add(&query,
-                  "SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESSLIST WHERE "
-                  "COMMAND = 'Binlog Dump' AND USER = ");
-    hf_mariadb_quote(login.login, &query);
-    hf_strbuf_add(&query, " ORDER BY ID DESC LIMIT 1");
-    explicit_bzero(&login, sizeof(login));
-    if (hf_strbuf_ok(&query) && hf_mariadb_do(own, request, query.data, hf_monotonic_ms() + ASK_MS))
-        (void)hf_pace_numbers(own->value, &port, 1);
-    return (uint16_t)port;
-}
-
 static uint16_t find_link(const struct hf_driver_request *request, unsigned k)
 {
     struct hf_mariadb own;
     struct hf_replica replica;
-    (void)k; /* there is only one replica */
+    struct hf_senders senders = {0};
+    uint16_t link = 0;
     hf_mariadb_init(&own);
-    uint16_t link = request->copy.role == HF_COPY_PRIMARY
-                        ? find_sender(&own, request)
-                        : hf_mariadb_replica_look(&own, request, &replica) && replica.receives &&
-                              strcmp(replica.source, request->copy.source) == 0;
+    if (request->copy.role != HF_COPY_PRIMARY)
+        link = hf_mariadb_replica_status(&own, request, &replica) && replica.receives &&
+               strcmp(replica.source, request->copy.source) == 0;
+    else if (hf_senders_list(&own, request, &senders))
+        link = senders.of[k].port;
     hf_mariadb_close(&own);
     return link;
 }

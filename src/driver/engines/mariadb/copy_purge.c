@@ -100,8 +100,7 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
 
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
 {
-    static const char settings[] =
-        "SELECT CEIL(@@expire_logs_days * 86400) AS expiry, @@log_bin_basename AS stem";
+    static const char settings[] = "SELECT" HF_SQL_EXPIRY_S "AS expiry, @@log_bin_basename AS stem";
     struct hf_mariadb own;
     struct logs logs = {0};
     uint64_t until_ms = hf_monotonic_ms() + ASK_MS;

@@ -56,15 +56,15 @@ bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
 bool hf_mariadb_copy_fits(const struct hf_driver_request *request, MYSQL *source,
                           struct hf_error *error)
 {
-    static const char query[] =
-        "SET STATEMENT lock_wait_timeout = 1, max_statement_time = 10 FOR "
-        "SELECT 'bytes', SUM(data_length + index_length) FROM information_schema.tables WHERE "
-        "engine IN ('InnoDB', 'MyISAM', 'Aria') AND create_options NOT LIKE '%page_compressed%' "
-        "AND " HF_MARIADB_OF_USERS;
+    static const char query[] = HF_SQL(
+        "SET STATEMENT lock_wait_timeout = 1, max_statement_time = 10 FOR",
+        "") "SELECT 'bytes', SUM(data_length + index_length) FROM information_schema.tables WHERE "
+            "engine IN ('InnoDB', 'MyISAM', 'Aria') AND create_options NOT LIKE "
+            "'%page_compressed%' "
+            "AND " HF_MARIADB_OF_USERS;
     const struct hf_driver_engine *engine = &request->engine;
     struct hf_file_room room;
-    if (!hf_mariadb_has_file(engine, HF_MARIADB_SYSTEM_TABLE) ||
-        hf_theirs_room(engine->user, engine->data, &room) < 0)
+    if (!hf_mariadb_has_database(engine) || hf_theirs_room(engine->user, engine->data, &room) < 0)
         return true;
     json_auto_t *answer = hf_mariadb_source_pairs(source, query);
     double missing = strtod(hf_json_text(answer, "bytes"), NULL) - (double)room.free -

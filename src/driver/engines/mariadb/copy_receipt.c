@@ -9,6 +9,7 @@
 #include "driver/engines/mariadb/copy_receipt.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -27,44 +29,86 @@
 
 static bool commits_wait(MYSQL *source)
 {
-    json_auto_t *status = hf_mariadb_source_pairs(
-        source, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_wait_sessions'");
-    return hf_json_text(status, "Rpl_semi_sync_master_wait_sessions")[0] > '0';
+    json_auto_t *status =
+        hf_mariadb_source_pairs(source, "SELECT 'sessions', VARIABLE_VALUE FROM" HF_SQL_STATUS
+                                        "WHERE VARIABLE_NAME =" HF_SQL_COUNTER("WAIT_SESSIONS"));
+    return hf_json_text(status, "sessions")[0] > '0';
 }
 
-/* The request has server_id 0, so it does not displace the replica's own connection. */
-static void request_log(MYSQL *source, const struct hf_replica *replica)
+/* The server releases the lock, so a replica that freezes cannot keep it. */
+static bool show_progress(const struct hf_driver_request *request, MYSQL *source)
+{
+    struct hf_gate_name name = hf_gate_name(&request->copy, request->copy.self, "progress");
+    return mysql_query(source, hf_ship_path("DO GET_LOCK('%s', 0), SLEEP(0.15), RELEASE_LOCK('%s')",
+                                            name.text, name.text)
+                                   .text) == 0;
+}
+
+void hf_mariadb_request_log(MYSQL *source, const char *file, uint64_t offset, uint32_t server_id)
 {
     if (mysql_select_db(source, HF_MARIADB_RECEIPT_DB) != 0 ||
-        mysql_query(source, "SET @rpl_semi_sync_slave = 1, @mariadb_slave_capability = 4, "
+        mysql_query(source, "SET @rpl_semi_sync_slave = 1, @rpl_semi_sync_replica = 1, "
+                            "@mariadb_slave_capability = 4, "
                             "@master_binlog_checksum = @@global.binlog_checksum") != 0)
         return;
     MARIADB_RPL *log = mariadb_rpl_init(source);
     if (!log)
         return;
-    (void)mariadb_rpl_optionsv(log, MARIADB_RPL_FILENAME, replica->file, strlen(replica->file));
-    (void)mariadb_rpl_optionsv(log, MARIADB_RPL_START, (unsigned long)replica->offset);
+    (void)mariadb_rpl_optionsv(log, MARIADB_RPL_FILENAME, file, strlen(file));
+    (void)mariadb_rpl_optionsv(log, MARIADB_RPL_START, (unsigned long)offset);
+    (void)mariadb_rpl_optionsv(log, MARIADB_RPL_SERVER_ID, server_id);
     (void)mariadb_rpl_optionsv(log, MARIADB_RPL_FLAGS, MARIADB_RPL_BINLOG_DUMP_NON_BLOCK);
     if (mariadb_rpl_open(log) == 0)
         (void)mysql_net_read_packet(source);
     mariadb_rpl_close(log);
 }
 
-bool hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt, const struct hf_replica *replica,
-                            MYSQL *source)
+/* MySQL counts one acknowledgement for each server_id. In MariaDB, a request with the replica's own
+ * id would displace its connection. */
+static void repeat(const struct hf_driver_request *request, const struct hf_replica *replica)
 {
-    if (receipt->offset != replica->offset || !replica->file[0]) {
+    const struct hf_driver_copy *copy = &request->copy;
+    struct hf_error error;
+    MYSQL *source;
+    if (hf_mariadb_source_open_as(request, true, ANSWER_S, ANSWER_S, &source, &error) ==
+        HF_SOURCE_ADMITS)
+        hf_mariadb_request_log(
+            source, replica->file, replica->offset,
+            mariadb_connection(source) ? 0 : hf_mariadb_server_id(copy, copy->edition));
+    mysql_close(source);
+}
+
+static bool has_everything(MYSQL *source, const struct hf_replica *replica)
+{
+    MYSQL_RES *result =
+        mysql_query(source, hf_dialect_log_status(source)) == 0 ? mysql_store_result(source) : NULL;
+    MYSQL_ROW row = result ? mysql_fetch_row(result) : NULL;
+    bool level =
+        row && strcmp(row[0], replica->file) == 0 && strtoull(row[1], NULL, 10) == replica->offset;
+    mysql_free_result(result);
+    return level;
+}
+
+void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
+                            const struct hf_driver_request *request,
+                            const struct hf_replica *replica, MYSQL *source)
+{
+    /* If commits wait for several replicas, the primary cannot see which of them is late. */
+    bool among_others = hf_gate_applies(&request->copy) && !mariadb_connection(source);
+    bool moved = receipt->offset != replica->offset || !replica->file[0];
+    if (moved)
         *receipt = (struct hf_mariadb_receipt){.offset = replica->offset};
-        return false;
+    if ((moved && !among_others) || hf_left_ms(receipt->due_ms))
+        return;
+    bool waits = commits_wait(source);
+    if (waits && receipt->waited && !hf_left_ms(receipt->repeat_ms)) {
+        repeat(request, replica);
+        receipt->repeat_ms = hf_monotonic_ms() + CHECK_MS;
     }
-    if (hf_left_ms(receipt->due_ms))
-        return false;
-    bool waits = commits_wait(source), lost = waits && receipt->waited;
-    if (lost)
-        request_log(source, replica);
-    receipt->waited = waits && !lost;
-    receipt->due_ms = receipt->waited ? 0 : hf_monotonic_ms() + CHECK_MS;
-    return lost;
+    if (waits && among_others && has_everything(source, replica))
+        (void)show_progress(request, source);
+    receipt->waited = waits && !moved;
+    receipt->due_ms = waits || moved ? 0 : hf_monotonic_ms() + CHECK_MS;
 }
 
 /* The files are polled because SHOW SLAVE STATUS waits for a lock that a busy I/O thread holds. */
@@ -104,8 +148,9 @@ static MYSQL *connect_source(const struct hf_driver_request *request)
 {
     struct hf_error error;
     MYSQL *source;
+    /* The timeout ends the session if this node fails. */
     if (hf_mariadb_source_open(request, ANSWER_S, ANSWER_S, &source, &error) == HF_SOURCE_ADMITS &&
-        mysql_select_db(source, HF_MARIADB_RECEIPT_DB) == 0)
+        mysql_query(source, "SET wait_timeout = 60") == 0)
         return source;
     mysql_close(source);
     hf_process_sleep(hf_monotonic_ms() + CHECK_MS);
@@ -118,13 +163,14 @@ static int report(void *request, int fd)
     MYSQL *source = NULL;
     (void)fd;
     hf_theirs_glance(true);
-    for (uint64_t idle_ms = 0;; hf_process_sleep(hf_monotonic_ms() + PROGRESS_MS)) {
+    for (uint64_t idle_ms = 0, next_ms = 0;; hf_process_sleep(next_ms)) {
+        next_ms = hf_monotonic_ms() + PROGRESS_MS;
+        /* MySQL replaces the index, which changes the link count of the open one. */
         if (relay.index < 0 || has_changed(relay.index, &relay.index_status))
             open_newest(request, &relay);
         if (has_changed(relay.log, &relay.log_status)) {
             source = source ? source : connect_source(request);
-            /* Any statement would do. This one also ends the session if this node fails. */
-            bool sent = source && mysql_query(source, "SET wait_timeout = 60") == 0;
+            bool sent = source && show_progress(request, source);
             idle_ms = sent ? hf_monotonic_ms() + IDLE_MS : 0;
         }
         if (!hf_left_ms(idle_ms)) {

@@ -18,6 +18,7 @@
 
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mysql/gtid.h"
 
 #define HEAD 19u
 #define QUERY_HEAD 13u /* the length of the database's name at 8, that of the variables at 11 */
@@ -58,7 +59,9 @@ bool hf_gtids_put(struct hf_gtids *set, struct hf_gtid one)
 
 bool hf_gtids_add(struct hf_gtids *set, const char *text)
 {
-    for (int used = 0; *(text += strspn(text, ", ")); text += used) {
+    if (strchr(text, ':'))
+        return hf_gtids_put(set, (struct hf_gtid){.number = hf_mysql_count(text, NULL)});
+    for (int used = 0; *(text += strspn(text, ", \n")); text += used) {
         struct hf_gtid one;
         if (sscanf(text, "%" SCNu32 "-%" SCNu32 "-%" SCNu64 "%n", &one.domain, &one.server,
                    &one.number, &used) != 3 ||

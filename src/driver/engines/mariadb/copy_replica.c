@@ -1,5 +1,5 @@
 /*
- * copy_replica.c - a copy begins to follow, or ends to.
+ * copy_replica.c - a MariaDB replica begins to follow, or ends to.
  *
  * Happy path of both: it receives no more; all whole transactions of its relay log are applied, by
  * file and offset, for by GTID the server would discard them; only then is that log given up.
@@ -15,6 +15,7 @@
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
@@ -46,10 +47,6 @@ static const char streaming[] =
     "SET GLOBAL slave_parallel_threads = 1, GLOBAL slave_parallel_mode = minimal, "
     "GLOBAL rpl_semi_sync_slave_enabled = 1";
 
-/* The locks of one, as of a dump, would hold up the promotion, or the writers after it. */
-static const char end_readers[] = HF_MARIADB_END_WHERE
-    "ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler')" HF_MARIADB_END_THEM;
-
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
                 const char *statement)
 {
@@ -62,60 +59,13 @@ static bool fail(struct hf_mariadb *own, const char *text)
     return false;
 }
 
-void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request)
-{
-    (void)ask(own, request, end_readers);
-}
-
-static void take_status(void *user, const char *column, const char *value)
-{
-    struct hf_replica *replica = user;
-    if (!strcmp(column, "Slave_IO_Running")) {
-        replica->receives = !strcmp(value, "Yes");
-        replica->connects = !replica->receives && strcmp(value, "No") != 0;
-    } else if (!strcmp(column, "Slave_SQL_Running")) {
-        replica->applies = !strcmp(value, "Yes");
-    } else if (!strcmp(column, "SQL_Delay")) {
-        replica->delayed = strtoul(value, NULL, 10) != 0;
-    } else if (strstr(column, "_Do_") || strstr(column, "_Ignore_")) {
-        replica->filtered |= value[0] != '\0';
-    } else if (!strcmp(column, "Master_Host")) {
-        hf_cut(replica->source, sizeof(replica->source), "%s", value);
-    } else if (!strcmp(column, "Master_SSL_CA_File")) {
-        replica->has_ca = strncmp(value, HF_SERVER_RUN "/", strlen(HF_SERVER_RUN "/")) == 0;
-    } else if (!strcmp(column, "Master_SSL_Verify_Server_Cert")) {
-        replica->verifies_name = !strcmp(value, "Yes");
-    } else if (!strcmp(column, "Master_Port")) {
-        replica->port = (unsigned)strtoul(value, NULL, 10);
-    } else if (!strcmp(column, "Gtid_IO_Pos")) {
-        (void)hf_gtids_add(&replica->received, value);
-    } else if (!strcmp(column, "Master_Log_File")) {
-        hf_cut(replica->file, sizeof(replica->file), "%s", value);
-    } else if (!strcmp(column, "Read_Master_Log_Pos")) {
-        replica->offset = strtoull(value, NULL, 10);
-    } else if (!strcmp(column, "Last_IO_Errno")) {
-        replica->receive_error = (unsigned)strtoul(value, NULL, 10);
-    } else if (!strcmp(column, "Last_IO_Error")) {
-        hf_cut(replica->receive_text, sizeof(replica->receive_text), "%s", value);
-    } else if (!strcmp(column, "Last_SQL_Error")) {
-        hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", value);
-    }
-}
-
 /* The binary log has what it wrote as a primary, and a statement that a crash kept from being
  * noted. The threads are asked first: one that has ended has applied nothing since. */
 bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_request *request,
                              struct hf_replica *ret)
 {
     static const char *const positions[] = {"SELECT @@gtid_slave_pos", "SELECT @@gtid_binlog_pos"};
-    memset(ret, 0, sizeof(*ret));
-    own->each = take_status;
-    own->user = ret;
-    bool answered = ask(own, request, "SHOW SLAVE STATUS");
-    own->each = NULL;
-    own->user = NULL;
-    if (ret->filtered && ret->applies)
-        (void)hf_copy_data_touch(request, HF_MARIADB_FILTERED);
+    bool answered = hf_mariadb_replica_status(own, request, ret);
     for (unsigned p = 0; answered && p < 2; p++) {
         answered = ask(own, request, positions[p]);
         if (answered && (strlen(own->value) + 1 >= sizeof(own->value) ||
@@ -176,75 +126,79 @@ bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_re
     return true;
 }
 
-/* Ends this replica's old senders, and finds the TLS options that the primary needs. Returns
- * whether the replica has a backlog to fetch. */
-static bool contact_source(const struct hf_driver_request *request, const struct hf_gtids *has,
-                           struct hf_strbuf *tls)
+struct contact {
+    struct hf_strbuf tls; /* the options that the primary needs */
+    bool admitted, behind;
+};
+
+/* Also ends this replica's old senders. A replica that has more than a primary that is still being
+ * promoted would be refused. */
+static bool contact_source(struct hf_mariadb *own, const struct hf_driver_request *request,
+                           const struct hf_gtids *has, struct contact *ret)
 {
     struct hf_error error;
     MYSQL *source = NULL;
-    bool in =
-        hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS;
-    if (in)
-        hf_mariadb_source_end_senders(request, source);
-    hf_mariadb_tls_replication(request, in ? source : NULL, tls);
-    bool behind = in && hf_mariadb_find_backlog(source, has, NULL) != HF_BACKLOG_NONE;
+    bool gated = hf_gate_applies(&request->copy);
+    enum hf_source_said said =
+        gated ? hf_mariadb_source_reach(request, &source, &error)
+              : hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error);
+    bool in = said == HF_SOURCE_ADMITS;
+    ret->admitted = hf_gate_enter(request, in ? source : NULL);
+    hf_mariadb_tls_replication(request, in ? source : NULL, &ret->tls);
+    ret->behind = in && hf_mariadb_find_backlog(source, has, NULL) != HF_BACKLOG_NONE;
     mysql_close(source);
-    return behind;
+    return !gated || said != HF_SOURCE_REFUSES || fail(own, error.text);
 }
 
 static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request,
-                        const char *tls)
+                        const struct contact *contact)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP statement;
-    struct hf_credentials login;
-    struct hf_error error;
     hf_strbuf_init(&statement);
-    if (hf_mariadb_copy_login(request, &login, &error) < 0)
-        return fail(own, error.text);
     hf_strbuf_addf(
         &statement,
         "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
         "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, " NO_DELAY_OR_FILTER
-        "%s, MASTER_USER = ",
-        request->copy.source, hf_mariadb_source_port(request), tls);
-    hf_mariadb_quote(login.login, &statement);
-    hf_strbuf_add(&statement, ", MASTER_PASSWORD = ");
-    hf_mariadb_quote(login.password, &statement);
-    explicit_bzero(&login, sizeof(login));
-    if (!hf_strbuf_ok(&statement))
-        return fail(own, "out of memory");
-    bool named = ask(own, request, statement.data);
-    explicit_bzero(statement.data, statement.length);
-    /* Its words would quote the password. */
-    if (!named && strstr(own->text, "MASTER_PASSWORD"))
-        return fail(own, "the password in replicas.credentials is too long for replication");
-    return named;
+        "%s",
+        request->copy.source, hf_mariadb_source_port(request), contact->tls.data);
+    return hf_mariadb_replica_log_in(own, request, "MASTER", contact->admitted, &statement);
+}
+
+static bool is_comparable(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_error error;
+    return (!hf_mariadb_has_unrecorded_reset(request, &error) &&
+            hf_mariadb_compare_lineage(request, NULL, &error) != HF_LINEAGE_RESET) ||
+           fail(own, error.text);
 }
 
 bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
-                              bool *ret_forked)
+                              uint64_t *ret_said)
 {
     struct hf_relay relay;
     char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
-    if (!hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
+    *ret_said = is_comparable(own, request) ? 0 : HF_SAID_FOREIGN;
+    if (*ret_said || !hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
         !hf_mariadb_drop_errant(own, request) || !stop_replica(own, request, &relay))
         return false;
-    *ret_forked = relay.conflict;
+    *ret_said = relay.conflict ? HF_SAID_UNMANAGED : 0;
     if (relay.conflict)
         return fail(own, "the replica has diverged: a local transaction has the same GTID sequence "
                          "number as a transaction from the primary");
     if (!apply(own, request, &relay))
         return false;
-    struct hf_strbuf HF_STRBUF_CLEANUP tls;
-    hf_strbuf_init(&tls);
-    bool behind = contact_source(request, &relay.last, &tls);
+    struct contact contact;
+    hf_strbuf_init(&contact.tls);
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
-    hf_mariadb_unpin_relay(request);
+    bool named = contact_source(own, request, &relay.last, &contact);
+    if (named)
+        hf_mariadb_unpin_relay(request);
+    named = named && ask(own, request, statement) && name_source(own, request, &contact);
+    hf_strbuf_release(&contact.tls);
     /* The first thread that starts replaces the relay log once more. */
-    if (!ask(own, request, statement) || !name_source(own, request, tls.data) ||
-        !ask(own, request, streaming) || (behind && !ask(own, request, HF_MARIADB_CATCH_UP)) ||
+    if (!named || !ask(own, request, streaming) ||
+        ((contact.behind || !contact.admitted) && !ask(own, request, HF_MARIADB_CATCH_UP)) ||
         !ask(own, request, "START SLAVE SQL_THREAD"))
         return false;
     hf_mariadb_pin_relay(own, request);
@@ -275,39 +229,12 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
            (drained || fail(own, why.text));
 }
 
-static bool promote(struct hf_mariadb *own, const struct hf_driver_request *request)
+bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
-    enum hf_copy_found found = hf_copy_data_look(request);
-    if (found == HF_FOUND_HALF)
-        return fail(own, "the replica's initial copy is incomplete");
-    if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
-        return ask(own, request, "SELECT 1");
-    hf_mariadb_end_readers(own, request);
     if (!drain_despite_conflicts(own, request) ||
         !hf_mariadb_record_promotion(own, request,
                                      hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST)))
         return false;
     hf_mariadb_unpin_relay(request);
-    bool writable = ask(own, request, "RESET SLAVE ALL") &&
-                    ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
-                    hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&
-                    ask(own, request, "SET GLOBAL read_only = 0");
-    if (!writable)
-        return false;
-    hf_mariadb_events_start(own, request);
-    if (hf_copy_data_promoted(request) != 0)
-        return fail(own, "the data directory is not writable");
-    if (hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST))
-        (void)hf_copy_data_remove(request, HF_MARIADB_LOST);
-    return true;
-}
-
-void hf_mariadb_promote(const struct hf_driver_request *request, struct hf_driver_reply *reply)
-{
-    struct hf_mariadb own;
-    hf_mariadb_init(&own);
-    memset(reply, 0, sizeof(*reply));
-    if (!promote(&own, request))
-        hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot promote the replica: %s", own.text);
-    hf_mariadb_close(&own);
+    return ask(own, request, "RESET SLAVE ALL");
 }

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/copy_senders.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -50,14 +51,14 @@ static bool add_settings(struct hf_driver_engine *engine, const char *lines, str
            fail(error, "engine.settings is too long");
 }
 
-static bool truncate_log(const char *user, const json_t *logs, const struct hf_mariadb_tail *tail)
+bool hf_mariadb_truncate_log(const char *user, const char *path, off_t offset)
 {
     const uint8_t flags = IN_USE;
-    int fd = hf_theirs_open(user, json_string_value(json_array_get(logs, tail->file)), O_WRONLY, 0);
+    int fd = hf_theirs_open(user, path, O_WRONLY, 0);
     if (fd < 0)
         return false;
-    bool done = pwrite(fd, &flags, 1, FLAGS_OFFSET) == 1 && ftruncate(fd, tail->offset) == 0 &&
-                fsync(fd) == 0;
+    bool done =
+        pwrite(fd, &flags, 1, FLAGS_OFFSET) == 1 && ftruncate(fd, offset) == 0 && fsync(fd) == 0;
     (void)close(fd);
     return done;
 }
@@ -137,8 +138,10 @@ bool hf_mariadb_rewind(const struct hf_driver_request *request, const char *stat
     if (!add_settings(&recovery.request.engine, "log_warnings = 3", error) ||
         !hf_mariadb_config_save(request, error) || hf_copy_data_invalidate(request, error) < 0)
         return false;
-    if (tail.offset && !(hf_mariadb_keep_logs(request, tail.file + 1) &&
-                         truncate_log(request->engine.user, logs, &tail)))
+    if (tail.offset &&
+        !(hf_mariadb_keep_logs(request, tail.file + 1) &&
+          hf_mariadb_truncate_log(request->engine.user,
+                                  json_string_value(json_array_get(logs, tail.file)), tail.offset)))
         return fail(error, "cannot truncate the binary log");
     return recover(&recovery, &tail);
 }
@@ -174,7 +177,7 @@ bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
     return true;
 }
 
-static bool has_crashed(const struct hf_driver_request *request)
+bool hf_mariadb_has_crashed(const struct hf_driver_request *request)
 {
     json_auto_t *logs = hf_mariadb_list_logs(request);
     const char *newest = json_string_value(json_array_get(logs, json_array_size(logs) - 1));
@@ -187,32 +190,44 @@ static bool has_crashed(const struct hf_driver_request *request)
     return in_use;
 }
 
-/* Each poll needs a new session, because an election ends the sessions of a replica. */
-static bool wins_election(const struct hf_driver_request *other)
+/* Sets other->copy.source. Each poll needs a new session, because an election ends the sessions of
+ * a replica. A member that does not answer is not asked again. */
+static bool find_winner(struct hf_driver_request *other)
 {
     static const char query[] = "SELECT IF(CONCAT(@@read_only) IN ('0', 'OFF'), '', 'read-only')";
+    struct hf_driver_copy *copy = &other->copy;
     uint64_t until_ms = hf_monotonic_ms() + ELECTION_MS;
-    for (bool first = true; hf_left_ms(until_ms); first = false) {
+    unsigned running = hf_senders_expected(copy);
+    for (unsigned turn = 0; running && hf_left_ms(until_ms); turn++) {
         struct hf_error error;
         MYSQL *source;
+        unsigned k = turn % HF_MEMBERS_MAX;
+        if (!(running >> k & 1))
+            continue;
+        hf_cut(copy->source, sizeof(copy->source), "%s", copy->nodes[k]);
         bool runs = hf_mariadb_source_open(other, 1, 1, &source, &error) == HF_SOURCE_ADMITS;
         bool won = runs && hf_mariadb_source_check(source, query, &error);
         mysql_close(source);
-        if (won || (first && !runs))
-            return won;
+        if (won)
+            return true;
+        if (!runs && turn < HF_MEMBERS_MAX)
+            running &= ~(1U << k);
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);
     }
     return false;
 }
 
+bool hf_mariadb_has_diverged(const struct hf_driver_request *request, struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP state;
+    hf_strbuf_init(&state);
+    return hf_mariadb_fetch_state(request, &state, error) &&
+           hf_mariadb_compare_history(request, state.data, error) == HF_BINLOG_DIVERGED;
+}
+
 bool hf_mariadb_is_superseded(const struct hf_driver_request *request, struct hf_error *error)
 {
     struct hf_driver_request other = *request;
-    struct hf_strbuf HF_STRBUF_CLEANUP state;
-    hf_strbuf_init(&state);
-    hf_cut(other.copy.source, sizeof(other.copy.source), "%s",
-           request->copy.nodes[request->copy.self == 1 ? 2 : 1]);
-    return other.copy.source[0] && has_crashed(request) && wins_election(&other) &&
-           hf_mariadb_fetch_state(&other, &state, error) &&
-           hf_mariadb_compare_history(request, state.data, error) == HF_BINLOG_DIVERGED;
+    return hf_mariadb_has_crashed(request) && find_winner(&other) &&
+           hf_dialect(request)->has_diverged(&other, error);
 }

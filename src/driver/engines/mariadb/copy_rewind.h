@@ -34,7 +34,13 @@ bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
                               const struct hf_mariadb_backup *backup, struct hf_error *error);
 
 /* Before a crashed primary restarts for an election: waits briefly for the result, and returns true
- * if the other member has won without some of this member's transactions. */
+ * if another member has won without some of this member's transactions. */
 bool hf_mariadb_is_superseded(const struct hf_driver_request *request, struct hf_error *error);
+bool hf_mariadb_has_diverged(const struct hf_driver_request *request, struct hf_error *error);
+
+/* Whether the newest binary log is still marked as in use, so that a start runs crash recovery. */
+bool hf_mariadb_has_crashed(const struct hf_driver_request *request);
+/* Truncates a binary log, and marks it in that way. */
+bool hf_mariadb_truncate_log(const char *user, const char *path, off_t offset);
 
 #endif

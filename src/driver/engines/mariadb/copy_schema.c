@@ -13,20 +13,27 @@
 #define REST_MAX_MS 600000u
 #define WAIT_MS 10u
 
-static const char query[] =
-    "SET STATEMENT max_statement_time = 0 FOR SELECT "
-    "(SELECT GROUP_CONCAT('table ', table_schema, '.', table_name, ' (', engine, ')' "
-    "ORDER BY table_schema, table_name SEPARATOR ', ' LIMIT 10) FROM information_schema.tables "
-    "WHERE "
-    "engine IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " HF_MARIADB_OF_USERS
-    ") AS unprotected, (" HF_MARIADB_NON_INNODB ") AS no_dump, "
-    "CONCAT_WS('; ', "
-    "(SELECT CONCAT('replication disabled these events (use ALTER EVENT to enable or disable "
-    "them): ', "
-    "GROUP_CONCAT(db, '.', name SEPARATOR ', ' LIMIT 5)) FROM mysql.event WHERE status = "
-    "'SLAVESIDE_DISABLED'), "
-    "IF(@@global.binlog_format = 'ROW', NULL, 'binlog_format is not ROW, so the replica can get "
-    "different values')) AS advice";
+static const char query[] = HF_SQL(
+    "SET STATEMENT max_statement_time = 0 FOR",
+    "") "SELECT "
+        "(SELECT GROUP_CONCAT('table ', table_schema, '.', table_name, ' (', engine, ')' "
+        "ORDER BY table_schema, table_name SEPARATOR ', '" HF_SQL(
+            "LIMIT 10",
+            "") ") FROM information_schema.tables "
+                "WHERE "
+                "engine IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " HF_MARIADB_OF_USERS
+                ") AS unprotected, (" HF_MARIADB_NON_INNODB ") AS no_dump, "
+                "CONCAT_WS('; ', "
+                "(SELECT CONCAT('replication disabled these events (use ALTER EVENT to enable or "
+                "disable "
+                "them): ', " HF_SQL(
+                    "GROUP_CONCAT(db, '.', name SEPARATOR ', ' LIMIT 5)) FROM mysql.event",
+                    "GROUP_CONCAT(event_schema, '.', event_name SEPARATOR ', ')) FROM "
+                    "information_schema.events") "WHERE status LIKE '%SIDE_DISABLED'), "
+                                                 "IF(@@global.binlog_format = 'ROW', NULL, "
+                                                 "'binlog_format is not ROW, so the replica can "
+                                                 "get "
+                                                 "different values')) AS advice";
 
 static void take_cell(void *user, const char *column, const char *value)
 {
@@ -34,7 +41,7 @@ static void take_cell(void *user, const char *column, const char *value)
     if (!strcmp(column, "unprotected"))
         hf_cut(schema->unprotected, sizeof(schema->unprotected), "%s", value);
     else if (!strcmp(column, "no_dump"))
-        schema->no_dump = value[0] != '\0';
+        schema->no_dump = value[0] != '\0' && mariadb_connection(schema->connection.client);
     else
         hf_cut(schema->advice, sizeof(schema->advice), "%s", value);
 }

@@ -3,33 +3,44 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <mysqld_error.h>
+
 #include "base/cut.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/copy_member.h"
 
-static const char *const of_all[] = {"sync-binlog=1",
-                                     "innodb-flush-log-at-trx-commit=1",
-                                     "log-slave-updates=1",
-                                     "gtid-strict-mode=1",
-                                     "skip-slave-start=1",
-                                     "init-rpl-role=MASTER",
-                                     "rpl-semi-sync-slave-enabled=0",
-                                     "rpl-semi-sync-master-wait-point=AFTER_SYNC",
-                                     "rpl-semi-sync-master-wait-no-slave=1",
-                                     "rpl-semi-sync-master-timeout=" HF_MARIADB_FOR_EVER};
+static const char *const of_all[] = {"sync-binlog=1", "innodb-flush-log-at-trx-commit=1", NULL};
 
 static const char *const of_copy[] = {"read-only=1",
                                       "event-scheduler=OFF",
                                       "relay-log=" HF_MARIADB_RELAY,
                                       "relay-log-index=" HF_MARIADB_RELAY ".index",
                                       "relay-log-recovery=0",
-                                      "replicate-annotate-row-events=0",
-                                      "slave-skip-errors=OFF"};
+                                      NULL};
 
 /* Another one with each edition: what is made anew numbers its binary logs from 1 again. */
 uint32_t hf_mariadb_server_id(const struct hf_driver_copy *copy, uint64_t edition)
 {
     return (uint32_t)((edition % 536870909u + 1) * HF_SHARED_MEMBERS_MAX + copy->self);
+}
+
+static bool counts_replicas(const struct hf_driver_request *request)
+{
+    return !hf_engine(hf_dialect(request)->kind)->single_ack;
+}
+
+static bool add_commit_rule(const struct hf_driver_request *request, bool serves,
+                            struct hf_server_command *command)
+{
+    const char *prefix = hf_dialect(request)->semi_sync;
+    unsigned needed = serves ? hf_gate_needed(&request->copy) : 0;
+    bool counts = counts_replicas(request);
+    return hf_server_add(command, "--%s-enabled=%d", prefix, needed > 0) &&
+           hf_server_add(command, "--%s-wait-point=AFTER_SYNC", prefix) &&
+           hf_server_add(command, "--%s-timeout=%s", prefix,
+                         counts ? HF_MYSQL_FOR_EVER : HF_MARIADB_FOR_EVER) &&
+           (!counts ||
+            hf_server_add(command, "--%s-wait-for-replica-count=%u", prefix, needed ? needed : 1));
 }
 
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
@@ -38,18 +49,19 @@ bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
     const struct hf_driver_copy *copy = &request->copy;
     if (copy->role == HF_COPY_NONE)
         return true;
+    const struct hf_mariadb_dialect *dialect = hf_dialect(request);
     bool leads = copy->role == HF_COPY_PRIMARY;
     bool is_copy = !leads || hf_copy_data_look(request) != HF_FOUND_OWN;
     bool fits =
         hf_server_add(command, "--server-id=%" PRIu32, hf_mariadb_server_id(copy, copy->edition)) &&
         hf_server_add(command, "--report-host=%s", copy->members[copy->self]) &&
-        hf_server_add(command, "--rpl-semi-sync-master-enabled=%d", !is_copy && copy->awaited);
-    for (size_t a = 0; fits && a < sizeof(of_all) / sizeof(of_all[0]); a++)
-        fits = hf_server_add(command, "--%s", of_all[a]);
-    for (size_t a = 0; fits && is_copy && a < sizeof(of_copy) / sizeof(of_copy[0]); a++)
-        fits = hf_server_add(command, "--%s", of_copy[a]);
+        add_commit_rule(request, !is_copy, command) && hf_mariadb_add_options(command, of_all) &&
+        hf_mariadb_add_options(command, dialect->member_options) &&
+        hf_mariadb_add_options(command, is_copy ? of_copy : NULL) &&
+        hf_mariadb_add_options(command, is_copy ? dialect->replica_options : NULL);
     /* A named time zone is unknown until the dump has filled the time zone tables. */
-    if (fits && !leads && hf_copy_data_look(request) == HF_FOUND_HALF)
+    if (fits && !leads && dialect == &hf_mariadb_dialect &&
+        hf_copy_data_look(request) == HF_FOUND_HALF)
         fits = hf_server_add(command, "--default-time-zone=SYSTEM");
     return fits;
 }
@@ -72,8 +84,9 @@ void hf_mariadb_quote(const char *value, struct hf_strbuf *out)
     hf_strbuf_add(out, "\"");
 }
 
-bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *request,
-                   const char *statement, uint64_t until_ms)
+/* `out` may be NULL. */
+bool hf_mariadb_read(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     const char *statement, uint64_t until_ms, struct hf_strbuf *out)
 {
     enum hf_answer answer = HF_ANSWER_YES;
     if (own->state == HF_MARIADB_CLOSED) {
@@ -82,7 +95,8 @@ bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *reque
             answer = hf_mariadb_ask(own, HF_MARIADB_SESSION, until_ms);
     }
     if (answer == HF_ANSWER_YES)
-        answer = hf_mariadb_ask(own, statement, until_ms);
+        answer = out ? hf_mariadb_ask_all(own, statement, until_ms, out)
+                     : hf_mariadb_ask(own, statement, until_ms);
     if (answer == HF_ANSWER_YES)
         return true;
     if (answer == HF_ANSWER_NOT_YET)
@@ -91,19 +105,81 @@ bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *reque
     return false;
 }
 
+bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *request,
+                   const char *statement, uint64_t until_ms)
+{
+    return hf_mariadb_read(own, request, statement, until_ms, NULL);
+}
+
+bool hf_mariadb_position(struct hf_mariadb *own, const struct hf_driver_request *request,
+                         struct hf_gtids *ret, uint64_t until_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    return hf_mariadb_read(own, request, "SELECT" HF_SQL_POSITION, until_ms, &text) &&
+           hf_gtids_add(ret, text.data);
+}
+
+bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *condition, uint64_t until_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP query;
+    struct hf_strbuf HF_STRBUF_CLEANUP kills;
+    hf_strbuf_init(&query);
+    hf_strbuf_init(&kills);
+    hf_strbuf_addf(&query,
+                   "SELECT CONCAT('KILL CONNECTION ', ID) FROM information_schema.PROCESSLIST "
+                   "WHERE ID <> CONNECTION_ID() AND %s",
+                   condition);
+    bool done = hf_strbuf_ok(&query) && hf_mariadb_read(own, request, query.data, until_ms, &kills);
+    for (char *rest = kills.data; done && rest && rest[0];) {
+        enum hf_answer answer = hf_mariadb_ask(own, strsep(&rest, "\n"), until_ms);
+        done = answer == HF_ANSWER_YES ||
+               (answer == HF_ANSWER_ERROR && own->error == ER_NO_SUCH_THREAD);
+    }
+    if (!done)
+        hf_mariadb_close(own);
+    return done;
+}
+
+/* `least` raises the number, but never lowers it. */
+static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *request, bool least,
+                       uint64_t until_ms)
+{
+    static const char name[] = "rpl_semi_sync_source_wait_for_replica_count";
+    char statement[2 * sizeof(name) + 64];
+    hf_cut(statement, sizeof(statement), "SET GLOBAL %s = GREATEST(%u, %d * @@%s)", name,
+           hf_gate_needed(&request->copy), least, name);
+    return !counts_replicas(request) || hf_mariadb_do(own, request, statement, until_ms);
+}
+
+/* Two members have no logins of their own, unless a third has been removed. Their commit rule does
+ * not wait for a lock on the account tables. */
+static bool set_gate(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    return !request->copy.replicated || hf_gate_apply(own, request) ||
+           !hf_gate_applies(&request->copy);
+}
+
 bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *request,
                       uint64_t until_ms)
 {
+    /* clang-format off */
     static const char waits[] =
-        "SET GLOBAL sync_binlog = 1, GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, "
-        "GLOBAL rpl_semi_sync_master_wait_no_slave = 1, "
-        "GLOBAL rpl_semi_sync_master_timeout = " HF_MARIADB_FOR_EVER;
-    if (!request->copy.awaited)
-        return hf_mariadb_do(own, request, "SET GLOBAL rpl_semi_sync_master_enabled = 0", until_ms);
-    if (!hf_mariadb_do(own, request, "SELECT @@rpl_semi_sync_master_enabled", until_ms))
+        "SET GLOBAL sync_binlog = 1, GLOBAL" HF_SQL_SEMI_SYNC("", "wait_point") "= AFTER_SYNC, "
+        "GLOBAL" HF_SQL("rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_source_wait_no_replica")
+        "= 1, GLOBAL" HF_SQL_SEMI_SYNC("", "timeout") "=" HF_SQL_FOR_EVER;
+    static const char on[] = "SET GLOBAL" HF_SQL_SEMI_SYNC("", "enabled") "= 1";
+    static const char off[] = "SET GLOBAL" HF_SQL_SEMI_SYNC("", "enabled") "= 0";
+    /* clang-format on */
+    if (!hf_gate_needed(&request->copy))
+        return hf_mariadb_do(own, request, off, until_ms) && set_gate(own, request);
+    if (!hf_mariadb_do(own, request, "SELECT" HF_SQL_WAITS, until_ms))
         return false;
     /* One that waits already is left as it is: what people have changed is to be seen. */
-    return own->value[0] == '1' ||
-           (hf_mariadb_do(own, request, waits, until_ms) &&
-            hf_mariadb_do(own, request, "SET GLOBAL rpl_semi_sync_master_enabled = 1", until_ms));
+    bool waited = own->value[0] == '1';
+    return set_needed(own, request, true, until_ms) && set_gate(own, request) &&
+           set_needed(own, request, false, until_ms) &&
+           (waited || (hf_mariadb_do(own, request, waits, until_ms) &&
+                       hf_mariadb_do(own, request, on, until_ms)));
 }

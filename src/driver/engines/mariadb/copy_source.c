@@ -13,11 +13,16 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/access.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/ship/ship.h"
 
 #define RESERVED_MS 10000u
+#define BRIEF_S 1U
+#define PROMOTION_MS 2000U
+#define POLL_MS 10U
+#define MYSQL_ACCOUNT_LOCKED 3118U
+#define MARIADB_ACCOUNT_LOCKED 4151U
 
 /* The primary's reserved port, if this process needed it recently. A full server has a free
  * connection now and then, which does not mean that the next attempt gets one. */
@@ -44,9 +49,15 @@ bool hf_mariadb_needs_other_port(const struct hf_driver_request *request,
             hf_mariadb_is_full(replica->receive_error, replica->receive_text));
 }
 
-static enum hf_source_said open_port(const struct hf_driver_request *request, unsigned port,
-                                     unsigned connect_s, unsigned answer_s, MYSQL **ret,
-                                     struct hf_error *error)
+bool hf_mariadb_is_denied(unsigned error)
+{
+    return error == ER_ACCESS_DENIED_ERROR || error == MYSQL_ACCOUNT_LOCKED ||
+           error == MARIADB_ACCOUNT_LOCKED;
+}
+
+static enum hf_source_said open_port(const struct hf_driver_request *request, bool acknowledges,
+                                     unsigned port, unsigned connect_s, unsigned answer_s,
+                                     MYSQL **ret, struct hf_error *error)
 {
     const unsigned no_files = 0;
     struct hf_credentials login;
@@ -55,7 +66,7 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, un
         hf_error_set(error, "out of memory");
         return HF_SOURCE_SILENT;
     }
-    if (hf_mariadb_copy_login(request, &login, error) < 0)
+    if (hf_gate_login(request, acknowledges, &login, error) < 0)
         return HF_SOURCE_REFUSES;
     (void)mysql_options(*ret, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
     (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
@@ -74,7 +85,7 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, un
     explicit_bzero(&login, sizeof(login));
     if (in)
         return HF_SOURCE_ADMITS;
-    bool denied = mysql_errno(*ret) == ER_ACCESS_DENIED_ERROR;
+    bool denied = hf_mariadb_is_denied(mysql_errno(*ret));
     hf_error_set(error, "%s%s", mysql_error(*ret),
                  denied
                      ? "; check replicas.credentials, and drop any anonymous account that matches "
@@ -83,23 +94,25 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, un
     return denied ? HF_SOURCE_REFUSES : HF_SOURCE_SILENT;
 }
 
-enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
-                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
-                                           struct hf_error *error)
+enum hf_source_said hf_mariadb_source_open_as(const struct hf_driver_request *request,
+                                              bool acknowledges, unsigned connect_s,
+                                              unsigned answer_s, MYSQL **ret,
+                                              struct hf_error *error)
 {
     enum hf_source_said said =
-        open_port(request, client_port(request), connect_s, answer_s, ret, error);
+        open_port(request, acknowledges, client_port(request), connect_s, answer_s, ret, error);
     if (said != HF_SOURCE_SILENT || !*ret ||
         !hf_mariadb_is_full(mysql_errno(*ret), mysql_error(*ret)))
         return said;
     MYSQL *second = NULL;
-    struct hf_error why = {"extra_port is 0"};
+    struct hf_error why = {"the port is set to 0"};
     struct hf_ship_path same = hf_ship_path(
         "SELECT IF(@@port = %u, '', 'another server listens there')", client_port(request));
     reserved.port = hf_mariadb_reserved_port(request);
     reserved.until_ms = 0;
     if (!reserved.port ||
-        open_port(request, reserved.port, connect_s, answer_s, &second, &why) != HF_SOURCE_ADMITS ||
+        open_port(request, acknowledges, reserved.port, connect_s, answer_s, &second, &why) !=
+            HF_SOURCE_ADMITS ||
         !hf_mariadb_source_check(second, same.text, &why)) {
         hf_error_set(error, "Too many connections, and reserved port %u is unavailable: %s",
                      reserved.port, why.text);
@@ -110,6 +123,34 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
     mysql_close(*ret);
     *ret = second;
     return HF_SOURCE_ADMITS;
+}
+
+enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
+                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
+                                           struct hf_error *error)
+{
+    return hf_mariadb_source_open_as(request, false, connect_s, answer_s, ret, error);
+}
+
+/* A promotion ends the sessions of the replica. An administrator can make a primary read-only. */
+enum hf_source_said hf_mariadb_source_reach(const struct hf_driver_request *request, MYSQL **ret,
+                                            struct hf_error *error)
+{
+    static const char promoted[] =
+        "SELECT IF(CONCAT(@@read_only) IN ('0', 'OFF') OR IS_USED_LOCK(" HF_GATE_RULE
+        "), '', 'the primary is still being promoted')";
+    uint64_t until_ms = hf_monotonic_ms() + PROMOTION_MS;
+    enum hf_source_said said = hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, ret, error);
+    while (said == HF_SOURCE_ADMITS && !hf_mariadb_source_check(*ret, promoted, error)) {
+        if (!hf_left_ms(until_ms))
+            return HF_SOURCE_REFUSES;
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+        if (mysql_errno(*ret)) {
+            mysql_close(*ret);
+            said = hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, ret, error);
+        }
+    }
+    return said;
 }
 
 json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query)
@@ -136,24 +177,17 @@ bool hf_mariadb_source_check(MYSQL *source, const char *query, struct hf_error *
     return none;
 }
 
-/* Everybody may end the sessions of his own login. */
-static bool end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out)
-{
-    struct hf_credentials login;
-    struct hf_error error;
-    if (hf_mariadb_copy_login(request, &login, &error) < 0)
-        return false;
-    hf_strbuf_add(out, HF_MARIADB_END_WHERE "COMMAND = 'Binlog Dump' AND USER = ");
-    hf_mariadb_quote(login.login, out);
-    hf_strbuf_add(out, HF_MARIADB_END_THEM);
-    explicit_bzero(&login, sizeof(login));
-    return hf_strbuf_ok(out);
-}
-
+/* Everybody may end the sessions of his own login, which replicas on other nodes can share. MySQL
+ * ends an old sender without that wait. */
 void hf_mariadb_source_end_senders(const struct hf_driver_request *request, MYSQL *source)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP statement;
-    hf_strbuf_init(&statement);
-    if (end_of_senders(request, &statement) && mysql_query(source, "SET sql_mode = ''") == 0)
-        (void)mysql_query(source, statement.data);
+    struct hf_ship_path statement =
+        hf_ship_path(HF_MARIADB_END_WHERE
+                     "COMMAND = 'Binlog Dump' AND USER = LEFT(USER(), CHAR_LENGTH(USER()) - "
+                     "CHAR_LENGTH(SUBSTRING_INDEX(USER(), '@', -1)) - 1)%s" HF_MARIADB_END_THEM,
+                     hf_gate_applies(&request->copy)
+                         ? " AND HOST LIKE CONCAT(SUBSTRING_INDEX(USER(), '@', -1), ':%')"
+                         : "");
+    if (mariadb_connection(source) && mysql_query(source, "SET sql_mode = ''") == 0)
+        (void)mysql_query(source, statement.text);
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/json.h"
 #include "base/size.h"
 #include "base/theirs.h"
@@ -80,13 +81,24 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
     asked.degraded = true; /* its settings come behind the others, and all are read */
     /* It would look for plugins in the data of another server. */
     if (hf_mariadb_begin_command(&asked, server.path, &command, &error) < 0 ||
-        !hf_server_add(&command, "--skip-grant-tables") || !hf_server_add(&command, "--help") ||
-        !hf_server_add(&command, "--verbose")) {
+        !hf_server_add(&command, "--skip-grant-tables")) {
         hf_strbuf_addf(out, "%s\n", error.text);
         return 0;
     }
+    size_t before = out->length;
     int r = add_plugins(request, until_ms, &command);
-    return r < 0 ? r : ask_program(request, &command, until_ms, out);
+    /* MySQL's help ignores unknown settings. */
+    if (r == 0 && hf_dialect(request)->kind == HF_ENGINE_MYSQL) {
+        if (!hf_server_add(&command, "--validate-config"))
+            return -E2BIG;
+        r = ask_program(request, &command, until_ms, out);
+        command.argv[--command.count] = NULL;
+    }
+    if (r < 0 || out->length > before)
+        return r;
+    return hf_mariadb_add_options(&command, HF_ARGV("help", "verbose"))
+               ? ask_program(request, &command, until_ms, out)
+               : -E2BIG;
 }
 
 static int places(const struct hf_driver_request *request, struct hf_strbuf *out)
@@ -107,7 +119,7 @@ static int places(const struct hf_driver_request *request, struct hf_strbuf *out
 /* SQL: SET GLOBAL. CONFIG: a file. With 3 InnoDB syncs its log at each commit, too. */
 static const char losing[] =
     "SELECT CONCAT(LOWER(VARIABLE_NAME), ' is ', GLOBAL_VALUE, ' (', GLOBAL_VALUE_ORIGIN, ')') "
-    "FROM information_schema.SYSTEM_VARIABLES WHERE "
+    "FROM" HF_SQL_VARIABLES "WHERE "
     "(VARIABLE_NAME = 'INNODB_FLUSH_LOG_AT_TRX_COMMIT' AND GLOBAL_VALUE IN ('0', '2')) OR "
     "(VARIABLE_NAME = 'SYNC_BINLOG' AND GLOBAL_VALUE <> '1' AND @@GLOBAL.log_bin) OR "
     "(VARIABLE_NAME = 'INNODB_DOUBLEWRITE' AND GLOBAL_VALUE IN ('OFF', '0')) OR "
@@ -115,17 +127,17 @@ static const char losing[] =
     "ORDER BY 1";
 
 static const char read_files[] =
-    "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM "
-    "information_schema.SYSTEM_VARIABLES "
+    "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM " HF_SQL_VARIABLES
     "WHERE GLOBAL_VALUE LIKE '/%' AND GLOBAL_VALUE NOT LIKE '" HF_SERVER_RUN "/%' "
     "AND VARIABLE_NAME IN ('SSL_CA', 'SSL_CAPATH', 'SSL_CERT', "
     "'SSL_KEY', 'SSL_CRL') ORDER BY 1";
 
 /* Without one of these it does not start. Ours, below /tmp, is made at each start. */
 static const char read_folders[] =
-    "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM "
-    "information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE LIKE '/%' AND GLOBAL_VALUE NOT LIKE "
+    "SELECT CONCAT(LOWER(VARIABLE_NAME), ' ', GLOBAL_VALUE) FROM " HF_SQL_VARIABLES
+    "WHERE GLOBAL_VALUE LIKE '/%' AND GLOBAL_VALUE NOT LIKE "
     "'/tmp/holdfast-%' AND VARIABLE_NAME IN ('TMPDIR', 'INNODB_TMPDIR', 'SLAVE_LOAD_TMPDIR', "
+    "'REPLICA_LOAD_TMPDIR', "
     "'SECURE_FILE_PRIV', 'FILE_KEY_MANAGEMENT_FILENAME') ORDER BY 1";
 
 /* Tables may be kept by one, or encrypted. */
@@ -203,6 +215,9 @@ struct hf_server_version hf_mariadb_version(const struct hf_driver_engine *engin
         hf_server_add(&command, "%s", server.path) && hf_server_add(&command, "--no-defaults") &&
         hf_server_add(&command, "--version") &&
         hf_server_ask_program(&command, engine->user, until_ms, text, sizeof(text)) == 0;
+    /* MariaDB installs a link with the name of MySQL's server. */
+    answered &=
+        hf_dialect_named(engine->type)->kind == HF_ENGINE_MARIADB || !strstr(text, "-MariaDB");
     const char *found = answered ? strstr(text, "Ver ") : NULL;
     asked = now;
     version = hf_server_version_parse(found ? found + strlen("Ver ") : "");

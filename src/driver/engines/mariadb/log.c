@@ -21,7 +21,8 @@ static bool is_of_defaults(const char *line)
 /* The farewell that follows every error is none. */
 static enum hf_log_weight weigh(const char *line)
 {
-    if (strstr(line, "[ERROR] Aborting") || strncmp(line, "Fatal error in defaults", 23) == 0)
+    if (strstr(line, "[ERROR] Aborting") || strstr(line, "[Server] Aborting") ||
+        strncmp(line, "Fatal error in defaults", 23) == 0)
         return HF_LOG_NOTHING;
     if (strstr(line, "[ERROR] ") || is_of_defaults(line))
         return HF_LOG_CAUSE;
@@ -31,7 +32,13 @@ static enum hf_log_weight weigh(const char *line)
 static const char *begin(const char *line)
 {
     const char *error = strstr(line, "[ERROR] ");
-    return error ? error + strlen("[ERROR] ") : line;
+    if (!error)
+        return line;
+    error += strlen("[ERROR] ");
+    /* MySQL adds a code and a subsystem: [MY-000067] [Server] */
+    const char *code = strncmp(error, "[MY-", strlen("[MY-")) == 0 ? strstr(error, "] [") : NULL;
+    const char *end = code ? strstr(code + 1, "] ") : NULL;
+    return end ? end + 2 : error;
 }
 
 void hf_mariadb_log_reason(const char *path, off_t offset, char *ret, size_t size)

@@ -19,7 +19,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/ship/ship.h"
 
@@ -70,7 +70,8 @@ static struct hf_mariadb_account own_account(const char *password)
     return (struct hf_mariadb_account){.name = HF_MARIADB_ACCOUNT,
                                        .password = password,
                                        .hosts = {"localhost", "127.0.0.1", "::1"},
-                                       .privileges = UINT64_MAX};
+                                       .privileges = UINT64_MAX,
+                                       .grants = "ALL"};
 }
 
 static int add_file(const char *user, const char *path, struct hf_strbuf *out)
@@ -87,7 +88,9 @@ static int add_file(const char *user, const char *path, struct hf_strbuf *out)
     return r;
 }
 
-int hf_mariadb_write_init(const char *user, const char *directory, const char *then)
+int hf_mariadb_write_init(const struct hf_mariadb_dialect *dialect, const char *user,
+                          const char *directory, const struct hf_driver_request *request,
+                          const char *then)
 {
     char password[HF_MARIADB_PASSWORD_SIZE];
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
@@ -96,12 +99,12 @@ int hf_mariadb_write_init(const char *user, const char *directory, const char *t
     if (r < 0)
         return r;
     const struct hf_mariadb_account account = own_account(password);
-    /* An error would keep the server from running the administrator's statements. */
-    hf_strbuf_add(&sql, "SET @holdfast_log_bin = @@sql_log_bin;\n" HF_MARIADB_SESSION ";\n"
-                        "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END; ");
-    hf_mariadb_account_sql(&account, &sql);
-    hf_strbuf_add(&sql, "; END;\nSET sql_log_bin = @holdfast_log_bin, sql_mode = DEFAULT, "
-                        "max_statement_time = DEFAULT, autocommit = DEFAULT;\n");
+    hf_strbuf_add(&sql, "SET @holdfast_log_bin = @@sql_log_bin;\n" HF_MARIADB_SESSION ";\n");
+    hf_mariadb_account_sql(dialect, &account, &sql);
+    if (request)
+        hf_gate_add_init(request, &sql);
+    hf_strbuf_add(&sql, "SET sql_log_bin = @holdfast_log_bin, sql_mode = DEFAULT," HF_SQL_TIME_LIMIT
+                        "= DEFAULT, autocommit = DEFAULT;\n");
     r = then[0] ? add_file(user, then, &sql) : 0;
     if (r == 0 && !hf_strbuf_ok(&sql))
         r = -ENOMEM;
@@ -121,9 +124,11 @@ static bool admit(MYSQL *client, const char *directory, const char *host)
         account.hosts[0] = host;
         account.hosts[1] = NULL;
     }
-    hf_mariadb_account_sql(&account, &sql);
-    return hf_strbuf_ok(&sql) && mysql_query(client, HF_MARIADB_SESSION) == 0 &&
-           mysql_query(client, sql.data) == 0;
+    hf_mariadb_account_sql(hf_dialect_connected(client), &account, &sql);
+    bool done = hf_strbuf_ok(&sql) && mysql_query(client, HF_MARIADB_SESSION) == 0;
+    for (char *rest = sql.data; done && rest && rest[0];)
+        done = mysql_query(client, strsep(&rest, "\n")) == 0;
+    return done;
 }
 
 bool hf_mariadb_restore_login(MYSQL *client, const char *directory)
@@ -133,9 +138,8 @@ bool hf_mariadb_restore_login(MYSQL *client, const char *directory)
 
 static bool is_nearly_full(struct hf_mariadb *own)
 {
-    static const char query[] =
-        "SELECT variable_value + 5 > @@max_connections FROM information_schema.global_status "
-        "WHERE variable_name = 'THREADS_CONNECTED'";
+    static const char query[] = "SELECT variable_value + 5 > @@max_connections FROM" HF_SQL_STATUS
+                                "WHERE variable_name = 'THREADS_CONNECTED'";
     return hf_mariadb_ask(own, query, hf_monotonic_ms() + OPEN_MS) == HF_ANSWER_YES &&
            own->value[0] == '1';
 }
@@ -147,9 +151,10 @@ int hf_mariadb_client_options(const char *user, const char *directory,
     struct hf_mariadb own;
     struct hf_mariadb_route route;
     struct hf_strbuf HF_STRBUF_CLEANUP file;
-    char password[HF_MARIADB_PASSWORD_SIZE];
+    char password[HF_MARIADB_PASSWORD_SIZE], socket[PATH_MAX];
     hf_strbuf_init(&file);
     hf_mariadb_init(&own);
+    hf_mariadb_find_socket(directory, socket, sizeof(socket));
     bool admitted =
         hf_mariadb_open_at(&own, directory, hf_monotonic_ms() + OPEN_MS) != HF_ANSWER_ERROR &&
         own.way != HF_MARIADB_AS_OTHER && hf_mariadb_read_password(directory, password);
@@ -162,8 +167,7 @@ int hf_mariadb_client_options(const char *user, const char *directory,
         hf_strbuf_addf(&file, "host = %s\nport = %u\n%s", route.address, route.port,
                        "loose_ssl\nloose_ssl_verify_server_cert = 0\n");
     else
-        hf_mariadb_option_line("socket", hf_ship_path("%s/" HF_MARIADB_SOCKET, directory).text,
-                               &file);
+        hf_mariadb_option_line("socket", socket, &file);
     hf_mariadb_close(&own);
     /* With an empty file, the program would connect to the host's default server. */
     int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(user, directory, CLIENT_FILE, file.data)
@@ -183,7 +187,8 @@ struct session {
 static int open_session(void *argument)
 {
     static const char privileged[] =
-        "SET STATEMENT lock_wait_timeout = 1 FOR SELECT 1 FROM mysql.global_priv LIMIT 0";
+        HF_SQL("SET STATEMENT lock_wait_timeout = 1 FOR SELECT 1 FROM mysql.global_priv LIMIT 0",
+               "SELECT 1 FROM mysql.user LIMIT 0");
     const struct session *session = argument;
     return hf_mariadb_do(session->own, session->request, privileged, hf_monotonic_ms() + OPEN_MS);
 }

@@ -16,6 +16,11 @@
 
 #define OPTION_FILE "manual.cnf"
 
+static const char *program_of(const struct hf_driver_request *request)
+{
+    return hf_engine(hf_dialect(request)->kind)->program;
+}
+
 static void write_options(const struct hf_driver_request *request)
 {
     struct hf_server_command command;
@@ -24,7 +29,7 @@ static void write_options(const struct hf_driver_request *request)
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     hf_strbuf_init(&file);
     if (hf_process_find_user(request->engine.user, &user) < 0 ||
-        hf_mariadb_command(request, "mariadbd", &command, &error) < 0 ||
+        hf_mariadb_command(request, program_of(request), &command, &error) < 0 ||
         hf_mariadb_give_secrets(request, &user, &command) < 0 ||
         !hf_mariadb_tls_options(request, &command))
         return;
@@ -56,9 +61,9 @@ void hf_mariadb_check_manual(const struct hf_driver_request *request, struct hf_
     write_options(request);
     if (pid <= 0 || !hf_server_running_command(pid, &running)) {
         hf_cut(reply->text, sizeof(reply->text),
-               "the server is stopped; to start it manually, run as %s: mariadbd "
+               "the server is stopped; to start it manually, run as %s: %s "
                "--defaults-file=" HF_SERVER_RUN "/%s/" OPTION_FILE,
-               request->engine.user, request->instance);
+               request->engine.user, program_of(request), request->instance);
         return;
     }
     if (!reply->inspect.needs_restart)

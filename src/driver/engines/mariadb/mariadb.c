@@ -1,4 +1,4 @@
-/* What MariaDB can be asked. */
+/* What MariaDB and MySQL can be asked. */
 #include "driver/engines/mariadb/mariadb.h"
 
 #include <errno.h>
@@ -27,28 +27,26 @@ static const char *promotion_obstacle(const struct hf_driver_request *request)
 {
     if (hf_copy_data_look(request) == HF_FOUND_HALF)
         return "its rebuild is incomplete";
-    if (!hf_mariadb_has_file(&request->engine, HF_MARIADB_SYSTEM_TABLE) && errno == ENOENT)
+    if (!hf_mariadb_has_database(&request->engine) && errno == ENOENT)
         return "its data directory contains no database";
     return NULL;
 }
 
+#define SHARED                                                                                     \
+    .start = hf_mariadb_start_member, .stop = hf_mariadb_stop, .probe = hf_mariadb_probe,          \
+    .resize = hf_mariadb_resize, .reload = hf_mariadb_reload,                                      \
+    .check_manual = hf_mariadb_check_manual,                                                       \
+    .programs = (const char *const[]){"mariadbd", "mysqld", NULL}, .copies = copies,               \
+    .promote = hf_mariadb_promote, .promotion_obstacle = promotion_obstacle,                       \
+    .inspect = hf_server_inspect, .examine = hf_mariadb_examine,                                   \
+    .is_installed = hf_mariadb_is_installed, .shipper = &hf_mariadb_shipper,                       \
+    .layout = &hf_mariadb_layout
+
 const struct hf_engine_driver hf_mariadb_driver = {
-    .start = hf_mariadb_start_member,
-    .stop = hf_mariadb_stop,
-    .probe = hf_mariadb_probe,
-    .resize = hf_mariadb_resize,
-    .reload = hf_mariadb_reload,
-    .check_manual = hf_mariadb_check_manual,
-    .programs = (const char *const[]){"mariadbd", "mysqld", NULL},
+    SHARED,
     .pace = hf_mariadb_pace,
     .remember = hf_mariadb_remember,
-    .copies = copies,
-    .promote = hf_mariadb_promote,
-    .promotion_obstacle = promotion_obstacle,
-    .inspect = hf_server_inspect,
-    .examine = hf_mariadb_examine,
-    .is_installed = hf_mariadb_is_installed,
-    .shipper = &hf_mariadb_shipper,
-    .layout = &hf_mariadb_layout,
     .provisioner = &hf_mariadb_provisioner,
 };
+
+const struct hf_engine_driver hf_mysql_driver = {SHARED, .provisioner = &hf_mysql_provisioner};

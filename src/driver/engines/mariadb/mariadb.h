@@ -1,5 +1,5 @@
 /*
- * mariadb.h - what the MariaDB driver's files share.
+ * mariadb.h - what the files of the driver for MariaDB and MySQL (dialect.h) share.
  *
  * The driver is split by idea: start (prepare, launch, wait until it serves), stop (the ladder),
  * probe (the stream), resize (a degraded profile while it runs), and under them command (its
@@ -20,6 +20,7 @@
 #include "base/program.h"
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
+#include "driver/engines/mariadb/dialect.h"
 #include "driver/engines/server/answer.h"
 #include "driver/engines/server/places.h"
 #include "driver/engines/server/server.h"
@@ -29,9 +30,9 @@
 /* Selects one InnoDB counter from information_schema.GLOBAL_STATUS. */
 #define HF_INNODB(name) "MAX(IF(VARIABLE_NAME='INNODB_" name "', VARIABLE_VALUE, NULL))"
 
-#define HF_MARIADB_SOCKET "mariadb.sock"
-#define HF_MARIADB_NOTIFY "notify" /* until it serves */
-#define HF_MARIADB_PIDFILE "mariadb.pid"
+#define HF_MARIADB_SOCKET "%s.sock" /* with the word of engine.type, like the pid file */
+#define HF_MARIADB_NOTIFY "notify"  /* until it serves */
+#define HF_MARIADB_PIDFILE "%s.pid"
 
 /* The operations (engines/kind.h). */
 void hf_mariadb_start(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
@@ -76,6 +77,12 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
 void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
                       struct hf_strbuf *out);
 
+/* Adds "--" and each option of a list, which may be NULL. Returns whether they fit. */
+bool hf_mariadb_add_options(struct hf_server_command *command, const char *const *options);
+
+/* The socket in a server's directory, whichever the dialect. */
+void hf_mariadb_find_socket(const char *directory, char *ret, size_t size);
+
 /* Whether my.cnf gives its binary log a name. */
 bool hf_mariadb_names_log(const struct hf_driver_engine *engine);
 
@@ -103,9 +110,12 @@ void hf_mariadb_name(char *key);
 bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, size_t size);
 
 /* The options in data/my.cnf, overridden by "key = value" settings, as a new object of strings.
- * Returns NULL if the file exists and cannot be read. If data is NULL, no file is read. */
-json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
-                           const char *settings);
+ * Returns NULL if the file exists and cannot be read. */
+json_t *hf_mariadb_options(const struct hf_mariadb_dialect *dialect, const char *print_defaults,
+                           const char *user, const char *data, const char *settings);
+
+/* The same for the settings alone. */
+json_t *hf_mariadb_parse_settings(const char *settings);
 
 /* The same for an instance's data directory and engine.settings. */
 json_t *hf_mariadb_configured(const struct hf_driver_engine *engine);
@@ -129,7 +139,7 @@ int hf_mariadb_write_file(const char *user, const char *data, const char *name, 
     "innodb_ft_min_token_size,innodb_strict_mode,lc_time_names,max_heap_table_size,"               \
     "max_recursive_iterations,max_sort_length,max_sp_recursion_depth,mysql56_temporal_format,"     \
     "old_mode,old_passwords,sql_mode,standard_compliant_cte,system_versioning_alter_history,"      \
-    "thread_stack,"
+    "thread_stack,cte_max_recursion_depth,"
 
 /* SQL: the name of the option that sets a row of information_schema.system_variables. */
 #define HF_MARIADB_OPTION_NAME                                                                     \
@@ -148,7 +158,7 @@ enum hf_mariadb_way {
 
 /* Makes a session independent of the server's defaults, and keeps it out of the binary log. */
 #define HF_MARIADB_SESSION                                                                         \
-    "SET SESSION sql_log_bin = 0, sql_mode = '', max_statement_time = 0, autocommit = 1"
+    "SET SESSION sql_log_bin = 0, sql_mode = ''," HF_SQL_TIME_LIMIT "= 0, autocommit = 1"
 
 enum hf_mariadb_state {
     HF_MARIADB_CLOSED,
@@ -186,6 +196,10 @@ enum hf_answer hf_mariadb_open_at(struct hf_mariadb *connection, const char *dir
                                   uint64_t until_ms);
 enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *statement,
                               uint64_t until_ms);
+
+/* Like hf_mariadb_ask, but replaces `out` with all cells of the answer, each ending with "\n". */
+enum hf_answer hf_mariadb_ask_all(struct hf_mariadb *connection, const char *statement,
+                                  uint64_t until_ms, struct hf_strbuf *out);
 
 /* Waits until that time, or until the server ends an idle connection. */
 void hf_mariadb_rest(struct hf_mariadb *connection, uint64_t until_ms);

@@ -31,13 +31,16 @@ static void put(json_t *options, char *name, const char *value)
     (void)json_object_set_new(options, name, json_string(value));
 }
 
-static bool read_file(const char *program, const char *user, const char *path, json_t *options)
+static bool read_file(const struct hf_mariadb_dialect *dialect, const char *program,
+                      const char *user, const char *path, json_t *options)
 {
     struct hf_server_command command = {0};
     char text[32768] = "", *rest = text, *line;
-    if (!hf_server_add(&command, "/usr/bin/env") || !hf_server_add(&command, "%s", program) ||
-        !hf_server_add(&command, "--defaults-file=%s", path) ||
-        !hf_server_add(&command, "--mysqld") ||
+    bool fits = hf_server_add(&command, "/usr/bin/env") && hf_server_add(&command, "%s", program) &&
+                hf_server_add(&command, "--defaults-file=%s", path);
+    for (const char *const *group = dialect->groups; fits && *group; group++)
+        fits = hf_server_add(&command, "%s", *group);
+    if (!fits ||
         hf_server_ask_program(&command, user, hf_monotonic_ms() + READ_MS, text, sizeof(text)) != 0)
         return false;
     while ((line = strsep(&rest, "\n")) != NULL) {
@@ -48,26 +51,35 @@ static bool read_file(const char *program, const char *user, const char *path, j
     return true;
 }
 
-json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
-                           const char *settings)
+json_t *hf_mariadb_parse_settings(const char *settings)
 {
-    char path[PATH_MAX], text[HF_DRIVER_SETTINGS_MAX], *rest = text;
+    char text[HF_DRIVER_SETTINGS_MAX], *rest = text;
     struct hf_server_setting setting;
     struct hf_error error;
-    json_auto_t *options = json_object();
-    (void)snprintf(path, sizeof(path), "%s/my.cnf", data ? data : "");
-    if (data && hf_theirs_access(user, path, F_OK) == 0 &&
-        !read_file(print_defaults, user, path, options))
-        return NULL;
+    json_t *options = json_object();
     (void)snprintf(text, sizeof(text), "%s", settings);
     while (hf_server_next_setting(&rest, &setting, &error) > 0)
         put(options, setting.key, setting.value);
+    return options;
+}
+
+json_t *hf_mariadb_options(const struct hf_mariadb_dialect *dialect, const char *print_defaults,
+                           const char *user, const char *data, const char *settings)
+{
+    char path[PATH_MAX];
+    json_auto_t *options = json_object();
+    (void)snprintf(path, sizeof(path), "%s/my.cnf", data);
+    if (hf_theirs_access(user, path, F_OK) == 0 &&
+        !read_file(dialect, print_defaults, user, path, options))
+        return NULL;
+    (void)json_object_update_new(options, hf_mariadb_parse_settings(settings));
     return json_incref(options);
 }
 
 json_t *hf_mariadb_configured(const struct hf_driver_engine *engine)
 {
-    return hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path, engine->user,
+    return hf_mariadb_options(hf_dialect_named(engine->type),
+                              hf_mariadb_tool(engine, "my_print_defaults").path, engine->user,
                               engine->data, engine->settings);
 }
 

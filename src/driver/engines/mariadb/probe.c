@@ -13,8 +13,9 @@
 
 #include "base/child.h"
 
-static const char log_question[] = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS "
-                                   "WHERE VARIABLE_NAME='INNODB_CHECKPOINT_AGE'";
+static const char log_question[] =
+    "SELECT VARIABLE_VALUE FROM" HF_SQL_STATUS
+    "WHERE VARIABLE_NAME IN ('INNODB_CHECKPOINT_AGE', 'INNODB_REDO_LOG_LOGICAL_SIZE')";
 
 /* Recovery reads each page that became dirty since the checkpoint, and writes it after the start.
  * InnoDB does not count redo records, so 40 bytes count as one (fitted to bench/busy). */
@@ -30,7 +31,7 @@ static const char work_question[] =
 static const char connections_question[] =
     "SELECT IF(VARIABLE_VALUE >= @@GLOBAL.max_connections, "
     "CONCAT(VARIABLE_VALUE, ' of ', @@GLOBAL.max_connections), '') "
-    "FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='THREADS_CONNECTED'";
+    "FROM" HF_SQL_STATUS "WHERE VARIABLE_NAME='THREADS_CONNECTED'";
 
 /* A replica of another server is read-only on purpose. DDL that waits for a backup blocks no
  * commit. Reading INFO needs a temporary table on disk, so that happens only if a session waits. */
@@ -47,6 +48,16 @@ static const char commits_question[] =
     "COALESCE(INFO, '') NOT RLIKE "
     "'^[[:space:]]*(ALTER|ANALYZE|BACKUP|CREATE|DROP|OPTIMIZE|RENAME|REPAIR|TRUNCATE)' "
     "ORDER BY QUERY_ID LIMIT 1) END";
+
+/* MySQL has no query id, so only a statement that has run for a while counts as the same one. */
+static const char mysql_commits_question[] =
+    "SELECT CASE WHEN @@GLOBAL.read_only THEN (SELECT 'read_only is on' FROM DUAL WHERE NOT EXISTS "
+    "(SELECT 1 FROM performance_schema.replication_connection_configuration)) "
+    "WHEN @@GLOBAL.innodb_read_only THEN 'innodb_read_only is on' ELSE "
+    "(SELECT CONCAT('writes are stuck in the state: ', STATE, '#', ID) FROM "
+    "information_schema.PROCESSLIST WHERE TIME > 1 AND USER <> 'system user' AND (STATE LIKE "
+    "'Waiting for semi-sync ACK%' OR STATE IN ('waiting for handler commit', 'Waiting for global "
+    "read lock', 'Waiting for commit lock')) ORDER BY TIME DESC, ID LIMIT 1) END";
 
 static const char doubts_question[] =
     "SELECT CONCAT(IF(@@GLOBAL.innodb_flush_log_at_trx_commit IN (0, 2), 'log', ''), "
@@ -110,11 +121,11 @@ static pid_t main_process(const struct hf_driver_request *request)
     return hf_server_main_process(request->instance, 0);
 }
 
-static bool has_made(const char *instance, const char *name)
+static bool has_made(const struct hf_driver_request *request, const char *suffix)
 {
     char folder[HF_DRIVER_PATH_MAX], path[PATH_MAX];
-    (void)hf_server_directory(instance, folder, sizeof(folder));
-    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+    (void)hf_server_directory(request->instance, folder, sizeof(folder));
+    (void)snprintf(path, sizeof(path), "%s/%s.%s", folder, request->engine.type, suffix);
     return access(path, F_OK) == 0;
 }
 
@@ -125,8 +136,7 @@ static void recoverers(const void *of, const struct hf_driver_request *request,
 {
     const char *instance = request->instance;
     (void)of;
-    if (!hf_mariadb_has_served(instance) && !has_made(instance, HF_MARIADB_SOCKET) &&
-        !has_made(instance, HF_MARIADB_PIDFILE))
+    if (!hf_mariadb_has_served(instance) && !has_made(request, "sock") && !has_made(request, "pid"))
         ret->replays = main_process(request);
 }
 
@@ -154,9 +164,16 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
         hf_mariadb_init(&own[i]);
         connections[i] = (struct hf_probe_connection){&own[i], own[i].value, own[i].text};
     }
-    pid_t syncer = hf_mariadb_sync_definitions(&request->engine);
+    struct hf_probe_kind questions = kind;
+    pid_t syncer = 0;
+    if (hf_dialect(request)->kind == HF_ENGINE_MYSQL) {
+        questions.work_question = NULL;
+        questions.commits_question = mysql_commits_question;
+    } else {
+        syncer = hf_mariadb_sync_definitions(&request->engine);
+    }
     pid_t keeper = hf_mariadb_keep_login(request);
-    hf_server_probe(request, &kind, connections, send, user);
+    hf_server_probe(request, &questions, connections, send, user);
     (void)hf_child_stop(&(struct hf_child){.pid = keeper});
     (void)hf_child_stop(&(struct hf_child){.pid = syncer});
 }

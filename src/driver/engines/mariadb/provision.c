@@ -15,8 +15,8 @@
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysql/mysql.h"
 
-#define CONTROL_FILE "aria_log_control"
 #define PACKAGE_DATA "/var/lib/mysql"
 #define HEADER "# Imported by holdfast adopt. You can edit this file.\n[mysqld]\n"
 #define READ_MS 10000U
@@ -29,9 +29,11 @@ static bool create(struct hf_provision *job)
 
 static pid_t lock_holder(const struct hf_provision *job)
 {
-    pid_t pid = hf_mariadb_lock_holder(&job->original.engine, CONTROL_FILE);
+    const char *file = job->engine->vital_file;
+    pid_t pid = hf_mariadb_lock_holder(&job->original.engine, file);
     return pid ? pid
-               : hf_mariadb_lock_holder(&job->original.engine, CONTROL_FILE HF_ADOPTED_SUFFIX);
+               : hf_mariadb_lock_holder(&job->original.engine,
+                                        hf_ship_path("%s" HF_ADOPTED_SUFFIX, file).text);
 }
 
 static pid_t server(const struct hf_provision *job)
@@ -64,7 +66,8 @@ static bool print_defaults(struct hf_provision *job, const char *file, char *ret
     (void)hf_server_add(&command, "%s", hf_mariadb_tool(engine, "my_print_defaults").path);
     if (file[0])
         (void)hf_server_add(&command, "--defaults-file=%s", file);
-    (void)hf_server_add(&command, "--mysqld");
+    for (const char *const *group = hf_dialect(&job->original)->groups; *group; group++)
+        (void)hf_server_add(&command, "%s", *group);
     return (hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + READ_MS, ret,
                                   OPTIONS_MAX) == 0 &&
             strlen(ret) < OPTIONS_MAX - 1) ||
@@ -84,7 +87,8 @@ static bool read_options(struct hf_provision *job, char *ret)
     bool packaged = is_original(job, hf_ship_path("%.*s", (int)strcspn(data, "\n"), data).text);
     bool has_own = hf_mariadb_has_file(engine, "my.cnf");
     if (packaged)
-        hf_cut(job->unit, sizeof(job->unit), "mariadb.service");
+        hf_cut(job->unit, sizeof(job->unit), "%s",
+               hf_engine(hf_dialect(&job->original)->kind)->boot_unit);
     if (job->config[0])
         return print_defaults(job, job->config, ret);
     if (has_own && (!packaged || job->mode == HF_PROVISION_IN_PLACE))
@@ -106,8 +110,12 @@ static bool import_option(struct hf_provision *job, const char *option, const ch
     const char *name = strncmp(option, "loose_", 6) == 0 ? option + 6 : option;
     bool is_path = value && strchr(value, '/') && strcmp(value, "./") != 0;
     bool is_location = hf_mariadb_is_location(name) || strcmp(name, "innodb_data_file_path") == 0;
-    if (hf_engine_owned(HF_ENGINE_MARIADB, name) || hf_word_in(strcmp, name, dropped) ||
-        (is_path && strcmp(name, "log_bin_index") == 0) ||
+    enum hf_engine_kind kind = hf_dialect(&job->original)->kind;
+    if (kind == HF_ENGINE_MYSQL && strcmp(name, "group_replication_group_name") == 0)
+        return hf_provision_fail(job, "the server uses Group Replication, which Holdfast does not "
+                                      "support\n  Stop it, and remove its options.");
+    if (hf_engine_owned(kind, name) || (kind == HF_ENGINE_MYSQL && hf_mysql_is_managed(name)) ||
+        hf_word_in(strcmp, name, dropped) || (is_path && strcmp(name, "log_bin_index") == 0) ||
         (is_path && is_location && is_original(job, value)))
         return true;
     if (strcmp(name, "wsrep_on") == 0 && !(value && hf_word_in(strcasecmp, value, off)))
@@ -165,15 +173,22 @@ static bool inspect(struct hf_provision *job)
 {
     const struct hf_driver_engine *engine = &job->original.engine;
     char options[OPTIONS_MAX] = "";
-    if (!hf_mariadb_has_file(engine, HF_MARIADB_SYSTEM_TABLE))
+    const struct hf_mariadb_dialect *dialect = hf_dialect(&job->original);
+    if (!hf_mariadb_has_database(engine) && !hf_provision_adopter(job).text[0])
         return hf_provision_fail(job,
-                                 "%s is not a MariaDB data directory that user %s can read\n"
+                                 "%s is not a %s data directory that user %s can read\n"
                                  "  Name the existing data directory with --from.",
-                                 engine->data, engine->user);
-    if (hf_mariadb_has_file(engine, "master.info") || hf_mariadb_has_file(engine, HF_COPY_NOTE))
+                                 engine->data, hf_engine(dialect->kind)->name, engine->user);
+    if (dialect->is_replica(engine) || hf_mariadb_has_file(engine, HF_COPY_NOTE))
         return hf_provision_fail(job,
-                                 "%s is a replica\n  Adopt the primary, or run STOP SLAVE and "
-                                 "RESET SLAVE ALL first.",
+                                 "%s is a replica\n  Adopt the primary, or run STOP REPLICA and "
+                                 "RESET REPLICA ALL first.",
+                                 engine->data);
+    if (dialect == &hf_mysql_dialect && (!job->target.disk_count || job->target.engine.ship[0]) &&
+        !hf_mariadb_is_crash_safe(engine))
+        return hf_provision_fail(job,
+                                 "%s has MyISAM, CSV or ARCHIVE tables, which replicas and backups "
+                                 "would lack\n  Convert them with ALTER TABLE ... ENGINE = InnoDB.",
                                  engine->data);
     if (!check_tables(job) || !read_options(job, options))
         return false;
@@ -235,12 +250,14 @@ static int ask(struct hf_ship *ship, const struct hf_application *wanted, const 
 }
 
 /* The first value is NULL without an account of that name, and 0 if none is for all hosts. */
-static const char missing_sql[] =
-    "SELECT (SELECT MAX(Host = '%') FROM mysql.global_priv WHERE User = %u), "
-    "EXISTS (SELECT 1 FROM information_schema.schemata "
-    "WHERE BINARY schema_name = IF(@@lower_case_table_names, LOWER(%d), %d)), "
-    "EXISTS (SELECT 1 FROM mysql.db WHERE User = %u AND Host = '%' "
-    "AND IF(@@lower_case_table_names, LOWER(%d), %d) LIKE Db), @@character_set_server";
+static const char missing_sql[] = "SELECT (SELECT MAX(Host = '%') FROM" HF_SQL(
+    "mysql.global_priv",
+    "mysql.user") "WHERE User = %u), "
+                  "EXISTS (SELECT 1 FROM information_schema.schemata "
+                  "WHERE BINARY schema_name = IF(@@lower_case_table_names, LOWER(%d), %d)), "
+                  "EXISTS (SELECT 1 FROM mysql.db WHERE User = %u AND Host = '%' "
+                  "AND IF(@@lower_case_table_names, LOWER(%d), %d) LIKE Db), "
+                  "@@character_set_server";
 
 static int add_login(struct hf_ship *ship, const struct hf_application *wanted, json_t *ret)
 {
@@ -249,7 +266,8 @@ static int add_login(struct hf_ship *ship, const struct hf_application *wanted, 
     json_auto_t *rows = json_array();
     if (hf_word_in(strcasecmp, wanted->database, own))
         return hf_ship_fail(ship, "%s is a system database; choose another name", wanted->database);
-    int r = ask(ship, wanted, "SET sql_mode = 'NO_AUTO_CREATE_USER', sql_log_bin = 1", NULL);
+    int r = ask(ship, wanted,
+                "SET sql_mode =" HF_SQL("'NO_AUTO_CREATE_USER'", "''") ", sql_log_bin = 1", NULL);
     if (r < 0 || (r = ask(ship, wanted, missing_sql, rows)) < 0)
         return r;
     if (hf_ship_cell(rows, 0, 0)[0] == '0')
@@ -268,19 +286,21 @@ static int add_login(struct hf_ship *ship, const struct hf_application *wanted, 
                     : "CREATE DATABASE %i CHARACTER SET utf8mb4",
                 NULL);
     if (r == 0 && user)
-        r = ask(ship, wanted, "CREATE USER %u@'%' IDENTIFIED BY PASSWORD %h", NULL);
+        r = ask(ship, wanted,
+                hf_ship_dialect(ship) == &hf_mariadb_dialect
+                    ? "CREATE USER %u@'%' IDENTIFIED BY PASSWORD %h"
+                    : "CREATE USER %u@'%' IDENTIFIED WITH caching_sha2_password AS %h",
+                NULL);
     return r == 0 && grant ? ask(ship, wanted, "GRANT ALL ON %p.* TO %u@'%'", NULL) : r;
 }
 
-const struct hf_provisioner hf_mariadb_provisioner = {
-    .vital_file = CONTROL_FILE,
-    .stop_signal = SIGTERM,
-    .create = create,
-    .inspect = inspect,
-    .server = server,
-    .check_stopped = check_stopped,
-    .clear = clear,
-    .import_config = import_config,
-    .hash_password = hf_mariadb_hash_password,
-    .add_login = add_login,
-};
+#define SHARED                                                                                     \
+    .stop_signal = SIGTERM, .create = create, .inspect = inspect, .server = server,                \
+    .check_stopped = check_stopped, .clear = clear, .import_config = import_config,                \
+    .add_login = add_login
+
+const struct hf_provisioner hf_mariadb_provisioner = {SHARED, .vital_file = "aria_log_control",
+                                                      .hash_password = hf_mariadb_hash_password};
+
+const struct hf_provisioner hf_mysql_provisioner = {SHARED, .vital_file = HF_MYSQL_SYSTEM_FILE,
+                                                    .hash_password = hf_mysql_hash_password};

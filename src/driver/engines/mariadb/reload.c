@@ -39,7 +39,7 @@ static json_t *options_of(const struct hf_server_command *command)
         if (strncmp(command->argv[a], "--", 2) == 0 && strchr(command->argv[a], '='))
             hf_strbuf_addf(&lines, "%s\n", command->argv[a] + 2);
     }
-    return hf_mariadb_options(NULL, NULL, NULL, lines.length ? lines.data : "");
+    return hf_mariadb_parse_settings(lines.length ? lines.data : "");
 }
 
 static json_t *managed_options(const struct hf_driver_request *request)
@@ -100,7 +100,7 @@ static void write_record(const struct hf_driver_request *request, const json_t *
 static bool take_effect(struct reload *reload, const char *name, const char *value, bool may_set)
 {
     char literal[2 * HF_DRIVER_SETTINGS_MAX] = "DEFAULT";
-    char statement[sizeof(literal) + NAME_MAX_BYTES + 256];
+    char statement[sizeof(literal) + NAME_MAX_BYTES + sizeof(HF_SQL_VARIABLES) + 256];
     if (strlen(name) > NAME_MAX_BYTES ||
         name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")])
         return false;
@@ -113,9 +113,12 @@ static bool take_effect(struct reload *reload, const char *name, const char *val
         !mysql_warning_count(reload->own.client))
         return true;
     (void)snprintf(statement, sizeof(statement),
-                   "SELECT 1 FROM information_schema.system_variables WHERE variable_name = '%s' "
+                   "SELECT 1 FROM" HF_SQL_VARIABLES "WHERE variable_name = '%s' "
                    "AND global_value = CONCAT(%s)",
-                   name, value ? literal : "default_value");
+                   name,
+                   value ? literal
+                         : HF_SQL("default_value",
+                                  "IF(global_value_origin = 'COMPILE-TIME', global_value, NULL)"));
     return hf_mariadb_do(&reload->own, reload->request, statement, reload->until_ms) &&
            reload->own.value[0];
 }
@@ -159,9 +162,10 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
 {
     const struct hf_driver_engine *engine = &request->engine;
     pid_t pid = hf_server_main_process(request->instance, 0);
-    json_auto_t *file = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
-                                           engine->user, engine->data, "");
-    json_auto_t *settings = hf_mariadb_options(NULL, NULL, NULL, engine->settings);
+    json_auto_t *file =
+        hf_mariadb_options(hf_dialect(request), hf_mariadb_tool(engine, "my_print_defaults").path,
+                           engine->user, engine->data, "");
+    json_auto_t *settings = hf_mariadb_parse_settings(engine->settings);
     json_auto_t *managed = managed_options(request);
     struct reload reload = {.request = request,
                             .until_ms = hf_driver_eighths(request, hf_monotonic_ms(), 6),

@@ -8,6 +8,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysql/mysql.h"
 
 static int add(const struct hf_ship *ship, const char *role, const char *directory,
                const char *files, json_t *ret)
@@ -41,9 +42,9 @@ static int add_log(const struct hf_ship *ship, const json_t *options, const char
 /* `directory` has the my.cnf to read. */
 static int describe(struct hf_ship *ship, const char *directory, json_t *ret)
 {
-    json_auto_t *options =
-        hf_mariadb_options(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "my_print_defaults").path,
-                           ship->user, directory, hf_ship_settings(ship));
+    json_auto_t *options = hf_mariadb_options(hf_ship_dialect(ship),
+                                              hf_mariadb_ship_tool(ship, "my_print_defaults").path,
+                                              ship->user, directory, hf_ship_settings(ship));
     if (!options)
         return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", directory);
     struct hf_ship_path list = hf_ship_path("%s", hf_json_text(options, "innodb_data_file_path"));
@@ -55,10 +56,11 @@ static int describe(struct hf_ship *ship, const char *directory, json_t *ret)
         names = hf_ship_path("%s|%.*s", names.text, (int)strcspn(file, ":"), file);
     }
     names = hf_ship_path("@(%s)", names.text);
-    const char *const kinds[][2] = {{"innodb_data_home_dir", names.text},
-                                    {"innodb_log_group_home_dir", "ib_logfile+([0-9])"},
-                                    {"innodb_undo_directory", "undo[0-9][0-9][0-9]"},
-                                    {"aria_log_dir_path", "aria_log@(.*|_control)"}};
+    const char *const kinds[][2] = {
+        {"innodb_data_home_dir", names.text},
+        {"innodb_log_group_home_dir", hf_ship_dialect(ship)->redo_files},
+        {"innodb_undo_directory", hf_ship_dialect(ship)->undo_files},
+        {"aria_log_dir_path", "aria_log@(.*|_control)"}};
     int r = 0;
     for (size_t n = 0; n < sizeof(kinds) / sizeof(kinds[0]); n++)
         r |= add(ship, kinds[n][0], hf_json_text(options, kinds[n][0]), kinds[n][1], ret);
@@ -129,12 +131,15 @@ int hf_mariadb_archive_rest(struct hf_ship *ship)
 
 int hf_mariadb_keep_settings(struct hf_ship *ship)
 {
-    struct hf_ship_path file = hf_ship_path("%s/my.cnf", ship->data);
-    if (hf_theirs_access(ship->user, file.text, F_OK) < 0)
-        return 0;
-    return hf_ship_run(
-        ship, ship->into,
-        json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination", file.text, "data"));
+    int r = 0;
+    for (const char *const *name = HF_ARGV("my.cnf", HF_MYSQL_PERSISTED); r == 0 && *name; name++) {
+        struct hf_ship_path file = hf_ship_path("%s/%s", ship->data, *name);
+        if (hf_theirs_access(ship->user, file.text, F_OK) == 0)
+            r = hf_ship_run(ship, ship->into,
+                            json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination",
+                                      file.text, "data"));
+    }
+    return r;
 }
 
 /* The caller has checked what is in the data directory. */

@@ -2,8 +2,9 @@
  * reserved.c - the port that Holdfast and replicas use when clients have taken all connections.
  *
  * The Unix socket shares max_connections with the client port, and any client with SUPER can take
- * the one spare connection. Only extra_port has a limit of its own. A start records the port and
- * its addresses beside the socket. If the port is in use, the server starts without it.
+ * the one spare connection. Only MariaDB's extra_port and MySQL's admin_port are exempt. A start
+ * records the port and its addresses beside the socket. If the port is in use, the server starts
+ * without it.
  */
 #include <errno.h>
 #include <netdb.h>
@@ -24,14 +25,14 @@
 
 static const char *setting_of(const struct hf_driver_request *request)
 {
-    return hf_engine(hf_engine_find(request->engine.type))->reserved_port;
+    return hf_engine(hf_dialect(request)->kind)->reserved_port;
 }
 
 static unsigned port_for(const struct hf_driver_request *request, const char *configured)
 {
     unsigned port = request->engine.port ? request->engine.port : MYSQL_PORT;
     return configured[0] ? (unsigned)strtoul(configured, NULL, 10)
-                         : hf_engine_reserved_port(HF_ENGINE_MARIADB, port);
+                         : hf_engine_reserved_port(hf_dialect(request)->kind, port);
 }
 
 static bool is_free(const char *addresses, unsigned port)
@@ -45,20 +46,36 @@ static bool is_free(const char *addresses, unsigned port)
     return true;
 }
 
+/* MySQL's port has one address. The last is the node's own, or else the one that replicas use. */
+static const char *admin_address(const struct hf_driver_request *request, const char *addresses)
+{
+    if (request->copy.role != HF_COPY_NONE && !request->copy.replicated)
+        return request->copy.role == HF_COPY_PRIMARY ? request->copy.listens[1]
+                                                     : request->copy.listens[0];
+    if (!addresses[0])
+        return "127.0.0.1";
+    return strchr(addresses, ',') ? strrchr(addresses, ',') + 1 : addresses;
+}
+
 int hf_mariadb_reserve(const struct hf_driver_request *request, const json_t *options,
                        const struct hf_process_user *user, struct hf_server_command *command)
 {
     char list[HF_DRIVER_LISTEN_MAX];
     const char *addresses = hf_driver_listen_list(request, list);
     const char *configured = hf_json_text(options, setting_of(request));
+    bool is_mysql = hf_dialect(request)->kind == HF_ENGINE_MYSQL;
+    addresses = is_mysql ? admin_address(request, addresses) : addresses;
     unsigned port = port_for(request, configured);
     unsigned long theirs = strtoul(hf_json_text(options, "extra_max_connections"), NULL, 10);
     struct hf_strbuf HF_STRBUF_CLEANUP record;
     hf_strbuf_init(&record);
     hf_strbuf_addf(&record, "%u", port);
     if (port && (configured[0] || is_free(addresses, port))) {
-        if ((!configured[0] && !hf_server_add(command, "--extra-port=%u", port)) ||
-            !hf_server_add(command, "--extra-max-connections=%lu", theirs + CONNECTIONS))
+        if ((!configured[0] &&
+             !hf_server_add(command, "--%s-port=%u", is_mysql ? "admin" : "extra", port)) ||
+            !(is_mysql
+                  ? hf_server_add(command, "--admin-address=%s", addresses)
+                  : hf_server_add(command, "--extra-max-connections=%lu", theirs + CONNECTIONS)))
             return -E2BIG;
         hf_strbuf_addf(&record, ",%s", addresses[0] ? addresses : "127.0.0.1");
     }

@@ -62,17 +62,21 @@ static void explain_logs(const struct hf_ship *ship, const json_t *cut, const ch
 void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const json_t *base,
                         json_t *lines)
 {
+    const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
     struct hf_strbuf HF_STRBUF_CLEANUP quoted;
     hf_strbuf_init(&quoted);
     hf_ship_quote(hf_json_text(base, "path"), &quoted);
     struct hf_ship_path home =
         base ? hf_base_explain_download(ship, base, lines) : hf_ship_path(".");
     if (json_object_get(base, "streams"))
-        hf_ship_add(lines, "%s | mbstream -x -C DATA",
-                    hf_base_command(base, HF_MARIADB_STREAM).text);
+        hf_ship_add(lines, "%s | %s -x -C DATA", hf_base_command(base, dialect->stream).text,
+                    dialect->unpacker);
     else if (base)
         hf_ship_add(lines, "cp -a %s DATA", quoted.data);
-    hf_ship_add(lines, "mariadb-backup --prepare --target-dir=DATA");
+    if (dialect->preparer)
+        hf_ship_add(lines, "%s --prepare --target-dir=DATA", dialect->preparer);
+    else
+        hf_ship_add(lines, "# the server needs gtid-mode=ON and enforce-gtid-consistency=ON");
     if (json_object_get(base, "start_file"))
         hf_ship_add(
             lines,
@@ -85,10 +89,10 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const jso
                            "number FIRST and the position START from DATA/*_binlog_info");
     explain_logs(ship, cut, home.text, lines);
     hf_ship_add(lines,
-                "mariadb-binlog --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
-                "FIRST %u) | mariadb --binary-mode",
-                offset_of(cut), (unsigned)hf_json_int(cut, "line"),
-                hf_mariadb_file_number(hf_json_text(cut, "file")));
+                "%s --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
+                "FIRST %u) | %s --binary-mode",
+                dialect->log_reader, offset_of(cut), (unsigned)hf_json_int(cut, "line"),
+                hf_mariadb_file_number(hf_json_text(cut, "file")), dialect->client);
 }
 
 /* A backup from a replica names a position in the replica's own log, which is not archived. */
@@ -111,9 +115,11 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
         return hf_ship_run(
             ship, ship->into,
             json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
+    const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
+    struct hf_program own = hf_mariadb_ship_tool(ship, dialect->unpacker);
     int r = hf_base_extract(
-        ship, manifest, HF_MARIADB_STREAM, data.text,
-        json_pack("[s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mbstream").path, "-x"));
+        ship, manifest, dialect->stream, data.text,
+        json_pack("[s, s]", dialect->preparer ? own.path : dialect->unpacker, "-x"));
     if (r == 0 && json_object_get(streams, "my.cnf"))
         r = hf_base_extract(ship, manifest, "my.cnf", data.text,
                             json_pack("[s, s]", "dd", "of=my.cnf"));
@@ -125,19 +131,21 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
 json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsigned port)
 {
     static const char *const always[] = {"skip-log-bin",
-                                         "skip-slave-start",
                                          "event-scheduler=OFF",
                                          "max-allowed-packet=1G",
                                          "innodb-undo-directory=.",
                                          "bind-address=127.0.0.1",
                                          "innodb-buffer-pool-load-at-startup=0",
                                          "innodb-flush-log-at-trx-commit=2"};
-    json_t *argv = json_pack("[s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, NULL).path);
+    const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
+    const char *word = hf_engine(dialect->kind)->word;
+    const char *const *lists[] = {dialect->options, dialect->log_options, dialect->restore_options};
+    json_t *argv = json_pack("[s]", hf_mariadb_ship_tool(ship, NULL).path);
     hf_ship_add(argv, "--defaults-file=%s/my.cnf", ship->into);
     hf_ship_add(argv, "--datadir=%s/data", ship->into);
     hf_ship_add(argv, "--tmpdir=%s", ship->into);
-    hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
-    hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into);
+    hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into, word);
+    hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into, word);
     if (hf_json_text(cut, "lower_case")[0])
         hf_ship_add(argv, "--lower-case-table-names=%s", hf_json_text(cut, "lower_case"));
     if (port)
@@ -146,15 +154,18 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
         hf_ship_add(argv, "--skip-networking");
     for (size_t a = 0; a < sizeof(always) / sizeof(always[0]); a++)
         hf_ship_add(argv, "--%s", always[a]);
+    for (size_t n = 0; n < sizeof(lists) / sizeof(lists[0]); n++) {
+        for (const char *const *option = lists[n]; option && *option; option++)
+            hf_ship_add(argv, "--%s", *option);
+    }
     return argv;
 }
 
 static int explain_exit(struct hf_ship *ship)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP denied;
-    struct hf_apparmor apparmor =
-        hf_apparmor_find(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, NULL).path, ship->user,
-                         hf_monotonic_ms() + PROFILE_MS);
+    struct hf_apparmor apparmor = hf_apparmor_find(hf_mariadb_ship_tool(ship, NULL).path,
+                                                   ship->user, hf_monotonic_ms() + PROFILE_MS);
     hf_strbuf_init(&denied);
     hf_apparmor_check_directory(&apparmor, "the restored data", ship->into, &denied);
     int r = hf_ship_server_failed(ship);
@@ -243,6 +254,7 @@ static int split(struct hf_ship *ship, struct span *span, unsigned number)
 
 static int replay(struct hf_ship *ship, const struct span *span)
 {
+    const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
     char words[700];
     struct hf_mariadb_argument options;
     int r = hf_mariadb_client_options(ship->user, ship->into, &options, &ship->error);
@@ -250,22 +262,18 @@ static int replay(struct hf_ship *ship, const struct span *span)
         return r;
     int ends[2], said = memfd_create("said", MFD_CLOEXEC);
     if (said < 0 || pipe2(ends, O_CLOEXEC) < 0)
-        return hf_ship_fail(ship, "cannot start mariadb-binlog: %s", strerror(errno));
+        return hf_ship_fail(ship, "cannot start %s: %s", dialect->log_reader, strerror(errno));
     struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
-    json_t *reader =
-        json_pack("[s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-binlog").path,
-                  "--no-defaults", "--local-load=.");
+    json_t *reader = json_pack("[s, s, s]", hf_mariadb_ship_tool(ship, dialect->log_reader).path,
+                               "--no-defaults", "--local-load=.");
     hf_ship_add(reader, "--verify-binlog-checksum");
-    json_t *player =
-        json_pack("[s, s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb").path,
-                  options.text, "--binary-mode", "--max-allowed-packet=1G");
+    json_t *player = json_pack("[s, s, s, s]", hf_mariadb_ship_tool(ship, dialect->client).path,
+                               options.text, "--binary-mode", "--max-allowed-packet=1G");
     hf_ship_add(reader, "--start-position=%llu", span->from);
     hf_ship_add(reader, "--stop-position=%llu", span->to);
     for (unsigned n = span->first; n <= span->last; n++)
         hf_ship_add(reader, HF_MARIADB_SHIPPED, span->line, n);
-    /* A session may have changed these to get its DDL accepted, which the log does not record. */
-    hf_ship_add(player, "--init-command=SET innodb_strict_mode = 0, "
-                        "system_versioning_alter_history = KEEP");
+    hf_ship_add(player, "--init-command=%s", dialect->replay_session);
     pid_t reads = hf_ship_start(
         ship, &(struct hf_ship_program){reader, folder.text, .out = ends[1], .errors = said});
     pid_t plays = hf_ship_start(
@@ -297,10 +305,10 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
         r = split(ship, &span, n);
     if (r == 0)
         r = hf_mariadb_restore_settings(ship, cut);
-    if (r == 0)
+    const char *preparer = hf_ship_dialect(ship)->preparer;
+    if (r == 0 && preparer)
         r = hf_ship_run(ship, ship->into,
-                        json_pack("[s, s, s, o]",
-                                  hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
+                        json_pack("[s, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
                                   "--no-defaults", "--prepare",
                                   json_sprintf("--target-dir=%s/data", ship->into)));
     if (r == 0)
@@ -311,6 +319,8 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
         r = replay(ship, &span);
     if (r == 0)
         (void)hf_mariadb_restore_login(ship->connection, ship->into);
+    /* Several members can receive these files, and each MySQL server needs a UUID of its own. */
+    (void)hf_theirs_unlink(ship->user, hf_ship_path("%s/data/auto.cnf", ship->into).text);
     return r < 0                             ? r
            : hf_ship_remove(folder.text) < 0 ? hf_ship_fail(ship, "cannot remove %s", folder.text)
                                              : 0;

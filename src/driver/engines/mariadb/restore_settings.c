@@ -18,9 +18,8 @@ int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut)
 {
     /* For a variable without an option of the same name, the default is just its initial value. */
     struct hf_ship_path query = hf_ship_path(
-        "SELECT " HF_MARIADB_OPTION_NAME " AS name, global_value FROM "
-        "information_schema.system_variables WHERE command_line_argument IS NULL OR NOT "
-        "global_value <=> default_value HAVING FIND_IN_SET(name, '%s')",
+        "SELECT " HF_MARIADB_OPTION_NAME " AS name, global_value FROM " HF_SQL_VARIABLES
+        "WHERE" HF_SQL_IS_CHANGED "HAVING FIND_IN_SET(name, '%s')",
         HF_MARIADB_RESULT_OPTIONS);
     json_auto_t *rows = json_array(), *settings = json_object();
     int r = hf_mariadb_ship_ask(ship, query.text, rows);
@@ -38,9 +37,9 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     hf_strbuf_init(&file);
     if (!settings)
-        settings =
-            hf_mariadb_options(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "my_print_defaults").path,
-                               ship->user, data.text, current);
+        settings = hf_mariadb_options(hf_ship_dialect(ship),
+                                      hf_mariadb_ship_tool(ship, "my_print_defaults").path,
+                                      ship->user, data.text, current);
     if (!settings)
         return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", data.text);
     hf_strbuf_addf(&file, "!include %s/backup-my.cnf\n[mysqld]\n", data.text);
@@ -55,7 +54,7 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(ship->user, ship->into, "my.cnf", file.data)
                                 : -ENOMEM;
     if (r == 0)
-        r = hf_mariadb_write_init(ship->user, ship->into, "");
+        r = hf_mariadb_write_init(hf_ship_dialect(ship), ship->user, ship->into, NULL, "");
     return r < 0 ? hf_ship_fail(ship, "cannot write to %s: %s", ship->into, strerror(-r)) : 0;
 }
 

@@ -36,10 +36,11 @@ static uint32_t number_at(const uint8_t *bytes)
     return le32toh(number);
 }
 
-/* Write, update and delete events: version 1, version 2, and compressed. */
+/* Write, update and delete events: version 1, version 2, partial, and compressed. */
 static bool has_rows(uint8_t type)
 {
-    return (type >= 23 && type <= 25) || (type >= 30 && type <= 32) || (type >= 166 && type <= 171);
+    return (type >= 23 && type <= 25) || (type >= 30 && type <= 32) || type == 39 ||
+           (type >= 166 && type <= 171);
 }
 
 /* Returns the offset of the next event that must end a statement, or 0. log->at follows it. */

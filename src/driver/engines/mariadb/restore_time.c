@@ -11,6 +11,13 @@
 #define QUERY_EVENT 2
 #define GTID_EVENT 162 /* begins a transaction, and has the start time of its last statement */
 
+enum {
+    MYSQL_GTID_EVENT = 33,
+    MYSQL_TAGGED_GTID_EVENT = 42,
+    COMMIT_TIME_AT = 61,
+    COMMIT_TIME_BYTES = 7
+};
+
 struct __attribute__((packed)) event {
     uint32_t time_s;
     uint8_t type;
@@ -33,15 +40,25 @@ void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point)
     }
 }
 
+static bool begins(const struct event *event)
+{
+    return event->type == GTID_EVENT || event->type == MYSQL_GTID_EVENT ||
+           event->type == MYSQL_TAGGED_GTID_EVENT;
+}
+
 /* The latest time that an event proves for its transaction, or 0. Only a query event has a
  * duration: DDL, and the COMMIT that follows changes to a non-transactional table. */
 static uint32_t time_of(int fd, off_t offset, const struct event *event)
 {
     struct query query;
+    uint64_t commit_us = 0; /* the highest bit is a flag */
+    if (event->type == MYSQL_GTID_EVENT &&
+        pread(fd, &commit_us, COMMIT_TIME_BYTES, offset + COMMIT_TIME_AT) == COMMIT_TIME_BYTES)
+        return (uint32_t)((commit_us & (UINT64_MAX >> 9)) / 1000000);
     if (event->type == QUERY_EVENT &&
         pread(fd, &query, sizeof(query), offset + (off_t)sizeof(*event)) == (ssize_t)sizeof(query))
         return event->time_s + query.took_s;
-    return event->type == GTID_EVENT ? event->time_s : 0;
+    return begins(event) ? event->time_s : 0;
 }
 
 /* The log has whole seconds, so all transactions in the target's second are left out. */
@@ -54,9 +71,9 @@ static bool scan_file(int fd, uint64_t time_ms, off_t *offset, json_t *point)
     bool found = false;
     while (!found && pread(fd, &event, sizeof(event), *offset) == (ssize_t)sizeof(event) &&
            event.length >= sizeof(event) && *offset + event.length <= size) {
-        if (event.type == GTID_EVENT && ended_s)
+        if (begins(&event) && ended_s)
             hf_ship_set_number(point, "commit_ms", ended_s * 1000);
-        if (event.type == GTID_EVENT) {
+        if (begins(&event)) {
             start = *offset;
             ended_s = 0;
         }
@@ -88,7 +105,7 @@ off_t hf_mariadb_find_after(int fd, off_t offset, const char *gtids)
             if (sequence && strtoul(at, NULL, 10) == head.domain)
                 last = strtoull(sequence + 1, NULL, 10);
         }
-        if (head.event.type == GTID_EVENT && head.sequence > last)
+        if (begins(&head.event) && (head.event.type != GTID_EVENT || head.sequence > last))
             return offset;
     }
     return -1;

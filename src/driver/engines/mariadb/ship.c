@@ -19,7 +19,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
 
 #define RECORD HF_MARIADB_RECORD
@@ -123,20 +123,25 @@ static unsigned find_line(const struct hf_ship *ship)
 static int find_log(struct hf_ship *ship)
 {
     json_auto_t *rows = json_array();
-    int r = hf_mariadb_ship_ask(
-        ship, "SELECT @@log_bin_basename, @@global.server_id, @@encrypt_binlog", rows);
-    if (r < 0 || (r = hf_mariadb_ship_ask(ship, "SHOW MASTER STATUS", rows)) < 0)
+    int r =
+        hf_mariadb_ship_ask(ship,
+                            "SELECT @@log_bin_basename, @@global.server_id," HF_SQL_ENCRYPTS HF_SQL(
+                                "", ", @@gtid_mode = 'ON'"),
+                            rows);
+    if (r < 0 || (r = hf_mariadb_ship_ask(ship, hf_dialect_log_status(ship->connection), rows)) < 0)
         return r;
     if (json_array_size(rows) < 2)
         return hf_ship_fail(
             ship, "the server was started without a binary log; make sure that my.cnf does not "
                   "disable log_bin, then run `holdfast restart`");
     if (hf_ship_cell(rows, 0, 2)[0] == '1')
-        return hf_ship_fail(ship,
-                            "an encrypted binary log cannot be restored; turn off encrypt_binlog");
+        return hf_ship_fail(ship, "an encrypted binary log cannot be restored; turn off "
+                                  "encrypt_binlog or binlog_encryption");
     if (hf_ship_cell(rows, 1, 2)[0] || hf_ship_cell(rows, 1, 3)[0])
         return hf_ship_fail(ship, "binlog_do_db or binlog_ignore_db excludes changes from the "
                                   "binary log; remove the setting");
+    if (json_array_size(json_array_get(rows, 0)) > 3 && hf_ship_cell(rows, 0, 3)[0] == '0')
+        return hf_ship_fail(ship, "the server was started without GTIDs; run `holdfast restart`");
     log_now.stem = hf_ship_path("%s", hf_ship_cell(rows, 0, 0));
     log_now.server = (unsigned)strtoul(hf_ship_cell(rows, 0, 1), NULL, 10);
     log_now.line = find_line(ship);
@@ -250,7 +255,8 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
 {
     json_auto_t *rows = json_array();
     uint64_t now_ms = hf_wall_ms(), then_ms = hf_json_uint(record, "switched_ms");
-    int r = hf_mariadb_ship_ask(ship, "SELECT MD5(@@gtid_binlog_state)", rows);
+    int r = hf_mariadb_ship_ask(
+        ship, "SELECT MD5(" HF_SQL("@@gtid_binlog_state", "@@global.gtid_executed") ")", rows);
     if (r < 0 || strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(record, "state")) == 0 ||
         now_ms - then_ms < HF_SHIP_SWITCH_S * 1000u)
         return r;
@@ -268,7 +274,7 @@ static void purge(struct hf_ship *ship, unsigned next)
     json_auto_t *rows = json_array();
     struct stat found;
     if (hf_theirs_stat(ship->user, path_of(next).text, &found) < 0 ||
-        hf_mariadb_ship_ask(ship, "SELECT CEIL(@@expire_logs_days * 86400)", rows) < 0)
+        hf_mariadb_ship_ask(ship, "SELECT" HF_SQL_EXPIRY_S, rows) < 0)
         return;
     uint64_t expiry_s = strtoull(hf_ship_cell(rows, 0, 0), NULL, 10);
     uint64_t before_s = hf_wall_ms() / 1000 - (expiry_s ? expiry_s : PURGE_MS / 1000);
@@ -343,7 +349,8 @@ static int push_all(struct hf_ship *ship)
 static int locked(struct hf_ship *ship, int (*work)(struct hf_ship *ship))
 {
     struct hf_ship_path lock =
-        hf_ship_path("%s/" HF_MARIADB_SOCKET ".ship", hf_mariadb_ship_directory(ship).text);
+        hf_ship_path("%s/" HF_MARIADB_SOCKET ".ship", hf_mariadb_ship_directory(ship).text,
+                     hf_engine(hf_ship_dialect(ship)->kind)->word);
     int fd = hf_theirs_open(ship->user, lock.text, O_RDWR | O_CREAT, 0600);
     if (fd < 0)
         return hf_ship_fail(ship, "%s: %s", lock.text, strerror(errno));
@@ -399,9 +406,10 @@ static int cut(struct hf_ship *ship)
 static int describe(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
-    int r = hf_mariadb_ship_ask(
-        ship, "SELECT @@lower_case_table_names, @@gtid_slave_pos <> '' AND @@report_host <> ''",
-        rows);
+    int r = hf_mariadb_ship_ask(ship,
+                                "SELECT @@lower_case_table_names," HF_SQL(
+                                    "@@gtid_slave_pos <> '' AND @@report_host <> ''", "FALSE"),
+                                rows);
     (void)json_object_set_new(ret, "was_replica", json_boolean(hf_ship_cell(rows, 0, 1)[0] == '1'));
     hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
     return r < 0 ? r : hf_mariadb_record_settings(ship, ret);
@@ -450,16 +458,39 @@ static uint64_t sequence(const char *file, json_int_t *ret_line)
     return hf_mariadb_file_number(hf_archive_name_of(file).text);
 }
 
+static int base(struct hf_ship *ship, const char *directory, json_t *manifest)
+{
+    return hf_ship_dialect(ship)->base(ship, directory, manifest);
+}
+
+static int base_request(struct hf_ship *ship, json_t *at)
+{
+    return hf_ship_dialect(ship)->base_request(ship, at);
+}
+
+static int has_replayed(struct hf_ship *ship, const json_t *request)
+{
+    if (hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_FILTERED, ship->data).text,
+                         F_OK) == 0)
+        return hf_ship_fail(ship, "the replica has had a replication filter");
+    return hf_ship_dialect(ship)->has_replayed(ship, request);
+}
+
+static int adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest)
+{
+    return hf_ship_dialect(ship)->adopt_base(ship, request, manifest);
+}
+
 const struct hf_shipper hf_mariadb_shipper = {
     .connect = connect_to,
     .check = find_log,
     .look = look,
     .push = push,
     .point = point,
-    .base = hf_mariadb_base,
-    .base_request = hf_mariadb_base_request,
-    .has_replayed = hf_mariadb_has_replayed,
-    .adopt_base = hf_mariadb_adopt_base,
+    .base = base,
+    .base_request = base_request,
+    .has_replayed = has_replayed,
+    .adopt_base = adopt_base,
     .config_files = hf_mariadb_config_files,
     .identify = hf_mariadb_identify,
     .continues = continues,

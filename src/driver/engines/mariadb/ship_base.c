@@ -122,9 +122,8 @@ static json_t *command(struct hf_ship *ship, const char *target)
     if (hf_mariadb_client_options(ship->user, hf_mariadb_ship_directory(ship).text, &options,
                                   &ship->error) < 0)
         return NULL;
-    return json_pack("[s, s, s, o]",
-                     hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path, options.text,
-                     "--backup", json_sprintf("--target-dir=%s", target));
+    return json_pack("[s, s, s, o]", hf_mariadb_ship_tool(ship, "mariadb-backup").path,
+                     options.text, "--backup", json_sprintf("--target-dir=%s", target));
 }
 
 /* The GTID position at an offset of one of the server's binary logs, or NULL. */
@@ -201,6 +200,18 @@ static int stream_settings(struct hf_ship *ship, const char *path, int to)
     return r < 0 ? hf_ship_fail(ship, "cannot back up %s: %s", path, strerror(-r)) : 0;
 }
 
+int hf_mariadb_back_up_settings(struct hf_ship *ship, const char *directory, json_t *manifest)
+{
+    struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
+    struct hf_base_stream stream;
+    if (hf_theirs_access(ship->user, settings.text, F_OK) < 0)
+        return 0;
+    int r = hf_base_open(ship, directory, "my.cnf", &stream);
+    if (r == 0)
+        r = stream_settings(ship, settings.text, stream.fd);
+    return hf_base_close(ship, &stream, r == 0, manifest) < 0 ? -EIO : r;
+}
+
 int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifest)
 {
     struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
@@ -219,12 +230,7 @@ int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifes
         r = run_backup(ship, stream.fd, manifest);
     if (hf_base_close(ship, &stream, r == 0, manifest) < 0 || r < 0)
         return -EIO;
-    if (!has_settings)
-        return 0;
-    r = hf_base_open(ship, directory, "my.cnf", &stream);
-    if (r == 0)
-        r = stream_settings(ship, settings.text, stream.fd);
-    return hf_base_close(ship, &stream, r == 0, manifest) < 0 ? -EIO : r;
+    return hf_mariadb_back_up_settings(ship, directory, manifest);
 }
 
 /* ---- From a replica ---- */
@@ -248,9 +254,6 @@ int hf_mariadb_has_replayed(struct hf_ship *ship, const json_t *request)
 {
     const char *gtids = hf_json_text(request, "gtids");
     json_auto_t *rows = json_array();
-    if (hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_FILTERED, ship->data).text,
-                         F_OK) == 0)
-        return hf_ship_fail(ship, "the replica has had a replication filter");
     if (gtids[strspn(gtids, "0123456789-,")] ||
         hf_mariadb_ship_ask(ship, hf_ship_path("SELECT MASTER_GTID_WAIT('%s', 0)", gtids).text,
                             rows) < 0)

@@ -8,6 +8,7 @@
 #ifndef HF_DRIVER_MARIADB_SHIPPER_H
 #define HF_DRIVER_MARIADB_SHIPPER_H
 
+#include "driver/engines/mariadb/dialect.h"
 #include "driver/ship/archive.h"
 #include "driver/ship/base.h"
 #include "driver/ship/layout.h"
@@ -17,6 +18,17 @@
 #define HF_MARIADB_OFFSET_BITS 40
 
 extern const struct hf_shipper hf_mariadb_shipper;
+
+static inline const struct hf_mariadb_dialect *hf_ship_dialect(const struct hf_ship *ship)
+{
+    return hf_dialect_named(hf_json_text(ship->order, "type"));
+}
+
+/* A program of the instance's engine, or its server if name is NULL. */
+static inline struct hf_program hf_mariadb_ship_tool(const struct hf_ship *ship, const char *name)
+{
+    return hf_ship_tool(ship, hf_ship_dialect(ship)->kind, 0, name);
+}
 
 /* The directory with the socket of the instance's server. */
 struct hf_ship_path hf_mariadb_ship_directory(const struct hf_ship *ship);
@@ -72,6 +84,8 @@ int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows);
 #define HF_MARIADB_STREAM "base.xb"
 
 int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifest);
+/* Adds DATA/my.cnf to a base backup, if it exists. */
+int hf_mariadb_back_up_settings(struct hf_ship *ship, const char *directory, json_t *manifest);
 int hf_mariadb_base_request(struct hf_ship *ship, json_t *point);
 int hf_mariadb_has_replayed(struct hf_ship *ship, const json_t *request);
 int hf_mariadb_adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest);

@@ -31,6 +31,7 @@
 #define TEMPORARY "TMPDIR="
 #define ASK_MS 1000u     /* for the answer of a server that says it is ready */
 #define UNASKED_MS 1000u /* between questions to one that says nothing */
+#define SILENT_MS 50u    /* the same for MySQL, whose builds often lack sd_notify */
 #define LOCK_MS 300000u  /* longer than the lease and grace period of an NFS server */
 #define LOCK_POLL_MS 250u
 
@@ -41,6 +42,7 @@ struct own {
     char status[96]; /* its latest words for people */
     bool ready;      /* it has said so */
     uint64_t ask_ms; /* when one that says nothing is asked */
+    uint32_t every_ms;
 };
 
 /* Only when a version is stated: asking takes a process. */
@@ -62,27 +64,33 @@ static enum hf_driver_status check_version(struct hf_server_start *start, const 
     if (version == wanted)
         return HF_DRV_OK;
     return hf_server_refuse(start, HF_DRV_NO_ENGINE, 0,
-                            "MariaDB %lu is installed on this node, and engine.version requires %u",
-                            version, wanted);
+                            "%s %lu is installed on this node, and engine.version requires %u",
+                            hf_engine(hf_dialect(start->request)->kind)->name, version, wanted);
 }
 
 static enum hf_driver_status find(struct hf_server_start *start)
 {
     const struct hf_driver_engine *engine = &start->request->engine;
     struct hf_program server = hf_mariadb_tool(engine, NULL);
-    const char *program = server.path;
+    const struct hf_mariadb_dialect *dialect = hf_dialect(start->request);
+    const char *program = server.path, *name = hf_engine(dialect->kind)->name;
     char tables[HF_DRIVER_PATH_MAX + 8];
     struct stat found;
     if (!server.installed)
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, ENOENT,
-                                "MariaDB is not installed on this node%s",
+                                "%s is not installed on this node%s", name,
                                 engine->bindir[0] ? "; check engine.bindir" : "");
     (void)snprintf(tables, sizeof(tables), "%s/mysql", engine->data);
     if (hf_theirs_stat(engine->user, tables, &found) < 0)
         return hf_server_refuse(
             start, HF_DRV_NO_ENGINE, errno,
-            "%s is not a MariaDB data directory (create one with mariadb-install-db): %s: %s",
-            engine->data, tables, strerror(errno));
+            "%s is not a %s data directory (create one with %s): %s: %s", engine->data, name,
+            dialect->kind == HF_ENGINE_MYSQL ? "mysqld --initialize" : "mariadb-install-db", tables,
+            strerror(errno));
+    if (dialect->kind == HF_ENGINE_MYSQL && !hf_mariadb_has_database(engine))
+        return hf_server_refuse(start, HF_DRV_NO_ENGINE, ENOENT,
+                                "%s is not a MySQL 8 data directory: %s is missing", engine->data,
+                                dialect->system_file);
     enum hf_driver_status status = check_version(start, program);
     if (status != HF_DRV_OK)
         return status;
@@ -165,10 +173,15 @@ static int add_access(struct hf_server_start *start)
     if (!options || (name[0] && hf_theirs_access(engine->user, theirs, R_OK) < 0))
         return 0;
     (void)hf_server_directory(start->request->instance, directory, sizeof(directory));
-    int r = hf_mariadb_write_init(engine->user, directory, theirs);
+    const struct hf_mariadb_dialect *dialect = hf_dialect(start->request);
+    int r = hf_mariadb_write_init(dialect, engine->user, directory, start->request, theirs);
     if (r == 0 && !hf_server_add(&start->command, "--init-file=%s/" HF_MARIADB_INIT, directory))
         r = -E2BIG;
-    return r < 0 ? r : hf_mariadb_reserve(start->request, options, &start->user, &start->command);
+    if (r == 0)
+        r = hf_mariadb_reserve(start->request, options, &start->user, &start->command);
+    if (r == 0 && dialect->prepare && !dialect->prepare(start->request, options, &start->command))
+        r = -EIO;
+    return r;
 }
 
 /* NFS keeps a failed node's locks until its lease expires, and the server gives up after 30 s. */
@@ -176,11 +189,13 @@ static void wait_for_lock(struct hf_server_start *start)
 {
     const struct hf_driver_request *request = start->request;
     struct hf_driver_reply reply = {.id = request->id, .op = request->op, .more = true};
+    const char *file = hf_dialect(request)->control_file;
     uint64_t until_ms = hf_monotonic_ms() + LOCK_MS;
     hf_reply_fail(&reply, HF_DRV_RECOVERS, 0,
-                  "waiting for the lock on aria_log_control, for example until a failed node's NFS "
-                  "lease expires");
-    while (hf_mariadb_lock_holder(&request->engine, "aria_log_control") &&
+                  "waiting for the lock on %s, for example until a failed node's NFS "
+                  "lease expires",
+                  file);
+    while (hf_mariadb_lock_holder(&request->engine, file) &&
            !hf_mariadb_has_foreign_server(request, NULL) && hf_left_ms(until_ms) &&
            start->send(start->listener, &reply) >= 0)
         hf_process_sleep(hf_monotonic_ms() + LOCK_POLL_MS);
@@ -188,7 +203,8 @@ static void wait_for_lock(struct hf_server_start *start)
 
 static enum hf_driver_status prepare(struct hf_server_start *start)
 {
-    static const char *const files[] = {HF_MARIADB_SOCKET, HF_MARIADB_NOTIFY, HF_MARIADB_PIDFILE};
+    static const char *const files[] = {HF_MARIADB_NOTIFY, "mariadb.sock",    "mariadb.pid",
+                                        "mysql.sock",      "mysql.sock.lock", "mysql.pid"};
     const char *instance = start->request->instance;
     wait_for_lock(start);
     int fd = hf_server_open_directory(instance, &start->user);
@@ -209,7 +225,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
                                 "cannot prepare socket directory %s/%s: %s", HF_SERVER_RUN,
                                 instance, strerror(-r));
     name_temporary(start);
-    ((struct own *)start->own)->ask_ms = hf_monotonic_ms() + UNASKED_MS;
+    struct own *own = start->own;
+    own->ask_ms = hf_monotonic_ms() + own->every_ms;
     return HF_DRV_OK;
 }
 
@@ -253,7 +270,7 @@ static bool serves(struct hf_server_start *start)
     hear(start);
     if (!own->ready && now_ms < own->ask_ms)
         return false;
-    own->ask_ms = now_ms + UNASKED_MS;
+    own->ask_ms = now_ms + own->every_ms;
     if (!answers(start))
         return false;
     (void)hf_theirs_unlink(start->user.name, own->notify_variable + strlen(NOTIFY));
@@ -285,16 +302,17 @@ static void reason(const struct hf_server_start *start, char *ret, size_t size)
 
 void hf_mariadb_start(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    static const struct hf_server_kind kind = {.name = "mariadb",
-                                               .find = find,
-                                               .places = places,
-                                               .prepare = prepare,
-                                               .serves = serves,
-                                               .look_ms = UNASKED_MS,
-                                               .progress = progress,
-                                               .replayed = note_replayed,
-                                               .reason = reason};
-    struct own own = {0};
+    enum hf_engine_kind engine = hf_dialect(request)->kind;
+    struct own own = {.every_ms = engine == HF_ENGINE_MYSQL ? SILENT_MS : UNASKED_MS};
+    const struct hf_server_kind kind = {.name = hf_engine(engine)->word,
+                                        .find = find,
+                                        .places = places,
+                                        .prepare = prepare,
+                                        .serves = serves,
+                                        .look_ms = own.every_ms,
+                                        .progress = progress,
+                                        .replayed = note_replayed,
+                                        .reason = reason};
     hf_server_start(request, &kind, &own, send, user);
 }
 

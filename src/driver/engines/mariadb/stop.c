@@ -12,27 +12,29 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/process.h"
 
 #define LITTLE 1000u      /* pages of 16 KiB that a stop writes without delay */
 #define LOOK_MS 50u       /* nothing tells when they are written */
+#define SEND_MS 3000u     /* for the replicas to get the end of the log */
 #define STARTING_MS 2000u /* for the answer of a server that may be starting, and for its end */
 
 /* Both are forgotten when it ends. */
 static const char write_all[] =
     "SET GLOBAL innodb_io_capacity_max=100000, GLOBAL innodb_io_capacity=100000, "
     "GLOBAL innodb_max_dirty_pages_pct_lwm=0, GLOBAL innodb_max_dirty_pages_pct=0";
-static const char unwritten[] = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS "
+static const char unwritten[] = "SELECT VARIABLE_VALUE FROM" HF_SQL_STATUS
                                 "WHERE VARIABLE_NAME='INNODB_BUFFER_POOL_PAGES_DIRTY'";
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
 /* A shutdown ends sessions one by one. If the session that blocks commits goes first, an older one
  * can still commit after the final position. */
 static const char end_clients[] =
-    HF_MARIADB_END_WHERE "ID <> CONNECTION_ID() AND COMMAND NOT IN ('Binlog Dump', 'Daemon') AND "
-                         "USER <> 'system user'" HF_MARIADB_END_THEM;
+    "COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND <> 'Daemon' AND USER <> 'system user'";
+
+#define BEHIND "COMMAND LIKE 'Binlog Dump%' AND STATE NOT LIKE '%has sent all binlog%'"
 
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
@@ -87,25 +89,43 @@ static bool is_starting(const struct hf_server_stop *stop)
     return starts;
 }
 
+/* MySQL does not wait for its senders, and MariaDB would wait for a replica that has hung. */
+static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *request,
+                      uint64_t until_ms)
+{
+    if (hf_dialect(request)->kind == HF_ENGINE_MARIADB && !hf_gate_applies(&request->copy))
+        return true;
+    uint64_t end_ms = hf_monotonic_ms() + SEND_MS;
+    while (hf_mariadb_do(own, request,
+                         "SELECT ID FROM information_schema.PROCESSLIST WHERE " BEHIND, until_ms)) {
+        if (!own->value[0])
+            return true;
+        if (!hf_left_ms(end_ms))
+            return hf_mariadb_end_sessions(own, request, BEHIND, until_ms);
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    return false;
+}
+
 /* SIGTERM ends the wait of a commit, whose client may then be told that all is well. So no commit
  * is under way when it ends, and its copy gets the whole log. False: it must not end by itself. */
 static bool hands_over(const struct hf_server_stop *stop)
 {
+    const struct hf_driver_request *request = stop->request;
     struct hf_mariadb own;
     uint64_t until_ms = hf_server_stop_eighths(stop, 5);
     hf_mariadb_init(&own);
-    bool may =
-        hf_mariadb_do(&own, stop->request, "SELECT @@rpl_semi_sync_master_enabled", until_ms);
+    bool may = hf_mariadb_do(&own, request, "SELECT" HF_SQL_WAITS, until_ms);
     if (may && own.value[0] == '1') {
-        may = hf_mariadb_do(&own, stop->request, "BACKUP STAGE START", until_ms) &&
-              hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms) &&
-              hf_mariadb_do(&own, stop->request, end_clients, until_ms);
         struct hf_gtids last = {0};
-        if (may && hf_mariadb_do(&own, stop->request, "SELECT @@gtid_binlog_pos", until_ms) &&
-            hf_gtids_add(&last, own.value))
+        /* A failure closes the session, which unblocks commits. */
+        may = hf_dialect(request)->block_commits(&own, request, until_ms) &&
+              hf_mariadb_end_sessions(&own, request, end_clients, until_ms);
+        if (may && hf_mariadb_position(&own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
-        may = may && own.state == HF_MARIADB_IDLE; /* closing the session unblocks commits */
-        if (may && hf_mariadb_do(&own, stop->request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
+        may = may && own.state == HF_MARIADB_IDLE && send_rest(&own, request, until_ms);
+        if (may &&
+            hf_mariadb_do(&own, request, "SHUTDOWN" HF_SQL("WAIT FOR ALL SLAVES", ""), until_ms))
             (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
     }
     hf_mariadb_close(&own);

@@ -55,7 +55,7 @@ bool hf_mariadb_tls_options(const struct hf_driver_request *request,
     struct hf_tls_path path = hf_tls_server_file(request);
     bool fits = true;
     if (request->tls.on && hf_theirs_access(request->engine.user, path.text, R_OK) == 0)
-        fits = hf_server_add(command, "--ssl") &&
+        fits = (hf_dialect(request)->kind == HF_ENGINE_MYSQL || hf_server_add(command, "--ssl")) &&
                hf_server_add(command, "--ssl-cert=%s", path.text) &&
                hf_server_add(command, "--ssl-key=%s", path.text);
     return fits &&
@@ -65,11 +65,12 @@ bool hf_mariadb_tls_options(const struct hf_driver_request *request,
 static bool apply_required(const struct hf_driver_request *request, const json_t *options,
                            struct hf_mariadb *own, uint64_t until_ms)
 {
-    static const char require[] = "IF @@have_ssl = 'YES' AND NOT @@require_secure_transport THEN "
-                                  "SET GLOBAL require_secure_transport = ON; END IF";
+    static const char lapsed[] = "SELECT" HF_SQL_HAS_TLS "AND NOT @@require_secure_transport";
     bool was = note_required(request, request->tls.required);
     if (request->tls.required)
-        return hf_mariadb_do(own, request, require, until_ms);
+        return hf_mariadb_do(own, request, lapsed, until_ms) &&
+               (own->value[0] != '1' ||
+                hf_mariadb_do(own, request, "SET GLOBAL require_secure_transport = ON", until_ms));
     if (!was || json_object_get(options, "require_secure_transport") ||
         hf_mariadb_do(own, request, "SET GLOBAL require_secure_transport = OFF", until_ms))
         return true;
@@ -82,7 +83,7 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
 {
     struct hf_driver_served *served = &reply->reload.tls;
     char path[sizeof(own->value)];
-    if (!hf_mariadb_do(own, request, "SELECT IF(@@have_ssl = 'YES', @@ssl_cert, '')", until_ms))
+    if (!hf_mariadb_do(own, request, "SELECT IF(" HF_SQL_HAS_TLS ", @@ssl_cert, '')", until_ms))
         return false;
     memcpy(path, own->value, sizeof(path));
     bool has_ours = strcmp(path, hf_tls_server_file(request).text) == 0;
@@ -90,7 +91,8 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
         hf_server_add_pending("ssl_cert", reply);
     /* After a failed flush, the file is issued again, so that the next check repeats the flush. */
     if (has_ours && hf_tls_install(request, served) > 0 &&
-        !hf_mariadb_do(own, request, "FLUSH LOCAL SSL", until_ms)) {
+        !hf_mariadb_do(own, request, HF_SQL("FLUSH LOCAL SSL", "ALTER INSTANCE RELOAD TLS"),
+                       until_ms)) {
         (void)hf_tls_remove(request);
         return false;
     }
@@ -132,9 +134,9 @@ void hf_mariadb_tls_replication(const struct hf_driver_request *request, MYSQL *
     bool offered = !source || mysql_get_ssl_cipher(source);
     bool by_password =
         !verifies && source && offered && mysql_get_server_version(source) >= VERIFIES_BY_PASSWORD;
-    hf_strbuf_addf(out,
-                   ", MASTER_SSL = %d, MASTER_SSL_CA = '%s', MASTER_SSL_VERIFY_SERVER_CERT = %d",
-                   verifies || offered, verifies ? policy.authorities.text : "",
+    const char *word = hf_dialect(request)->kind == HF_ENGINE_MYSQL ? "SOURCE" : "MASTER";
+    hf_strbuf_addf(out, ", %s_SSL = %d, %s_SSL_CA = '%s', %s_SSL_VERIFY_SERVER_CERT = %d", word,
+                   verifies || offered, word, verifies ? policy.authorities.text : "", word,
                    policy.verify == HF_VERIFY_FULL || by_password);
 }
 

@@ -80,7 +80,7 @@ bool hf_mariadb_log_is_corrupt(struct hf_ship *ship, const char *path)
     return shape.end > shape.last &&
            reports(ship,
                    json_pack("[s, s, s, s, o, s]",
-                             hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-binlog").path,
+                             hf_mariadb_ship_tool(ship, hf_ship_dialect(ship)->log_reader).path,
                              "--no-defaults", "--verify-binlog-checksum", "--short-form",
                              json_sprintf("--stop-position=%lld", (long long)shape.last), path),
                    "ERROR");
@@ -114,11 +114,10 @@ struct hf_ship_path hf_mariadb_base_is_corrupt(struct hf_ship *ship, const char 
                 hf_ship_path("%s/%s", database, json_string_value(json_array_get(files, f)));
             struct hf_ship_path file = hf_ship_path("%s/%s", path, name.text);
             if (is_checkable(ship, file.text) &&
-                reports(ship,
-                        json_pack("[s, s]",
-                                  hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "innochecksum").path,
-                                  file.text),
-                        "Fail: page"))
+                reports(
+                    ship,
+                    json_pack("[s, s]", hf_mariadb_ship_tool(ship, "innochecksum").path, file.text),
+                    "Fail: page"))
                 return name;
         }
     }

@@ -488,11 +488,11 @@ static void a_copy_that_cannot_fit_erases_nothing(void **state)
     run(HF_ARGV("mkdir", small.engine.data));
     assert_int_equal(mount("tmpfs", small.engine.data, "tmpfs", 0, "size=64k"), 0);
     run(HF_ARGV("install", "-D", "/dev/null",
-                hf_ship_path("%s/" HF_MARIADB_SYSTEM_TABLE, small.engine.data).text));
+                hf_ship_path("%s/mysql/db.frm", small.engine.data).text));
     run(HF_ARGV("chown", "-R", SERVER_USER, small.engine.data));
     small.disk_count = 0;
     hf_mariadb_start_member(&small, take_reply, &watch);
-    bool kept = hf_mariadb_has_file(&small.engine, HF_MARIADB_SYSTEM_TABLE);
+    bool kept = hf_mariadb_has_database(&small.engine);
     assert_int_equal(umount(small.engine.data), 0);
     assert_true(kept);
     expect_part(watch.last.text, "cancelled");

@@ -1,0 +1,295 @@
+/*
+ * clone.c - creates a MySQL database, and builds a replica with the clone plugin.
+ *
+ * Normal sequence: the primary is checked, and the old data is removed. An empty helper server then
+ * clones the primary into HF_COPY_MAKING, and is deleted. The replica's first start recovers the
+ * files. A named lock tells the primary that the clone runs (primary.c).
+ * Failure modes: the primary has something that a clone would omit -> the start waits, and says
+ * what. The primary is lost -> the start fails, and the next one begins again.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "base/json.h"
+#include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysql/mysql.h"
+#include "driver/engines/server/copy.h"
+#include "driver/ship/ship.h"
+
+#define HELPER "holdfast.helper"
+#define ROOT_FILE "holdfast.root.sql"
+#define ASK_MS 30000U
+#define TELL_MS 1000U
+#define LOST_MS 15000U
+#define CONNECT_S 3U
+#define ANSWER_S 20U
+#define ANY_PATCH 80037UL /* from this version on, only the series must be equal */
+
+/* clang-format off */
+static const char obstacles[] =
+    "SELECT CONCAT_WS('; ', "
+    "IF(@@log_bin AND @@gtid_mode = 'ON', NULL, 'the primary has no binary log with GTIDs (run "
+    "holdfast restart)'), IF(@@binlog_encryption, 'turn off binlog_encryption', NULL), "
+    "IF(CONCAT_WS('', @@innodb_data_home_dir, @@innodb_log_group_home_dir, @@innodb_undo_directory, "
+    "@@innodb_data_file_path) RLIKE '[^.]/|^/|[.][.]', 'move the InnoDB files into the data directory', NULL), "
+    "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the replication login needs "
+    "GRANT " HF_MYSQL_PRIVILEGES " ON *.*'), " HF_MYSQL_NOT_CLONED ") FROM "
+    "information_schema.user_privileges WHERE REPLACE(grantee, CHAR(39 USING utf8mb3), '') = CURRENT_USER() AND "
+    "privilege_type IN ('SELECT', 'EVENT', 'PROCESS', 'REPLICATION CLIENT', 'REPLICATION SLAVE', "
+    "'BACKUP_ADMIN')";
+/* clang-format on */
+
+/* Without a password, any local user could log in as root. */
+static const char root_by_socket[] =
+    "UPDATE mysql.user SET plugin = 'auth_socket' WHERE User = 'root';\n";
+
+static bool initialize(struct hf_mariadb_start *start, const char *directory)
+{
+    static const char *const lasting[] = {"innodb_page_size", "innodb_data_file_path",
+                                          "lower_case_table_names"};
+    const struct hf_driver_engine *engine = &start->request->engine;
+    const struct hf_copy_task task = {"creating the data directory", "create the data directory",
+                                      NULL};
+    struct hf_server_command command = {0};
+    char value[256];
+    if (hf_copy_data_write(start->request, ROOT_FILE, root_by_socket) < 0)
+        return hf_start_fail(start, 0, "the data directory is not writable");
+    (void)hf_server_add(&command, "%s", hf_mariadb_tool(engine, NULL).path);
+    (void)hf_server_add(&command, "--no-defaults");
+    (void)hf_server_add(&command, "--initialize-insecure");
+    (void)hf_server_add(&command, "--datadir=%s/%s", engine->data, directory);
+    (void)hf_server_add(&command, "--init-file=%s/" ROOT_FILE, engine->data);
+    (void)hf_server_add(&command, "--innodb-redo-log-capacity=8M");
+    for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
+        const char *inherited = json_string_value(json_object_get(start->config, lasting[s]));
+        if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
+            (void)hf_server_add(&command, "--%s=%s", lasting[s], value);
+        else if (inherited)
+            (void)hf_server_add(&command, "--%s=%s", lasting[s], inherited);
+    }
+    int r =
+        hf_copy_run_task(start->request, &command, &task, start->send, start->user, &start->error);
+    (void)hf_copy_data_remove(start->request, ROOT_FILE);
+    return r == 0;
+}
+
+bool hf_mysql_install(struct hf_mariadb_start *start)
+{
+    return initialize(start, HF_COPY_MAKING);
+}
+
+struct brief {
+    struct hf_mariadb_start *start;
+    const char *doing;
+    bool serves;
+};
+
+static int take_reply(void *user, const struct hf_driver_reply *reply)
+{
+    struct brief *brief = user;
+    if (reply->more)
+        return hf_copy_tell(brief->start->send, brief->start->user, "%s", brief->doing);
+    brief->serves = reply->status == HF_DRV_OK || hf_start_fail(brief->start, 0, reply->text);
+    return 0;
+}
+
+bool hf_mysql_start_briefly(struct hf_mariadb_start *start, const struct hf_driver_request *request,
+                            const char *doing)
+{
+    struct brief brief = {start, doing, false};
+    hf_error_set(&start->error, "the start was cancelled");
+    hf_mariadb_start(request, take_reply, &brief);
+    return brief.serves;
+}
+
+static bool has_same_version(struct hf_mariadb_start *start, MYSQL *source)
+{
+    const struct hf_driver_engine *engine = &start->request->engine;
+    struct hf_server_command command = {0};
+    char text[1024] = "";
+    (void)hf_server_add(&command, "%s", hf_mariadb_tool(engine, NULL).path);
+    (void)hf_server_add(&command, "--no-defaults");
+    (void)hf_server_add(&command, "--version");
+    (void)hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + ASK_MS, text,
+                                sizeof(text));
+    char *at = strstr(text, "Ver ");
+    unsigned long ours = 0;
+    unsigned long theirs = mysql_get_server_version(source);
+    at = at ? at + strlen("Ver") : NULL;
+    for (unsigned part = 0; at && *at && part < 3; part++)
+        ours = ours * 100 + strtoul(at + 1, &at, 10);
+    if (ours == theirs || (ours / 100 == theirs / 100 && ours >= ANY_PATCH && theirs >= ANY_PATCH))
+        return true;
+    hf_error_set(&start->error, "a clone needs the primary's version of MySQL, %s, on this node",
+                 mysql_get_server_info(source));
+    return false;
+}
+
+/* start->state gets the libraries of the primary's plugins, without which a clone is refused. */
+static bool fetch_options(struct hf_mariadb_start *start, MYSQL *source)
+{
+    json_auto_t *plugins = hf_mariadb_source_pairs(
+        source, "SELECT DISTINCT plugin_library, '' FROM information_schema.plugins WHERE "
+                "plugin_library RLIKE '^[[:alnum:]_.-]+$' AND plugin_status = 'ACTIVE' AND "
+                "plugin_library NOT RLIKE '^(semisync_|mysql_clone|auth_socket)'");
+    hf_strbuf_clear(&start->state);
+    for (void *at = json_object_iter(plugins); at; at = json_object_iter_next(plugins, at))
+        hf_strbuf_addf(&start->state, "plugin_load_add = %s\n", json_object_iter_key(at));
+    return hf_start_fetch_config(start, source) &&
+           (json_object_update_new(start->config,
+                                   hf_mariadb_source_pairs(source, HF_MYSQL_FILE_OPTIONS)) == 0 ||
+            hf_start_fail(start, 0, mysql_error(source)));
+}
+
+static bool source_answers(struct hf_mariadb_start *start)
+{
+    MYSQL *source = NULL;
+    bool ready = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
+                                        &start->error) == HF_SOURCE_ADMITS &&
+                 hf_mariadb_source_check(source, obstacles, &start->error) &&
+                 has_same_version(start, source) && fetch_options(start, source) &&
+                 hf_mariadb_copy_fits(start->request, source, &start->error);
+    mysql_close(source);
+    return ready;
+}
+
+static bool describe_helper(struct hf_mariadb_start *start, struct hf_driver_request *ret)
+{
+    const struct hf_driver_engine *engine = &start->request->engine;
+    *ret = *start->request;
+    ret->copy.role = HF_COPY_NONE;
+    ret->copy.replicated = ret->engine.copied = ret->degraded = false;
+    ret->engine.ship[0] = '\0';
+    ret->stop_mode = HF_STOP_KILL;
+    int data = snprintf(ret->engine.data, sizeof(ret->engine.data), "%s/" HELPER, engine->data);
+    int settings = snprintf(
+        ret->engine.settings, sizeof(ret->engine.settings),
+        "%s\n%sinnodb_page_size = %s\ninnodb_data_file_path = %s\nlower_case_table_names = %s\n"
+        "innodb_buffer_pool_size = 128M\ninnodb_redo_log_capacity = 8M\ninit_file = /dev/null\n"
+        "skip_log_bin = ON\n",
+        engine->settings, start->state.data, hf_json_text(start->config, "innodb_page_size"),
+        hf_json_text(start->config, "innodb_data_file_path"),
+        hf_json_text(start->config, "lower_case_table_names"));
+    return ((size_t)data < sizeof(ret->engine.data) &&
+            (size_t)settings < sizeof(ret->engine.settings)) ||
+           hf_start_fail(start, 0, "engine.data or engine.settings is too long for a clone");
+}
+
+/* The caller wipes `out`. */
+static bool add_statement(struct hf_mariadb_start *start, struct hf_mariadb *own,
+                          struct hf_strbuf *out)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
+    bool verifies = policy.verify != HF_VERIFY_NOTHING;
+    unsigned port = hf_mariadb_source_port(request);
+    struct hf_credentials login;
+    struct hf_ship_path donor =
+        hf_ship_path("SET GLOBAL clone_valid_donor_list = '%s:%u', GLOBAL clone_ssl_ca = '%s'",
+                     request->copy.source, port, verifies ? policy.authorities.text : "");
+    if (!hf_mariadb_do(own, request, donor.text, hf_monotonic_ms() + ASK_MS))
+        return hf_start_fail(start, 0, own->text);
+    if (hf_mariadb_copy_login(request, &login, &start->error) < 0)
+        return false;
+    hf_strbuf_add(out, "CLONE INSTANCE FROM ");
+    hf_mariadb_quote(login.login, out);
+    hf_strbuf_addf(out, "@'%s':%u IDENTIFIED BY ", request->copy.source, port);
+    hf_mariadb_quote(login.password, out);
+    hf_strbuf_add(out, " DATA DIRECTORY = ");
+    hf_mariadb_quote(hf_ship_path("%s/" HF_COPY_MAKING, request->engine.data).text, out);
+    hf_strbuf_add(out, verifies ? " REQUIRE SSL" : "");
+    explicit_bzero(&login, sizeof(login));
+    return hf_strbuf_ok(out) || hf_start_fail(start, 0, "out of memory");
+}
+
+/* The plugin would wait for a lost primary for minutes. The lock ends with the primary's process.
+ */
+static bool watch(struct hf_mariadb_start *start, struct hf_mariadb *own, const char *statement,
+                  MYSQL *source)
+{
+    static const char lock[] = "SELECT LEFT(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 0), 0)";
+    static const char progress[] =
+        "SELECT IFNULL(SUM(data), 0) DIV 1048576 FROM performance_schema.clone_progress";
+    struct hf_mariadb other = {0};
+    struct hf_error unused;
+    enum hf_answer answer = HF_ANSWER_NOT_YET;
+    uint64_t alive_ms = hf_monotonic_ms();
+    unsigned long done_mib = 0;
+    hf_error_set(&start->error, "the primary stopped responding during the clone");
+    while (answer == HF_ANSWER_NOT_YET && hf_left_ms(alive_ms + LOST_MS) &&
+           hf_copy_tell(start->send, start->user, "cloning the primary: %lu MiB", done_mib) >= 0) {
+        bool answers = hf_mariadb_source_check(source, lock, &unused);
+        answer = hf_mariadb_ask(own, statement, hf_monotonic_ms() + TELL_MS);
+        unsigned long before_mib = done_mib;
+        if (hf_mariadb_do(&other, start->request, progress, hf_monotonic_ms() + TELL_MS))
+            done_mib = strtoul(other.value, NULL, 10);
+        alive_ms = answers || done_mib != before_mib ? hf_monotonic_ms() : alive_ms;
+    }
+    hf_mariadb_close(&other);
+    if (answer == HF_ANSWER_ERROR)
+        hf_error_set(&start->error, "cannot clone the primary: %s", own->text);
+    return answer == HF_ANSWER_YES;
+}
+
+/* A table can change its engine during the clone, so the primary is checked again. */
+static bool run_clone(struct hf_mariadb_start *start)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    struct hf_mariadb own = {0};
+    MYSQL *source = NULL;
+    hf_strbuf_init(&statement);
+    bool cloned = hf_mariadb_source_open(start->request, CONNECT_S, CONNECT_S, &source,
+                                         &start->error) == HF_SOURCE_ADMITS &&
+                  add_statement(start, &own, &statement) &&
+                  watch(start, &own, statement.data, source);
+    explicit_bzero(statement.data, statement.length);
+    hf_mariadb_close(&own);
+    mysql_close(source);
+    return cloned && source_answers(start);
+}
+
+static void remove_helper(const struct hf_driver_request *helper)
+{
+    struct hf_server_command command = {0};
+    struct hf_driver_reply stopped;
+    char text[256];
+    hf_mariadb_stop(helper, &stopped);
+    (void)hf_server_add(&command, "/bin/rm");
+    (void)hf_server_add(&command, "-rf");
+    (void)hf_server_add(&command, "%s", helper->engine.data);
+    (void)hf_server_ask_program(&command, helper->engine.user, hf_monotonic_ms() + ASK_MS, text,
+                                sizeof(text));
+}
+
+bool hf_mysql_build(struct hf_mariadb_start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_driver_request helper;
+    if (!hf_start_wait(start, source_answers) || !describe_helper(start, &helper) ||
+        !hf_mariadb_config_save(request, &start->error) ||
+        hf_copy_data_begin(request, &start->owner, &start->error) < 0)
+        return false;
+    bool cloned = initialize(start, HELPER) &&
+                  hf_mysql_start_briefly(start, &helper, "cloning the primary: starting") &&
+                  run_clone(start);
+    remove_helper(&helper);
+    return cloned && hf_copy_data_end(request, &start->error) == 0 &&
+           hf_mariadb_config_write(request, start->config, &start->error);
+}
+
+/* The identity is a commit, so it is written only while commits wait for nobody. */
+bool hf_mysql_started(struct hf_mariadb_start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (start->loads)
+        return hf_copy_data_sync(request, &start->error) == 0 &&
+               hf_copy_data_note(request, &start->error) == 0;
+    if ((request->engine.copied || request->engine.ship[0]) && !start->promotes &&
+        request->copy.role != HF_COPY_FOLLOWS && !hf_gate_needed(&request->copy))
+        hf_mysql_identify(request);
+    return true;
+}

@@ -1,0 +1,55 @@
+/* dialect.c - MySQL's dialect of the driver in engines/mariadb. */
+#include "base/child.h"
+#include "driver/engines/mysql/mysql.h"
+
+const struct hf_mariadb_dialect hf_mysql_dialect = {
+    .kind = HF_ENGINE_MYSQL,
+    .system_file = HF_MYSQL_SYSTEM_FILE,
+    .control_file = HF_MYSQL_SYSTEM_FILE,
+    .created_file = "auto.cnf",
+    .client = "mysql",
+    .log_reader = "mysqlbinlog",
+    .groups = HF_ARGV("--show", "mysqld", "server"),
+    .no_defaults = "--defaults-file=/dev/null", /* --no-defaults would also ignore SET PERSIST */
+    .options = HF_ARGV(
+        "plugin-load-add=auth_socket.so;mysql_clone.so;semisync_source.so;semisync_replica.so"),
+    .log_options = HF_ARGV("gtid-mode=ON", "enforce-gtid-consistency=ON"),
+    .member_options =
+        HF_ARGV("log-replica-updates=1", "skip-replica-start=1", "replica-preserve-commit-order=1",
+                "replica-net-timeout=3", "rpl-semi-sync-replica-enabled=0",
+                "rpl-semi-sync-source-wait-no-replica=1"),
+    .replica_options = HF_ARGV("super-read-only=1", "replica-skip-errors=OFF"),
+    .restore_options =
+        HF_ARGV("skip-replica-start", "loose-mysqlx=OFF", "persisted-globals-load=OFF"),
+    .semi_sync = "rpl-semi-sync-source",
+    .proof = HF_MYSQL_PROOF,
+    .prepare = hf_mysql_prepare,
+    .add_check = hf_mysql_add_check,
+    .add_repair = hf_mysql_add_repair,
+    .write = hf_mysql_write,
+    .is_replica = hf_mysql_is_replica,
+    .unmanaged_cause = hf_mysql_unmanaged_cause,
+    .install = hf_mysql_install,
+    .build = hf_mysql_build,
+    .compare = hf_mysql_compare,
+    .rewind = hf_mysql_is_rewound,
+    .started = hf_mysql_started,
+    .has_diverged = hf_mysql_has_diverged,
+    .find_fork = hf_mysql_find_fork,
+    .look = hf_mysql_look,
+    .begin = hf_mysql_begin,
+    .check = hf_mysql_check,
+    .detach = hf_mysql_detach,
+    .end = hf_mysql_end,
+    .donate = hf_mysql_donate,
+    .block_commits = hf_mysql_block_commits,
+    .base = hf_mysql_base,
+    .base_request = hf_mysql_base_request,
+    .has_replayed = hf_mysql_has_replayed,
+    .adopt_base = hf_mysql_adopt_base,
+    .stream = HF_MYSQL_STREAM,
+    .unpacker = "tar",
+    .replay_session = "SET innodb_strict_mode = 0",
+    .redo_files = "#innodb_redo",
+    .undo_files = "@(undo_[0-9][0-9][0-9]|*.ibu)",
+};

@@ -1,0 +1,16 @@
+driver_sources += files(
+  'account.c',
+  'binlog.c',
+  'clone.c',
+  'dialect.c',
+  'errant.c',
+  'events.c',
+  'gtid.c',
+  'history.c',
+  'options.c',
+  'password.c',
+  'primary.c',
+  'rejoin.c',
+  'replica.c',
+  'ship_base.c',
+)

@@ -1,0 +1,85 @@
+/*
+ * primary.c - brings a MySQL primary to a state in which no commit waits.
+ *
+ * A shutdown would report such commits as successful, and a clone does not finish while they exist.
+ * KILL closes the connection of a waiting commit, so its client never learns of a success.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mariadb/copy_receipt.h"
+#include "driver/engines/mysql/mysql.h"
+
+#define ASK_MS 2000U
+#define FINISH_MS 500U /* for running statements, before their sessions are ended */
+#define FREEZE_MS 20U
+
+/* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own. */
+static const char busy_clients[] =
+    "COMMAND NOT IN ('Sleep', 'Daemon') AND COMMAND NOT LIKE 'Binlog Dump%' AND "
+    "COMMAND <> 'clone' AND USER <> 'system user' AND IFNULL(INFO, '') NOT IN "
+    "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1') AND "
+    "ID NOT IN (SELECT IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK "), 0))";
+
+bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            uint64_t until_ms)
+{
+    struct hf_mariadb other = {0};
+    enum hf_answer answer = HF_ANSWER_NOT_YET;
+    while (answer == HF_ANSWER_NOT_YET && hf_left_ms(until_ms)) {
+        answer =
+            hf_mariadb_ask(own, "SET GLOBAL super_read_only = 1", hf_monotonic_ms() + FINISH_MS);
+        if (answer == HF_ANSWER_NOT_YET)
+            (void)hf_mariadb_end_sessions(&other, request, busy_clients, until_ms);
+    }
+    hf_mariadb_close(&other);
+    return answer == HF_ANSWER_YES;
+}
+
+/* Only commits up to the position are released, and their clients are disconnected first. The
+ * commit rule stays in force for all others, also if this process ends at any point. */
+static void release_commits(const struct hf_driver_request *request)
+{
+    struct hf_mariadb own = {0};
+    struct hf_strbuf HF_STRBUF_CLEANUP status;
+    uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
+    hf_strbuf_init(&status);
+    bool ended =
+        hf_mariadb_do(&own, request, "DO 0", until_ms) &&
+        hf_mariadb_read(&own, request, hf_dialect_log_status(own.client), until_ms, &status) &&
+        hf_mariadb_end_sessions(&own, request, busy_clients, until_ms);
+    char *rest = status.data;
+    const char *file = strsep(&rest, "\n");
+    for (unsigned n = 1; ended && rest && n <= hf_gate_needed(&request->copy); n++) {
+        ended = hf_mariadb_do(&own, request, "DO 0", until_ms);
+        if (ended)
+            hf_mariadb_request_log(own.client, file, strtoull(rest, NULL, 10), n);
+        hf_mariadb_close(&own);
+    }
+    hf_mariadb_close(&own);
+}
+
+/* The replica that commits wait for may be the one that needs the clone. New writes then wait for a
+ * read lock instead, which ends with the session. */
+bool hf_mysql_donate(struct hf_mariadb *session, const struct hf_driver_request *request,
+                     bool wanted, bool blocked)
+{
+    if (!wanted)
+        hf_mariadb_close(session);
+    if (!wanted || session->state == HF_MARIADB_IDLE)
+        return false;
+    if (session->state == HF_MARIADB_CLOSED &&
+        (!blocked || !hf_mariadb_do(session, request, "SET wait_timeout = 31536000",
+                                    hf_monotonic_ms() + ASK_MS)))
+        return false;
+    enum hf_answer answer =
+        hf_mariadb_ask(session, "FLUSH TABLES WITH READ LOCK", hf_monotonic_ms() + FREEZE_MS);
+    if (answer == HF_ANSWER_ERROR)
+        hf_mariadb_close(session);
+    if (answer != HF_ANSWER_NOT_YET)
+        return false;
+    release_commits(request);
+    return true;
+}

@@ -1,0 +1,285 @@
+/*
+ * replica.c - a MySQL replica begins to follow, or ends to.
+ *
+ * Normal sequence: the receiver stops, the GTID sets are compared, and the receiver starts with the
+ * primary's address. The applier keeps running, because MySQL discards the relay log if the address
+ * changes while both threads are stopped. If the applier has stopped, it first applies that log.
+ * Failure mode: a transaction cannot be applied -> the relay log stays, and the replica neither
+ * follows nor is promoted. Whatever is interrupted can be repeated.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mariadb/copy_loss.h"
+#include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysql/mysql.h"
+#include "driver/engines/server/copy.h"
+#include "driver/ship/ship.h"
+
+/* Has one GTID of the retrieved set, which shrinks only when the relay log is discarded. */
+#define WITNESS_FILE "holdfast.relay.received"
+#define ASK_MS 5000U
+#define STOP_MS 600000U /* the applier finishes its transactions */
+#define LOOK_MS 5U
+
+static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
+                const char *statement)
+{
+    return hf_mariadb_do(own, request, statement, hf_monotonic_ms() + ASK_MS);
+}
+
+static bool stop(struct hf_mariadb *own, const struct hf_driver_request *request,
+                 const char *thread)
+{
+    return hf_mariadb_do(own, request, hf_ship_path("STOP REPLICA %s", thread).text,
+                         hf_monotonic_ms() + STOP_MS);
+}
+
+static bool fail(struct hf_mariadb *own, const char *text)
+{
+    hf_cut(own->text, sizeof(own->text), "%s", text);
+    return false;
+}
+
+static struct hf_gtids without_errant(const struct hf_mysql_sets *sets, const char *set)
+{
+    uint64_t own = hf_mysql_count(sets->executed, sets->uuid);
+    uint64_t errant = own > sets->own ? own - sets->own : 0;
+    return (struct hf_gtids){1, {{.number = hf_mysql_count(set, NULL) - errant}}};
+}
+
+static bool watch_relay(const struct hf_driver_request *request, const char *retrieved,
+                        bool *ret_lost)
+{
+    char text[HF_MYSQL_UUID_SIZE + 32];
+    if (hf_server_read_file(request->engine.user, request->engine.data, WITNESS_FILE, text,
+                            sizeof(text)) >= 0) {
+        struct hf_mysql_gtid witness = hf_mysql_first(text, "");
+        *ret_lost = !hf_mysql_contains(retrieved, &witness);
+        return !*ret_lost || (hf_copy_data_touch(request, HF_MARIADB_LOST) == 0 &&
+                              hf_copy_data_remove(request, WITNESS_FILE) == 0);
+    }
+    struct hf_mysql_gtid first = hf_mysql_first(retrieved, "");
+    hf_cut(text, sizeof(text), "%s:%" PRIu64, first.uuid, first.number);
+    return !first.number || hf_copy_data_write(request, WITNESS_FILE, text) == 0;
+}
+
+bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *request,
+                   struct hf_replica *ret, bool *ret_lost)
+{
+    struct hf_mysql_sets sets;
+    if (!hf_mysql_finish_drop(own, request) || !hf_mariadb_replica_status(own, request, ret))
+        return false;
+    bool done = hf_mysql_read_sets(own, request, &sets);
+    if (done) {
+        ret->applied = ret->logged = without_errant(&sets, sets.executed);
+        ret->received = without_errant(&sets, sets.all);
+        done = ((sets.own != UINT64_MAX || hf_mysql_record_own(request, &sets)) &&
+                (!ret_lost || watch_relay(request, sets.retrieved, ret_lost))) ||
+               fail(own, "the data directory is not writable");
+    }
+    hf_strbuf_release(&sets.cells);
+    return done;
+}
+
+/* Naming a position keeps the relay log. */
+static bool undo_delay_and_filters(struct hf_mariadb *own, const struct hf_driver_request *request,
+                                   const struct hf_replica *replica)
+{
+    static const char no_filters[] =
+        "CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), "
+        "REPLICATE_DO_TABLE = (), REPLICATE_IGNORE_TABLE = (), REPLICATE_WILD_DO_TABLE = (), "
+        "REPLICATE_WILD_IGNORE_TABLE = (), REPLICATE_REWRITE_DB = ()";
+    static const char no_delay[] =
+        "SELECT CONCAT('CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, SOURCE_DELAY = 0, "
+        "RELAY_LOG_FILE = ', QUOTE(Relay_log_name), ', RELAY_LOG_POS = ', Relay_log_pos) FROM "
+        "mysql.slave_relay_log_info WHERE Channel_name = ''";
+    return stop(own, request, "") && ask(own, request, no_filters) &&
+           (!replica->delayed || (ask(own, request, no_delay) &&
+                                  ask(own, request, hf_ship_path("%s", own->value).text)));
+}
+
+/* Needs a stopped receiver. */
+static bool drain(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_replica now;
+    if (!hf_mysql_look(own, request, &now, NULL) ||
+        ((now.delayed || now.filtered) && !undo_delay_and_filters(own, request, &now)))
+        return false;
+    for (bool started = false; !hf_gtids_cover(&now.applied, &now.received); started = true) {
+        if (!started && !ask(own, request, "START REPLICA SQL_THREAD"))
+            return false;
+        if (started && !now.applies) {
+            hf_cut(own->text, sizeof(own->text),
+                   "cannot apply the relay log (rebuild the replica with holdfast recopy): %s",
+                   now.apply_text);
+            return false;
+        }
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+        if (!hf_mysql_look(own, request, &now, NULL))
+            return false;
+    }
+    return true;
+}
+
+bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    return stop(own, request, "") &&
+           (hf_copy_data_remove(request, WITNESS_FILE) == 0 ||
+            fail(own, "the data directory is not writable")) &&
+           ask(own, request, "RESET REPLICA ALL");
+}
+
+/* Removes harmless errant transactions, which leaves the applier stopped. */
+static bool judge(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *source,
+                  struct hf_mysql_comparison *ret, struct hf_error *error)
+{
+    *ret = (struct hf_mysql_comparison){0};
+    if (!hf_mysql_compare_sets(own, request, source, ret, error))
+        return false;
+    if (!ret->harmless)
+        return true;
+    ret->history = HF_BINLOG_CONTAINED;
+    bool dropped = hf_mysql_drop_errant(own, request);
+    hf_error_set(error, "%s", own->text);
+    return dropped;
+}
+
+static uint64_t verdict_of(enum hf_mariadb_history history)
+{
+    switch (history) {
+    case HF_BINLOG_UNRELATED:
+    case HF_BINLOG_UNKNOWN:
+        return HF_SAID_FOREIGN;
+    case HF_BINLOG_DIVERGED:
+        return HF_SAID_FORKED;
+    case HF_BINLOG_UNMANAGED:
+        return HF_SAID_UNMANAGED;
+    case HF_BINLOG_CONTAINED:
+        break;
+    }
+    return 0;
+}
+
+uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *request,
+                        MYSQL *source, struct hf_error *error)
+{
+    struct hf_mysql_comparison found;
+    if (!judge(own, request, source, &found, error))
+        return 0;
+    if (found.harmless)
+        (void)ask(own, request, "START REPLICA SQL_THREAD");
+    if (found.history != HF_BINLOG_CONTAINED)
+        (void)stop(own, request, "IO_THREAD");
+    return verdict_of(found.history);
+}
+
+static bool keeps_applying(struct hf_mariadb *own, const struct hf_driver_request *request,
+                           const struct hf_replica *replica)
+{
+    return replica->applies && !replica->delayed && !replica->filtered &&
+           ask(own, request,
+               "SELECT auto_position = '1' AND @@replica_preserve_commit_order FROM "
+               "performance_schema.replication_connection_configuration WHERE channel_name = ''") &&
+           own->value[0] == '1';
+}
+
+static bool follow(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *source)
+{
+    static const char durable[] = "SET GLOBAL sync_binlog = 1, GLOBAL super_read_only = 1, "
+                                  "GLOBAL innodb_flush_log_at_trx_commit = 1";
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    struct hf_replica now;
+    hf_strbuf_init(&statement);
+    if (!hf_mysql_look(own, request, &now, NULL))
+        return false;
+    bool admitted = hf_gate_enter(request, source);
+    bool behind = hf_mariadb_find_backlog(source, &now.received, NULL) != HF_BACKLOG_NONE;
+    hf_strbuf_addf(&statement,
+                   "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_PORT = %u, "
+                   "SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000000000, "
+                   "SOURCE_HEARTBEAT_PERIOD = 0.5, GET_SOURCE_PUBLIC_KEY = 1",
+                   request->copy.source, hf_mariadb_source_port(request));
+    hf_mariadb_tls_replication(request, source, &statement);
+    if (!ask(own, request, durable) || !hf_mariadb_replica_status(own, request, &now))
+        return false;
+    if (!keeps_applying(own, request, &now)) {
+        hf_strbuf_add(&statement, ", SOURCE_AUTO_POSITION = 1");
+        if (!drain(own, request) || !hf_mysql_reset_replica(own, request) ||
+            !ask(own, request, "SET GLOBAL replica_preserve_commit_order = 1"))
+            return false;
+    }
+    return hf_mariadb_replica_log_in(own, request, "SOURCE", admitted, &statement) &&
+           hf_mariadb_choose_mode(own, request, behind || !admitted) &&
+           ask(own, request, "START REPLICA");
+}
+
+static bool compare_and_follow(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               MYSQL *source, uint64_t *ret_said)
+{
+    struct hf_mysql_comparison found;
+    struct hf_error error;
+    if (!stop(own, request, "IO_THREAD"))
+        return false;
+    if (!judge(own, request, source, &found, &error))
+        return fail(own, error.text);
+    *ret_said = verdict_of(found.history);
+    if (*ret_said)
+        return fail(own, error.text);
+    *ret_said = found.gone ? HF_SAID_LOG_GONE : 0;
+    return found.gone ? fail(own, "the primary has purged binary logs that the replica needs")
+                      : follow(own, request, source);
+}
+
+bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
+                    uint64_t *ret_said)
+{
+    struct hf_error error;
+    MYSQL *source = NULL;
+    bool begun = hf_mariadb_source_reach(request, &source, &error) == HF_SOURCE_ADMITS
+                     ? compare_and_follow(own, request, source, ret_said)
+                     : fail(own, error.text);
+    mysql_close(source);
+    return begun;
+}
+
+/* The applier continues, which shortens a promotion. */
+bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     uint64_t *ret_position)
+{
+    struct hf_replica now;
+    bool lost = false;
+    hf_mariadb_end_readers(own, request);
+    if (!stop(own, request, "IO_THREAD") || !hf_mysql_look(own, request, &now, &lost))
+        return false;
+    *ret_position = hf_gtids_position(&now.received);
+    return true;
+}
+
+/* A row that was changed on the replica alone must not keep acknowledged commits from being
+ * applied. The primary's version replaces it. */
+static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_error why;
+    if (drain(own, request))
+        return true;
+    bool drained = stop(own, request, "") &&
+                   ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") &&
+                   drain(own, request);
+    hf_error_set(&why, "%s", own->text);
+    return ask(own, request, "SET GLOBAL replica_exec_mode = STRICT") &&
+           (drained || fail(own, why.text));
+}
+
+bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    if (!stop(own, request, "IO_THREAD") || !drain_despite_conflicts(own, request) ||
+        !hf_mysql_reset_replica(own, request))
+        return false;
+    hf_mysql_forget_own(request);
+    return true;
+}
