@@ -7,6 +7,7 @@
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
+ *   copies --single-ack [--trace]  the same for servers that wait for only one acknowledgement
  *   copies --placement             companions and placement rules (placement.h)
  *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
  */
@@ -36,6 +37,7 @@ static int usage(void)
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
         "       copies --zones [--trace]\n"
+        "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
         "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
         stderr);
@@ -95,6 +97,8 @@ int main(int argc, char **argv)
         return tell_stories(&coverage, sim_placement_stories, is(argc, argv, 2, "--trace"));
     if (is(argc, argv, 1, "--zones"))
         return tell_stories(&coverage, sim_zones, is(argc, argv, 2, "--trace"));
+    if (is(argc, argv, 1, "--single-ack"))
+        return tell_stories(&coverage, sim_single_ack, is(argc, argv, 2, "--trace"));
     bool replicated = is(argc, argv, 1, "--replicated");
     bool standby = is(argc, argv, 1, "--standby");
     const char *kind = replicated ? " --replicated" : standby ? " --standby" : "";

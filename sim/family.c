@@ -136,10 +136,17 @@ static void follow(struct sim_world *world, uint8_t n, uint16_t i)
         copy->log = family->member[of].log;
 }
 
+bool sim_admits_none(const struct sim_family *family, const struct sim_server *server)
+{
+    return family->single.enabled && __builtin_popcount(server->awaited) - server->slack > 1;
+}
+
 static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
 {
     struct sim_family *family = world->family;
     struct sim_server *server = &family->server[n][i];
+    if (sim_admits_none(family, server))
+        return;
     for (unsigned k = 0, missing = 0; k < family->count; k++) {
         bool has =
             server->connected >> k & 1 && sim_log_rows(&family->member[k].log) >= server->pending;
@@ -239,6 +246,8 @@ void sim_family_tick(struct sim_world *world)
     sim_family_work(world);
     sim_site_tick(world);
     check_safe_set(world);
+    if (world->family->single.enabled)
+        sim_single_tick(world);
     sim_family_streams(world);
     sim_twin_tick(world);
 }

@@ -89,6 +89,15 @@ struct sim_server {
     uint64_t waiting_incarnation;
 };
 
+/* Servers that wait for only one acknowledgement (replicated_single.c). */
+struct sim_single {
+    bool enabled;
+    uint8_t lingering;   /* set of the frozen members whose connections stay open */
+    uint64_t order;      /* the latest decision that was checked */
+    uint64_t epoch;      /* of that decision, if it left k at 1 or less; otherwise 0 */
+    uint64_t blocked_us; /* the coordinator could have lowered k since then; 0 = no */
+};
+
 struct sim_family {
     unsigned count;
     bool replicated, taken_offline, reconfigured, patching;
@@ -109,6 +118,7 @@ struct sim_family {
     uint32_t term, excused; /* servers of a term below excused were given up by a person */
     bool site_serves, site_cut;
     struct sim_site site;
+    struct sim_single single;
     uint32_t primary_says, start_says; /* added to a primary's reports; fails a replica's start */
     uint8_t has_slots;                 /* set of the members with the primary's failover slots */
     unsigned strike_in; /* steps of the family until the power goes; 0 = it does not */
@@ -126,6 +136,8 @@ bool sim_is_member(const struct sim_world *world, uint16_t instance);
  */
 uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy,
                       uint16_t *ret_member);
+/* Whether the primary admits no replica, because it cannot wait for as many as its rule needs. */
+bool sim_admits_none(const struct sim_family *family, const struct sim_server *server);
 bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i);
 /* Whether the server still replicates with the latest primary, so that I7 does not apply. */
 bool sim_may_outlive_quorum(const struct sim_world *world, uint8_t n, uint16_t i);
@@ -145,6 +157,9 @@ void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
 
 /* replicated_zones.c: checks the rule with which member i acknowledges a commit. */
 void sim_zones_check_commit(struct sim_world *world, uint16_t i, const struct sim_server *server);
+
+/* replicated_single.c: checks that a rule which the servers cannot meet does not stay. */
+void sim_single_tick(struct sim_world *world);
 
 /* family_steps.c. Begin: true = that was all. */
 bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);

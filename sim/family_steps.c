@@ -344,6 +344,9 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     said |= family->primary_says | (family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0);
     /* The replicas are not behind a log that does not get flushed. */
     bool stalled = family->replicated && (family->member[i].hung || !sim_disk_works(world, n, i));
+    bool admits = !sim_admits_none(family, server);
+    /* MariaDB's driver needs a second poll to see that a replica keeps up. */
+    bool sees_near = !family->single.enabled || server->said != UINT32_MAX;
     uint16_t members[HF_MEMBERS_MAX];
     unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
     for (unsigned k = 0; k < count; k++) {
@@ -351,14 +354,16 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
         uint32_t has = sim_log_rows(&family->member[slot].log);
         bool streams = server->connected >> slot & 1, awaited = server->awaited >> slot & 1;
         bool progresses = family->replicated && family->member[slot].slow && slot % 2;
-        if ((!server->pending && !server->slack) || (streams && has >= rows) || stalled)
+        if ((!server->pending && !server->slack) || (streams && (has >= rows || !admits)) ||
+            stalled)
             server->kept_up_us[k] = world->now;
         if (streams && family->replicated)
             said |= HF_SAID_ATTACHED(k);
-        if (streams && has + 5 >= rows)
+        if (sees_near && (streams || family->single.lingering >> slot & 1) && has + 5 >= rows)
             said |= HF_SAID_NEAR(k);
-        if (awaited && ((streams && has == rows) ||
-                        (server->said != UINT32_MAX && server->said & HF_SAID_PROVED(k))))
+        if (awaited && admits &&
+            ((streams && has == rows) ||
+             (server->said != UINT32_MAX && server->said & HF_SAID_PROVED(k))))
             said |= HF_SAID_PROVED(k);
         if (awaited && world->now >= server->kept_up_us[k] + SILENT_US)
             said = (said | (streams && progresses ? HF_SAID_LAGS(k) : HF_SAID_SILENT(k))) &
@@ -396,7 +401,9 @@ static uint64_t of_source(struct sim_world *world, uint8_t n, uint16_t i)
     if (!server->source || family->member[i].hung || !sim_disk_works(world, n, i) ||
         (answers && !family->member[of].hung && sim_disk_works(world, m, of)))
         server->served_us = world->now;
-    return (answers && family->server[m][of].connected >> i & 1 ? HF_SAID_PRIMARY_ANSWERS : 0) |
+    bool attached =
+        answers && (family->server[m][of].connected | family->single.lingering) >> i & 1;
+    return (attached ? HF_SAID_PRIMARY_ANSWERS : 0) |
            (world->now > server->served_us + HF_STALL_MS * SIM_MS ? HF_SAID_PRIMARY_STALLED : 0);
 }
 

@@ -178,6 +178,13 @@ static const struct directed {
     {HF_PLANT_SWITCHOVER_KEEPS_SLACK, sim_zones},
     {HF_PLANT_LOCAL_VOTER_STAYS, sim_zones},
     {HF_PLANT_NO_FALLBACK, sim_zones},
+    {HF_PLANT_SINGLE_KEEPS_BLOCKING, sim_single_ack},
+    {HF_PLANT_SINGLE_NAMES_SECOND, sim_single_ack},
+    {HF_PLANT_SINGLE_NEVER_ADDS, sim_single_ack},
+    {HF_PLANT_SINGLE_NO_SUCCESSOR, sim_single_ack},
+    {HF_PLANT_SINGLE_IGNORES_SITES, sim_single_ack},
+    {HF_PLANT_SINGLE_FORGETS_FAILURE, sim_single_ack},
+    {HF_PLANT_SINGLE_FIRST_RULE_BLOCKS, sim_single_ack},
     {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
@@ -314,11 +321,13 @@ static int measure(struct sim_coverage *coverage, unsigned seeds)
     for (unsigned p = 0; p < PLANTS; p++) {
         for (unsigned d = 0; d < DIRECTED; d++) {
             bool zones = directed[d].world == sim_zones;
+            bool single = directed[d].world == sim_single_ack;
+            uint64_t first = single ? SIM_SINGLE_SEEDS : zones ? SIM_ZONE_SEEDS : 0;
             if (directed[d].fault != plants[p].fault ||
-                (!zones && directed[d].world != sim_replicated_stories))
+                (!zones && !single && directed[d].world != sim_replicated_stories))
                 continue;
             hf_planted = plants[p].fault;
-            unsigned took = sim_replicated_hunt(world, zones ? SIM_ZONE_SEEDS : 0, seeds);
+            unsigned took = sim_replicated_hunt(world, first, seeds);
             printf("%-24s %s%u seeds\n", plants[p].name, took ? "" : "more than ",
                    took ? took : seeds);
         }

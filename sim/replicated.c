@@ -31,6 +31,7 @@ static void configure(struct hf_spec *spec, const struct sim_layout *layout)
     struct hf_instance_spec *group = &spec->instances[0];
     group->possible = sim_bit(layout->members) - 1;
     group->copies.quorum = layout->quorum;
+    group->copies.single_ack = layout->single_ack;
     group->copies.required = layout->required;
     group->copies.preferred = layout->preferred;
     group->copies.cross_site = layout->cross_site;
@@ -57,6 +58,8 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
     sim_world_reset(world, seed + 1, layout->nodes, false);
     family = (struct sim_family){
         .replicated = true, .count = layout->members + 1U, .has_history = !layout->old_format};
+    family.single.enabled = layout->single_ack;
+    family.on_record = layout->single_ack ? sim_single_check_decision : NULL;
     world->family = &family;
     if (layout->holder) {
         family.acknowledged = (struct sim_log){.count = 1, .part = {{.end = 5}}};

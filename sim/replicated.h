@@ -10,7 +10,7 @@
 struct sim_layout {
     uint8_t nodes, members, required, preferred;
     uint8_t holder; /* the member that has a database at first; 0 = none */
-    bool witness_host, failback, neighbour, quorum;
+    bool witness_host, failback, neighbour, quorum, single_ack;
     uint8_t rule;    /* of `app` with the primary (placement.h): 1 = apart, 2 = together */
     bool old_format; /* the nodes begin with format 3 */
     uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */
@@ -69,6 +69,8 @@ void sim_replicated_lose_majority(struct sim_world *world, uint16_t i);
 /* replicated_faults.c */
 #define SIM_BRANCHES 4U
 #define SIM_ZONE_SEEDS UINT64_C(1000000000000) /* from this seed on, the nodes have site labels */
+/* As many seeds from this one on have servers that wait for only one acknowledgement. */
+#define SIM_SINGLE_SEEDS (2 * SIM_ZONE_SEEDS)
 void sim_replicated_trace_rule(struct sim_world *world, const struct hf_state *state);
 /* A branch repeats the seed up to one decision, and continues with other faults; 0 = none. If the
  * run reached a new combination of states, returns the first of SIM_BRANCHES branches from there.
@@ -84,10 +86,20 @@ unsigned sim_replicated_stories(struct sim_world *world);
 
 /* The same for clusters with several sites. */
 unsigned sim_zones(struct sim_world *world);
+/* The same for servers that wait for only one acknowledgement. */
+unsigned sim_single_ack(struct sim_world *world);
 
 /* replicated_quorum.c, replicated_partial.c and replicated_zone_stories.c; the last entry has no
  * name. */
 extern const struct sim_story sim_quorum_stories[], sim_partial_stories[], sim_zone_stories[];
+
+/* replicated_single.c */
+extern const struct sim_story sim_single_stories[];
+struct sim_layout sim_single_layout(uint64_t cluster);
+/* Reduces a rule to one that `apply` would accept. */
+void sim_single_limit(struct hf_copies_spec *rule);
+/* Only maintenance mode, a switchover or a forced quorum may name a member so that k exceeds 1. */
+void sim_single_check_decision(struct sim_world *world, const struct hf_state *state);
 
 /* replicated_zones.c */
 struct sim_layout sim_zones_layout(uint64_t cluster);

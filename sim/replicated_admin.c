@@ -54,6 +54,7 @@ static void reconfigure(struct sim_world *world, enum sim_command command, uint1
         family->must_cross &= (uint8_t)~sim_bit(i);
         family->unproved = true;
     }
+    sim_single_limit(rule);
     family->reconfigured = true;
     ask(world, HF_VERB_APPLY, HF_INSTANCE_NONE, HF_NODE_NONE);
 }

@@ -232,6 +232,8 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
     struct run *run = world->user;
     if (state->instances[0].copy.order <= run->order)
         return;
+    if (run->layout.single_ack)
+        sim_single_check_decision(world, state);
     run->order = state->instances[0].copy.order;
     run->decisions++;
     sim_replicated_trace_rule(world, state);
@@ -324,12 +326,20 @@ static void lose_site(struct sim_world *world, struct sim_rng *rng)
         sim_zones_lose_site(world, node, sim_chance(rng, 500) ? SIM_F_POWER : SIM_F_PARTITION);
 }
 
+static struct sim_layout layout_of(uint64_t seed)
+{
+    uint64_t cluster = seed / SIM_FAMILY_ALIKE;
+    if (seed >= SIM_SINGLE_SEEDS && seed < 2 * SIM_SINGLE_SEEDS)
+        return sim_single_layout(cluster);
+    return seed >= SIM_ZONE_SEEDS ? sim_zones_layout(cluster) : draw_layout(cluster);
+}
+
 uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch)
 {
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
     uint64_t cluster = seed / SIM_FAMILY_ALIKE;
-    bool zones = seed >= SIM_ZONE_SEEDS;
-    struct run *run = begin(world, (zones ? sim_zones_layout : draw_layout)(cluster), cluster);
+    struct run *run = begin(world, layout_of(seed), cluster);
+    bool zones = run->layout.sites;
     world->rng.state = seed * 0x94d049bb133111ebULL + 1;
     uint64_t at = world->now, enabled = UINT64_MAX;
     uint64_t count = sim_between(&rng, 2, sim_chance(&rng, 600) ? 4 : SIM_FAMILY_FAULTS);
@@ -363,7 +373,7 @@ uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t bra
         sim_replicated_finish(world);
     if (!world->violation[0] && zones && !forced && sim_chance(&rng, 300))
         lose_site(world, &rng);
-    if (!world->violation[0] && !zones && sim_chance(&rng, 100))
+    if (!world->violation[0] && !zones && sim_chance(&rng, run->layout.single_ack ? 400 : 100))
         cut_off_permanently(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
     return (uint64_t)run->novel * SIM_BRANCHES;
 }

@@ -132,6 +132,8 @@ static void rule_changes(struct sim_world *world, unsigned variant)
 {
     for (unsigned turn = 0; turn < 2; turn++) {
         world->spec->instances[0].copies.quorum = turn;
+        world->spec->instances[0].copies.preferred = 2;
+        sim_single_limit(&world->spec->instances[0].copies);
         expect(world, sim_apply(world, world->spec), "the rule can be changed");
         (void)serves_after(world, 6000 + 100 * variant);
         expect(world, sim_replicated_is_whole(world) && member(world, 0)->copy.slack == turn,

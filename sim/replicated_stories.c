@@ -277,11 +277,22 @@ static const struct sim_story stories[] = {
     {0},
 };
 
-static bool all_pass(struct sim_world *world, const struct sim_story *list)
+/* Whether `apply` would accept the layout for an engine with a single acknowledgement. */
+static bool suits_single_ack(const struct sim_layout *layout)
+{
+    return layout->members > 2 && !layout->old_format && layout->required <= 1 &&
+           (layout->quorum || layout->preferred <= 1);
+}
+
+static bool all_pass(struct sim_world *world, const struct sim_story *list, bool single_ack)
 {
     for (unsigned k = 0; list[k / VARIANTS].name; k++) {
         const struct sim_story *story = &list[k / VARIANTS];
-        sim_replicated_boot(world, &story->layout, k);
+        struct sim_layout layout = story->layout;
+        if (single_ack && !suits_single_ack(&layout))
+            continue;
+        layout.single_ack = single_ack;
+        sim_replicated_boot(world, &layout, k);
         sim_replicated_build(world);
         if (!world->violation[0])
             story->tell(world, k % VARIANTS);
@@ -313,8 +324,20 @@ static bool regressions_pass(struct sim_world *world)
 unsigned sim_zones(struct sim_world *world)
 {
     sim_saved_forget(world);
-    bool passed = all_pass(world, sim_zone_stories) &&
+    bool passed = all_pass(world, sim_zone_stories, false) &&
                   !sim_replicated_hunt(world, SIM_ZONE_SEEDS, world->hunting ? 20000 : 512);
+    sim_saved_forget(world);
+    return !passed;
+}
+
+unsigned sim_single_ack(struct sim_world *world)
+{
+    sim_saved_forget(world);
+    bool passed = all_pass(world, sim_single_stories, true) &&
+                  all_pass(world, sim_zone_stories, true) &&
+                  all_pass(world, sim_quorum_stories, true) && all_pass(world, stories, true) &&
+                  all_pass(world, sim_partial_stories, true) &&
+                  !sim_replicated_hunt(world, SIM_SINGLE_SEEDS, world->hunting ? 2000 : 512);
     sim_saved_forget(world);
     return !passed;
 }
@@ -322,8 +345,8 @@ unsigned sim_zones(struct sim_world *world)
 unsigned sim_replicated_stories(struct sim_world *world)
 {
     sim_saved_forget(world);
-    bool passed = all_pass(world, sim_partial_stories) && all_pass(world, stories) &&
-                  all_pass(world, sim_quorum_stories) && regressions_pass(world) &&
+    bool passed = all_pass(world, sim_partial_stories, false) && all_pass(world, stories, false) &&
+                  all_pass(world, sim_quorum_stories, false) && regressions_pass(world) &&
                   !sim_replicated_hunt(world, 0, world->hunting ? 20000 : 1024);
     sim_saved_forget(world);
     return !passed;

@@ -141,6 +141,13 @@ bool sim_zones_adjust(const struct hf_state *state, unsigned *voters, unsigned *
     struct remote remote = count_remote(state);
     if (!remote.awaitable)
         return true;
+    if (!remote.candidates && state->spec.instances[0].copies.single_ack) {
+        if (state->spec.instances[0].copies.cross_site == HF_CROSS_SITE_REQUIRED) {
+            *voters = 0; /* the one acknowledgement comes from the stand-in */
+            *needed = 1;
+        }
+        return true;
+    }
     if (!remote.candidates) { /* a never-promoted member stands in */
         *voters = (*needed)++;
         return true;
@@ -169,6 +176,8 @@ static enum outcome outcome_of(const struct sim_world *world, uint64_t lost)
     }
     if (rule->cross_site == HF_CROSS_SITE_OFF || 2 * hf_count_bits(lost) >= world->nodes ||
         !promotable)
+        return UNDEFINED;
+    if (rule->single_ack && !count_remote(state).candidates) /* `apply` refuses this layout */
         return UNDEFINED;
     bool one_site = !(left & ~neighbours(world, (uint16_t)__builtin_ctz(left)));
     return hf_count_bits(left) <= rule->required ||

@@ -22,6 +22,7 @@ unit_tests = {
   'config/test_config_placement': [cli],
   'config/test_config_replicated': [config],
   'config/test_config_roles': [config],
+  'config/test_config_single_ack': [config],
   'config/test_config_zones': [config],
   'config/test_config_networks': [cli],
   'config/test_config_diff': [config],

@@ -232,6 +232,13 @@
     X(SWITCHOVER_KEEPS_SLACK, 0, "a switchover leaves a quorum within one site")                   \
     X(LOCAL_VOTER_STAYS, 0, "a local voter stays after the other site has returned")               \
     X(NO_FALLBACK, 0, "cross_site: preferred blocks without the other site")                       \
+    X(SINGLE_KEEPS_BLOCKING, 0, "a rule that needs two acknowledgements stays")                    \
+    X(SINGLE_NAMES_SECOND, 0, "a second member is named beside a working one")                     \
+    X(SINGLE_NEVER_ADDS, 0, "a working voter is not replaced through a quorum")                    \
+    X(SINGLE_NO_SUCCESSOR, 0, "the last required replica leaves without a successor")              \
+    X(SINGLE_IGNORES_SITES, 0, "a local replica succeeds the last remote one")                     \
+    X(SINGLE_FORGETS_FAILURE, 0, "a frozen replica is named again and again")                      \
+    X(SINGLE_FIRST_RULE_BLOCKS, 0, "a new primary awaits a local and a remote replica")            \
     X(DEPOSED_ADOPTED, 0, "a restarted daemon takes a deposed primary for a replica")              \
     X(LONE_NODE_RECORDS, 0, "any node with the vote of a witness host decides alone")              \
     X(LONE_NODE_OUTRANKS, 0, "an outdated node with that vote opens a newer epoch")                \

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "config/check.h"
-#include "config/replicated.h"
 
 static const struct hf_yaml *follows_at(const struct hf_reader *r, unsigned i)
 {
@@ -240,12 +239,10 @@ static void check_site(struct hf_reader *r, unsigned i)
 static void check_rule(struct hf_reader *r, unsigned i)
 {
     const struct hf_instance_spec *one = &r->spec->instances[i];
-    if (one->copies.quorum && !hf_replicated_allows_quorum(one))
+    if (one->copies.quorum && !hf_spec_is_group(one))
         hf_fault(r, copies_at(r, i, "commit"),
-                 "`commit: quorum` is not supported %s.\n  Remove replicas.commit.",
-                 hf_spec_is_group(one)
-                     ? "for this engine, which has only one replica"
-                     : "on shared disks, where a replica is promoted without an election");
+                 "`commit: quorum` is not supported on shared disks, where a replica is promoted "
+                 "without an election.\n  Remove replicas.commit.");
 }
 
 void hf_check_copies(struct hf_reader *r)

@@ -83,11 +83,6 @@ void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance
     defaults->failure.retry_ms = RETRY_MS;
 }
 
-bool hf_replicated_allows_quorum(const struct hf_instance_spec *instance)
-{
-    return hf_spec_is_group(instance) && !hf_engine(instance->engine.type)->one_copy;
-}
-
 /* The same instance in the current configuration, or NULL if it is not replicated there. */
 static const struct hf_instance_spec *existing(const struct hf_reader *r, const char *name)
 {
@@ -97,11 +92,12 @@ static const struct hf_instance_spec *existing(const struct hf_reader *r, const 
                : NULL;
 }
 
+/* With one replica, a single-acknowledgement engine had no rule to choose, and so none to keep. */
 static bool defaults_to_quorum(const struct hf_reader *r, const struct hf_instance_spec *instance)
 {
     const struct hf_instance_spec *before = existing(r, instance->name);
-    if (!hf_replicated_allows_quorum(instance))
-        return false;
+    if (instance->copies.single_ack && !(before && before->copies.single_ack))
+        return true;
     return before ? before->copies.quorum
                   : r->format >= HF_FORMAT_FOURTH && count_members(r->spec, instance) > 2;
 }
@@ -112,6 +108,8 @@ static void apply_defaults(struct hf_reader *r, unsigned i)
     const struct hf_yaml *copies = hf_yaml_get(r->instances[i], "copies");
     struct hf_copies_spec configured = instance->copies;
     uint32_t retry_ms = instance->failure.retry_ms;
+    instance->copies.single_ack =
+        hf_engine(instance->engine.type)->single_ack && count_members(r->spec, instance) > 2;
     if (!hf_yaml_get(copies, "cross_site"))
         instance->copies.cross_site = hf_zones_default(r, i, existing(r, instance->name));
     hf_replicated_defaults(r->spec, instance, instance);
@@ -152,13 +150,13 @@ static void check_count(struct hf_reader *r, unsigned i)
 {
     const struct hf_instance_spec *instance = &r->spec->instances[i];
     const struct hf_yaml *owners = hf_check_at(r->instances[i], "owners");
-    const char *one_copy = hf_engine(instance->engine.type)->one_copy;
     unsigned count = count_members(r->spec, instance);
-    if (one_copy && count > 2)
+    if (instance->copies.single_ack && r->format && r->format < HF_FORMAT_FOURTH)
         hf_fault(r, owners,
-                 "the instance would have %u members, but %s.\n"
-                 "  List two nodes in `owners: {possible: [...]}`; the other nodes still vote.",
-                 count, one_copy);
+                 "the instance would have %u members, but %s can have only two until all nodes "
+                 "are upgraded (state format 4).\n"
+                 "  Upgrade all nodes, or list two nodes in `owners: {possible: [...]}`.",
+                 count, hf_engine(instance->engine.type)->name);
     else if (count > HF_COPIES_MAX)
         hf_fault(r, owners,
                  "the instance would have %u members; the maximum is %u.\n"
@@ -193,6 +191,28 @@ static void check_roles(struct hf_reader *r, unsigned i)
         hf_fault(r, hf_check_at(r->instances[i], "copies"),
                  "replicas.reader_address needs a replica without a delay.\n"
                  "  Add a possible owner, or remove the key.");
+}
+
+static void check_single_ack(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *group = &r->spec->instances[i];
+    const struct hf_copies_spec *rule = &group->copies;
+    const struct hf_yaml *at = hf_check_at(r->instances[i], "copies");
+    const char *engine = hf_engine(group->engine.type)->name;
+    unsigned synchronous = count_roles(r->spec, group).synchronous;
+    if (!rule->single_ack)
+        return;
+    if (rule->required > 1)
+        hf_fault(r, at,
+                 "replicas.required is %u, but %s can wait for only one acknowledgement of a "
+                 "commit.\n  Set replicas.required to 1 or 0.",
+                 rule->required, engine);
+    else if (!rule->quorum && rule->preferred > 1 && synchronous > 2)
+        hf_fault(r, at,
+                 "replicas.commit is all with %u synchronous replicas, but %s can wait for only "
+                 "one acknowledgement of a commit.\n"
+                 "  Set replicas.commit to quorum, or replicas.preferred to 1.",
+                 rule->preferred < synchronous ? rule->preferred : synchronous - 1, engine);
 }
 
 static bool overlaps(const char *a, const char *b)
@@ -344,6 +364,8 @@ void hf_expand_replicated(struct hf_reader *r)
         apply_defaults(r, i); /* again, now that the roles are known */
         if (!r->in_force)
             check_roles(r, i);
+        if (!r->in_force && !r->errors->count)
+            check_single_ack(r, i);
         if (!r->in_force && !r->errors->count)
             hf_check_zones(r, i, existing(r, group->name));
     }

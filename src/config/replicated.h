@@ -8,8 +8,6 @@
 void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
                             struct hf_instance_spec *defaults);
 
-bool hf_replicated_allows_quorum(const struct hf_instance_spec *instance);
-
 /* What cluster.yaml states under `members` for a member, which may be NULL: only the fields of
  * hf_member_keys, without the values that follow from others. */
 void hf_member_stated(const struct hf_spec *spec, const struct hf_instance_spec *member,

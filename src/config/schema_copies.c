@@ -19,8 +19,10 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "all",
      .doc = "whether a commit waits for all synchronous replicas, or for any replicas.required of "
-            "them (at least one). `quorum` needs PostgreSQL with replicated storage. If the key is "
-            "omitted, an existing instance keeps its rule"},
+            "them (at least one). `quorum` needs replicated storage. MariaDB can wait for only "
+            "one replica, so `all` then needs replicas.preferred of at most 1. If the key is "
+            "omitted, an existing instance keeps its rule, but a MariaDB instance changes to "
+            "`quorum` when it gets a third member"},
     {.name = "cross_site",
      .kind = HF_KIND_CHOICE,
      COPIES(cross_site),
@@ -42,10 +44,11 @@ const struct hf_key hf_copies_keys[] = {
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
-     .doc = "minimum number of synchronous replicas, enforced once they have caught up. If too few "
-            "respond, commits block without a timeout. Taking a failed replica offline unblocks "
-            "the commits. With replicas.cross_site, the default is 1 only if that is required, or "
-            "if two synchronous members survive the loss of any site"},
+     .doc =
+         "minimum number of synchronous replicas, enforced once they have caught up. If too few "
+         "respond, commits block without a timeout. Taking a failed replica offline unblocks "
+         "the commits. With replicas.cross_site, the default is 1 only if that is required, or "
+         "if two synchronous members survive the loss of any site. The maximum for MariaDB is 1"},
     {.name = "preferred",
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),

@@ -71,10 +71,13 @@ static void write_nodes(struct writer *w)
     }
 }
 
+/* An exported `commit: all` would make it an error to add a third member to a pair whose engine has
+ * a single acknowledgement. */
 static bool states_rule(const struct writer *w, const struct hf_instance_spec *instance)
 {
     const struct hf_yaml *copies = hf_yaml_get(hf_yaml_get(w->original, instance->name), "copies");
-    return hf_replicated_allows_quorum(instance) &&
+    bool pair = hf_engine(instance->engine.type)->single_ack && !instance->copies.single_ack;
+    return hf_spec_is_group(instance) && !pair &&
            (w->format >= HF_FORMAT_FOURTH || hf_yaml_get(copies, "commit"));
 }
 
@@ -127,6 +130,7 @@ static void write_instance(struct writer *w, const struct hf_instance_spec *inst
     unsigned engine_is = hf_engine(instance->engine.type)->is;
     hf_instance_spec_init(&w->instance);
     hf_replicated_defaults(w->spec, instance, &w->instance);
+    w->instance.copies.quorum = instance->copies.single_ack; /* its default in every format */
     if (states_rule(w, instance))
         w->instance.copies.quorum = !instance->copies.quorum;
     if (states_cross_site(w, instance))

@@ -38,6 +38,24 @@ static struct layout layout_of(const struct hf_spec *spec, const struct hf_insta
     return layout;
 }
 
+/* Whether commits would wait for two replicas although the engine cannot: a local one that can take
+ * over, and a never-promoted one at another site. */
+static bool needs_second_ack(const struct hf_spec *spec, const struct hf_instance_spec *group)
+{
+    unsigned candidates = 0, last = 0;
+    for (uint64_t nodes = hf_spec_possible(spec, group); nodes; nodes &= nodes - 1) {
+        unsigned n = (unsigned)__builtin_ctzll(nodes);
+        const struct hf_instance_spec *member = hf_member_find(spec, group, n);
+        if (member && (member->copies.asynchronous || member->copies.never_promoted))
+            continue;
+        if (candidates && !hf_same_site(spec->nodes[last].site, spec->nodes[n].site))
+            return false;
+        last = n;
+        candidates++;
+    }
+    return group->copies.single_ack && candidates > 1 && layout_of(spec, group).sites > 1;
+}
+
 bool hf_zones_are_labelled(const struct hf_spec *spec, const struct hf_instance_spec *group)
 {
     return layout_of(spec, group).sites > 0;
@@ -59,7 +77,8 @@ uint8_t hf_zones_default(const struct hf_reader *r, unsigned i,
     struct layout layout = layout_of(r->spec, group);
     if (before)
         return before->copies.cross_site;
-    if (r->format < HF_FORMAT_FOURTH || layout.unlabelled || layout.sites < 2)
+    if (r->format < HF_FORMAT_FOURTH || layout.unlabelled || layout.sites < 2 ||
+        needs_second_ack(r->spec, group))
         return HF_CROSS_SITE_OFF;
     bool required = hf_yaml_get(copies, "required") ? group->copies.required > 0
                                                     : layout.members > layout.largest + 1;
@@ -115,6 +134,13 @@ void hf_check_zones(struct hf_reader *r, unsigned i, const struct hf_instance_sp
                  "replicas.cross_site is %s, but all synchronous members are at one site.\n"
                  "  Add a member at another site, or set `replicas: {cross_site: off}`.",
                  mode);
+    else if (needs_second_ack(r->spec, group) && !(known && needs_second_ack(r->current, before)))
+        hf_fault(r, at,
+                 "replicas.cross_site is %s, but all members that can be promoted are at one site. "
+                 "%s cannot wait for both a local replica and one at another site.\n"
+                 "  Remove `promote: false` from a member at another site, or set "
+                 "`replicas: {cross_site: off}`.",
+                 mode, hf_engine(group->engine.type)->name);
     else if (strict && !rule->required)
         hf_fault(r, at,
                  "replicas.cross_site is required, but replicas.required is 0, which lets the "

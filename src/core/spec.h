@@ -121,6 +121,7 @@ struct hf_copies_spec {
     bool asynchronous;   /* member: commits never wait for it */
     bool never_promoted; /* member: only an administrator can promote it, if no primary runs */
     bool rules_follow;   /* root on shared disks: placement rules mean the current primary */
+    bool single_ack;     /* root, derived: k must not exceed 1, although it has several replicas */
     uint8_t cross_site;  /* root: enum hf_cross_site */
     uint16_t site_port;  /* root: the port of the other site's servers; 0 = engine.port */
     char site_more[HF_SITE_ADDRESSES_MAX - HF_ADDRESS_MAX]; /* root: addresses after `site` */

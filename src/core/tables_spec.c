@@ -233,6 +233,7 @@ static const struct hf_field instance_rows[] = {
     HF_U16_SINCE(4, I, 169, copies.site_port),
     HF_TEXT_SINCE(4, I, 170, copies.site_more),
     HF_BOOL_SINCE(4, I, 175, copies.rules_follow),
+    HF_BOOL_SINCE(4, I, 176, copies.single_ack),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

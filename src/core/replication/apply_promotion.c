@@ -213,6 +213,25 @@ static bool name_one_of(const struct hf_group_update *g, uint8_t set)
     return i != HF_INSTANCE_NONE;
 }
 
+/* With a single acknowledgement, one remote member replaces the whole rule. The new primary has not
+ * served yet, so no state relies on the former members. */
+static void await_one_remote(const struct hf_group_update *g, uint8_t usable, bool strict)
+{
+    uint16_t root = g->members[0];
+    uint8_t in_rule = hf_zones_in_rule(g->state, root);
+    for (unsigned k = 1; !strict && k < g->count; k++) {
+        if (!hf_copy_may_vote(g->state, g->members[k]))
+            usable &= (uint8_t) ~(1U << k);
+    }
+    if (hf_zones_margin(g->state, root, in_rule) > 0 ||
+        (!(in_rule & usable) &&
+         hf_copy_substitute_among(g->state, root, usable) == HF_INSTANCE_NONE))
+        return;
+    g->root->slack = 0;
+    hf_update_empty_set(g);
+    (void)name_one_of(g, usable);
+}
+
 /* A switchover to another site turns remote voters into local ones. If too few remote members
  * remain to outnumber the slack, commits wait for all replicas at first. */
 void hf_update_await_remote(const struct hf_group_update *g)
@@ -221,9 +240,14 @@ void hf_update_await_remote(const struct hf_group_update *g)
     uint16_t root = g->members[0];
     uint8_t remote = hf_zones_remote(state, hf_copy_leader(state, root));
     uint8_t running = remote & running_members(g);
-    uint8_t usable = hf_zones_mode(state, root) == HF_CROSS_SITE_REQUIRED ? remote : running;
+    bool strict = hf_zones_mode(state, root) == HF_CROSS_SITE_REQUIRED;
+    uint8_t usable = strict ? remote : running;
     if (!usable || HF_PLANTED(FIRST_RULE_LOCAL))
         return;
+    if (state->spec.instances[root].copies.single_ack && !HF_PLANTED(SINGLE_FIRST_RULE_BLOCKS)) {
+        await_one_remote(g, usable, strict);
+        return;
+    }
     do {
         if (hf_zones_margin(state, root, hf_zones_in_rule(state, root)) > 0)
             return;

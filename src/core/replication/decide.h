@@ -46,6 +46,7 @@ enum hf_replication_wait {
     HF_WAIT_SILENT_VOTER,
     HF_WAIT_UNSEEN_PRIMARY,
     HF_WAIT_STALL,
+    HF_WAIT_SUCCESSOR,
 };
 /* Whether every decision round has asked this for `ms`. Otherwise the core wakes at that time. A
  * group has one wait at a time, and each decision restarts it. */

@@ -17,6 +17,7 @@ core_sources += files(
   'standby.c',
   'switchover.c',
   'sync_set.c',
+  'sync_single.c',
   'sync_sites.c',
   'vacancy.c',
   'zones.c',

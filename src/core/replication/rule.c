@@ -59,6 +59,8 @@ unsigned hf_rule_configured(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copies_spec *spec = &state->spec.instances[hf_copy_root(state, i)].copies;
     unsigned wanted = hf_copy_wanted(state, i);
+    if (spec->single_ack && wanted)
+        return 1;
     if (!spec->quorum || !wanted || !hf_copy_is_replicated(state, i))
         return wanted;
     return spec->required ? spec->required : 1;

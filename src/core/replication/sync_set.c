@@ -173,7 +173,7 @@ static bool is_unreachable(const struct hf_replication *g)
 }
 
 /* A primary that has lost its network finds its replicas silent, just when one has to take over. */
-static bool may_be_needed(const struct set *set, unsigned k)
+bool hf_sync_may_be_needed(const struct set *set, unsigned k)
 {
     const struct hf_replication *g = set->g;
     if (!g->replicated || member(set, k)->copy.stand != HF_STAND_SAFE ||
@@ -208,7 +208,7 @@ static enum hf_reason_code why_leave(const struct set *set, unsigned k)
     bool blocks = !dispensable || set->alive + set->stand_ins_alive < set->needed;
     if (code != HF_REASON_NONE || hf_sync_holds_margin(set, k))
         return code;
-    if (has_failed(set, k) && blocks && set->needed > required && !may_be_needed(set, k))
+    if (has_failed(set, k) && blocks && set->needed > required && !hf_sync_may_be_needed(set, k))
         return HF_REASON_COPY_SILENT;
     if (is_drained(set, k) && blocks && set->needed > required &&
         others_synchronized(set, k) + set->stand_ins_alive >= required)
@@ -290,16 +290,20 @@ static bool displaces_lowest(const struct set *set, unsigned k)
            has_rested(set, k, RETURN_MS);
 }
 
+/* A replica that lags may receive in time, but commits would also wait for its replay. */
+static bool is_ready(const struct set *set, unsigned k)
+{
+    const struct hf_instance_state *one = member(set, k);
+    return set->said & HF_SAID_NEAR(k) && unfit(set, k) == HF_REASON_NONE && one->copy.made &&
+           one->wanted && one->phase == HF_ONLINE && !cannot_replay(set, k) &&
+           !is_drained(set, k) && !yields_to_others(set, k) && !(set->said & HF_SAID_LAGS(k));
+}
+
 static bool should_join(const struct set *set, unsigned k)
 {
     const struct hf_replication *g = set->g;
-    const struct hf_instance_state *one = member(set, k);
-    if (!(set->said & HF_SAID_NEAR(k)) || unfit(set, k) != HF_REASON_NONE || !one->copy.made ||
-        !one->wanted || one->phase != HF_ONLINE || cannot_replay(set, k) || is_drained(set, k) ||
-        yields_to_others(set, k))
+    if (!is_ready(set, k))
         return false;
-    if (set->said & HF_SAID_LAGS(k))
-        return false; /* it receives in time, but commits would also wait for its replay */
     if (set->crosses && !is_remote(set, k) && hf_sync_local_places(set) <= 0 &&
         !HF_PLANTED(LOCAL_ADDED))
         return false;
@@ -313,9 +317,11 @@ static bool should_join(const struct set *set, unsigned k)
            (set->alive == set->want_n && displaces_lowest(set, k));
 }
 
+/* With a single acknowledgement, one voter also replaces another by way of a quorum. */
 static bool fits_quorum(const struct set *set, unsigned k)
 {
-    return is_quorum(set) && set->needed >= set->want_k + set->stand_ins &&
+    bool single = set->g->spec->single_ack && !HF_PLANTED(SINGLE_NEVER_ADDS);
+    return (is_quorum(set) || single) && set->needed >= set->want_k + set->stand_ins &&
            doubt(set, k) == HF_REASON_NONE;
 }
 
@@ -377,6 +383,8 @@ static bool decide_out(const struct set *set, unsigned k)
         return move(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
     if (fits_quorum(set, k) && voters_share_history(set) && hf_sync_sites_allow_slack(set, k))
         return move(set, k, HF_STAND_ADDED, HF_REASON_NONE);
+    if (set->single.in_rule && !HF_PLANTED(SINGLE_NAMES_SECOND))
+        return hf_single_displace(set, k);
     return needs_another(set, k) && has_rested(set, k, HF_REPLICA_BACKOFF_MS) &&
            move(set, k, HF_STAND_NAMED, HF_REASON_NONE);
 }
@@ -439,6 +447,8 @@ static bool decide_leaving(const struct set *set, unsigned k)
     bool too_few = set->needed < g->spec->required;
     if (!hf_replication_is_durable(g))
         return false;
+    if (g->spec->single_ack)
+        return hf_single_finish_leaving(set);
     if (is_remote(set, k) && set->margin < 1 && !HF_PLANTED(LAST_REMOTE_LEAVES) &&
         replace_remote(set))
         return true;
@@ -509,6 +519,21 @@ static void count_member(struct set *set, unsigned k)
     set->alive++;
 }
 
+/* A stand-in cannot be awaited beside a voter, so `preferred` does not count it as remote. */
+static void count_for_single(struct set *set, unsigned k)
+{
+    struct single *single = &set->single;
+    uint8_t stand = member(set, k)->copy.stand, bit = (uint8_t)(1U << k);
+    single->in_rule |= stand != HF_STAND_OUT ? bit : 0;
+    single->leaving |= stand == HF_STAND_LEAVING ? bit : 0;
+    single->fit |= unfit(set, k) == HF_REASON_NONE ? bit : 0;
+    single->working |= is_alive(set, k) && stand != HF_STAND_RELEASED ? bit : 0;
+    single->ready |= is_ready(set, k) ? bit : 0;
+    single->provable |= doubt(set, k) == HF_REASON_NONE ? bit : 0;
+    if (!set->strict && !may_vote(set, k))
+        set->remote &= (uint8_t)~bit;
+}
+
 /* `preferred` holds while a remote replica works, and `required` while the rule has one at all. */
 static void judge_sites(struct set *set)
 {
@@ -538,8 +563,13 @@ bool hf_decide_sync_set(const struct hf_replication *g)
                       .has_slack = hf_rule_slack(hf_rule_for_commits(state, g->leader)),
                       .remote = hf_zones_remote(state, g->leader),
                       .strict = hf_zones_mode(state, g->leader) == HF_CROSS_SITE_REQUIRED};
-    for (unsigned k = 0; k < g->count; k++)
+    for (unsigned k = 0; k < g->count; k++) {
+        if (g->spec->single_ack && k && g->members[k] != g->leader)
+            count_for_single(&set, k);
         count_member(&set, k);
+    }
+    if (g->spec->single_ack && hf_single_reduce(&set))
+        return true;
     hf_sync_find_lowest(&set);
     judge_sites(&set);
     /* Replicas that are out come last. After each decision the primary has to detect a silent

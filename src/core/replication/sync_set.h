@@ -1,8 +1,17 @@
-/* sync_set.h - what sync_set.c and sync_sites.c know about the commit rule during one decision. */
+/* sync_set.h - what the sync_*.c files know about the commit rule during one decision. */
 #ifndef HF_CORE_REPLICATION_SYNC_SET_H
 #define HF_CORE_REPLICATION_SYNC_SET_H
 
 #include "core/replication/decide.h"
+
+/* Sets of replicas. They are filled only for an instance with `single_ack`. */
+struct single {
+    uint8_t in_rule, leaving; /* not `out`; and those of them that are `leaving` */
+    uint8_t fit;              /* commits may wait for them */
+    uint8_t working;          /* neither failed, drained nor `released` */
+    uint8_t ready;            /* observed to keep up */
+    uint8_t provable;         /* nothing prevents them from becoming synchronized */
+};
 
 struct set {
     const struct hf_replication *g;
@@ -24,6 +33,7 @@ struct set {
     bool strict;     /* cross_site: required */
     bool crosses;    /* commits must reach another site now */
     unsigned spare;  /* a remote replica that can join at once; 0 = none */
+    struct single single;
 };
 
 static inline bool is_remote(const struct set *set, unsigned k)
@@ -31,6 +41,19 @@ static inline bool is_remote(const struct set *set, unsigned k)
     return set->remote >> k & 1;
 }
 
+/* sync_set.c: whether this silent voter must stay for now, because it may have to take over. */
+bool hf_sync_may_be_needed(const struct set *set, unsigned k);
+
+/* sync_single.c. These return true if they proposed a change. */
+/* If k exceeds 1, all members but the most useful ones leave. */
+bool hf_single_reduce(const struct set *set);
+/* The members of the rule leave if they are worse than this replica, which cannot be `added`. */
+bool hf_single_displace(const struct set *set, unsigned k);
+/* Takes the `leaving` members out, and names a successor if one is required. The caller has checked
+ * that the latest decision is durable. */
+bool hf_single_finish_leaving(const struct set *set);
+
+/* sync_sites.c */
 /* Whether the local replicas could meet the rule if this one left. */
 bool hf_sync_holds_margin(const struct set *set, unsigned k);
 /* How many more local voters the rule should have; negative if it has too many. */

@@ -93,7 +93,7 @@ static void conflicts_are_refused(void **unused)
          "overlaps"},
         {"postgresql", "  b: {engine: {type: postgresql, data: /var/lib/b}, storage: replicated}",
          "5432"},
-        {"mariadb", "", "List two nodes"},
+        {"mariadb", "    copies: {required: 2}", "only one acknowledgement"},
     };
     (void)unused;
     for (size_t k = 0; k < sizeof(cases) / sizeof(cases[0]); k++) {

@@ -164,8 +164,6 @@ static void impossible_combinations_are_refused(void **unused)
 {
     static const char *const cases[][2] = {
         {SHARED("", "copies: {commit: quorum}", "", ""), "not supported on shared disks"},
-        {REPLICATED("mariadb", "copies: {commit: quorum}, owners: {possible: [db1, db2]}"),
-         "only one replica"},
         {REPLICATED("mariadb", "members: {db2: {delay: 1h}}, owners: {possible: [db1, db2]}"),
          "only to engine type"},
         {SHARED("", "members: {db1: {}}", "", ""), "needs `storage: replicated`"},
