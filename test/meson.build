@@ -78,7 +78,7 @@ unit_tests = {
   'daemon/modules/alerts/test_alerts': [fake_host],
   'daemon/modules/alerts/test_alerts_config': [daemon_modules],
   'daemon/modules/causes/test_causes': [fake_host],
-  'daemon/modules/commit_stall/test_sentry': [fake_host],
+  'daemon/modules/commit_stall/test_sentry': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_socket_refresh')],
   'daemon/modules/configuration/test_apply': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_gather_new,--wrap=hf_subnets_fill')],
   'daemon/modules/configuration/test_versions': [daemon_modules],
   'daemon/modules/eligibility/test_lacks': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_storage_is_seen')],

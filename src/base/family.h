@@ -77,7 +77,8 @@ enum hf_copy_data {
 /* Replicated storage. A replica is silent, and no other host has used the primary's port for
  * HF_STALL_MS. */
 #define HF_SAID_UNREACHED (UINT64_C(1) << 23)
-/* Replicated storage. TCP is retransmitting on a replication connection of the primary. */
+/* Replicated storage. TCP is retransmitting to an awaited replica, and the other attached replicas
+ * cannot meet the commit rule. */
 #define HF_SAID_UNDELIVERED (UINT64_C(1) << 31)
 #define HF_CONTACT_MS 800u
 #define HF_STALL_MS 5000u

@@ -62,6 +62,14 @@ static inline bool hf_copy_is_given_up(const struct hf_driver_copy *copy)
     return copy->data == HF_DATA_DISCARD || copy->data == HF_DATA_REJOIN;
 }
 
+/* HF_SAID_UNDELIVERED, given the sets of replicas that are attached and that TCP retransmits to. */
+static inline bool hf_copy_is_undelivered(const struct hf_driver_copy *copy, unsigned attached,
+                                          unsigned retransmitting)
+{
+    unsigned lacking = copy->awaited & (~attached | retransmitting);
+    return copy->awaited & retransmitting && __builtin_popcount(lacking) > copy->slack;
+}
+
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */
 #define HF_COPY_LOGIN_MS 15000u
 #define HF_COPY_LOCKED_OUT "the replica cannot open a new connection to its primary: "
@@ -131,9 +139,9 @@ struct hf_driver_copies {
     char local_slots[HF_COPY_LIST_MAX];    /* logical slots that a switchover leaves behind */
     /* Primary: its logical failover slots. Replica: those of them that it could not serve. */
     char failover_slots[HF_COPY_LIST_MAX];
-    bool slots_ready;      /* the primary has such slots, and this server could serve them all */
-    struct hf_socket link; /* primary: the replication connection of one replica, if any */
-    char sync_error[256];  /* replica: why it lacks its primary's configuration; "" = it has it */
+    bool slots_ready; /* the primary has such slots, and this server could serve them all */
+    struct hf_socket links[HF_MEMBERS_MAX]; /* primary: each replica's replication connection */
+    char sync_error[256]; /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {
         bool streams;
         uint64_t behind;  /* bytes of log that it lacks, */

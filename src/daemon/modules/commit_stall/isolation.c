@@ -1,10 +1,11 @@
 /*
  * isolation.c - keeps an isolated MariaDB primary from acknowledging commits after a KILL.
  *
- * KILL ends the wait for the replica, and the whole commit group reports success. A member of the
- * cluster records that, and the replica loses its vote. An isolated node cannot, so its server is
- * suspended with SIGSTOP until its data reaches the replica again, or a message has made a round
- * trip through a ring with quorum. Otherwise the server is killed without running again.
+ * KILL ends the wait for the replicas, and the whole commit group reports success. A member of the
+ * cluster records that, and the replicas lose their votes. An isolated node cannot, so its server
+ * is suspended with SIGSTOP until its data reaches enough replicas for the commit rule, or a
+ * message has made a round trip through a ring with quorum. Otherwise the server is killed without
+ * running again.
  *
  * Failure mode: holdfastd hangs or exits -> sentry.c takes over. This daemon or the next one then
  * treats the sentry's suspension as its own.
@@ -49,16 +50,15 @@ static void resume(struct hf_isolation *isolation, uint16_t i)
 static void suspend(struct hf_isolation *isolation, uint16_t i)
 {
     if (hf_host_server_pid(isolation->host, i) && hf_sentry_suspend(&isolation->sentry->of[i]))
-        hf_log_warning("%s: neither the replica nor the cluster responds; the server is suspended, "
+        hf_log_warning("%s: neither the replicas nor the cluster respond; the server is suspended, "
                        "so that KILL cannot acknowledge waiting commits",
                        hf_core_state(isolation->host->core)->spec.instances[i].name);
 }
 
-/* The number of the replica that could replace the primary, or 0. */
-static unsigned voter_of(const struct hf_state *state, uint16_t i)
+/* Whether a replica could replace the primary. */
+static bool has_voter(const struct hf_state *state, uint16_t i)
 {
-    uint8_t voters = hf_rule_for_elections(state, i).members;
-    return voters ? (unsigned)__builtin_ctz(voters) : 0;
+    return hf_rule_for_elections(state, i).members;
 }
 
 static bool is_supervised(const struct hf_host *host, uint16_t i)
@@ -80,7 +80,7 @@ static bool attend(struct hf_isolation *isolation, uint16_t i)
     }
     if (!server->watched || !is_member(host))
         return server->watched;
-    if (!is_supervised(host, i) || !voter_of(hf_core_state(host->core), i))
+    if (!is_supervised(host, i) || !has_voter(hf_core_state(host->core), i))
         server->watched = false;
     else if (isolation->of[i].observed)
         server->attended_ms = hf_monotonic_ms();
@@ -107,11 +107,43 @@ static void review(void *user)
         hf_host_timer(isolation->host, review, isolation, HF_SENTRY_POLL_MS);
 }
 
-/* A report can be old, for example after this daemon was hung. */
-static bool delivers_now(const struct hf_driver_copies *copies)
+/* Sets of awaited replicas. */
+struct replicas {
+    uint8_t attached, silent, linked;
+};
+
+static struct replicas read_report(const struct hf_driver_copies *copies, uint8_t awaited)
 {
-    struct hf_socket link = copies->link;
-    return hf_socket_refresh(&link) && !link.retransmits;
+    struct replicas replicas = {0};
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        uint8_t bit = awaited & (uint8_t)(1U << k);
+        replicas.attached |= copies->said & HF_SAID_ATTACHED(k) ? bit : 0;
+        replicas.silent |= copies->said & HF_SAID_SILENT(k) ? bit : 0;
+        replicas.linked |= copies->links[k].family ? bit : 0;
+    }
+    return replicas;
+}
+
+/* A report can be old, for example after this daemon was hung. */
+static uint8_t delivering_now(const struct hf_driver_copies *copies, uint8_t attached)
+{
+    unsigned delivering = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        struct hf_socket link = copies->links[k];
+        if (attached >> k & 1 && hf_socket_refresh(&link) && !link.retransmits)
+            delivering |= 1U << k;
+    }
+    return (uint8_t)delivering;
+}
+
+static void brief_sentry(struct hf_sentry_server *server, const struct hf_driver_copies *copies,
+                         struct hf_commit_rule rule)
+{
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        if (copies->links[k].family)
+            server->links[k] = copies->links[k];
+    }
+    server->rule = rule;
 }
 
 bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
@@ -119,25 +151,29 @@ bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
 {
     struct hf_isolated *one = &isolation->of[i];
     struct hf_sentry_server *server = &isolation->sentry->of[i];
+    const struct hf_state *state = hf_core_state(isolation->host->core);
     if (!is_supervised(isolation->host, i))
         return false;
-    unsigned k = voter_of(hf_core_state(isolation->host->core), i);
-    hf_sentry_identify(server, hf_host_server_pid(isolation->host, i),
-                       &hf_core_state(isolation->host->core)->spec.instances[i]);
-    if (k && copies->link.family)
-        server->link = copies->link;
+    bool replaceable = has_voter(state, i);
+    struct hf_commit_rule rule = hf_rule_for_commits(state, i);
+    struct replicas replicas = read_report(copies, rule.members);
+    hf_sentry_identify(server, hf_host_server_pid(isolation->host, i), &state->spec.instances[i]);
+    if (replaceable)
+        brief_sentry(server, copies, rule);
     if (copies->said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
         server->recorder = getpid();
-    if (k && (copies->link.family || is_member(isolation->host)))
+    if (replaceable && (replicas.linked || is_member(isolation->host)))
         server->watched = one->observed = true;
-    bool delivered = copies->said & HF_SAID_ATTACHED(k) && !(copies->said & HF_SAID_UNDELIVERED);
-    if ((!k && (is_member(isolation->host) || !server->watched)) ||
-        (delivered && server->suspended && delivers_now(copies))) {
+    bool delivered = replaceable && hf_rule_is_met(rule, replicas.attached) &&
+                     !(copies->said & HF_SAID_UNDELIVERED);
+    if ((!replaceable && (is_member(isolation->host) || !server->watched)) ||
+        (delivered && server->suspended &&
+         hf_rule_is_met(rule, delivering_now(copies, replicas.attached)))) {
         resume(isolation, i);
     } else if (!server->suspended) {
         one->undelivered = copies->said & HF_SAID_UNDELIVERED;
-        one->at_risk = !delivered && (one->undelivered || copies->held ||
-                                      copies->said & (HF_SAID_SILENT(k) | HF_SAID_DEFIED));
+        one->at_risk = !delivered && (one->undelivered || copies->held || replicas.silent ||
+                                      copies->said & HF_SAID_DEFIED);
     }
     bool asks = one->at_risk && !server->suspended;
     if (asks) {
@@ -148,17 +184,29 @@ bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
     return asks;
 }
 
-/* If only the replica's node is silent, it has probably failed, and reads need not pause. */
+static uint8_t members_on(const struct hf_state *state, uint16_t i, uint64_t nodes)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned set = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
+        uint8_t owner = state->instances[members[k]].owner;
+        if (owner < HF_NODES_MAX && nodes >> owner & 1)
+            set |= 1U << k;
+    }
+    return (uint8_t)set;
+}
+
+/* If only the nodes of the replicas are silent, they have probably failed, and reads need not
+ * pause. */
 void hf_isolation_pinged(struct hf_isolation *isolation, uint64_t answered)
 {
     const struct hf_state *state = hf_core_state(isolation->host->core);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        uint16_t members[HF_MEMBERS_MAX];
-        if (!isolation->of[i].at_risk || voter_of(state, i) >= hf_copy_members(state, i, members))
+        if (!isolation->of[i].at_risk)
             continue;
-        uint8_t replica = state->instances[members[voter_of(state, i)]].owner;
-        if (!answered ||
-            (isolation->of[i].undelivered && replica < HF_NODES_MAX && answered >> replica & 1))
+        bool nodes_answer = has_voter(state, i) && hf_rule_is_met(hf_rule_for_commits(state, i),
+                                                                  members_on(state, i, answered));
+        if (!answered || (isolation->of[i].undelivered && nodes_answer))
             suspend(isolation, i);
     }
 }

@@ -1,9 +1,10 @@
 /*
  * sentry.c - hf:sentry, a process that outlives holdfastd, and the record of suspended servers.
  *
- * While holdfastd is hung, gone or not a member, the sentry suspends a primary whose replication
- * connection retransmits, or has closed and was not replaced. It resumes the server if that same
- * connection recovers, because a promotion would have closed it. Any other decision is left to
+ * While holdfastd is hung, gone or not a member, the sentry suspends a primary that cannot meet its
+ * commit rule, because replication connections retransmit, or have closed and were not replaced. It
+ * resumes the server if enough of the same connections recover, because a promotion would have
+ * closed one of them. Any other decision is left to
  * holdfastd. If the server runs while no driver can notice a killed commit, the sentry records that
  * in the data directory, so that a rejoin retains diverged data.
  *
@@ -146,31 +147,54 @@ static bool is_unattended(const struct hf_sentry_server *server, struct hf_sentr
     return !polls->grace && now_ms >= attended_ms + UNATTENDED_MS;
 }
 
+/* Sets of awaited replicas, by the state of their connections. */
+struct links {
+    uint8_t delivering, retransmitting;
+    uint8_t reconnecting; /* closed only just now */
+};
+
+static struct links read_links(struct hf_sentry_server *server, uint8_t awaited, uint64_t now_ms)
+{
+    struct links links = {0};
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        struct hf_socket link = server->links[k];
+        uint8_t bit = (uint8_t)(1U << k);
+        if (!(awaited & bit)) {
+            server->closed_ms[k] = 0;
+        } else if (hf_socket_refresh(&link)) {
+            server->closed_ms[k] = 0;
+            *(link.retransmits ? &links.retransmitting : &links.delivering) |= bit;
+        } else {
+            server->closed_ms[k] = server->closed_ms[k] ? server->closed_ms[k] : now_ms;
+            links.reconnecting |= now_ms < server->closed_ms[k] + RECONNECT_MS ? bit : 0;
+        }
+    }
+    return links;
+}
+
 bool hf_sentry_poll(struct hf_sentry_server *server, struct hf_sentry_polls *polls, uint64_t now_ms)
 {
-    struct hf_socket link = server->link;
-    bool retransmitted = polls->retransmits;
-    polls->retransmits = false;
+    struct hf_commit_rule rule = server->rule;
+    uint8_t retransmitted = polls->retransmitting;
+    polls->retransmitting = 0;
     if (!server->watched || !server->birth || birth_of(server->pid) != server->birth) {
-        server->closed_ms = 0;
+        memset(server->closed_ms, 0, sizeof(server->closed_ms));
         return false;
     }
     check_recorder(server);
     bool unattended = is_unattended(server, polls, now_ms);
-    if (hf_socket_refresh(&link))
-        server->closed_ms = 0;
-    else if (!server->closed_ms)
-        server->closed_ms = now_ms;
-    polls->retransmits = unattended && link.retransmits;
+    struct links links = read_links(server, rule.members, now_ms);
     if (!unattended)
         return true;
-    bool lost = server->closed_ms ? now_ms >= server->closed_ms + RECONNECT_MS : link.retransmits;
+    polls->retransmitting = links.retransmitting;
+    bool lost = !hf_rule_is_met(rule, links.delivering | links.reconnecting);
+    bool recovered = retransmitted & links.delivering && hf_rule_is_met(rule, links.delivering);
     if (lost && hf_sentry_suspend(server))
-        hf_log_warning("neither the replica nor holdfastd responds; server process %d is "
+        hf_log_warning("neither the replicas nor holdfastd respond; server process %d is "
                        "suspended, so that KILL cannot acknowledge waiting commits",
                        (int)server->pid);
-    else if (retransmitted && link.family && !lost && hf_sentry_resume(server))
-        hf_log("the replica responds again; server process %d is resumed", (int)server->pid);
+    else if (recovered && hf_sentry_resume(server))
+        hf_log("a replica responds again; server process %d is resumed", (int)server->pid);
     return true;
 }
 

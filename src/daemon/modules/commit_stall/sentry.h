@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "core/replication/rule.h"
 #include "daemon/module/module.h"
 
 #define HF_SENTRY_POLL_MS 100U
@@ -20,9 +21,10 @@ struct hf_sentry {
         _Atomic bool watched;   /* it has a synchronized replica */
         _Atomic bool suspended;
         _Atomic uint64_t attended_ms; /* when a member of the cluster last supervised the server */
-        struct hf_socket link;        /* the latest connection to that replica, if any */
-        uint64_t closed_ms;           /* when a sentry first found it closed; 0 = it is not */
-        uint64_t birth;               /* tells the server from a later process with its ID */
+        struct hf_commit_rule rule;
+        struct hf_socket links[HF_MEMBERS_MAX]; /* the latest connection to each replica, if any */
+        uint64_t closed_ms[HF_MEMBERS_MAX]; /* when a sentry first found it closed; 0 = it is not */
+        uint64_t birth;                     /* tells the server from a later process with its ID */
         char user[sizeof(((struct hf_driver_engine *)0)->user)];
         char data[sizeof(((struct hf_driver_engine *)0)->data)];
     } of[HF_INSTANCES_MAX];
@@ -31,8 +33,8 @@ struct hf_sentry {
 /* What the sentry remembers of its earlier polls of a server. Starts zeroed. */
 struct hf_sentry_polls {
     uint64_t attended_ms;
-    unsigned grace; /* polls until holdfastd counts as absent */
-    bool retransmits;
+    unsigned grace;         /* polls until holdfastd counts as absent */
+    uint8_t retransmitting; /* set of replicas */
 };
 
 /* Maps the records of the previous holdfastd, or empty ones. NULL if memory ran out. */

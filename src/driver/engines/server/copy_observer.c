@@ -221,14 +221,18 @@ static void observe_replicas(struct observer *o)
         o->withheld_ms = withholds ? o->contacts.now_ms : 0;
     o->said = silent_bits(o) && is_unreached(o) ? HF_SAID_UNREACHED : 0;
     o->settled = true;
+    unsigned attached = 0, retransmitting = 0;
     for (unsigned k = 1; k < copy->count; k++) {
-        if (is_attached(o, &o->replicas[k], copy->nodes[k]))
+        if (is_attached(o, &o->replicas[k], copy->nodes[k])) {
             o->said |= HF_SAID_ATTACHED(k);
-        else if (o->replicas[k].check.pending)
+            attached |= 1U << k;
+        } else if (o->replicas[k].check.pending) {
             o->settled = false;
-        if (o->replicas[k].link.retransmits)
-            o->said |= HF_SAID_UNDELIVERED;
+        }
+        retransmitting |= (unsigned)o->replicas[k].link.retransmits << k;
     }
+    if (hf_copy_is_undelivered(copy, attached, retransmitting))
+        o->said |= HF_SAID_UNDELIVERED;
     confirm_silence(o);
 }
 
@@ -286,8 +290,7 @@ static void report(struct observer *o)
         hf_cut(reply.text, sizeof(reply.text), SLOW_TEXT);
     reply.copies.said = o->sent = all_said(o);
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
-        if (o->replicas[k].link.family)
-            reply.copies.link = o->replicas[k].link;
+        reply.copies.links[k] = o->replicas[k].link;
     reply.copies.unanswered = o->sent_unanswered = o->unanswered;
     if (o->send_error >= 0)
         o->send_error = o->send(o->user, &reply);
