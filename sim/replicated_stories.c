@@ -42,6 +42,17 @@ static void recopy_meets_failure(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 5000) == 2, "the only replica keeps its data and takes over");
 }
 
+/* The primary keeps serving without its daemon, so its phase stays online until its node fails. */
+static void recopy_without_daemon(struct sim_world *world, unsigned variant)
+{
+    sim_daemon_kill(world, 0);
+    pass(world, 500 + 100 * variant);
+    (void)sim_ask(world, (uint8_t)(1 + variant % 2), HF_VERB_RECOPY, 2, HF_NODE_NONE, NULL);
+    pass(world, 500);
+    sim_power_off(world, 0);
+    expect(world, serves_after(world, 8000) == 2, "the only replica keeps its data and takes over");
+}
+
 /* The primary is lost before the replica has erased anything. */
 static void failure_follows_recopy(struct sim_world *world, unsigned variant)
 {
@@ -89,6 +100,33 @@ static void election_forgotten(struct sim_world *world, unsigned variant)
     pass(world, 5000 + 100 * variant);
     power_cycle(world, world->first & ~sim_bit(1));
     pass(world, 45000);
+}
+
+/* Journals sync the promotion, but not the decision that lets the server take writes. Both daemons
+ * then restart, and find a primary server although their state still waits for that decision. */
+static void promotion_outlives_daemons(struct sim_world *world, unsigned variant)
+{
+    const struct sim_server *server = &world->family->server[1][2];
+    uint64_t until = world->now + 10 * SIM_S;
+    sim_power_off(world, 0);
+    while (server->role != HF_COPY_PRIMARY && world->now < until) {
+        sim_run(world, world->now + SIM_MS / 20);
+        for (uint8_t n = 1; n <= 2; n++) {
+            if (hf_core_state(world->node[n].core)->instances[2].copy.role == HF_COPY_PRIMARY)
+                world->node[n].journal.busy_until = until;
+        }
+    }
+    expect(world, server->role == HF_COPY_PRIMARY, "the replica is promoted");
+    for (uint8_t n = 1; n <= 2; n++) {
+        world->node[n].journal.count = world->node[n].journal.synced;
+        sim_daemon_kill(world, n);
+    }
+    pass(world, 100 + 50 * variant);
+    for (uint8_t n = 1; n <= 2; n++) {
+        sim_daemon_start(world, n);
+        world->node[n].journal.busy_until = until;
+    }
+    expect(world, serves_after(world, 30000) == 2, "the promotion stands");
 }
 
 /* The old server keeps running without its daemon, which returns after the failover. */
@@ -274,6 +312,8 @@ static const struct sim_story stories[] = {
     {"quorum: a primary resumes", resumes_unaware, {TRIO, .preferred = 2, .quorum = true}},
     {"quorum: planned changes", planned_changes, {TRIO, .preferred = 2, .quorum = true}},
     {"quorum: a node is replaced", node_is_replaced, {TRIO, .preferred = 2, .quorum = true}},
+    {"recopy meets a lost daemon", recopy_without_daemon, {DUO, .nodes = 3}},
+    {"a promotion outlives the daemons", promotion_outlives_daemons, {DUO, .nodes = 3}},
     {0},
 };
 
