@@ -99,6 +99,7 @@ struct hf_local_copy {
     uint64_t proof_ms;     /* until then it was allowed to run without quorum (failsafe.c) */
     uint64_t answered_ms;  /* its primary last answered then; 0 = it still does, or never did */
     bool source_fails, source_gone, former_back;
+    bool among_several; /* its stream began in a group with more than one replica */
 };
 
 /* Who has said that nothing of a leader that gives way serves there. */

@@ -66,6 +66,13 @@ static uint64_t subject(const struct hf_core *core, uint16_t i, uint8_t role)
     return role == HF_COPY_PRIMARY ? root_of(core, i)->order : hf_copy_subject(&core->state, i);
 }
 
+/* A driver may replicate differently once a replicated instance has a third member. */
+static bool has_several_replicas(const struct hf_core *core, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    return hf_copy_is_replicated(&core->state, i) && hf_copy_members(&core->state, i, members) > 3;
+}
+
 static void say(struct hf_local *local, uint64_t said)
 {
     local->report |= local->copy.said != said;
@@ -94,6 +101,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     if (step == HF_STEP_ENGINE_START || step == HF_STEP_COPIES) {
         local->copy.subject = subject(core, i, ret.role);
         local->copy.switchover = hf_copy_switchover(&core->state, i);
+        local->copy.among_several = has_several_replicas(core, i);
         local->copy.position = local->copy.answered_ms = 0;
         /* A failback must not overlook the slots while a primary's stream restarts. */
         say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS : 0);
@@ -129,7 +137,8 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
         return;
     }
     if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
-        local->copy.switchover != hf_copy_switchover(&core->state, i))
+        local->copy.switchover != hf_copy_switchover(&core->state, i) ||
+        local->copy.among_several != has_several_replicas(core, i))
         hf_emit_cancel(core, &local->copy.id);
     if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
         return;

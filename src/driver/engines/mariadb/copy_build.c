@@ -224,7 +224,7 @@ static bool play_dump(struct hf_mariadb_start *start, const char *const *argumen
     (void)hf_server_add(&play, "--comments");
     (void)hf_server_add(&play, "--database=mysql");
     (void)hf_server_add(&play, "--max-allowed-packet=1G");
-    (void)hf_server_add(&play, "--socket=%s/" HF_MARIADB_SOCKET, folder);
+    (void)hf_server_add(&play, "--socket=%s/" HF_MARIADB_SOCKET, folder, request->engine.type);
     (void)hf_server_add(&play, "--user=%s", request->engine.user);
     (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
                                "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400");
