@@ -100,7 +100,7 @@ def _stop_acknowledges_nothing(orders):
         orders.wait_blocked("db1")
         orders.run("offline", "orders", "--yes")
         expect(not acknowledged.result(), "a stop does not acknowledge a waiting commit")
-    orders.run("online", "orders")
+    orders.run("online", "orders", "--yes")
 
 
 def _rebuild_while_commits_wait(orders):

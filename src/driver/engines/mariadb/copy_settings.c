@@ -147,8 +147,9 @@ static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *r
                        uint64_t until_ms)
 {
     static const char name[] = "rpl_semi_sync_source_wait_for_replica_count";
-    char statement[2 * sizeof(name) + 64];
-    hf_cut(statement, sizeof(statement), "SET GLOBAL %s = GREATEST(%u, %d * @@%s)", name,
+    char statement[2 * sizeof(name) + 96];
+    hf_cut(statement, sizeof(statement),
+           "SET GLOBAL %s = CAST(GREATEST(%u, %d * @@%s) AS UNSIGNED)", name,
            hf_gate_needed(&request->copy), least, name);
     return !counts_replicas(request) || hf_mariadb_do(own, request, statement, until_ms);
 }

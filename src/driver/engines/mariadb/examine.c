@@ -30,7 +30,8 @@ static int ask_server(const struct hf_driver_request *request, const char *quest
 
 static const char plugins[] =
     "SELECT DISTINCT PLUGIN_LIBRARY FROM information_schema.PLUGINS WHERE "
-    "PLUGIN_LIBRARY IS NOT NULL ORDER BY 1";
+    "PLUGIN_LIBRARY NOT RLIKE" HF_SQL("'^$'",
+                                      "'^(auth_socket|mysql_clone|semisync_)'") "ORDER BY 1";
 
 /* Without them their settings are unknown. Who is not root cannot ask for them. */
 static int add_plugins(const struct hf_driver_request *request, uint64_t until_ms,
@@ -87,9 +88,11 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
     }
     size_t before = out->length;
     int r = add_plugins(request, until_ms, &command);
-    /* MySQL's help ignores unknown settings. */
+    /* MySQL's help ignores unknown settings. Without its data directory, it would take the file
+     * system for one that ignores case. */
     if (r == 0 && hf_dialect(request)->kind == HF_ENGINE_MYSQL) {
-        if (!hf_server_add(&command, "--validate-config"))
+        if (!hf_mariadb_add_options(&command,
+                                    HF_ARGV("lower-case-table-names=1", "validate-config")))
             return -E2BIG;
         r = ask_program(request, &command, until_ms, out);
         command.argv[--command.count] = NULL;

@@ -21,6 +21,9 @@ static bool is_of_defaults(const char *line)
 /* The farewell that follows every error is none. */
 static enum hf_log_weight weigh(const char *line)
 {
+    /* MySQL starts although a plugin is named twice. */
+    if (strstr(line, "[MY-013180]") || strstr(line, "[MY-010736]"))
+        return HF_LOG_NOTHING;
     if (strstr(line, "[ERROR] Aborting") || strstr(line, "[Server] Aborting") ||
         strncmp(line, "Fatal error in defaults", 23) == 0)
         return HF_LOG_NOTHING;
