@@ -22,6 +22,7 @@
 
 #define HELPER "holdfast.helper"
 #define ROOT_FILE "holdfast.root.sql"
+#define DONOR_IS_BUSY ": 3634 :"
 #define ASK_MS 30000U
 #define TELL_MS 1000U
 #define LOST_MS 15000U
@@ -206,24 +207,49 @@ static bool add_statement(struct hf_mariadb_start *start, struct hf_mariadb *own
     return hf_strbuf_ok(out) || hf_start_fail(start, 0, "out of memory");
 }
 
-/* The plugin would wait for a lost primary for minutes. The lock ends with the primary's process.
- */
+static void remove_directory(const struct hf_driver_engine *engine, const char *name)
+{
+    struct hf_server_command command = {0};
+    char text[256];
+    (void)hf_server_add(&command, "/bin/rm");
+    (void)hf_server_add(&command, "-rf");
+    (void)hf_server_add(&command, "%s/%s", engine->data, name);
+    (void)hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + ASK_MS, text,
+                                sizeof(text));
+}
+
+/* A donor serves one clone at a time, so replicas take turns with the lock. */
+static bool wait_for_turn(struct hf_mariadb_start *start, MYSQL *source)
+{
+    static const char lock[] = "SELECT IF(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 1), '', 'busy')";
+    while (!hf_mariadb_source_check(source, lock, &start->error)) {
+        if (mysql_errno(source) ||
+            hf_copy_tell(start->send, start->user, "waiting for the clone of another replica") < 0)
+            return false;
+    }
+    return true;
+}
+
+/* The plugin would wait for a lost primary for minutes. */
 static bool watch(struct hf_mariadb_start *start, struct hf_mariadb *own, const char *statement,
                   MYSQL *source)
 {
-    static const char lock[] = "SELECT LEFT(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 0), 0)";
     static const char progress[] =
         "SELECT IFNULL(SUM(data), 0) DIV 1048576 FROM performance_schema.clone_progress";
     struct hf_mariadb other = {0};
-    struct hf_error unused;
     enum hf_answer answer = HF_ANSWER_NOT_YET;
     uint64_t alive_ms = hf_monotonic_ms();
     unsigned long done_mib = 0;
     hf_error_set(&start->error, "the primary stopped responding during the clone");
     while (answer == HF_ANSWER_NOT_YET && hf_left_ms(alive_ms + LOST_MS) &&
            hf_copy_tell(start->send, start->user, "cloning the primary: %lu MiB", done_mib) >= 0) {
-        bool answers = hf_mariadb_source_check(source, lock, &unused);
+        bool answers = mysql_ping(source) == 0;
         answer = hf_mariadb_ask(own, statement, hf_monotonic_ms() + TELL_MS);
+        if (answer == HF_ANSWER_ERROR && strstr(own->text, DONOR_IS_BUSY)) { /* with a backup */
+            remove_directory(&start->request->engine, HF_COPY_MAKING);
+            hf_process_sleep(hf_monotonic_ms() + TELL_MS);
+            answer = HF_ANSWER_NOT_YET;
+        }
         unsigned long before_mib = done_mib;
         if (hf_mariadb_do(&other, start->request, progress, hf_monotonic_ms() + TELL_MS))
             done_mib = strtoul(other.value, NULL, 10);
@@ -242,27 +268,14 @@ static bool run_clone(struct hf_mariadb_start *start)
     struct hf_mariadb own = {0};
     MYSQL *source = NULL;
     hf_strbuf_init(&statement);
-    bool cloned = hf_mariadb_source_open(start->request, CONNECT_S, CONNECT_S, &source,
+    bool cloned = hf_mariadb_source_open(start->request, CONNECT_S, LOST_MS / 1000, &source,
                                          &start->error) == HF_SOURCE_ADMITS &&
-                  add_statement(start, &own, &statement) &&
+                  wait_for_turn(start, source) && add_statement(start, &own, &statement) &&
                   watch(start, &own, statement.data, source);
     explicit_bzero(statement.data, statement.length);
     hf_mariadb_close(&own);
     mysql_close(source);
     return cloned && source_answers(start);
-}
-
-static void remove_helper(const struct hf_driver_request *helper)
-{
-    struct hf_server_command command = {0};
-    struct hf_driver_reply stopped;
-    char text[256];
-    hf_mariadb_stop(helper, &stopped);
-    (void)hf_server_add(&command, "/bin/rm");
-    (void)hf_server_add(&command, "-rf");
-    (void)hf_server_add(&command, "%s", helper->engine.data);
-    (void)hf_server_ask_program(&command, helper->engine.user, hf_monotonic_ms() + ASK_MS, text,
-                                sizeof(text));
 }
 
 bool hf_mysql_build(struct hf_mariadb_start *start)
@@ -276,7 +289,8 @@ bool hf_mysql_build(struct hf_mariadb_start *start)
     bool cloned = initialize(start, HELPER) &&
                   hf_mysql_start_briefly(start, &helper, "cloning the primary: starting") &&
                   run_clone(start);
-    remove_helper(&helper);
+    hf_mariadb_stop(&helper, &(struct hf_driver_reply){0});
+    remove_directory(&request->engine, HELPER);
     return cloned && hf_copy_data_end(request, &start->error) == 0 &&
            hf_mariadb_config_write(request, start->config, &start->error);
 }
