@@ -1,6 +1,6 @@
 # Build the site with tools/build-docs. The navigation comes from docs/index.md.
 site_name: Holdfast
-site_description: High availability for PostgreSQL, MariaDB and SQL Server on Linux
+site_description: High availability for PostgreSQL, MariaDB, MySQL and SQL Server on Linux
 site_dir: build/site
 use_directory_urls: false
 hooks: [pages/site_hooks.py]

@@ -39,6 +39,7 @@ READ = {
     "Collect the event logs": LAB + "words.py",
     "Replace a node": "lab/support/replacing.py",
     "restore.md": LAB + "marks_manual.py",
+    "Adopt a primary with its replicas": LAB + "replicated_mysql.py",
     "Back up now": "lab/support/life_cycle.py",
     "Roll back a PostgreSQL upgrade": LAB + "life_cycle.py",
     "upgrade-holdfast.md": "lab/support/rolling.py",
@@ -51,8 +52,8 @@ READ = {
 # Pages with procedures that no test runs as written. Try them in the lab after a change.
 NOT_RUN = {f"{name}.md" for name in """
     alerts backup backup-and-replica console drill encrypt-backups host-guard install load-balancer mariadb
-    migrate-from-pacemaker networks node-maintenance object-storage plan-capacity postgresql promote-replica storage
-    switchover tls tune-failover upgrade-database witness""".split()}
+    migrate-from-pacemaker mysql networks node-maintenance object-storage plan-capacity postgresql promote-replica
+    storage switchover tls tune-failover upgrade-database witness""".split()}
 # Typed with the test's own names and options, in these words.
 ALIKE = {
     "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/json.h"
@@ -64,7 +65,12 @@ static bool initialize(struct hf_mariadb_start *start, const char *directory)
     (void)hf_server_add(&command, "--initialize-insecure");
     (void)hf_server_add(&command, "--datadir=%s/%s", engine->data, directory);
     (void)hf_server_add(&command, "--init-file=%s/" ROOT_FILE, engine->data);
-    (void)hf_server_add(&command, "--innodb-redo-log-capacity=8M");
+    /* The first start creates the keys that it needs, and the caller syncs the files. */
+    (void)hf_mariadb_add_options(
+        &command, HF_ARGV("innodb-redo-log-capacity=8M", "innodb-doublewrite=OFF",
+                          "innodb-flush-log-at-trx-commit=0", "auto-generate-certs=OFF",
+                          "caching-sha2-password-auto-generate-rsa-keys=OFF",
+                          "sha256-password-auto-generate-rsa-keys=OFF"));
     for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
         const char *inherited = json_string_value(json_object_get(start->config, lasting[s]));
         if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
@@ -171,7 +177,9 @@ static bool describe_helper(struct hf_mariadb_start *start, struct hf_driver_req
         ret->engine.settings, sizeof(ret->engine.settings),
         "%s\n%sinnodb_page_size = %s\ninnodb_data_file_path = %s\nlower_case_table_names = %s\n"
         "innodb_buffer_pool_size = 128M\ninnodb_redo_log_capacity = 8M\ninit_file = /dev/null\n"
-        "skip_log_bin = ON\n",
+        "skip_log_bin = ON\nauto_generate_certs = OFF\ninnodb_doublewrite = OFF\n"
+        "caching_sha2_password_auto_generate_rsa_keys = OFF\n"
+        "sha256_password_auto_generate_rsa_keys = OFF\n",
         engine->settings, start->state.data, hf_json_text(start->config, "innodb_page_size"),
         hf_json_text(start->config, "innodb_data_file_path"),
         hf_json_text(start->config, "lower_case_table_names"));

@@ -1,0 +1,147 @@
+"""What is specific to MySQL on replicated storage: errant transactions, SET PERSIST, and adopted replicas."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from support import faults, manual
+from support.cluster import YAML
+from support.mysqld import SCHEMA, Mysqld, bindir
+from support.replicated import DATA, DEADLINE_S
+from support.world import expect, wait_until
+
+from .replicated_members import MYSQL, _cut_replication
+
+CLUSTER = "replicated"
+NODES = ("db1", "db2", "db3")
+
+
+def _wait_retained(orders, node):
+    wait_until(lambda: orders.members()[node]["role"] == "kept", DEADLINE_S, f"{node} keeps its data")
+
+
+def _flush_is_harmless(orders):
+    """Three statements on one replica must not outweigh one commit on the other."""
+    primary, (errant, ahead) = orders.wait_healthy(), orders.replicas()
+    orders.mark_data(errant)
+    orders.admin(errant, "FLUSH STATUS")
+    uuid = orders.admin(errant, "SELECT @@server_uuid")
+    wait_until(lambda: uuid not in orders.admin(errant, "SELECT @@gtid_executed"), DEADLINE_S, "the GTID is removed")
+    orders.wait_healthy()
+    with _cut_replication(orders, errant):
+        orders.admin(errant, "FLUSH STATUS; FLUSH TABLES; FLUSH PRIVILEGES")
+        expect(orders.insert(primary, "counted"), "the other replica acknowledges")
+        orders.lab.power_off(primary)
+        expect(orders.wait_healthy(0, but=primary) == ahead, "errant transactions count in no election")
+    orders.lab.power_on(primary)
+    orders.cluster.wait_members(3)
+    orders.wait_healthy()
+    orders.wait_equal()
+    expect(orders.has_marked_data(errant), "the replica follows with its data")
+
+
+def _write_is_retained(orders):
+    replica = orders.replicas()[0]
+    orders.admin(replica, "SET GLOBAL super_read_only = 0; INSERT INTO hf.t VALUES (1000000, 'errant')")
+    _wait_retained(orders, replica)
+    expect(orders.insert(orders.primary(), "still"), "commits continue")
+    orders.run("recopy", f"orders@{replica}", "--yes")
+    orders.wait_healthy()
+    orders.wait_equal()
+
+
+def _shutdown_is_retained(orders):
+    """SHUTDOWN reports a waiting commit as successful, so the data of that server must not be discarded."""
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    orders.mark_data(primary)
+    with ThreadPoolExecutor(1) as pool, faults.together(*(_cut_replication(orders, node) for node in replicas)):
+        commit = pool.submit(orders.insert, primary, "released")
+        orders.wait_blocked(primary)
+        orders.attempt(primary, "SHUTDOWN")
+        acknowledged = commit.result()
+        wait_until(lambda: orders.wait_healthy(0) != primary or orders.attempt(primary, "DO 0").rc == 0, DEADLINE_S,
+                   "there is a primary again")
+    if orders.wait_healthy(1) == primary:
+        expect("released" in orders.values(primary), "the former primary serves its commit")
+    elif acknowledged:
+        _wait_retained(orders, primary)
+        expect(orders.has_marked_data(primary), "the data is kept")
+
+
+def test_mysql_errant_transactions(world):
+    orders = Mysqld(world, MYSQL).begin()
+    _flush_is_harmless(orders)
+    _write_is_retained(orders)
+    _shutdown_is_retained(orders)
+
+
+def test_mysql_with_a_history(world):
+    """Root has a password, Holdfast's account is dropped, settings are persisted, and an event is scheduled."""
+    orders = Mysqld(world, MYSQL).begin()
+    first, (second, third) = orders.wait_healthy(), orders.replicas()
+    orders.admin(first, "CREATE EVENT hf.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO hf.t (v) VALUES (@@server_id);"
+                        "CREATE EVENT hf.off ON SCHEDULE EVERY 1 SECOND DISABLE DO DROP TABLE hf.t;"
+                        "INSTALL COMPONENT 'file://component_validate_password';"
+                        "DROP USER holdfast_local@localhost")
+    repaired = "SELECT 1 FROM mysql.user WHERE User = 'holdfast_local' AND Host = 'localhost'"
+    wait_until(lambda: all(orders.attempt(node, f"{repaired}; SELECT 1 FROM hf.t LIMIT 1").out.split() == ["1", "1"]
+                           for node in NODES), DEADLINE_S, "every member has the account again")
+    orders.admin(second, "SET PERSIST_ONLY super_read_only = OFF, PERSIST_ONLY rpl_semi_sync_source_timeout = 1, "
+                         "PERSIST max_connect_errors = 777")
+    faults.kill(world.lab, second, "mysqld")
+    settings = "SELECT @@super_read_only, @@rpl_semi_sync_source_timeout > 1, @@max_connect_errors"
+    wait_until(lambda: orders.attempt(second, settings).out.split() == ["1", "1", "777"], DEADLINE_S,
+               "only the persisted settings that Holdfast manages are dropped")
+    orders.wait_healthy()
+    orders.admin(third, "STOP REPLICA; RESET REPLICA ALL")
+    wait_until(lambda: "Yes" in orders.admin(third, "SHOW REPLICA STATUS"), DEADLINE_S, "replication is set up again")
+    orders.wait_healthy()
+    orders.run("move", "orders", second)
+    own = orders.admin(second, "SELECT @@server_id")
+    wait_until(lambda: own in orders.values(third), DEADLINE_S, "the event runs on the new primary")
+    orders.wait_healthy()
+    orders.admin(second, "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'Secret-1234'")
+    world.lab.power_off(second)
+    orders.wait_healthy(1, but=second)
+
+
+def _start_unmanaged(world, node):
+    directory = bindir(MYSQL)
+    world.lab[node].put(f"[mysqld]\nuser = mysql\ndatadir = {DATA}\nsocket = /tmp/mysql.sock\nserver_id = {node[-1]}\n"
+                        "gtid_mode = ON\nenforce_gtid_consistency = ON\nmysqlx = OFF\nmax_connections = 77\n"
+                        "innodb_buffer_pool_size = 16M\ninnodb_redo_log_capacity = 8M\n", "/etc/unmanaged.cnf", 0o644)
+    server = f"{directory}/mysqld --defaults-file=/etc/unmanaged.cnf"
+    world.in_node(node, f"{server} --initialize-insecure && setsid -f {server} </dev/null >/tmp/log 2>&1",
+                  timeout=DEADLINE_S)
+    wait_until(lambda: _ask_unmanaged(world, node, "DO 0", False).rc == 0, DEADLINE_S, "the server answers")
+
+
+def _ask_unmanaged(world, node, statement, check=True):
+    return world.in_node(node, ["mariadb", "--no-defaults", "-N", "-S/tmp/mysql.sock", "-e", statement], check=check,
+                         timeout=DEADLINE_S)
+
+
+def test_mysql_is_adopted_with_its_replicas(world):
+    """The commands are those of the manual. The primary has the old semi-synchronous plugin."""
+    orders = Mysqld(world, MYSQL)
+    orders.make_directories()
+    with ThreadPoolExecutor(len(NODES)) as pool:
+        list(pool.map(lambda node: _start_unmanaged(world, node), NODES))
+    _ask_unmanaged(world, "db1", f"{SCHEMA}; CREATE USER repl; GRANT REPLICATION SLAVE ON *.* TO repl;"
+                                 "INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so';"
+                                 "INSERT INTO hf.t (v) VALUES ('adopted')")
+    for node in NODES[1:]:
+        _ask_unmanaged(world, node, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '{world.lab['db1'].address()}', "
+                                    "SOURCE_USER = 'repl', SOURCE_AUTO_POSITION = 1; START REPLICA")
+    for node in NODES[1:]:
+        wait_until(lambda n=node: _ask_unmanaged(world, n, "SELECT v FROM hf.t", False).out, DEADLINE_S, "it replicates")
+        orders.mark_data(node)
+        _ask_unmanaged(world, node, "SHUTDOWN")
+    _ask_unmanaged(world, "db1", "INSERT INTO hf.t (v) VALUES ('last')")
+    world.lab["db1"].put(orders.yaml(), YAML)
+    names = {"cluster.yaml": YAML, "/etc/mysql/my.cnf": "/etc/unmanaged.cnf"}
+    for command in manual.commands("mysql.md", "Adopt a primary with its replicas", names):
+        world.in_node("db1", command.text + " --yes" * (" adopt " in command.text), timeout=3 * DEADLINE_S)
+    expect(orders.wait_healthy() == "db1", "the primary keeps its role")
+    expect(all(orders.has_marked_data(node) for node in NODES[1:]), "no replica is copied again")
+    successor = orders.power_cycle("db1")
+    expect(orders.values(successor) == ["adopted", "last"], "a replica has all rows")
+    expect(orders.admin(successor, "SELECT @@max_connections") == "77", "it has the primary's settings")
