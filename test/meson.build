@@ -136,6 +136,7 @@ unit_tests = {
   'driver/engines/mariadb/test_driver_mariadb_rejoin': [driver],
   'driver/engines/mariadb/test_driver_mariadb_replica': [driver],
   'driver/engines/mariadb/test_driver_mariadb_restore': [driver, control],
+  'driver/engines/mysql/test_driver_mysql': [driver],
   'driver/engines/ocf/test_driver_ocf': [driver],
   'driver/engines/postgresql/test_driver_places': [driver],
   'driver/engines/postgresql/test_driver_postgresql': [driver],

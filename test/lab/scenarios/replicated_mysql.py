@@ -82,8 +82,8 @@ def test_mysql_with_a_history(world):
                         "INSTALL COMPONENT 'file://component_validate_password';"
                         "DROP USER holdfast_local@localhost")
     repaired = "SELECT 1 FROM mysql.user WHERE User = 'holdfast_local' AND Host = 'localhost'"
-    wait_until(lambda: all(orders.attempt(node, f"{repaired}; SELECT 1 FROM hf.t LIMIT 1").out.split() == ["1", "1"]
-                           for node in NODES), DEADLINE_S, "every member has the account again")
+    wait_until(lambda: all(orders.values(node) for node in NODES), DEADLINE_S, "the event runs")
+    wait_until(lambda: all(orders.admin(node, repaired) for node in NODES), DEADLINE_S, "the account is repaired")
     orders.admin(second, "SET PERSIST_ONLY super_read_only = OFF, PERSIST_ONLY rpl_semi_sync_source_timeout = 1, "
                          "PERSIST max_connect_errors = 777")
     faults.kill(world.lab, second, "mysqld")
