@@ -30,7 +30,7 @@ subdir('backup')
 subdir('verbs')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,
-  web_address]
+  mariadb, web_address]
 cli_dependencies += control # for what a request may have
 cli_dependencies += [journal, forced_note] # force-quorum works on this node's own files
 cli_dependencies += patch_files

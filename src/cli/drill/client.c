@@ -2,8 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <libpq-fe.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,29 +11,31 @@
 #include "base/child.h"
 #include "base/clock.h"
 
-enum {
-    REACH_MS = 250,    /* for the kernel of a server that is there */
-    CONNECT_MS = 5000, /* a busy server gets time to answer: each attempt costs it a process */
-    ANSWER_MS = 5000,  /* one that is gone needs none: who takes over resets its connections */
-    AGAIN_MS = 20,
-    TABLE_MAX = 48,
-    TROUBLE_MAX = 200,
-};
+enum { AGAIN_MS = 20, TABLE_MAX = 48 };
 
 /* What the process tells, after each row and each trouble. */
 struct note {
-    int64_t rows;               /* acknowledged since it began */
-    int64_t last_ms;            /* wall clock of the last one */
-    int64_t gap_ms, gap_end_ms; /* the longest since the last note that was taken */
-    char trouble[TROUBLE_MAX];  /* the last one */
+    int64_t rows;                       /* acknowledged since it began */
+    int64_t last_ms;                    /* wall clock of the last one */
+    int64_t gap_ms, gap_end_ms;         /* the longest since the last note that was taken */
+    bool created;                       /* the table, or its database, may exist */
+    char trouble[HF_DRILL_TROUBLE_MAX]; /* the last one */
 };
 
 struct hf_drill_client {
     struct hf_child child; /* sends notes */
+    const struct hf_drill_protocol *protocol;
     char *conninfo;
     char table[TABLE_MAX];
     struct note seen;
 };
+
+bool hf_drill_fail(struct hf_drill_session *session, const char *text)
+{
+    (void)snprintf(session->trouble, sizeof(session->trouble), "%.*s", (int)strcspn(text, "\n"),
+                   text);
+    return false;
+}
 
 /* ---- The process that writes ---- */
 
@@ -60,115 +60,55 @@ static void tell_row(int to, struct note *note)
     tell(to, note);
 }
 
-static void tell_trouble(int to, struct note *note, const char *trouble)
+/* Writes rows through one connection, until something is wrong with it. */
+static void write_rows(const struct hf_drill_protocol *protocol, struct hf_drill_session *session,
+                       int to, struct note *note)
 {
-    (void)snprintf(note->trouble, sizeof(note->trouble), "%.*s", (int)strcspn(trouble, "\n"),
-                   trouble);
-    tell(to, note);
-}
-
-/* Waits for the socket until end_ms. */
-static bool ready(PGconn *conn, short events, uint64_t end_ms)
-{
-    struct pollfd fd = {.fd = PQsocket(conn), .events = events};
-    int left = hf_left_ms(end_ms);
-    return left > 0 && poll(&fd, 1, left) > 0;
-}
-
-/* The drill stops and kills the server on purpose, so its notices are expected. */
-static void ignore_notice(void *user, const char *message)
-{
-    (void)user;
-    (void)message;
-}
-
-static PGconn *connect_within(const char *conninfo, unsigned wait_ms)
-{
-    uint64_t begin_ms = hf_monotonic_ms();
-    PGconn *conn = PQconnectStart(conninfo);
-    (void)PQsetNoticeProcessor(conn, ignore_notice, NULL);
-    PostgresPollingStatusType step = PGRES_POLLING_WRITING;
-    while (conn && PQstatus(conn) != CONNECTION_BAD && step != PGRES_POLLING_OK &&
-           step != PGRES_POLLING_FAILED) {
-        unsigned most_ms = PQstatus(conn) == CONNECTION_STARTED ? REACH_MS : wait_ms;
-        if (!ready(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, begin_ms + most_ms))
-            break;
-        step = PQconnectPoll(conn);
-    }
-    return conn;
-}
-
-/* Sends a statement and waits for its end. False: it failed, or no answer came in time. */
-static bool ask(PGconn *conn, const char *sql, unsigned wait_ms)
-{
-    uint64_t end_ms = hf_monotonic_ms() + wait_ms;
-    bool good = PQsendQuery(conn, sql) == 1;
-    for (PGresult *result = NULL; good;) {
-        while (good && PQisBusy(conn))
-            good = ready(conn, POLLIN, end_ms) && PQconsumeInput(conn);
-        result = good ? PQgetResult(conn) : NULL;
-        if (!result)
-            return good;
-        ExecStatusType status = PQresultStatus(result);
-        good = status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK;
-        PQclear(result);
-    }
-    return false;
-}
-
-static bool make_table(PGconn *conn, const char *table)
-{
-    char sql[160];
-    (void)snprintf(sql, sizeof(sql), "CREATE TABLE IF NOT EXISTS %s (id bigint PRIMARY KEY)",
-                   table);
-    return ask(conn, sql, CONNECT_MS);
-}
-
-/* Rows through one connection, until something is wrong with it. */
-static void write_rows(PGconn *conn, const char *table, int to, struct note *note)
-{
-    char sql[160];
-    for (;;) {
-        (void)snprintf(sql, sizeof(sql),
-                       "INSERT INTO %s VALUES (%" PRId64 ") ON CONFLICT DO NOTHING", table,
-                       note->rows + 1);
-        if (!ask(conn, sql, ANSWER_MS))
+    if (!note->rows) {
+        note->created = true;
+        tell(to, note);
+        if (!protocol->create(session))
             return;
+    }
+    while (protocol->insert(session, note->rows + 1)) {
         tell_row(to, note);
         (void)poll(NULL, 0, 2);
     }
 }
 
-_Noreturn static int write_for_ever(void *user, int to)
+/* Returns only if the server rejects the client before its first row. */
+static int keep_writing(void *user, int to)
 {
     const struct hf_drill_client *client = user;
-    const char *conninfo = client->conninfo, *table = client->table;
     struct note note = {.last_ms = (int64_t)hf_wall_ms()};
     (void)fcntl(to, F_SETFL, O_NONBLOCK);
-    for (bool made = false;;) {
-        PGconn *conn = connect_within(conninfo, CONNECT_MS);
-        bool good = conn && PQstatus(conn) == CONNECTION_OK;
-        made = made || (good && make_table(conn, table));
-        if (good && made)
-            write_rows(conn, table, to, &note);
-        tell_trouble(to, &note, conn ? PQerrorMessage(conn) : "out of memory");
-        PQfinish(conn);
+    for (;;) {
+        struct hf_drill_session session = {.table = client->table};
+        if (client->protocol->open(&session, client->conninfo))
+            write_rows(client->protocol, &session, to, &note);
+        memcpy(note.trouble, session.trouble, sizeof(note.trouble));
+        tell(to, &note);
+        client->protocol->close(&session);
+        if (session.rejected && !note.rows)
+            return 1;
         (void)poll(NULL, 0, AGAIN_MS);
     }
 }
 
 /* ---- Who listens ---- */
 
-int hf_drill_client_start(const char *conninfo, struct hf_drill_client **ret)
+int hf_drill_client_start(const struct hf_drill_protocol *protocol, const char *conninfo,
+                          struct hf_drill_client **ret)
 {
     struct hf_drill_client *client = calloc(1, sizeof(*client));
     if (!client)
         return -ENOMEM;
-    const struct hf_child_spec spec = {.run = write_for_ever,
+    const struct hf_child_spec spec = {.run = keep_writing,
                                        .user = client,
                                        .fd = HF_CHILD_PIPE,
                                        .flags =
                                            HF_CHILD_INHERIT | HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
+    client->protocol = protocol;
     client->conninfo = strdup(conninfo);
     (void)snprintf(client->table, sizeof(client->table), "holdfast_drill_%d", (int)getpid());
     int r = client->conninfo ? hf_child_spawn(&spec, &client->child) : -ENOMEM;
@@ -229,35 +169,24 @@ const char *hf_drill_client_trouble(const struct hf_drill_client *client)
     return client->seen.trouble;
 }
 
-static int64_t count_rows(PGconn *conn, const struct hf_drill_client *client)
+/* Returns the number of acknowledged rows that are present, or -1. */
+static int64_t count_and_drop(const struct hf_drill_client *client)
 {
-    char sql[160];
-    (void)snprintf(sql, sizeof(sql), "SELECT count(*) FROM %s WHERE id <= %" PRId64, client->table,
-                   client->seen.rows);
-    PGresult *result = PQexec(conn, sql);
-    bool good = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
-    int64_t present = good ? strtoll(PQgetvalue(result, 0, 0), NULL, 10) : -1;
-    PQclear(result);
-    return present;
-}
-
-static int64_t look_for_rows(const struct hf_drill_client *client)
-{
-    char sql[96];
-    uint64_t end_ms = hf_monotonic_ms() + 4 * CONNECT_MS;
-    int64_t present = -1;
-    PGconn *conn = connect_within(client->conninfo, CONNECT_MS);
-    while (PQstatus(conn) != CONNECTION_OK && hf_monotonic_ms() < end_ms) {
-        PQfinish(conn);
+    const struct hf_drill_protocol *protocol = client->protocol;
+    struct hf_drill_session session = {.table = client->table};
+    uint64_t end_ms = hf_monotonic_ms() + (uint64_t)4 * HF_DRILL_CONNECT_MS;
+    bool open = false;
+    while (!(open = protocol->open(&session, client->conninfo)) && hf_left_ms(end_ms) > 0) {
+        protocol->close(&session);
         (void)poll(NULL, 0, AGAIN_MS);
-        conn = connect_within(client->conninfo, CONNECT_MS);
     }
-    if (PQstatus(conn) == CONNECTION_OK) {
-        present = count_rows(conn, client);
-        (void)snprintf(sql, sizeof(sql), "DROP TABLE IF EXISTS %s", client->table);
-        PQclear(PQexec(conn, sql));
-    }
-    PQfinish(conn);
+    int64_t present = open ? protocol->count(&session, client->seen.rows) : -1;
+    if ((!open || !protocol->drop(&session)) && (client->seen.rows || present >= 0))
+        (void)fprintf(stderr,
+                      "holdfast drill: cannot drop the test %s %s: %s\n"
+                      "  Drop it as a database administrator.\n",
+                      session.own_database ? "database" : "table", client->table, session.trouble);
+    protocol->close(&session);
     return present;
 }
 
@@ -270,7 +199,7 @@ struct hf_drill_count hf_drill_client_end(struct hf_drill_client *client)
     take_all(client);
     (void)close(client->child.fd);
     count.acknowledged = client->seen.rows;
-    count.present = client->seen.rows ? look_for_rows(client) : 0;
+    count.present = client->seen.created ? count_and_drop(client) : 0;
     free(client->conninfo);
     free(client);
     return count;

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
+#include "cli/drill/protocol.h"
 
 struct hf_drill_client;
 
@@ -22,8 +22,9 @@ struct hf_drill_count {
     int64_t present; /* of these, found in the table at the end; below 0: it could not be read */
 };
 
-/* conninfo: of libpq. Returns 0, with *ret to be ended, or a negative errno. */
-int hf_drill_client_start(const char *conninfo, struct hf_drill_client **ret);
+/* Returns 0, with *ret to be ended, or a negative errno. */
+int hf_drill_client_start(const struct hf_drill_protocol *protocol, const char *conninfo,
+                          struct hf_drill_client **ret);
 
 /* Waits until so many more rows are acknowledged. False: not within wait_ms, or the client ended;
  * hf_drill_client_trouble says what it met last. */

@@ -422,7 +422,30 @@ static void add_counts(struct live *live, struct hf_drill_count count)
                                               : "acknowledged rows are missing"));
 }
 
-static int begin(struct live *live, const char *conninfo)
+static int start_client(struct live *live, const struct hf_drill_login *login)
+{
+    int r = hf_drill_client_start(login->protocol, login->conninfo, &live->client);
+    if (r < 0) {
+        (void)fprintf(stderr, "holdfast drill: cannot start the test client: %s\n", strerror(-r));
+        return HF_EXIT_REFUSED;
+    }
+    if (hf_drill_client_wait(live->client, ROWS, 15000))
+        return HF_EXIT_OK;
+    (void)fprintf(stderr,
+                  "holdfast drill: cannot commit test rows using the connection string\n"
+                  "    %s\n"
+                  "  %s\n"
+                  "  %s. Set the connection string with --connect, and put the password in %s.\n",
+                  login->conninfo, hf_drill_client_trouble(live->client),
+                  login->optional ? "The drill continues, but will not check for lost rows"
+                                  : "No scenario was run",
+                  login->protocol->password_file);
+    (void)hf_drill_client_end(live->client);
+    live->client = NULL;
+    return login->optional ? HF_EXIT_OK : HF_EXIT_REFUSED;
+}
+
+static int begin(struct live *live, const struct hf_drill_login *login)
 {
     int code = look(live, live->home, sizeof(live->home));
     if (code == HF_EXIT_REFUSED)
@@ -438,39 +461,22 @@ static int begin(struct live *live, const char *conninfo)
                       live->instance);
         return HF_EXIT_REFUSED;
     }
-    if (code != HF_EXIT_OK || !conninfo)
-        return code;
-    int r = hf_drill_client_start(conninfo, &live->client);
-    if (r < 0) {
-        (void)fprintf(stderr, "holdfast drill: cannot start the test client: %s\n", strerror(-r));
-        return HF_EXIT_REFUSED;
-    }
-    if (hf_drill_client_wait(live->client, ROWS, 15000))
-        return HF_EXIT_OK;
-    (void)fprintf(stderr,
-                  "holdfast drill: cannot commit test rows using the connection string\n"
-                  "    %s\n"
-                  "  %s\n"
-                  "  No scenario was run. Set the connection string with --connect, and put the "
-                  "password in ~/.pgpass.\n",
-                  conninfo, hf_drill_client_trouble(live->client));
-    return HF_EXIT_REFUSED;
+    return code == HF_EXIT_OK && login->protocol ? start_client(live, login) : code;
 }
 
-int hf_drill_live(const char *instance, const char *conninfo, json_t **ret_report)
+int hf_drill_live(const char *instance, const struct hf_drill_login *login, json_t **ret_report)
 {
     struct live live = {.instance = instance, .scenarios = json_array()};
     int64_t began_ms = (int64_t)hf_wall_ms();
-    int code = begin(&live, conninfo);
+    int code = begin(&live, login);
     if (code == HF_EXIT_OK)
         steps(&live);
-    struct hf_drill_count count = hf_drill_client_end(live.client);
     if (code != HF_EXIT_OK) {
         json_decref(live.scenarios);
         return code;
     }
-    if (conninfo)
-        add_counts(&live, count);
+    if (live.client)
+        add_counts(&live, hf_drill_client_end(live.client));
     *ret_report =
         json_pack("{s:{s:I, s:I, s:s}, s:o}", "drill", "began_ms", (json_int_t)began_ms, "ended_ms",
                   (json_int_t)hf_wall_ms(), "cluster", live.cluster, "scenarios", live.scenarios);

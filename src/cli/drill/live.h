@@ -11,9 +11,18 @@
 
 #include <jansson.h>
 
-/* conninfo: how the client connects, NULL = there is none, and no rows are counted. Returns an exit
- * code; with HF_EXIT_OK *ret_report is the report, the caller's. Progress goes to standard error.
- */
-int hf_drill_live(const char *instance, const char *conninfo, json_t **ret_report);
+#include "cli/drill/protocol.h"
+
+/* How the test client connects. */
+struct hf_drill_login {
+    const struct hf_drill_protocol
+        *protocol; /* NULL = there is no client, and no rows are counted */
+    const char *conninfo;
+    bool optional; /* if the client cannot commit, the drill runs without it */
+};
+
+/* Returns an exit code; with HF_EXIT_OK *ret_report is the report, the caller's. Progress goes to
+ * standard error. */
+int hf_drill_live(const char *instance, const struct hf_drill_login *login, json_t **ret_report);
 
 #endif

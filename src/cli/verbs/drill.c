@@ -23,8 +23,6 @@
 #include "config/config.h"
 #include "core/limits.h"
 
-#define CONNINFO_MAX 4096
-
 struct drill {
     bool live, json, dry_run;
     const char *instance, *confirm, *connect, *report, *html, *lab;
@@ -142,41 +140,58 @@ static bool confirmed(const struct drill *drill, bool counts)
         "%s.\n"
         "Type the instance name to continue, or anything else to cancel: ",
         drill->instance,
-        counts ? "for about a second. The drill creates and drops a table named holdfast_drill_N"
-               : "until the server has restarted");
+        counts
+            ? "for up to a few seconds. The drill creates and drops a table named holdfast_drill_N"
+            : "until the server has restarted");
     if (!isatty(STDIN_FILENO) || !fgets(line, sizeof(line), stdin))
         return false;
     line[strcspn(line, "\r\n")] = '\0';
     return strcmp(line, drill->instance) == 0;
 }
 
-/* Adds the port, and the possible owners of an instance without a virtual IP address. The last
- * value of a keyword counts. */
-static void add_endpoint(const char *instance, char *conninfo, size_t room)
+/* The instance to drill. */
+struct target {
+    char name[HF_NAME_MAX]; /* who serves under the given name */
+    char address[64];
+    const struct hf_drill_protocol *protocol; /* NULL = no client speaks to its engine */
+};
+
+/* The default host is the virtual IP address, or else the list of possible owners. A libpq string
+ * in --connect replaces the defaults; a Connector/C string is added, and its values win. */
+static void add_conninfo(const struct drill *drill, const struct target *target,
+                         struct hf_strbuf *out)
 {
     json_auto_t *request = json_pack("{s:s}", "verb", "export");
     json_auto_t *reply = NULL;
     struct hf_strbuf HF_STRBUF_CLEANUP hosts;
-    size_t count = 0, used = strlen(conninfo);
+    size_t count = 0;
     hf_strbuf_init(&hosts);
     (void)hf_control_call(request, &reply, &(struct hf_error){""});
     const char *text = hf_json_text(json_object_get(reply, "data"), "text");
     struct hf_spec *spec = hf_config_try_parse(text, strlen(text));
-    struct hf_endpoint *list = spec ? hf_endpoints(spec, instance, &count) : NULL;
-    if (list && !list->instance->address[0] && hf_spec_listens_on_node(list->instance)) {
-        hf_strbuf_add(&hosts, " target_session_attrs=read-write host=");
+    struct hf_endpoint *list = spec ? hf_endpoints(spec, drill->instance, &count) : NULL;
+    bool on_nodes = list && !list->instance->address[0] && hf_spec_listens_on_node(list->instance);
+    if (on_nodes)
         hf_endpoint_hosts(list, false, &hosts);
+    else
+        hf_strbuf_add(&hosts, target->address);
+    if (target->protocol == &hf_drill_libmariadb) {
+        hf_strbuf_addf(out, "host=%s;port=%u;%s", hosts.data, list ? list->port : 0,
+                       drill->connect ? drill->connect : "");
+    } else if (drill->connect) {
+        hf_strbuf_add(out, drill->connect);
+    } else {
+        hf_strbuf_addf(out,
+                       "host='%s' user=postgres dbname=postgres application_name=holdfast-drill%s",
+                       hosts.data, on_nodes ? " target_session_attrs=read-write" : "");
+        if (list)
+            hf_strbuf_addf(out, " port=%u", list->port);
     }
-    if (list)
-        (void)snprintf(conninfo + used, room - used, " port=%u%s", list->port, hosts.data);
     free(list);
     free(spec);
 }
 
-/* To the instance's address, as the user that its engine was made with; "" = it is a database
- * that libpq does not speak to. ret_meant: who serves under that name. */
-static int default_conninfo(const char *instance, char *ret, size_t room,
-                            char ret_meant[HF_NAME_MAX])
+static int find_target(const char *instance, struct target *ret)
 {
     json_t *reply = NULL;
     const struct hf_engine *engine = NULL;
@@ -187,16 +202,16 @@ static int default_conninfo(const char *instance, char *ret, size_t room,
         json_decref(reply);
         return code;
     }
-    ret[0] = '\0';
     const json_t *one = hf_drill_meant(json_object_get(reply, "data"), instance);
     const char *role = hf_json_text(json_object_get(one, "copy"), "role");
     bool writes = !role[0] || strcmp(role, "primary") == 0;
-    (void)snprintf(ret_meant, HF_NAME_MAX, "%s", hf_json_text(one, "name"));
+    (void)snprintf(ret->name, sizeof(ret->name), "%s", hf_json_text(one, "name"));
+    (void)snprintf(ret->address, sizeof(ret->address), "%s", hf_json_text(one, "address"));
     engine = one ? hf_engine(hf_engine_find(hf_json_text(one, "engine"))) : NULL;
     if (engine && engine->libpq.text)
-        (void)snprintf(ret, room,
-                       "host='%s' user=postgres dbname=postgres application_name=holdfast-drill",
-                       hf_json_text(one, "address"));
+        ret->protocol = &hf_drill_libpq;
+    else if (engine && engine->libmariadb.text)
+        ret->protocol = &hf_drill_libmariadb;
     json_decref(reply);
     if (!writes) {
         (void)fprintf(stderr,
@@ -224,16 +239,17 @@ static int default_conninfo(const char *instance, char *ret, size_t room,
 
 static int live(const struct drill *drill)
 {
-    char conninfo[CONNINFO_MAX], meant[HF_NAME_MAX] = "";
+    struct target target = {0};
     json_t *report = NULL;
-    int code = default_conninfo(drill->instance, conninfo, sizeof(conninfo), meant);
+    int code = find_target(drill->instance, &target);
     if (code != HF_EXIT_OK)
         return code;
-    bool counts = conninfo[0] != '\0';
+    bool counts = target.protocol != NULL;
     if (!counts && drill->connect) {
         (void)fprintf(
             stderr,
-            "holdfast drill: the test client supports only PostgreSQL, and %s uses another engine\n"
+            "holdfast drill: the test client supports only PostgreSQL, MariaDB and MySQL, and %s "
+            "uses another engine\n"
             "  Omit --connect to run the drill without the test client.\n",
             drill->instance);
         return HF_EXIT_REFUSED;
@@ -242,12 +258,12 @@ static int live(const struct drill *drill)
         (void)fprintf(
             stderr,
             "The drill will not check for lost rows, because its test client supports only "
-            "PostgreSQL.\n"
+            "PostgreSQL, MariaDB and MySQL.\n"
             "A step passes when %s is online again. Run your own client to check the data.\n",
             drill->instance);
     if (drill->dry_run) {
         printf("The drill would move %s and move it back, kill its server and drain its node.\n",
-               meant);
+               target.name);
         return hf_answer_dry_run(drill->json, true);
     }
     if (!confirmed(drill, counts)) {
@@ -255,13 +271,16 @@ static int live(const struct drill *drill)
                               "  In a script, use --confirm INSTANCE.\n");
         return HF_EXIT_NOT_CONFIRMED;
     }
-    if (counts && !drill->connect)
-        add_endpoint(drill->instance, conninfo, sizeof(conninfo));
-    code = hf_drill_live(meant,
-                         drill->connect ? drill->connect
-                         : counts       ? conninfo
-                                        : NULL,
-                         &report);
+    struct hf_strbuf HF_STRBUF_CLEANUP conninfo;
+    hf_strbuf_init(&conninfo);
+    if (counts)
+        add_conninfo(drill, &target, &conninfo);
+    /* MariaDB and MySQL have no default account that can log in over the network. */
+    const struct hf_drill_login login = {.protocol = target.protocol,
+                                         .conninfo = conninfo.data,
+                                         .optional = target.protocol == &hf_drill_libmariadb &&
+                                                     !drill->connect};
+    code = hf_drill_live(target.name, &login, &report);
     if (code != HF_EXIT_OK)
         return code;
     code = tell(drill, report);

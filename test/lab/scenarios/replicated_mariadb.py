@@ -1,7 +1,5 @@
 """A MariaDB instance with `storage: replicated` and two members."""
 
-import json
-
 from concurrent.futures import ThreadPoolExecutor
 
 from support.client import MariadbClient
@@ -96,16 +94,6 @@ def test_replicated_mariadb_isolated(world):
     _sql(world, primary, "INSERT INTO d.t VALUES (4)")
     wait_until(lambda: all(_sql(world, node, "SELECT n FROM d.t").out.split() == ["1", "3", "4"] for node in MEMBERS),
                DEADLINE_S, "both members have exactly the acknowledged rows")
-
-
-def test_replicated_mariadb_drill(world):
-    """The drill has no MariaDB client, so its report must not make claims about rows."""
-    orders, yaml = _prepare(world)
-    world.cluster.apply(yaml, "db1", "--no-wait")
-    steps = json.loads(world.cluster.run(orders.wait_healthy(), "drill", "--live", "orders", "--confirm", "orders",
-                                         "--json", timeout=600))["scenarios"]
-    expect({(step["verdict"], step["counted"], "row" in step["expected"]) for step in steps} ==
-           {("passed", False, False)}, f"every step passes without counting rows: {steps}")
 
 
 def test_replicated_mariadb_member_settings(world):
