@@ -73,14 +73,17 @@ void hf_import_write_agent(struct hf_writing *writing, const json_t *resource)
 static void tell_packaged(struct hf_writing *writing, const json_t *resource, const char *unit)
 {
     const struct hf_engine *engine = hf_import_packaged(resource);
-    char action[256];
+    char action[384];
     if (!engine)
         return;
     (void)snprintf(
         action, sizeof(action),
         "Use `engine: {type: %s, data: ...}` with the data directory instead, and disable the "
-        "unit. Holdfast then checks the database itself and waits for crash recovery.",
-        engine->word);
+        "unit. Holdfast then checks the database itself and waits for crash recovery.%s",
+        engine->word,
+        engine == hf_engine(HF_ENGINE_MYSQL)
+            ? " If the unit is an alias of mariadb.service, use the type mariadb."
+            : "");
     hf_import_left(writing->importing, hf_json_text(resource, "id"), line_of(resource), action,
                    "%s runs %s, which has its own engine type; with type service, Holdfast checks "
                    "only the systemd unit state",

@@ -1,9 +1,13 @@
 /*
- * pacemaker_mariadb.c - the agents mysql and mariadb as an engine of its own, when what they were
- * told can be said of one: a server on its data directory, with options for its command line.
+ * pacemaker_mariadb.c - converts the agents mysql and mariadb to the engine types mariadb and
+ * mysql.
  *
- * What replicates, or runs an unpackaged program that may be MySQL, stays with its agent.
+ * The agent mysql runs both servers, and MariaDB installs MySQL's program names too. The importer
+ * does not look at the host, so only the parameters can show which server it is. If they do not, a
+ * packaged program is assumed to be MariaDB. Any other program stays with its agent, and so does a
+ * server that replicates.
  */
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -54,22 +58,98 @@ static bool follows_from_instance(const char *name)
     return false;
 }
 
-/* Also sets bindir, to "" for a packaged layout. */
-static bool fits(const json_t *params, char *bindir, size_t size)
+/* Patterns that fit only one of the servers. Each list ends with NULL. */
+struct signs {
+    const char *paths[8], *options[16];
+};
+
+static const struct signs mariadb_signs = {
+    {"*maria*"}, {"aria[-_]*", "extra[-_]port", "gtid[-_]domain[-_]id", "gtid[-_]strict[-_]mode"}};
+static const struct signs mysql_signs = {
+    {"*mysql-8*", "*mysql8*", "*/mysql.conf.d/*", "*/mysql-server.cnf"},
+    {"admin[-_]port", "authentication[-_]policy", "binlog[-_]transaction[-_]*", "caching[-_]sha2*",
+     "enforce[-_]gtid[-_]consistency", "gtid[-_]mode", "innodb[-_]dedicated[-_]server",
+     "innodb[-_]redo[-_]log[-_]capacity", "mysqlx*", "skip[-_]mysqlx"}};
+
+static bool matches(const char *const *patterns, const char *text)
 {
-    const char *binary = hf_json_text(params, "binary"), *name = strrchr(binary, '/');
+    while (*patterns && fnmatch(*patterns, text, FNM_CASEFOLD) != 0)
+        patterns++;
+    return *patterns != NULL;
+}
+
+static bool shows(const json_t *params, const struct signs *signs)
+{
+    static const char *const paths[] = {"binary", "config", "log", "pid"};
     const char *rest = hf_json_text(params, "additional_parameters");
     struct option option;
-    unsigned major;
-    int more;
-    (void)snprintf(bindir, size, "%.*s", name ? (int)(name - binary) : 0, binary);
-    bool packaged = !binary[0] || hf_program_is_packaged(HF_ENGINE_MARIADB, bindir, &major);
-    if (packaged)
-        bindir[0] = '\0';
+    bool found = false;
+    for (size_t n = 0; n < sizeof(paths) / sizeof(paths[0]); n++)
+        found |= matches(signs->paths, hf_json_text(params, paths[n]));
+    while (next_option(&rest, &option) > 0)
+        found |= matches(signs->options, option.name);
+    return found;
+}
+
+struct server {
+    enum hf_engine_kind kind;
+    bool assumed, packaged;
+    char bindir[512]; /* "" for a packaged layout */
+};
+
+static struct server identify(const json_t *resource)
+{
+    const json_t *params = json_object_get(resource, "params");
+    const char *binary = hf_json_text(params, "binary"), *name = strrchr(binary, '/');
+    bool is_mariadb = hf_json_is(resource, "type", "mariadb") || shows(params, &mariadb_signs);
+    bool is_mysql = !hf_json_is(resource, "type", "mariadb") &&
+                    !(name && strncmp(name, "/mariadbd", 9) == 0) && shows(params, &mysql_signs);
+    struct server server = {.kind = is_mysql && !is_mariadb ? HF_ENGINE_MYSQL : HF_ENGINE_MARIADB,
+                            .assumed = is_mysql == is_mariadb};
+    unsigned major = 0;
+    (void)snprintf(server.bindir, sizeof(server.bindir), "%.*s", name ? (int)(name - binary) : 0,
+                   binary);
+    server.packaged = !binary[0] || hf_program_is_packaged(server.kind, server.bindir, &major);
+    if (server.packaged)
+        server.bindir[0] = '\0';
+    return server;
+}
+
+static bool fits(const json_t *params)
+{
+    const char *rest = hf_json_text(params, "additional_parameters");
+    struct option option;
+    int more = 0;
     while ((more = next_option(&rest, &option)) > 0)
         continue;
-    return (packaged || (name && strncmp(name, "/mariadbd", 9) == 0)) && more == 0 &&
-           !hf_json_text(params, "replication_user")[0];
+    return more == 0 && !hf_json_text(params, "replication_user")[0];
+}
+
+/* Returns whether the server gets an engine type. */
+static bool judge(struct hf_importing *importing, const json_t *resource,
+                  const struct server *server)
+{
+    const char *id = hf_json_text(resource, "id");
+    json_int_t line = hf_json_int(resource, "line");
+    bool converts = server->packaged || (server->bindir[0] && !server->assumed);
+    if (!converts)
+        hf_import_left(importing, id, line,
+                       "To let Holdfast manage the server, use `engine: {type: TYPE, bindir: "
+                       "DIRECTORY, data: DIRECTORY}` with the type mariadb or mysql.",
+                       "the parameter binary does not identify an installation of MariaDB or "
+                       "MySQL, so the resource agent was kept");
+    else if (server->assumed)
+        hf_import_left(importing, id, line,
+                       "Run `mysqld --version` on a node. If the output does not contain MariaDB, "
+                       "change engine.type to mysql, which needs MySQL 8.0.30 or later.",
+                       "the CIB does not show whether the server is MariaDB or MySQL; MariaDB "
+                       "was assumed");
+    else if (server->kind == HF_ENGINE_MYSQL)
+        hf_import_left(importing, id, line,
+                       "Run `mysqld --version` on a node. For a version before 8.0.30, keep the "
+                       "resource agent: {type: ocf, agent: heartbeat/mysql}.",
+                       "the parameters show a MySQL server; version 8.0.30 or later was assumed");
+    return converts;
 }
 
 static void write_options(const char *rest, struct hf_strbuf *out)
@@ -104,15 +184,15 @@ bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
     const char *data = hf_json_text(params, "datadir");
     const char *user = hf_json_text(params, "user");
     const char *config = hf_json_text(params, "config");
-    char bindir[512];
-    if (!fits(params, bindir, sizeof(bindir)))
+    struct server server = identify(resource);
+    if (!fits(params) || !judge(importing, resource, &server))
         return false;
     data = data[0] ? data : "/var/lib/mysql";
-    hf_strbuf_add(out, "{type: mariadb, data: ");
+    hf_strbuf_addf(out, "{type: %s, data: ", hf_engine(server.kind)->word);
     hf_import_value(out, data);
-    if (bindir[0]) {
+    if (server.bindir[0]) {
         hf_strbuf_add(out, ", bindir: ");
-        hf_import_value(out, bindir);
+        hf_import_value(out, server.bindir);
     }
     if (user[0] && strcmp(user, "mysql") != 0) {
         hf_strbuf_add(out, ", user: ");
@@ -122,8 +202,7 @@ bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
     hf_import_lost(
         importing, hf_json_text(resource, "id"),
         json_integer_value(json_object_get(resource, "line")),
-        "Copy the required settings to my.cnf in the data directory, which is on the shared disk. "
-        "For MySQL, keep the resource agent: {type: ocf, agent: heartbeat/mysql}.",
+        "Copy the required settings to my.cnf in the data directory, which is on the shared disk.",
         "the configuration file %s is local to each node and will not be read",
         config[0] ? config : "/etc/mysql/my.cnf");
     hf_import_tell_params(importing, resource, used, own);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/boot_unit.h"
 #include "base/secret.h"
 #include "import/pacemaker_impl.h"
 
@@ -53,9 +54,11 @@ const struct hf_engine *hf_import_packaged(const json_t *resource)
         return NULL;
     for (unsigned kind = 0; kind < HF_ENGINE_KINDS; kind++) {
         const struct hf_engine *engine = hf_engine(kind);
-        if (engine->is & HF_IS_DATABASE &&
-            is_unit_of(hf_json_text(resource, "type"),
-                       engine->boot_unit ? engine->boot_unit : engine->word))
+        const char *unit = hf_json_text(resource, "type");
+        bool found = !engine->boot_unit && is_unit_of(unit, engine->word);
+        for (unsigned n = 0; hf_engine_boot_unit(kind, n); n++)
+            found |= is_unit_of(unit, hf_engine_boot_unit(kind, n));
+        if (engine->is & HF_IS_DATABASE && found)
             return engine;
     }
     return NULL;

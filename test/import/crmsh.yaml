@@ -42,7 +42,7 @@ instances:
 # - beta: the node is in standby mode
 #     After the node has joined, run: holdfast drain NODE
 # - p_db_shop: the configuration file /etc/mysql/my.cnf is local to each node and will not be read
-#     Copy the required settings to my.cnf in the data directory, which is on the shared disk. For MySQL, keep the resource agent: {type: ocf, agent: heartbeat/mysql}.
+#     Copy the required settings to my.cnf in the data directory, which is on the shared disk.
 # - p_fs_wiki: /dev/disk/by-uuid/0b0c7c2e-6c7f-4d52-9c5b-2c1d7c7b2f10 may be missing or refer to a different disk on another node or after a reboot
 #     Use the device name that `holdfast disks` shows.
 # - p_fs_wiki: file system type btrfs is not supported

@@ -45,8 +45,10 @@ instances:
 #     No action needed: Holdfast handles this automatically.
 # - orders-db: cannot import utilization: licences
 #     Run `holdfast sample` to see the available settings.
+# - bills-db: the CIB does not show whether the server is MariaDB or MySQL; MariaDB was assumed
+#     Run `mysqld --version` on a node. If the output does not contain MariaDB, change engine.type to mysql, which needs MySQL 8.0.30 or later.
 # - bills-db: the configuration file /etc/my.cnf is local to each node and will not be read
-#     Copy the required settings to my.cnf in the data directory, which is on the shared disk. For MySQL, keep the resource agent: {type: ocf, agent: heartbeat/mysql}.
+#     Copy the required settings to my.cnf in the data directory, which is on the shared disk.
 # - cart-db: pgsql runs in a container (bundle), which Holdfast does not support
 #     Install the server on the nodes and define an instance with its data and address, or define an instance of type service whose unit runs the container.
 # - bills-gone: this constraint refers to the unknown node attic

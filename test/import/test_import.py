@@ -293,11 +293,33 @@ class NothingIsLostInSilence(unittest.TestCase):
 
     def test_the_unit_of_a_database(self):
         for unit, kind in (("mssql-server", "sqlserver"), ("mssql-server.service", "sqlserver"), ("mariadb", "mariadb"),
-                           ("mariadb@b", "mariadb"), ("postgresql@15-main", "postgresql"),
+                           ("mariadb@b", "mariadb"), ("mysql", "mysql"), ("mysqld.service", "mysql"),
+                           ("mysqld_exporter", None), ("postgresql@15-main", "postgresql"),
                            ("postgresql-15", "postgresql"), ("mariadb-exporter", None), ("ocf", None)):
             text, _, said = self.imported(f'<primitive id="r" class="systemd" type="{unit}"/>')
             self.assertIn("type: service", text)
             self.assertEqual(re.findall(r"engine: {type: (\w+)", said), [kind] if kind else [], unit)
+
+    def test_mariadb_or_mysql(self):
+        gtids = {"additional_parameters": "--port=3307 --gtid_mode=ON"}
+        for kind, values, engine, note in (
+                ("mysql", {}, "mariadb, data: /var/lib/mysql}", "MariaDB was assumed"),
+                ("mysql", {"binary": "/usr/sbin/mysqld"}, "mariadb, data: /var/lib/mysql}", "MariaDB was assumed"),
+                ("mysql", {"log": "/var/log/mariadb/a.log", **gtids}, "mariadb,", "MariaDB was assumed"),
+                ("mysql", {"log": "/var/log/mariadb/a.log"}, "mariadb,", None),
+                ("mysql", {"binary": "/usr/sbin/mariadbd", **gtids}, "mariadb,", None),
+                ("mariadb", {}, "mariadb,", None),
+                ("mysql", gtids, "mysql, data: /var/lib/mysql, port: 3307, settings: {gtid_mode: ", "8.0.30 or later was"),
+                ("mysql", {"config": "/etc/mysql/mysql.conf.d/mysqld.cnf"}, "mysql,", "8.0.30 or later was"),
+                ("mysql", {"binary": "/opt/mysql-8.4/bin/mysqld"},
+                 "mysql, data: /var/lib/mysql, bindir: /opt/mysql-8.4/bin}", "8.0.30 or later was"),
+                ("mysql", {"binary": "/opt/db/bin/mysqld"}, "ocf,", "the resource agent was kept"),
+                ("mysql", {"replication_user": "repl", **gtids}, "ocf,", None)):
+            with self.subTest(kind=kind, values=values):
+                text, _, said = self.imported(agent(kind, **values))
+                self.assertIn("engine: {type: " + engine, text)
+                self.assertEqual(re.findall("MariaDB was assumed|8.0.30 or later was|the resource agent was kept", said),
+                                 [note] if note else [])
 
     def test_a_short_stop(self):
         self.assertIn("stop_timeout is 19s, as in Pacemaker; Holdfast's default is 60s", self.imported(fci())[2])
