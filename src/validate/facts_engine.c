@@ -50,12 +50,30 @@ static void add_server(json_t *list, json_t *version, unsigned major)
             list, json_pack("{s:i, s:o}", "major", (int)major, "version", version));
 }
 
+/* Adds the server that printed this for --version. MariaDB installs a link with the name of MySQL's
+ * server, so the name of a program does not identify its engine. */
+static void add_answer(json_t *list, const struct hf_engine *engine, const char *output,
+                       unsigned major)
+{
+    char version[32];
+    hf_facts_version(output + strcspn(output, " "), version, sizeof(version));
+    bool is_mariadb = strstr(output, "-MariaDB") != NULL;
+    if (!version[0] || is_mariadb == (engine == hf_engine(HF_ENGINE_MARIADB)))
+        add_server(list, version[0] ? json_string(version) : json_null(), major);
+}
+
 static void one_program(const struct walk *walk, const char *program, unsigned major)
 {
-    add_server(walk->list,
-               walk->engine->package ? package_version(walk, program)
-                                     : hf_facts_program_version(walk->source, program, "--version"),
-               major);
+    if (walk->engine->package) {
+        add_server(walk->list, package_version(walk, program), major);
+        return;
+    }
+    const char *const argv[] = {program, "--version", NULL};
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    int status = hf_facts_run(walk->source, argv, &out);
+    if (status != -ENOENT)
+        add_answer(walk->list, walk->engine, status < 0 ? "" : out.data, major);
 }
 
 static bool one_packaged(void *user, const struct hf_program *server)
@@ -71,7 +89,7 @@ static json_t *in_bindir(const struct hf_facts_source *source, const struct hf_e
 {
     struct hf_program server = hf_program_find(engine->type, engine->bindir, 0, NULL);
     const struct passwd *user = getpwnam(hf_config_engine_user(engine));
-    char uid[32], gid[32], version[32];
+    char uid[32], gid[32];
     json_t *list = json_array();
     if (!server.installed)
         return list;
@@ -86,10 +104,8 @@ static json_t *in_bindir(const struct hf_facts_source *source, const struct hf_e
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
     int status = hf_facts_run(source, geteuid() == 0 ? argv : argv + 4, &out);
-    hf_facts_version(status == 0 ? out.data + strcspn(out.data, " ") : "", version,
-                     sizeof(version));
     if (status <= 0)
-        add_server(list, version[0] ? json_string(version) : json_null(), 0);
+        add_answer(list, hf_engine(engine->type), status == 0 ? out.data : "", 0);
     return list;
 }
 
@@ -222,20 +238,30 @@ json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struc
     return all;
 }
 
+/* MySQL has no version file, so the file with its server UUID shows the data. */
+static bool has_data(const struct hf_facts_source *source, const struct hf_engine_spec *engine)
+{
+    char text[1024];
+    if (engine->type != HF_ENGINE_MYSQL)
+        return data_version(source, engine, text, sizeof(text));
+    (void)snprintf(text, sizeof(text), "%s%s/auto.cnf", source->root, engine->data);
+    return hf_theirs_access(source->root[0] ? "root" : hf_config_engine_user(engine), text, F_OK) ==
+           0;
+}
+
 /* As it would be started. Its family listens at one address, which one that is here would give up.
  */
 static json_t *examine(const struct hf_facts_source *source, const struct hf_spec *spec,
                        const struct hf_instance_spec *instance)
 {
     struct hf_instance_spec own = *instance;
-    char line[64];
     if (!own.engine.bindir[0])
         memcpy(own.engine.bindir, hf_source_of(spec, instance)->engine.bindir,
                sizeof(own.engine.bindir));
     (void)hf_settings_merge(spec, instance, own.engine.settings);
     for (unsigned k = 0; k < HF_INSTANCES_MAX; k++)
         if (hf_are_kin(spec, instance, &spec->instances[k]) &&
-            data_version(source, &spec->instances[k].engine, line, sizeof(line)))
+            has_data(source, &spec->instances[k].engine))
             own.address[0] = '\0';
     for (unsigned k = 0; hf_spec_is_group(instance) && k < HF_INSTANCES_MAX; k++)
         if (hf_are_kin(spec, instance, &spec->instances[k]) &&

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/boot_unit.h"
 #include "validate/facts_impl.h"
 
 #define NEEDRESTART_CONF "/etc/needrestart/needrestart.conf"
@@ -209,8 +210,8 @@ static void add_boot_units(const struct hf_spec *spec, json_t *units)
         bool used = false;
         for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
             used |= spec->instances[i].name[0] && spec->instances[i].engine.type == kind;
-        if (used && hf_engine(kind)->boot_unit)
-            (void)json_array_append_new(units, json_string(hf_engine(kind)->boot_unit));
+        for (unsigned n = 0; used && hf_engine_boot_unit(kind, n); n++)
+            (void)json_array_append_new(units, json_string(hf_engine_boot_unit(kind, n)));
     }
 }
 

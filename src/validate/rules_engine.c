@@ -97,9 +97,9 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
         return;
     if (!has && bindir_of(run, instance)[0])
         hf_advise(run,
-                  "Make sure that engine.user can run the required version of %s in %s, or correct "
-                  "engine.bindir.",
-                  engine->program, bindir_of(run, instance));
+                  "Make sure that %s in %s is the required version of %s and that engine.user can "
+                  "run it, or correct engine.bindir.",
+                  engine->program, bindir_of(run, instance), engine->name);
     else if (!has)
         hf_advise(run, "Install the package %s, or remove the node from `owners.possible`.",
                   engine->package          ? engine->package
@@ -139,6 +139,9 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
     else if (engine->package && !instance->engine.version)
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: the package %s is not installed", instance->name, engine->package);
+    else if (!major_of(run, instance))
+        hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "instance %s: %s is not installed",
+               instance->name, engine->name);
     else
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: %s version %lld is not installed", instance->name, family(instance),

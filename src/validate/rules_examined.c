@@ -234,8 +234,8 @@ static const char *line_with(const char *settings, const char *name)
 
 static bool is_off(const char *settings, const char *name)
 {
-    /* 2: MariaDB leaves the log to the kernel */
-    static const char *const words[] = {"off", "false", "no", "0", "2"};
+    /* 2 leaves InnoDB's log to the kernel. With detect_only, MySQL cannot repair a torn page. */
+    static const char *const words[] = {"off", "false", "no", "0", "2", "detect_only"};
     const char *value = line_with(settings, name);
     if (!value)
         return false;

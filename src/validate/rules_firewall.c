@@ -257,8 +257,10 @@ void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *
         check_clients(run, instance, n, facts, instance->copies.reader);
     bool replicates = instance->storage == HF_STORAGE_REPLICATED ||
                       hf_source_of(run->spec, instance)->copies.credentials[0];
-    for (unsigned p = 0; replicates && p < 3 && ports[p]; p++) {
+    for (unsigned p = 0; replicates && p < 3; p++) {
         char what[HF_VALUE_MAX];
+        if (!ports[p])
+            continue;
         struct probe probe = probe_of(facts, "tcp", address, ports[p]);
         enum hf_firewall_answer answer = from_nodes(run, n, false, &probe);
         (void)snprintf(what, sizeof(what), "TCP port %u for %s of instance %s", ports[p],

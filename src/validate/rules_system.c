@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/boot_unit.h"
 #include "base/match.h"
 #include "base/warning_code.h"
 #include "validate/platform.h"
@@ -85,12 +86,22 @@ static const json_t *started_by_debian(const json_t *facts, const struct hf_inst
     return NULL;
 }
 
+/* The unit of the engine's package, if it is enabled. */
+static const char *enabled_boot_unit(const json_t *facts, unsigned kind)
+{
+    for (unsigned n = 0; hf_engine_boot_unit(kind, n); n++)
+        if (hf_fact_has(facts, "units", hf_engine_boot_unit(kind, n)))
+            return hf_engine_boot_unit(kind, n);
+    return NULL;
+}
+
 static void one_engine_unit(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                             const json_t *facts)
 {
     const json_t *cluster = started_by_debian(facts, instance);
     const struct hf_engine *engine = hf_engine(instance->engine.type);
     const char *unit = instance->engine.unit;
+    const char *packaged = enabled_boot_unit(facts, instance->engine.type);
     const char *companion = NULL;
     for (unsigned c = 0; c < instance->companion_count; c++) {
         if (hf_fact_has(facts, "units", instance->companions[c].unit))
@@ -98,11 +109,11 @@ static void one_engine_unit(struct hf_run *run, const struct hf_instance_spec *i
     }
     const char *enabled = (engine->is & HF_IS_UNIT) && hf_fact_has(facts, "units", unit) ? unit
                           : companion                                                    ? companion
-                                      : engine->boot_unit;
+                                                                                         : packaged;
     if (cluster)
         hf_advise(run, "Set the start mode to `manual` in /etc/postgresql/%s/%s/start.conf.",
                   hf_fact_text(cluster, "version"), hf_fact_text(cluster, "name"));
-    else if (enabled && hf_fact_has(facts, "units", enabled))
+    else if (enabled)
         hf_advise(run, "Run `systemctl disable %s` on that node.", enabled);
     if (cluster)
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
@@ -114,10 +125,10 @@ static void one_engine_unit(struct hf_run *run, const struct hf_instance_spec *i
     else if (companion)
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "%s, a companion service of instance %s, starts at boot", companion, instance->name);
-    else if (engine->boot_unit && hf_fact_has(facts, "units", engine->boot_unit))
+    else if (packaged)
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
-               "%s starts at boot and can conflict with instance %s, which also runs %s",
-               engine->boot_unit, instance->name, engine->name);
+               "%s starts at boot and can conflict with instance %s, which also runs %s", packaged,
+               instance->name, engine->name);
     else
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "only Holdfast starts instance %s",
                instance->name);

@@ -11,6 +11,7 @@ from pathlib import Path
 
 HOLDFAST = os.path.abspath(sys.argv[1])
 POSTGRES, MARIADB = "postgres (PostgreSQL) {}", "$0  Ver {}-MariaDB for Linux"
+MYSQL = "$0  Ver {}-0ubuntu0.24.04.1 for Linux on x86_64 ((Ubuntu))"
 
 
 def holdfast(*arguments, text=None):
@@ -64,6 +65,13 @@ instances:
         self.install("sbin/mariadbd", MARIADB.format("11.4.5"))
         for data, result in (("11.4.2", "pass"), ("11.8.2", "fail"), ("11.2.2", "warning")):
             self.assertEqual(self.validate("mariadb", data=f"{data}-MariaDB")["data-version"], result)
+
+    def test_mariadb_and_mysql_do_not_count_as_each_other(self):
+        for banner, installed in ((MARIADB.format("10.11.6"), "mariadb"), (MYSQL.format("8.0.41"), "mysql")):
+            self.install("bin/mysqld", banner)
+            self.install("bin/mariadbd", banner)
+            for engine in ("mariadb", "mysql"):
+                self.assertEqual(self.validate(engine)["installed"], "pass" if engine == installed else "fail")
 
     def test_import_keeps_only_an_unpackaged_directory(self):
         for agent, name, value, wanted in (

@@ -117,7 +117,8 @@ class Neighbours(unittest.TestCase):
         text = configuration().split("instances:")[0] + "instances:\n" + "".join(
             f"  {name}:\n    engine: {{{engine}, data: /srv/{name}/data}}\n    address: 10.77.0.10{k}\n"
             f"    disks: [{{device: /dev/disk/by-id/wwn-{k}, mount: /srv/{name}, type: ext4}}]\n"
-            for k, (name, engine) in enumerate({"a": "type: postgresql, version: 15", "b": "type: mariadb"}.items()))
+            for k, (name, engine) in enumerate({"a": "type: postgresql, version: 15", "b": "type: mariadb",
+                                                "c": "type: mysql"}.items()))
         files = {"/etc/apt/apt.conf.d/20auto": 'APT::Periodic::Unattended-Upgrade "1";\n',
                  "/etc/needrestart/needrestart.conf": NEEDRESTART}
         for folder in ("/etc/apt/apt.conf.d", "/etc/needrestart/conf.d"):
@@ -129,7 +130,10 @@ class Neighbours(unittest.TestCase):
         said = " ".join(self.seen("system.unattended-upgrades", "warning", text))
         self.assertIn("upgrade postgresql-15, which is used by instance a", said)
         self.assertIn("upgrade mariadb-server, which is used by instance b", said)
-        self.assertIn("restart mariadb.service", " ".join(self.seen("system.needrestart", "warning", text)))
+        self.assertIn("upgrade mysql-server, which is used by instance c", said)
+        said = " ".join(self.seen("system.needrestart", "warning", text))
+        for unit in ("mariadb", "mysql", "mysqld"):
+            self.assertIn(f"restart {unit}.service", said)
         write("/etc/apt/apt.conf.d/51holdfast-cluster", (DROP_IN.parents[1] / "apt/51holdfast-cluster").read_text())
         write("/etc/needrestart/conf.d/holdfast.conf", DROP_IN.read_text())
         self.seen("system.unattended-upgrades", "pass", text)

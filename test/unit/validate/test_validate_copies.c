@@ -250,6 +250,32 @@ static void mariadb_replicas_need_the_backup_port(void **unused)
     expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
 }
 
+static void mysql_replicas_need_only_the_reserved_port(void **unused)
+{
+    json_auto_t *opens = json_pack("[s, s]", "tcp/3306", "tcp/5432");
+    (void)unused;
+    for (unsigned n = 0; n < NODES; n++)
+        json_object_set_new(facts[n], "firewall",
+                            json_pack("{s:s, s:O}", "policy", "drop", "opens", opens));
+    spec.instances[0].engine.type = spec.instances[1].engine.type = HF_ENGINE_MYSQL;
+    expect("network.firewall-engine", HF_RESULT_WARNING, "n1", "25306");
+    json_array_append_new(opens, json_string("tcp/25306"));
+    expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
+}
+
+static void both_units_of_mysql_conflict(void **unused)
+{
+    static const char *const units[] = {"mysql.service", "mysqld.service"};
+    (void)unused;
+    spec.instances[2].engine.type = HF_ENGINE_MYSQL;
+    for (size_t k = 0; k < sizeof(units) / sizeof(units[0]); k++) {
+        for (unsigned n = 0; n < NODES; n++)
+            json_object_update_new(facts[n],
+                                   json_pack("{s:[s], s:[]}", "units", units[k], "pg_clusters"));
+        expect("system.engine-unit", HF_RESULT_FAIL, "n1", units[k]);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -261,6 +287,8 @@ int main(void)
         TEST(the_shipping_folder_is_mounted_everywhere),
         TEST(a_family_shares_its_port_and_its_address),
         TEST(mariadb_replicas_need_the_backup_port),
+        TEST(mysql_replicas_need_only_the_reserved_port),
+        TEST(both_units_of_mysql_conflict),
     };
     return cmocka_run_group_tests_name("validate: copies", tests, NULL, NULL);
 }

@@ -450,9 +450,9 @@ static void engines_are_read(void **state)
     struct hf_spec *spec = spec_of(yaml);
     (void)state;
     plant("/usr/lib/postgresql/15/bin/postgres", "");
-    expect(
-        hf_facts_engines(&source, NULL),
-        "{\"mariadb\":[],\"postgresql\":[{\"major\":15,\"version\":\"15.6\"}],\"sqlserver\":[]}");
+    expect(hf_facts_engines(&source, NULL),
+           "{\"mariadb\":[],\"mysql\":[],\"postgresql\":[{\"major\":15,\"version\":\"15.6\"}],"
+           "\"sqlserver\":[]}");
     expect(hf_facts_engines(&source, spec),
            "{\"postgresql\":[{\"major\":15,\"version\":\"15.6\"}]}");
     plant("/srv/main/data/PG_VERSION", "14\n");
