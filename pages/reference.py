@@ -28,8 +28,8 @@ TAILS = {"holdfast-web": ("reference/api.md", "Settings"),
 COMMON_FROM = 5  # An option that so many commands share is described once.
 # Headings of man pages are in capitals. These words keep their spelling in a Markdown heading.
 NAMES = {name.lower(): name for name in (
-    "API CIB CPU DNS HAProxy HTTP Holdfast IP JSON MariaDB NVMe OCF Pacemaker PgBouncer pgBackRest PostgreSQL "
-    "Corosync Prometheus SQL TLS WAL").split()}
+    "API CIB CPU DNS HAProxy HTTP Holdfast IP JSON MariaDB MySQL NVMe OCF Pacemaker PgBouncer pgBackRest "
+    "PostgreSQL Corosync Prometheus SQL TLS WAL").split()}
 INLINE = re.compile(r"""
     (?P<span>`[^`]+`)
   | docs/(?P<manual>[a-z/-]+\.md)

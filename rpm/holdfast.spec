@@ -62,10 +62,10 @@ Recommends:     libsybdb.so.5()(64bit)
 Suggests:       age, corosync-qdevice, rclone, zstd
 
 %description
-Holdfast provides automatic failover for PostgreSQL, MariaDB and SQL Server.
-When a node fails, another node takes over its virtual IP address and database
-server without losing a committed transaction. Corosync provides membership
-and quorum.
+Holdfast provides automatic failover for PostgreSQL, MariaDB, MySQL and SQL
+Server. When a node fails, another node takes over its virtual IP address and
+database server without losing a committed transaction. Corosync provides
+membership and quorum.
 
 %package guard
 Summary:        Pauses or restarts application services during a database failover

@@ -13,6 +13,7 @@ unit_tests = {
   'base/test_name': [base],
   'base/test_pages': [base],
   'base/test_values': [base, jansson],
+  'cli/diagnose/test_log_time': [cli],
   'cli/diagnose/test_redact': [cli],
   'cli/test_force_preview': [cli],
   'cli/test_time_parse': [cli],

@@ -95,7 +95,7 @@ export function backups({ shipping, instances, time_ms }) {
     if (!shipping)
         return note("none", "Holdfast does not back up any instance. ", advice);
     const covered = new Set(shipping.instances.map(one => one.name));
-    const without = instances.filter(one => /^(postgresql|mariadb)$/.test(one.engine)
+    const without = instances.filter(one => /^(postgresql|mariadb|mysql)$/.test(one.engine)
         && !covered.has(one.copy?.source ?? one.name)).map(one => one.name);
     const found = shipping.instances.filter(one => matches(view.search, [one.name]));
     return [without.length > 0 && note("none", `Holdfast does not back up ${listed(without)}. `, advice),

@@ -11,7 +11,8 @@ void hf_config_effect_text(const struct hf_config_change *change, struct hf_strb
     case HF_EFFECT_NONE:
         hf_strbuf_add(out, "nothing restarts");
         if (change->key && strcmp(change->key, "tls") == 0 && strcmp(change->from, "off") == 0)
-            hf_strbuf_add(out, "; a MariaDB server gets its certificate at its next start");
+            hf_strbuf_add(out,
+                          "; a MariaDB or MySQL server gets its certificate at its next start");
         if (change->key && strcmp(change->key, "copies.commit") == 0)
             hf_strbuf_add(
                 out,

@@ -92,8 +92,9 @@ static const struct hf_key engine_keys[] = {
      .effect = HF_EFFECT_NEXT_START,
      .unset = "none",
      .example = "{shared_buffers: 12GB}",
-     .doc = "settings of the server or OCF agent. PostgreSQL and MariaDB apply reloadable ones "
-            "at once. The limit is 1024 settings and 18431 bytes, as `name = value` lines"},
+     .doc =
+         "settings of the server or OCF agent. PostgreSQL, MariaDB and MySQL apply reloadable ones "
+         "at once. The limit is 1024 settings and 18431 bytes, as `name = value` lines"},
     {.name = "unit",
      .kind = HF_KIND_UNIT,
      .required = true,

@@ -7,7 +7,8 @@
 
 #define STAMP_MAX 64
 
-/* Reads "2026-11-23 14:03:07.912 UTC" or MariaDB's "2026-11-23  4:03:07". If no unambiguous zone
+/* Reads "2026-11-23 14:03:07.912 UTC", MariaDB's "2026-11-23  4:03:07" or MySQL's
+ * "2026-11-23T14:03:07.912345Z". If no unambiguous zone
  * follows, as with CET, the time is local. */
 static bool read_stamp(const char *line, int64_t *ret_ms)
 {

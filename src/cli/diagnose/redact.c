@@ -67,13 +67,16 @@ const char *hf_redact_find(const char *line)
             continue;
         (void)snprintf(word, sizeof(word), "%.*s", (int)length, line);
         const char *rest = line + length, *next = rest + strspn(rest, BLANKS), *found = NULL;
-        short_option |= IS(word, "sshpass", "mysql", "mysqldump", "mysqladmin", "mariadb",
-                           "mariadb-dump", "mariadb-backup", "mariabackup", "sqlcmd", "ipmitool") ||
+        short_option |= IS(word, "sshpass", "mysql", "mysqldump", "mysqladmin", "mysqlbinlog",
+                           "mysqlpump", "mysqlsh", "mariadb", "mariadb-dump", "mariadb-backup",
+                           "mariabackup", "sqlcmd", "ipmitool") ||
                         strncmp(word, "fence_", 6) == 0;
         if (strncmp(rest, "://", 3) == 0)
             found = in_url(word, rest + 3);
         else if (IS(word, "identified", "bearer") || (IS(word, "scram-sha-256") && *rest == '$'))
             found = next;
+        else if (IS(word, "temporary") && strncmp(next, "password", 8) == 0)
+            found = strchr(next, ':'); /* MySQL logs root's first password */
         else if (short_option && strncasecmp(word, "-p", 2) == 0)
             found = line + 2;
         else if (IS(word, "-u", "--user"))

@@ -10,7 +10,8 @@
 
 #define LIST_ADVICE                                                                                \
     "A list of hosts recovers slowly from a failover, and its timeouts can end long queries.\n"    \
-    "MariaDB drivers can also connect to a replica. Prefer a route: man holdfast-guard\n"
+    "MariaDB and MySQL drivers can also connect to a replica. Prefer a route: man "                \
+    "holdfast-guard\n"
 
 static const char *writer(const struct hf_endpoint *e)
 {

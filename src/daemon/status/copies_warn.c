@@ -305,14 +305,15 @@ static void warn_unprotected(const struct of *of)
     const char *list =
         json_string_value(json_object_get(hf_copies_now(of->input, of->i), "unprotected"));
     if (list)
-        (void)about(of,
-                    hf_warning(of->list, HF_WARNING_COPY_UNPROTECTED,
-                               "replicas of %s do not protect: %s", of->name, list),
-                    "A promotion can lose the listed commits. Reset the settings, or convert the "
-                    "MariaDB tables to InnoDB. For cancelled commits and subscriptions, install "
-                    "holdfast-postgresql-VERSION on all nodes and restart the instance. A "
-                    "consumer needs PostgreSQL 17, a slot with `failover`, and no "
-                    "synchronized_standby_slots of your own.");
+        (void)about(
+            of,
+            hf_warning(of->list, HF_WARNING_COPY_UNPROTECTED, "replicas of %s do not protect: %s",
+                       of->name, list),
+            "A promotion can lose the listed commits. Reset the settings, or convert the "
+            "MariaDB or MySQL tables to InnoDB. For cancelled commits and subscriptions, install "
+            "holdfast-postgresql-VERSION on all nodes and restart the instance. A "
+            "consumer needs PostgreSQL 17, a slot with `failover`, and no "
+            "synchronized_standby_slots of your own.");
 }
 
 static void warn_prepared(const struct of *of)

@@ -23,8 +23,8 @@ static const struct problem {
     {HF_WARNING_COMMITS_BLOCKED, "cannot commit",
      "Fix what is blocking commits on the database server."},
     {HF_WARNING_HEALTH_UNCHECKED, "rejects the health check, so its health is unknown",
-     "Allow the database administrator account to log in through the Unix socket. For MariaDB, a "
-     "restart of the server also restores Holdfast's account."},
+     "Allow the database administrator account to log in through the Unix socket. For MariaDB and "
+     "MySQL, a restart of the server also restores Holdfast's account."},
 };
 
 static const json_t *note_of(const struct hf_status_input *input, uint8_t node, const char *key)

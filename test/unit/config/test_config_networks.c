@@ -149,6 +149,9 @@ static void strings_list_all_owners(void **unused)
         {"postgresql", HF_DRIVER_JAVASCRIPT, NULL},
         {"mariadb", HF_DRIVER_JDBC, "jdbc:mariadb:sequential://10.0.1.1:3306,10.0.2.1:3306/"},
         {"mariadb", HF_DRIVER_LIBMARIADB, "host=10.0.1.1:3306,10.0.2.1:3306;"},
+        {"mysql", HF_DRIVER_JDBC, "jdbc:mysql://10.0.1.1:3306,10.0.2.1:3306/?connectTimeout=2000&"},
+        {"mysql", HF_DRIVER_JDBC, "&failOverReadOnly=false&"},
+        {"mysql", HF_DRIVER_ODBC, NULL},
         {"sqlserver", HF_DRIVER_DOTNET, NULL},
     };
     (void)unused;
