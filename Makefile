@@ -30,6 +30,7 @@
 # make bench-drivers  power cuts with real drivers over each route; ARGS="--cuts 5"
 # make bench-zones    commit latency for each layout of sites, and outages when a zone is lost
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
+# make bench-mysql    compare MySQL and MariaDB with Group Replication and Galera
 # make bench-election time the phases of a replicated failover
 # make bench-operations downtime of a restore and an upgrade, at two sizes
 # make bench-backup   compare backups to S3 with pgBackRest
@@ -51,7 +52,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak soak-array sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-zones bench-operations bench-backup
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest bench-election bench-drivers bench-zones bench-operations bench-backup bench-mysql
 .NOTPARALLEL:
 
 all: build
@@ -143,6 +144,11 @@ bench-lvm bench-multipath bench-copies bench-web: lab
 bench-compare: stage
 	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
 	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
+
+bench-mysql: stage
+	@tools/install-packages mysql-bench
+	@tools/install-engine mysql-8.4
+	@$(IN_LAB) bench/mysql $(ARGS)
 
 bench-drivers bench-zones: stage
 	@tools/install-packages drivers
