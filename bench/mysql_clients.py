@@ -67,7 +67,8 @@ def load(lab: Lab, node: str, threads: int, rate: int, seconds: int) -> Iterator
     command = _command(lab, node, f"--threads={threads}", f"--rate={rate}", "--time=0", "--report-interval=1", "run")
     with lab.client_popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         try:
-            line, rates = "", []
+            line = ""
+            rates: list[float] = []
             for line in process.stdout:
                 rates += map(float, re.findall(r" tps: ([\d.]+)", line))
                 if len(rates) == seconds:
