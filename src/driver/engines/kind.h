@@ -16,6 +16,7 @@
 #ifndef HF_DRIVER_ENGINE_KIND_H
 #define HF_DRIVER_ENGINE_KIND_H
 
+#include "base/error.h"
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
 
@@ -49,6 +50,13 @@ struct hf_engine_driver {
     void (*together)(bool on); /* as hf_engine_examine_together; NULL = it saves nothing */
     bool (*is_installed)(const struct hf_driver_request *request);
     uint16_t (*data_version)(const struct hf_driver_request *request);
+    /* For a rolling upgrade; NULL if the engine has none. `series` reads the release series of the
+     * running server, such as "8.0". `check_series` fails unless the server in engine.bindir has
+     * the wanted series and can take over. Both return 0, or a negative errno with an error. */
+    int (*series)(const struct hf_driver_request *request, char *ret, size_t size,
+                  struct hf_error *error);
+    int (*check_series)(const struct hf_driver_request *request, const char *running,
+                        const char *wanted, struct hf_error *error);
     const struct hf_shipper *shipper;    /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
     const struct hf_data_layout *layout; /* set together with shipper */
     const struct hf_provisioner *provisioner; /* driver/provision/provision.h, or NULL */

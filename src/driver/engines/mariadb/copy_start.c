@@ -19,6 +19,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
+#include "driver/engines/mariadb/upgrade.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
@@ -251,9 +252,9 @@ static int pass_on(void *user, const struct hf_driver_reply *reply)
 static void finish(struct hf_mariadb_start *start)
 {
     struct hf_driver_reply promoted = {0};
-    if (!hf_dialect(start->request)->started(start))
+    if (!hf_dialect(start->request)->started(start) || !hf_mariadb_upgrade_data(start))
         hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", start->error.text);
-    if (start->promotes)
+    else if (start->promotes)
         hf_mariadb_promote(start->request, &promoted);
     if (promoted.status != HF_DRV_OK)
         hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", promoted.text);

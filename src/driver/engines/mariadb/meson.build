@@ -63,5 +63,6 @@ driver_sources += files(
   'stop.c',
   'temporary.c',
   'tls.c',
+  'upgrade.c',
   'verify.c',
 )
