@@ -491,6 +491,9 @@ test('config', python, args: [files('config/test_config.py'), holdfast.full_path
 test('help', python, args: [files('config/test_help.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)
 
+test('upgrade_refusals', python, args: [files('config/test_upgrade.py'), holdfast.full_path()], depends: holdfast,
+  timeout: 60)
+
 test('config_versions', python, args: [files('config/test_versions.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 

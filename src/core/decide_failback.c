@@ -13,6 +13,7 @@
 #include "core/inside.h"
 #include "core/lacks.h"
 #include "core/node_set.h"
+#include "core/operation/rolling.h"
 #include "core/times.h"
 
 #define MINUTE_MS 60000u
@@ -92,7 +93,9 @@ static bool may_now(const struct hf_case *v)
 
 bool hf_case_may_fail_back(const struct hf_case *v)
 {
-    return may_now(v) && !failed_lately(v) && !hf_operation_locking(&v->core->state, v->i);
+    const struct hf_state *state = &v->core->state;
+    return may_now(v) && !failed_lately(v) && !hf_operation_locking(state, v->i) &&
+           !hf_operation_is_rolling(hf_operation_of(state, v->i));
 }
 
 /* Whether it is preferred there to where it is. */

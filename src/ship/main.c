@@ -13,6 +13,7 @@
 #include "cli/exits.h"
 #include "driver/process/process.h"
 #include "ship/jobs.h"
+#include "ship/series.h"
 
 static const struct {
     const char *word;
@@ -23,7 +24,8 @@ static const struct {
             {"backlog", hf_job_backlog},     {"flush", hf_job_flush},
             {"check", hf_job_check},         {"operation", hf_job_operation},
             {"installed", hf_job_installed}, {"configuration", hf_job_configuration},
-            {"base", hf_job_base},           {"login", hf_job_login}};
+            {"base", hf_job_base},           {"login", hf_job_login},
+            {"series", hf_job_series}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)

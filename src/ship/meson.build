@@ -23,6 +23,7 @@ ship_lib_sources = files(
   'replace_work.c',
   'restore.c',
   'retention.c',
+  'series.c',
   'store.c',
   'tidy.c',
   'verify.c',

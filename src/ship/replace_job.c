@@ -130,12 +130,14 @@ static int analyze(struct hf_ship *ship, json_t *ret)
     return shipper && hf_ship_become(ship) == 0 ? shipper->upgrade->analyze(ship) : -EIO;
 }
 
-/* The periodic job may already have backed up restored or upgraded data. */
+/* The periodic job may already have backed up restored or upgraded data. It does not notice a
+ * rolling upgrade, which continues the same log. */
 static int back_up(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *ignored = json_object();
-    bool forced =
-        hf_json_is(ship->order, "kind", "backup") || hf_json_is(ship->order, "kind", "rollback");
+    bool forced = hf_json_is(ship->order, "kind", "backup") ||
+                  hf_json_is(ship->order, "kind", "rollback") ||
+                  json_object_get(json_object_get(ship->order, "request"), "series");
     (void)ret;
     (void)json_object_set(json_object_get(ship->order, "request"), "now", json_boolean(forced));
     if (!hf_json_bool(ship->order, "backed_up"))

@@ -71,4 +71,10 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report);
 int hf_backup_check(struct hf_backup_cluster *cluster, json_t *plan);
 int hf_backup_find_members(struct hf_backup_cluster *cluster, json_t *plan);
 
+/* ---- rolling.c ---- */
+
+/* The part of hf_backup_check for a request with a "series". Adds the "outdated" members. */
+int hf_rolling_check(struct hf_backup_cluster *cluster, json_t *plan);
+void hf_rolling_show(const json_t *plan, struct hf_strbuf *out);
+
 #endif

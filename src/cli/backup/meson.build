@@ -5,5 +5,6 @@ cli_sources += files(
   'replace.c',
   'replace_check.c',
   'restore.c',
+  'rolling.c',
   'upgrade.c',
 )

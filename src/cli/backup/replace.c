@@ -144,7 +144,8 @@ static bool repeats(struct hf_following *following, const json_t *plans)
         return hf_json_is(arguments, "mark", hf_json_text(request, "mark")) &&
                hf_json_int(arguments, "target_ms") == hf_json_int(request, "target_ms");
     return is_action(plan, "rollback") ||
-           hf_json_int(arguments, "version") == hf_json_int(request, "version");
+           (hf_json_int(arguments, "version") == hf_json_int(request, "version") &&
+            strcmp(hf_json_text(arguments, "series"), hf_json_text(request, "series")) == 0);
 }
 
 static int start(struct hf_following *following, const json_t *plans)
@@ -201,6 +202,8 @@ static int await_result(struct hf_backup_cluster *cluster, struct hf_following *
     if (code == HF_EXIT_OK)
         code = hf_backup_open(cluster);
     for (size_t p = 0; code == HF_EXIT_OK && p < json_array_size(plans); p++) {
+        if (hf_json_is(json_array_get(plans, p), "mode", "rolling")) /* it has a new primary */
+            (void)hf_backup_find_members(cluster, json_array_get(plans, p));
         take_result(cluster, json_array_get(plans, p), following->operation);
         code = ensure_online(cluster, json_array_get(plans, p));
     }
@@ -218,6 +221,10 @@ static void show_plan(const json_t *plan, struct hf_strbuf *out)
     const char *primary = hf_json_text(plan, "primary");
     if (hf_json_bool(plan, "current") || hf_json_bool(plan, "resumed"))
         return;
+    if (hf_json_is(plan, "mode", "rolling")) {
+        hf_rolling_show(plan, out);
+        return;
+    }
     if (!hf_json_is(plan, "mode", "link"))
         hf_strbuf_addf(out, "  stop %s, and keep its current data next to the new data\n", primary);
     else

@@ -246,6 +246,10 @@ int hf_backup_check(struct hf_backup_cluster *cluster, json_t *plan)
     int code = check_instance(cluster, name);
     if (code == HF_EXIT_OK)
         code = hf_backup_find_members(cluster, plan);
+    if (code == HF_EXIT_OK && json_object_get(request, "series")) {
+        code = hf_rolling_check(cluster, plan);
+        return code == HF_EXIT_OK ? try_version(cluster, name, request) : code;
+    }
     if (code == HF_EXIT_OK)
         code = check_nodes(cluster, plan, upgrades && !hf_json_bool(request, "copy"));
     if (code == HF_EXIT_OK)

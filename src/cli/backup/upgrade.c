@@ -8,6 +8,19 @@
 #define VERSION_MIN 10
 #define VERSION_MAX 999
 
+#define NEEDS_MAJOR                                                                                \
+    "--to needs a major version such as 17; for minor versions, use `holdfast patch`"
+#define NEEDS_SERIES                                                                               \
+    "--to needs a release series such as 8.4 or 11.8; for minor versions, use `holdfast patch`"
+
+/* Two numbers, such as 8.4. */
+static bool is_series(const char *text)
+{
+    size_t major = strspn(text, "0123456789");
+    size_t minor = major && text[major] == '.' ? strspn(text + major + 1, "0123456789") : 0;
+    return major <= 3 && minor && minor <= 3 && !text[major + 1 + minor];
+}
+
 static int parse(int argc, char **argv, struct hf_options *options, json_t **ret_request)
 {
     const char *to = NULL;
@@ -26,18 +39,52 @@ static int parse(int argc, char **argv, struct hf_options *options, json_t **ret
     if (rollback ? to || bindir || copy : !to)
         return hf_answer_usage(argv[0], "give either --to VERSION or --rollback");
     long version = to ? strtol(to, &end, 10) : 0;
-    if (to && (end[strspn(end, " \t\r\n")] || version < VERSION_MIN || version > VERSION_MAX))
-        return hf_answer_usage(
-            argv[0],
-            "--to needs a major version such as 17; for minor versions, use `holdfast patch`");
+    const char *series = to && is_series(to) ? to : NULL;
+    if (to && !series &&
+        (end[strspn(end, " \t\r\n")] || version < VERSION_MIN || version > VERSION_MAX))
+        return hf_answer_usage(argv[0],
+                               "--to needs a major version such as 17, or a release series "
+                               "such as 8.4; for minor versions, use `holdfast patch`");
     if (bindir && (bindir[0] != '/' || strlen(bindir) >= HF_PATH_MAX))
         return hf_answer_usage(argv[0], "--bindir needs an absolute path shorter than %u bytes",
                                HF_PATH_MAX);
     *ret_request =
-        json_pack("{s:s, s:i, s:o, s:b, s:b}", "action", rollback ? "rollback" : "upgrade",
+        json_pack("{s:s, s:i, s:o, s:b, s:b, s:s*}", "action", rollback ? "rollback" : "upgrade",
                   "version", (int)version, "bindir", hf_ship_string(bindir ? bindir : ""), "copy",
-                  copy, "lift_required", lift);
+                  copy, "lift_required", lift, "series", series);
     return HF_EXIT_OK;
+}
+
+static int upgrade_rolling(struct hf_backup_cluster *cluster, const char *name, json_t *request)
+{
+    const char *series = hf_json_text(request, "series");
+    uint16_t i = hf_spec_find_instance(cluster->spec, name);
+    const struct hf_instance_spec *spec =
+        i == HF_INSTANCE_NONE ? NULL : &cluster->spec->instances[i];
+    if (hf_json_is(request, "action", "rollback"))
+        return hf_backup_fail(cluster->verb,
+                              "cannot roll back %s, because an upgrade converts its data in place. "
+                              "Restore a backup from before the upgrade instead; see "
+                              "docs/how-to/upgrade-database.md",
+                              name);
+    if (spec && !hf_spec_is_group(spec) && !hf_spec_is_member(spec))
+        return hf_backup_fail(
+            cluster->verb,
+            "%s is on shared storage, and a rolling upgrade needs `storage: "
+            "replicated`. Follow the procedure in docs/how-to/upgrade-database.md",
+            name);
+    if (!series[0])
+        return hf_answer_usage(cluster->verb, NEEDS_SERIES);
+    if (hf_json_bool(request, "copy") || hf_json_bool(request, "lift_required"))
+        return hf_answer_usage(cluster->verb,
+                               "--copy and --lift-required apply only to PostgreSQL");
+    if (!hf_json_text(request, "bindir")[0]) /* the packages were replaced in place */
+        (void)json_object_del(request, "bindir");
+    json_auto_t *report =
+        json_pack("{s:[{s:o, s:O, s:s, s:s, s:o}]}", "instances", "name", hf_ship_string(name),
+                  "request", request, "mode", "rolling", "series", series, "summary",
+                  json_sprintf("upgrade to version %s", series));
+    return hf_backup_replace(cluster, report);
 }
 
 int verb_upgrade(int argc, char **argv)
@@ -53,11 +100,15 @@ int verb_upgrade(int argc, char **argv)
     const char *name = options.arguments[0];
     const json_t *instance = hf_backup_status(&cluster, name);
     const struct hf_engine_driver *driver = hf_engine_driver_find(hf_json_text(instance, "engine"));
+    if (driver && driver->series)
+        return upgrade_rolling(&cluster, name, request);
     if (instance && (!driver || !driver->shipper || !driver->shipper->upgrade))
-        return hf_backup_fail(
-            argv[0],
-            "%s is not a PostgreSQL instance; see the manual's upgrade guide for other engines",
-            name);
+        return hf_backup_fail(argv[0],
+                              "%s is not a PostgreSQL, MySQL or MariaDB instance; see the manual's "
+                              "upgrade guide for other engines",
+                              name);
+    if (instance && json_object_get(request, "series"))
+        return hf_answer_usage(argv[0], NEEDS_MAJOR);
     int version = (int)hf_json_int(request, "version");
     json_t *summary = version
                           ? json_sprintf("upgrade to version %d", version)

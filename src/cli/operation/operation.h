@@ -47,7 +47,7 @@ bool hf_operation_is_job(void);
 /* Passes {"progress"} or a message {"text"} to the commands that follow, and consumes it. */
 void hf_operation_say(json_t *line);
 
-/* ../verbs/restart.c and create.c */
-hf_job_fn hf_restart_job, hf_create_job;
+/* ../verbs/restart.c and create.c, and ../backup/rolling.c */
+hf_job_fn hf_restart_job, hf_create_job, hf_rolling_job;
 
 #endif

@@ -89,6 +89,8 @@ static int abort_operation(const struct hf_options *options, const json_t *opera
 static int run_job(const json_t *order, json_t *output)
 {
     hf_process_be_ordinary(0);
+    if (hf_json_is(order, "kind", "upgrade"))
+        return hf_rolling_job(order, output);
     return hf_json_is(order, "kind", "restart") ? hf_restart_job(order, output)
                                                 : hf_create_job(order, output);
 }

@@ -3,6 +3,7 @@
 
 #include "base/planted.h"
 #include "core/hash.h"
+#include "core/operation/rolling.h"
 #include "core/replication/apply.h"
 #include "core/state.h"
 
@@ -340,7 +341,7 @@ bool hf_operation_apply(struct hf_state *state, const struct hf_change *change, 
         (what == HF_OPERATION_START || what == HF_OPERATION_UNDO || what == HF_OPERATION_END)) {
         struct hf_change record = *change;
         record.instance = operation->instance;
-        record.phase = operation->kind;
+        record.phase = hf_operation_shown_kind(operation);
         record.generation = operation->id;
         hf_state_remember(state, &record, wall_ms, HF_NODE_NONE, operation->state);
     }

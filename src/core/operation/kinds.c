@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 
+#include "core/operation/rolling.h"
 #include "core/state.h"
 
 #define STAGED (HF_PART_SOURCE | HF_PART_REPLICA)
@@ -16,18 +17,23 @@
     {"replace", "replacing the data", HF_DO_REPLACE, EVERY, HF_TRAIT_COMMITS, 0, 0}, \
     {"start", "starting the instance", HF_DO_START, 0, 0, 0, 0}, \
     {"verify", "checking the served data", HF_DO_LEADER_JOB, 0, 0, 0, 0}
-#define BACK_UP(traits) \
-    {"backup", "taking a base backup", HF_DO_LEADER_JOB, 0, traits, 0, 0}, \
-    {"archive", "archiving the current log file", HF_DO_LEADER_JOB, 0, traits, 0, 0}
+#define BACK_UP(traits, only) \
+    {"backup", "taking a base backup", HF_DO_LEADER_JOB, 0, traits, only, 0}, \
+    {"archive", "archiving the current log file", HF_DO_LEADER_JOB, 0, traits, only, 0}
 #define REBUILD {"rebuild", "rebuilding the replicas", HF_DO_REBUILD, 0, HF_TRAIT_OPTIONAL, 0, 0}
 
-static const struct hf_operation_step backup[] = {BACK_UP(0), {0}};
+static const struct hf_operation_step backup[] = {BACK_UP(0, 0), {0}};
 
 static const struct hf_operation_step restart[] = {
-    {"plan", "checking the settings", HF_DO_NODE_JOB, 0, 0, 0, 0},
+    {"plan", "checking the settings", HF_DO_NODE_JOB, 0, 0, 0, HF_WITH_NEW_SERIES},
     {"restart-replicas", "restarting the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_REPLICAS_FIRST, 0},
-    {"restart-primary", "restarting the primary", HF_DO_NODE_JOB, 0, 0, 0, 0},
+    {"restart-primary", "restarting the primary", HF_DO_NODE_JOB, 0, 0, 0, HF_WITH_NEW_SERIES},
     {"restart-replicas-last", "restarting the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_REPLICAS_LAST, 0},
+    {"select", "selecting the new version", HF_DO_NODE_JOB, 0, HF_TRAIT_COMMITS, HF_WITH_NEW_SERIES, 0},
+    {"upgrade-replicas", "upgrading the replicas", HF_DO_NODE_JOB, 0, 0, HF_WITH_NEW_SERIES, 0},
+    {"switchover", "switching over", HF_DO_NODE_JOB, 0, 0, HF_WITH_NEW_SERIES, 0},
+    {"upgrade-primary", "upgrading the former primary", HF_DO_NODE_JOB, 0, 0, HF_WITH_NEW_SERIES, 0},
+    BACK_UP(HF_TRAIT_OPTIONAL, HF_WITH_NEW_SERIES),
     {0}};
 
 /* Also of a rollback, whose data needs no building. */
@@ -40,7 +46,7 @@ static const struct hf_operation_step restore[] = {
     STOP_REPLICAS(0, 0, HF_WITH_STOP_FIRST),
     REPLACE_AND_START,
     REBUILD,
-    BACK_UP(HF_TRAIT_OPTIONAL),
+    BACK_UP(HF_TRAIT_OPTIONAL, 0),
     {0}};
 
 /* The replicas replay the primary's last record while it is converted. */
@@ -55,7 +61,7 @@ static const struct hf_operation_step upgrade[] = {
     REPLACE_AND_START,
     {"analyze", "collecting planner statistics", HF_DO_LEADER_JOB, 0, HF_TRAIT_OPTIONAL, 0, 0},
     REBUILD,
-    BACK_UP(HF_TRAIT_OPTIONAL),
+    BACK_UP(HF_TRAIT_OPTIONAL, 0),
     {0}};
 
 static const struct hf_operation_step create[] = {
@@ -100,6 +106,17 @@ uint8_t hf_operation_next(const struct hf_operation *operation, uint8_t step)
 bool hf_operation_is_open(const struct hf_operation *operation)
 {
     return operation->kind != HF_OPERATION_NONE && operation->state <= HF_OPERATION_UNDOING;
+}
+
+bool hf_operation_is_rolling(const struct hf_operation *operation)
+{
+    return operation && operation->kind == HF_OPERATION_RESTART &&
+           operation->options & HF_WITH_NEW_SERIES;
+}
+
+uint8_t hf_operation_shown_kind(const struct hf_operation *operation)
+{
+    return hf_operation_is_rolling(operation) ? HF_OPERATION_UPGRADE : operation->kind;
 }
 
 bool hf_operation_is_committed(const struct hf_operation *operation)

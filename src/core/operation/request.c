@@ -8,6 +8,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/operation/decide.h"
+#include "core/operation/rolling.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 
@@ -144,7 +145,7 @@ static struct hf_reason instance_obstacle(const struct hf_core *core,
         return busy_with(hf_operation_of(state, i));
     if (wish->kind == HF_OPERATION_BACKUP && !serves(core, i))
         return because(HF_REASON_OPERATION_UNAVAILABLE, root);
-    if (!hf_operation_types[wish->kind].replaces)
+    if (!hf_operation_types[wish->kind].replaces && !(wish->options & HF_WITH_NEW_SERIES))
         return hf_reason_make(HF_REASON_NONE);
     if (hf_in_maintenance(state, i))
         return because(HF_REASON_IN_MAINTENANCE, root);

@@ -6,6 +6,7 @@
  * "cancel" it ends the job. Otherwise it renews the job's lease. The answer has each node's output
  * so far. A job whose command was interrupted is killed when its lease expires.
  */
+#include "config/member_settings.h"
 #include "daemon/modules/backup_jobs/internal.h"
 #include "daemon/modules/backups/backups.h"
 #include "daemon/words/orders.h"
@@ -88,8 +89,8 @@ static void run(struct job *job)
     const struct hf_state *state = hf_core_state(job->host->core);
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
-    json_auto_t *known =
-        json_pack("[s, s, s, s, s, s]", "tidy", "flush", "installed", "check", "base", "login");
+    json_auto_t *known = json_pack("[s, s, s, s, s, s, s]", "tidy", "flush", "installed", "check",
+                                   "base", "login", "series");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);
@@ -110,6 +111,11 @@ static void run(struct job *job)
     }
     json_t *input = hf_order_member(state, member, hf_host_program(HF_BACKUP_PROGRAM),
                                     job->host->node.name, request);
+    if (strcmp(word, "series") == 0) {
+        char settings[HF_SETTINGS_MAX];
+        (void)hf_settings_merge(&state->spec, &state->spec.instances[member], settings);
+        (void)json_object_set_new(input, "own_settings", json_string(settings));
+    }
     const struct hf_task_options options = {.argv = HF_ARGV(HF_BACKUP_PROGRAM, word),
                                             .input = input,
                                             .line = on_line,

@@ -149,7 +149,7 @@ static json_t *read_arguments(const struct hf_control_request *request,
         "{s:o*, s:o*, s:o*}", "pending", request->pending ? json_true() : NULL, "force",
         request->force ? json_true() : NULL, "anyway", request->anyway ? json_true() : NULL);
     for (const char *const *key = HF_ARGV("mark", "target_ms", "version", "bindir", "mode",
-                                          "way_back", "instance", "only");
+                                          "way_back", "instance", "only", "series", "synchronized");
          *key; key++)
         (void)json_object_set(arguments, *key, json_object_get(given, *key));
     if (request->timeout_s)
@@ -213,6 +213,10 @@ static void start(struct hf_host *host, uint64_t connection,
     else if (json_dumpb(arguments, words, sizeof(words) - 1, JSON_COMPACT) >= sizeof(words))
         problem = "the arguments of the operation are too long";
     out.words = words;
+    if (wish->kind == HF_OPERATION_UPGRADE && json_object_get(arguments, "series")) {
+        wish->kind = HF_OPERATION_RESTART;
+        wish->options = HF_WITH_NEW_SERIES;
+    }
     if (problem)
         hf_host_answer(host, connection, hf_control_error("bad-request", problem, NULL));
     else if (read_instances(host, connection, request, wish))
@@ -233,13 +237,13 @@ void hf_operations_command(struct hf_host *host, uint64_t connection,
                                     hf_operations_json(host, false, operates(host, connection)))));
     else if (request->verb == HF_CONTROL_OPERATIONS || !operation)
         answer_operation(host, connection, request->operation, request->follow);
-    else if (!is_for_operators(operation->kind) &&
+    else if (!is_for_operators(hf_operation_shown_kind(operation)) &&
              hf_control_role(host->control, connection) < HF_ROLE_ADMINISTER)
         hf_host_answer(
             host, connection,
             hf_control_errorf("not-permitted", NULL,
                               "aborting this %s requires the role administer. Nothing was changed",
-                              hf_operation_types[operation->kind].word));
+                              hf_operation_types[hf_operation_shown_kind(operation)].word));
     else
         submit(host, connection, request,
                &(struct hf_event_request){
@@ -261,6 +265,8 @@ bool hf_operations_intercept(struct hf_host *host, uint64_t connection, const js
     (void)json;
     for (uint16_t i = 0; (wants || patches || drains) && i < state->instance_end; i++) {
         const struct hf_operation *operation = hf_operation_locking(state, i);
+        if (patches && hf_operation_is_rolling(hf_operation_of(state, i)))
+            operation = hf_operation_of(state, i);
         uint8_t owner = state->instances[i].owner;
         bool concerned = wants    ? strcmp(state->spec.instances[i].name, request->instance) == 0
                          : drains ? owner != HF_NODE_NONE &&

@@ -45,7 +45,7 @@ static json_t *instance_of(const struct hf_state *state, const struct hf_operati
 
 static json_t *text_of(const struct hf_operation *operation, const json_t *json)
 {
-    const char *kind = hf_operation_types[operation->kind].word;
+    const char *kind = hf_operation_types[hf_operation_shown_kind(operation)].word;
     const char *name = hf_json_text(json, "instance");
     const char *step = hf_operation_step(operation)->text;
     const char *progress = hf_json_text(json, "progress");
@@ -72,7 +72,8 @@ json_t *hf_operation_json(struct hf_host *host, const struct hf_operation *opera
     json_auto_t *arguments = json_loads(operation->arguments, 0, NULL);
     json_t *json = json_pack(
         "{s:I, s:s, s:o, s:s, s:o, s:I, s:I, s:b, s:b, s:o, s:O?, s:o, s:o}", "id",
-        (json_int_t)operation->id, "kind", hf_operation_types[operation->kind].word, "instance",
+        (json_int_t)operation->id, "kind",
+        hf_operation_types[hf_operation_shown_kind(operation)].word, "instance",
         instance_of(state, operation, arguments), "state",
         hf_operation_state_word(operation->state), "by", hf_control_text(operation->who),
         "begun_ms", (json_int_t)operation->begun_ms, "since_ms", (json_int_t)operation->since_ms,
@@ -95,7 +96,7 @@ static bool needs_attention(struct hf_host *host, const struct hf_operation *ope
     const struct hf_operation *all = hf_core_state(host->core)->operations;
     for (unsigned slot = 0; slot < HF_OPERATIONS_MAX; slot++)
         if (all[slot].id > operation->id && all[slot].instance == operation->instance &&
-            all[slot].kind == operation->kind)
+            hf_operation_shown_kind(&all[slot]) == hf_operation_shown_kind(operation))
             return false;
     return operation->state > HF_OPERATION_DONE && !operation->seen &&
            operation->reason.code != HF_REASON_OPERATION_ABORTED &&

@@ -2,6 +2,7 @@
 #ifndef HF_DAEMON_MODULES_OPERATIONS_INTERNAL_H
 #define HF_DAEMON_MODULES_OPERATIONS_INTERNAL_H
 
+#include "core/operation/rolling.h"
 #include "daemon/modules/requests/requests.h"
 
 /* The job of one member, or of one operation on its node. */

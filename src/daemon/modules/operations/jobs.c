@@ -71,7 +71,7 @@ static json_t *member_order(const struct hf_operation_job *job, json_t *argument
 static json_t *order_of(const struct hf_operation_job *job)
 {
     const struct hf_operation *operation = hf_operation_find(state_of(job), job->id);
-    const char *kind = operation ? hf_operation_types[operation->kind].word : "";
+    const char *kind = operation ? hf_operation_types[hf_operation_shown_kind(operation)].word : "";
     json_auto_t *arguments = json_pack("{s:s}", "action", kind);
     (void)json_object_update_missing_new(
         arguments, operation ? json_loads(operation->arguments, 0, NULL) : NULL);
@@ -158,7 +158,11 @@ static void start(struct hf_operation_job *job)
 static bool configure(struct hf_operation_job *job)
 {
     const struct hf_state *state = state_of(job);
-    uint16_t root = hf_copy_root(state, job->member);
+    const struct hf_operation *operation = hf_operation_find(state, job->id);
+    if (!operation)
+        return false;
+    uint16_t root =
+        hf_copy_root(state, job->member == HF_INSTANCE_NONE ? operation->instance : job->member);
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     if (!spec)
         return false;
@@ -170,12 +174,11 @@ static bool configure(struct hf_operation_job *job)
                                        .node = HF_NODE_NONE,
                                        .config_version = state->config_version,
                                        .spec = spec};
-    const struct hf_operation *operation = hf_operation_find(state, job->id);
-    if (changes && operation && hf_host_now_ms(job->host) >= job->due_ms) {
+    if (changes && hf_host_now_ms(job->host) >= job->due_ms) {
         job->due_ms = hf_host_now_ms(job->host) + AGAIN_MS;
         (void)snprintf(request.text, sizeof(request.text), "%s", operation->who);
         (void)snprintf(request.address2, sizeof(request.address2), "%s",
-                       hf_operation_types[operation->kind].word);
+                       hf_operation_types[hf_operation_shown_kind(operation)].word);
         hf_command_submit(job->host, NULL, &request);
     }
     free(spec);
@@ -201,7 +204,7 @@ static void report(struct hf_operation_job *job)
         job->due_ms = now_ms + (job->serves ? AGAIN_MS : CLEANUP_AGAIN_MS);
         return;
     }
-    if (!failed && is_job(job, "replace") && job->configures) {
+    if (!failed && (is_job(job, "replace") || is_job(job, "select")) && job->configures) {
         if (!configure(job))
             return;
         job->configures = false;
