@@ -7,6 +7,7 @@ cli_sources = files(
   'read_file.c',
   'result.c',
   'spec_text.c',
+  'status_poll.c',
   'time_parse.c',
   'verb_table.c',
 )

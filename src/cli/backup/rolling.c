@@ -17,7 +17,7 @@
 #include "cli/backup/backup.h"
 #include "cli/control_client.h"
 #include "cli/operation/operation.h"
-#include "cli/verbs/status_poll.h"
+#include "cli/status_poll.h"
 
 #define WAIT_MS 600000U   /* for a member that is not starting; long enough for a reboot */
 #define REFUSED_MS 30000U /* for which a refused restart or switchover is requested again */

@@ -7,7 +7,7 @@
 #include "cli/exits.h"
 #include "cli/setup/disks.h"
 #include "cli/spec_text.h"
-#include "cli/verbs/status_poll.h"
+#include "cli/status_poll.h"
 #include "config/commit_rule.h"
 #include "config/config.h"
 #include "validate/facts.h"

@@ -7,8 +7,8 @@
 #include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/options.h"
+#include "cli/status_poll.h"
 #include "cli/verbs.h"
-#include "cli/verbs/status_poll.h"
 
 /* A replicated instance fails over first, unless its election needs an administrator. */
 static bool has_given_up(const json_t *status, const json_t *server)

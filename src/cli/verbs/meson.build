@@ -48,7 +48,6 @@ cli_sources += files(
   'sample.c',
   'setup.c',
   'status.c',
-  'status_poll.c',
   'token.c',
   'upgrade_check.c',
   'validate.c',

@@ -16,8 +16,8 @@
 #include "cli/control_client.h"
 #include "cli/operation/operation.h"
 #include "cli/options.h"
+#include "cli/status_poll.h"
 #include "cli/verbs.h"
-#include "cli/verbs/status_poll.h"
 #include "core/operation/operation.h"
 
 #define CHECK_MS 10000U /* for the owners to check their settings */

@@ -9,8 +9,8 @@
 #include "cli/answer.h"
 #include "cli/diagnose/diagnose.h"
 #include "cli/options.h"
+#include "cli/status_poll.h"
 #include "cli/verbs.h"
-#include "cli/verbs/status_poll.h"
 
 #define VERB "wait"
 

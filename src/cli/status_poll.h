@@ -1,6 +1,6 @@
 /* status_poll.h - for commands that wait until the status shows a result. */
-#ifndef HF_CLI_VERBS_STATUS_POLL_H
-#define HF_CLI_VERBS_STATUS_POLL_H
+#ifndef HF_CLI_STATUS_POLL_H
+#define HF_CLI_STATUS_POLL_H
 
 #include <stdint.h>
 

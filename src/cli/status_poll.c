@@ -1,5 +1,5 @@
 /* status_poll.c - reads the status until it meets a condition. */
-#include "cli/verbs/status_poll.h"
+#include "cli/status_poll.h"
 
 #include "base/clock.h"
 #include "base/file.h"
