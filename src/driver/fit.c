@@ -197,7 +197,7 @@ static void look_at_port(const struct hf_driver_request *request, struct hf_strb
     if (!hf_server_runs(request->instance, &unused) &&
         hf_server_port_taken(request, taken, sizeof(taken)) &&
         !hf_server_runs(request->instance, &unused))
-        hf_strbuf_addf(out, "%s\n", taken);
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_PORT_TAKEN), "%s\n", taken);
 }
 
 void hf_fit_server(const struct hf_driver_request *request, struct hf_strbuf *out)

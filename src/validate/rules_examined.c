@@ -57,8 +57,10 @@ static bool tell(struct hf_run *run, const struct hf_instance_spec *instance, un
         enum hf_result is = severity == HF_FINDING_IS_WARNING       ? HF_RESULT_WARNING
                             : severity == HF_FINDING_IS_NOT_CHECKED ? HF_RESULT_NOT_RUN
                                                                     : result;
+        run->about.port = found.code == HF_FINDING_PORT_TAKEN;
         hf_saw(run, is, hf_node_name(run, n), "instance %s: %s", instance->name,
                found.text[0] ? found.text : "?");
+        run->about.port = false;
         if (is == HF_RESULT_FAIL)
             advise(run, hf_engine(instance->engine.type), what, found.code);
         else if (is == HF_RESULT_WARNING && strcmp(what, "lacks") == 0)

@@ -35,6 +35,7 @@ struct hf_seen {
         char instance[HF_NAME_MAX]; /* "" = none */
         bool companion;             /* concerns a companion service of the instance */
         bool partial; /* other nodes can still run the instance, so apply only warns */
+        bool port;    /* another process listens on the instance's port */
     } about;
 };
 

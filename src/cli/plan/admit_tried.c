@@ -253,6 +253,13 @@ static bool awaits_recopy(const struct hf_spec *spec, const struct hf_instance_s
            hf_json_is(copy, "role", "kept");
 }
 
+/* `adopt` stops the original server, which usually has the instance's port. */
+static bool is_original(const struct trying *trying, const struct hf_seen *seen)
+{
+    return seen->about.port && strcmp(trying->file->verb, "adopt") == 0 &&
+           hf_json_is(json_object_get(trying->input->status, "self"), "name", seen->node);
+}
+
 static void try_one(struct trying *trying, const struct tried *one,
                     const struct hf_instance_spec *instance)
 {
@@ -266,7 +273,8 @@ static void try_one(struct trying *trying, const struct tried *one,
         if (was && ask_now(trying))
             (void)run(one, trying->now.input, trying->now.spec, was, &before);
         for (size_t k = 0; k < outcome.n_seen; k++)
-            if (outcome.seen[k].result == HF_RESULT_FAIL && !says(&before, &outcome.seen[k]))
+            if (outcome.seen[k].result == HF_RESULT_FAIL && !says(&before, &outcome.seen[k]) &&
+                !is_original(trying, &outcome.seen[k]))
                 tell(trying, one, &outcome.seen[k], instance->name);
     }
     for (size_t k = 0; one->changed == other_checks && k < outcome.n_seen; k++)
