@@ -91,14 +91,27 @@ static void add_users(const struct hf_mariadb_account *account, bool identified,
     }
 }
 
-void hf_mysql_add_repair(const struct hf_mariadb_account *account, struct hf_strbuf *out)
+static void add_grant(const struct hf_mariadb_account *account, struct hf_strbuf *out)
 {
     hf_strbuf_add(out, "CREATE USER IF NOT EXISTS");
     add_users(account, true, out);
     hf_strbuf_addf(out, " ACCOUNT LOCK;\nGRANT %s%s ON *.* TO", account->grants,
                    skips_init_connect(account) ? ", CONNECTION_ADMIN" : "");
     add_users(account, false, out);
-    hf_strbuf_addf(out, "%s;\nALTER USER", has_all(account) ? " WITH GRANT OPTION" : "");
+    hf_strbuf_addf(out, "%s;\n", has_all(account) ? " WITH GRANT OPTION" : "");
+}
+
+/* The repairing session uses the first host. If that was dropped, the session has lost SYSTEM_USER,
+ * which it needs for the others. */
+void hf_mysql_add_repair(const struct hf_mariadb_account *account, struct hf_strbuf *out)
+{
+    if (has_all(account) && account->hosts[1]) {
+        struct hf_mariadb_account first = *account;
+        first.hosts[1] = NULL;
+        add_grant(&first, out);
+    }
+    add_grant(account, out);
+    hf_strbuf_add(out, "ALTER USER");
     add_users(account, true, out);
     hf_strbuf_addf(out,
                    " REQUIRE %s WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
