@@ -364,6 +364,27 @@ static void choose_mode(struct follow *f, const struct hf_replica *replica, bool
         (void)set_catch_up(f, true);
 }
 
+/* A replica must not acknowledge with the common login, nor keep its own when it has no other. */
+static bool has_right_login(const struct follow *f, const struct hf_replica *replica)
+{
+    const struct hf_driver_copy *copy = &f->request->copy;
+    if (hf_mariadb_is_denied(replica->receive_error))
+        return false;
+    if (f->barred)
+        return f->catches_up && !f->admitted;
+    return hf_gate_applies(copy) ||
+           strcmp(replica->login, hf_gate_name(copy, copy->self, HF_GATE_LOGIN).text) != 0;
+}
+
+/* The previous stream may have ended between stopping and starting the receiver. */
+static bool resume(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+{
+    return replica->applies && !replica->receive_error && has_right_login(f, replica) &&
+           strcmp(replica->source, f->request->copy.source) == 0 &&
+           hf_mariadb_do(&f->own, f->request, "START" HF_SQL_REPLICA "IO_THREAD",
+                         now_ms + AGAIN_MS);
+}
+
 /* The primary stops only when no commit waits. A replica that has just restarted must connect for
  * that, and may have to repeat an acknowledgement. A normal switchover ends before that check. */
 static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bool runs,
@@ -372,7 +393,7 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     struct hf_error error;
     hurry(f, now_ms);
     (void)say(f, 0, replica->apply_text);
-    bool stopped = !replica->applies && !replica->receives && !replica->connects;
+    bool stopped = !replica->receives && !replica->connects && !resume(f, replica, now_ms);
     if (f->barred && f->source)
         (void)read_signals(f);
     if ((stopped || (f->barred && f->admitted)) && !is_refused(replica) && !f->unlogged &&
@@ -393,18 +414,6 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     }
     acknowledge(f, replica);
     return 0;
-}
-
-/* A replica must not acknowledge with the common login, nor keep its own when it has no other. */
-static bool has_right_login(const struct follow *f, const struct hf_replica *replica)
-{
-    const struct hf_driver_copy *copy = &f->request->copy;
-    if (hf_mariadb_is_denied(replica->receive_error))
-        return false;
-    if (f->barred)
-        return f->catches_up && !f->admitted;
-    return hf_gate_applies(copy) ||
-           strcmp(replica->login, hf_gate_name(copy, copy->self, HF_GATE_LOGIN).text) != 0;
 }
 
 static uint64_t one_round(struct follow *f, uint64_t now_ms)

@@ -18,6 +18,7 @@
 
 #define LITTLE 1000u      /* pages of 16 KiB that a stop writes without delay */
 #define LOOK_MS 50u       /* nothing tells when they are written */
+#define RETURN_MS 1000U   /* for an awaited replica that is reconnecting */
 #define SEND_MS 3000u     /* for the replicas to get the end of the log */
 #define STARTING_MS 2000u /* for the answer of a server that may be starting, and for its end */
 
@@ -95,12 +96,15 @@ static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *re
 {
     if (hf_dialect(request)->kind == HF_ENGINE_MARIADB && !hf_gate_applies(&request->copy))
         return true;
-    uint64_t end_ms = hf_monotonic_ms() + SEND_MS;
-    while (hf_mariadb_do(own, request,
-                         "SELECT ID FROM information_schema.PROCESSLIST WHERE " BEHIND, until_ms)) {
-        if (!own->value[0])
+    static const char level[] = "SELECT IF(SUM(" BEHIND "), -1, COUNT(*)) FROM "
+                                "information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+    uint64_t began_ms = hf_monotonic_ms();
+    while (hf_mariadb_do(own, request, level, until_ms)) {
+        int expected =
+            hf_left_ms(began_ms + RETURN_MS) ? __builtin_popcount(request->copy.awaited) : 0;
+        if (strtol(own->value, NULL, 10) >= expected)
             return true;
-        if (!hf_left_ms(end_ms))
+        if (!hf_left_ms(began_ms + SEND_MS))
             return hf_mariadb_end_sessions(own, request, BEHIND, until_ms);
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
@@ -124,8 +128,11 @@ static bool hands_over(const struct hf_server_stop *stop)
         if (may && hf_mariadb_position(&own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
         may = may && own.state == HF_MARIADB_IDLE && send_rest(&own, request, until_ms);
-        if (may &&
-            hf_mariadb_do(&own, request, "SHUTDOWN" HF_SQL("WAIT FOR ALL SLAVES", ""), until_ms))
+        /* MySQL's shutdown waits 8 s for its event scheduler. Its commits stay blocked without
+         * this session, so SIGTERM follows. */
+        if (may && hf_dialect(request) == &hf_mysql_dialect)
+            (void)hf_mariadb_do(&own, request, "SET GLOBAL event_scheduler = OFF", until_ms);
+        else if (may && hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
             (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
     }
     hf_mariadb_close(&own);
