@@ -18,6 +18,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/process/process.h"
@@ -109,7 +110,7 @@ static void set_options(MYSQL *client, const struct hf_mariadb_route *route)
 void hf_mariadb_find_socket(const char *directory, char *ret, size_t size)
 {
     (void)snprintf(ret, size, "%s/" HF_MARIADB_SOCKET, directory, hf_engine(HF_ENGINE_MYSQL)->word);
-    if (access(ret, F_OK) < 0)
+    if (hf_theirs_access("root", ret, F_OK) < 0)
         (void)snprintf(ret, size, "%s/" HF_MARIADB_SOCKET, directory,
                        hf_engine(HF_ENGINE_MARIADB)->word);
 }

@@ -32,7 +32,7 @@ uint8_t hf_gate_admitted(const struct hf_driver_request *request)
 /* Unlike k, the slot in a member's name stays when another member is removed. */
 struct hf_gate_name hf_gate_name(const struct hf_driver_copy *copy, unsigned k, const char *what)
 {
-    struct hf_gate_name name;
+    struct hf_gate_name name = {""};
     const char *slot = copy->members[k] + strcspn(copy->members[k], "0123456789");
     hf_cut(name.text, sizeof(name.text), HF_COPY_PREFIX "%s_%lu", what, strtoul(slot, NULL, 10));
     return name;
@@ -85,7 +85,7 @@ static bool list_accounts(struct hf_mariadb *own, const struct hf_driver_request
 
 void hf_gate_add_init(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
-    struct accounts accounts;
+    struct accounts accounts = {0};
     struct hf_error error;
     (void)list_accounts(NULL, request, &accounts, &error);
     for (unsigned n = 0; n < accounts.count; n++)
@@ -144,7 +144,7 @@ static bool set_accounts(struct hf_mariadb *own, const struct accounts *accounts
 
 bool hf_gate_apply(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
-    struct accounts accounts;
+    struct accounts accounts = {0};
     struct hf_error error;
     if (!list_accounts(own, request, &accounts, &error)) {
         hf_cut(own->text, sizeof(own->text), "%s", error.text);
