@@ -76,7 +76,10 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const jso
     if (dialect->preparer)
         hf_ship_add(lines, "%s --prepare --target-dir=DATA", dialect->preparer);
     else
-        hf_ship_add(lines, "# the server needs gtid-mode=ON and enforce-gtid-consistency=ON");
+        hf_ship_add(
+            lines,
+            "# the server needs log-bin, gtid-mode=ON and enforce-gtid-consistency=ON; GTIDS is "
+            "its @@gtid_executed");
     if (json_object_get(base, "start_file"))
         hf_ship_add(
             lines,
@@ -89,10 +92,12 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const jso
                            "number FIRST and the position START from DATA/*_binlog_info");
     explain_logs(ship, cut, home.text, lines);
     hf_ship_add(lines,
-                "%s --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
-                "FIRST %u) | %s --binary-mode",
-                dialect->log_reader, offset_of(cut), (unsigned)hf_json_int(cut, "line"),
-                hf_mariadb_file_number(hf_json_text(cut, "file")), dialect->client);
+                "%s%s --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
+                "FIRST %u) | %s --binary-mode%s",
+                dialect->log_reader, dialect->preparer ? "" : " --exclude-gtids=GTIDS",
+                offset_of(cut), (unsigned)hf_json_int(cut, "line"),
+                hf_mariadb_file_number(hf_json_text(cut, "file")), dialect->client,
+                dialect->preparer ? "" : " --skip-comments");
 }
 
 /* A backup from a replica names a position in the replica's own log, which is not archived. */
@@ -252,6 +257,17 @@ static int split(struct hf_ship *ship, struct span *span, unsigned number)
         number == span->first ? span->from : 4, number == span->last ? &span->to : &whole);
 }
 
+/* A clone already has the first transactions of the span. The server would skip them, except for
+ * their USE statements, which fail if the database was dropped before the backup. */
+static int exclude_cloned(struct hf_ship *ship, json_t *reader)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_mariadb_ship_ask(ship, "SELECT @@global.gtid_executed", rows);
+    if (hf_ship_cell(rows, 0, 0)[0])
+        hf_ship_add(reader, "--exclude-gtids=%s", hf_ship_cell(rows, 0, 0));
+    return r;
+}
+
 static int replay(struct hf_ship *ship, const struct span *span)
 {
     const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
@@ -260,12 +276,15 @@ static int replay(struct hf_ship *ship, const struct span *span)
     int r = hf_mariadb_client_options(ship->user, ship->into, &options, &ship->error);
     if (r < 0)
         return r;
+    json_auto_t *reader =
+        json_pack("[s, s, s]", hf_mariadb_ship_tool(ship, dialect->log_reader).path,
+                  "--no-defaults", "--local-load=.");
+    if (dialect->kind == HF_ENGINE_MYSQL && exclude_cloned(ship, reader) < 0)
+        return -EIO;
     int ends[2], said = memfd_create("said", MFD_CLOEXEC);
     if (said < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return hf_ship_fail(ship, "cannot start %s: %s", dialect->log_reader, strerror(errno));
     struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
-    json_t *reader = json_pack("[s, s, s]", hf_mariadb_ship_tool(ship, dialect->log_reader).path,
-                               "--no-defaults", "--local-load=.");
     hf_ship_add(reader, "--verify-binlog-checksum");
     json_t *player = json_pack("[s, s, s, s]", hf_mariadb_ship_tool(ship, dialect->client).path,
                                options.text, "--binary-mode", "--max-allowed-packet=1G");
@@ -273,9 +292,11 @@ static int replay(struct hf_ship *ship, const struct span *span)
     hf_ship_add(reader, "--stop-position=%llu", span->to);
     for (unsigned n = span->first; n <= span->last; n++)
         hf_ship_add(reader, HF_MARIADB_SHIPPED, span->line, n);
+    /* MySQL 8.4 would send comments as statements, which CREATE TABLE ... SELECT does not allow. */
+    hf_ship_add(player, "--skip-comments");
     hf_ship_add(player, "--init-command=%s", dialect->replay_session);
-    pid_t reads = hf_ship_start(
-        ship, &(struct hf_ship_program){reader, folder.text, .out = ends[1], .errors = said});
+    pid_t reads = hf_ship_start(ship, &(struct hf_ship_program){json_incref(reader), folder.text,
+                                                                .out = ends[1], .errors = said});
     pid_t plays = hf_ship_start(
         ship, &(struct hf_ship_program){player, folder.text, .in = ends[0], .errors = said});
     (void)close(ends[0]);
@@ -285,6 +306,24 @@ static int replay(struct hf_ship *ship, const struct span *span)
     hf_ship_last_words(said, words, sizeof(words));
     (void)close(said);
     return failed ? hf_ship_fail(ship, "cannot replay the binary log: %s", words) : 0;
+}
+
+/* Without a binary log, MySQL cannot replay CREATE TABLE ... SELECT with a GTID. It gets one in the
+ * temporary folder. A rotation then saves the GTIDs in the data. */
+static int start_and_replay(struct hf_ship *ship, const json_t *cut, const struct span *span)
+{
+    bool logs = hf_ship_dialect(ship)->kind == HF_ENGINE_MYSQL;
+    json_t *argv = hf_mariadb_restored(ship, cut, 0);
+    if (logs) {
+        hf_ship_add(argv, "--log-bin=%s/binlog/replay", ship->into);
+        hf_ship_add(argv, "--sync-binlog=0");
+    }
+    int r = hf_ship_start_server(ship, argv, false);
+    if (r == 0)
+        r = hf_mariadb_reach(ship, 0, NULL);
+    if (r == 0 && (span->first < span->last || span->from < span->to))
+        r = replay(ship, span);
+    return r == 0 && logs ? hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL) : r;
 }
 
 int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
@@ -312,11 +351,7 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
                                   "--no-defaults", "--prepare",
                                   json_sprintf("--target-dir=%s/data", ship->into)));
     if (r == 0)
-        r = hf_ship_start_server(ship, hf_mariadb_restored(ship, cut, 0), false);
-    if (r == 0)
-        r = hf_mariadb_reach(ship, 0, NULL);
-    if (r == 0 && (span.first < span.last || span.from < span.to))
-        r = replay(ship, &span);
+        r = start_and_replay(ship, cut, &span);
     if (r == 0)
         (void)hf_mariadb_restore_login(ship->connection, ship->into);
     /* Several members can receive these files, and each MySQL server needs a UUID of its own. */

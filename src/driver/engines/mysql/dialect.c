@@ -49,7 +49,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .adopt_base = hf_mysql_adopt_base,
     .stream = HF_MYSQL_STREAM,
     .unpacker = "tar",
-    .replay_session = "SET innodb_strict_mode = 0",
+    .replay_session = "SET innodb_strict_mode = 0, sql_log_bin = 0",
     .redo_files = "#innodb_redo",
     .undo_files = "@(undo_[0-9][0-9][0-9]|*.ibu)",
 };

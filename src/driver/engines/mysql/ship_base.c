@@ -3,7 +3,7 @@
  *
  * The server clones itself into a temporary directory, which tar then streams to the repository.
  * A restore replays the binary log from the start of the file that was current before the clone.
- * The server skips the GTIDs that it already has, so a clone of a replica works in the same way.
+ * It leaves out the GTIDs that the clone has, so a clone of a replica works in the same way.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -58,7 +58,8 @@ static int add_options(struct hf_ship *ship, const char *clone)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     struct hf_ship_path persisted = hf_ship_path("%s/" HF_MYSQL_PERSISTED, ship->data);
-    json_auto_t *rows = ask(ship, HF_MYSQL_FILE_OPTIONS);
+    json_auto_t *rows =
+        ask(ship, HF_MYSQL_FILE_OPTIONS " OR variable_name = 'innodb_redo_log_capacity'");
     hf_strbuf_init(&file);
     hf_strbuf_add(&file, "[mysqld]\n");
     for (size_t n = 0; n < json_array_size(rows); n++)
