@@ -74,6 +74,9 @@ static void merge_overrides(struct hf_spec *spec)
         struct hf_instance_spec *one = &spec->instances[i];
         if (one->name[0] && hf_settings_own(spec, one)[0] && hf_settings_merge(spec, one, merged))
             memcpy(one->engine.settings, merged, strlen(merged) + 1);
+        if (one->name[0] && one->copies.follows && !one->engine.bindir[0])
+            memcpy(one->engine.bindir, spec->instances[one->copies.follows - 1].engine.bindir,
+                   sizeof(one->engine.bindir));
     }
 }
 
