@@ -50,8 +50,9 @@ static bool is_free(const char *addresses, unsigned port)
 static const char *admin_address(const struct hf_driver_request *request, const char *addresses)
 {
     if (request->copy.role != HF_COPY_NONE && !request->copy.replicated)
-        return request->copy.role == HF_COPY_PRIMARY ? request->copy.listens[1]
-                                                     : request->copy.listens[0];
+        return request->copy.role == HF_COPY_PRIMARY || !request->copy.listens[0][0]
+                   ? request->copy.listens[1]
+                   : request->copy.listens[0];
     if (!addresses[0])
         return "127.0.0.1";
     return strchr(addresses, ',') ? strrchr(addresses, ',') + 1 : addresses;
