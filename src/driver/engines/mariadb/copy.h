@@ -317,6 +317,8 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
 /* copy_transfer.c */
 #define HF_MARIADB_BACKUP_LOCK "'holdfast_backup'"
 #define HF_MARIADB_HELD_BACKUP_LOCK "'holdfast_held_backup'"
+/* Requests an ordinary backup although commits wait, because another replica acknowledges them. */
+#define HF_MARIADB_UNHELD_BACKUP_LOCK "'holdfast_unheld_backup'"
 
 enum hf_transfer_result {
     HF_TRANSFER_COMPLETE,

@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy.h"
@@ -24,7 +24,7 @@
 /* clang-format off */
 #define OBSTACLES \
     HF_MARIADB_SKIP_LOCKED "SELECT CONCAT_WS('; ', " \
-    "IF(@@rpl_semi_sync_master_enabled, " \
+    "IF(%d, " \
     "IF(" HF_MARIADB_NON_INNODB " IS NULL, NULL, '" HF_MARIADB_RELEASE "'), NULL), " \
     "IF(SUBSTRING_INDEX(@@version, '.', 2) = SUBSTRING_INDEX('%.*s', '.', 2), NULL, " \
     "CONCAT('install mariadb-backup ', SUBSTRING_INDEX(@@version, '.', 2))), " \
@@ -41,7 +41,7 @@ static const char file_options[] =
     "variable_name IN ('ARIA_BLOCK_SIZE', 'INNODB_DATA_FILE_PATH', 'INNODB_PAGE_SIZE', "
     "'INNODB_UNDO_TABLESPACES')";
 
-static bool is_possible(const struct hf_driver_request *request, MYSQL *source,
+static bool is_possible(const struct hf_driver_request *request, MYSQL *source, bool held,
                         struct hf_error *error)
 {
     struct hf_server_command command = {0};
@@ -56,13 +56,26 @@ static bool is_possible(const struct hf_driver_request *request, MYSQL *source,
     bool plugins = hf_mariadb_find_setting(settings, "plugin_load", unused, sizeof(unused)) ||
                    hf_mariadb_find_setting(settings, "plugin_load_add", unused, sizeof(unused));
     char query[sizeof(OBSTACLES) + sizeof(text)];
-    (void)snprintf(query, sizeof(query), OBSTACLES, (int)strspn(version, "0123456789."), version,
-                   plugins);
+    (void)snprintf(query, sizeof(query), OBSTACLES, held, (int)strspn(version, "0123456789."),
+                   version, plugins);
     return hf_mariadb_source_check(source, query, error) &&
            hf_mariadb_has_tools(&request->engine, HF_ARGV("mbstream"), error);
 }
 
-static bool request_backup(const struct hf_driver_request *request, MYSQL *source,
+/* A held backup is impossible with non-InnoDB tables, and unnecessary while commits go on. */
+static bool can_release(const struct hf_driver_request *request, MYSQL *source)
+{
+    struct hf_error unused;
+    return hf_gate_applies(&request->copy) &&
+           hf_mariadb_source_check(source,
+                                   HF_MARIADB_SKIP_LOCKED
+                                   "SELECT IF(variable_value > 0 AND " HF_MARIADB_NON_INNODB
+                                   " IS NOT NULL, '', 'held') FROM" HF_SQL_STATUS
+                                   "WHERE variable_name =" HF_SQL_COUNTER("CLIENTS"),
+                                   &unused);
+}
+
+static bool request_backup(const struct hf_driver_request *request, MYSQL *source, bool released,
                            struct hf_mariadb_backup *backup, struct hf_error *error)
 {
     struct hf_gtids position = {0};
@@ -71,6 +84,7 @@ static bool request_backup(const struct hf_driver_request *request, MYSQL *sourc
         return false;
     hf_gtids_text(&position, backup->position);
     const char *lock = backup->held ? HF_MARIADB_HELD_BACKUP_LOCK : HF_MARIADB_BACKUP_LOCK;
+    lock = released ? HF_MARIADB_UNHELD_BACKUP_LOCK : lock;
     return hf_mariadb_source_check(
         source, hf_ship_path("SELECT LEFT(GET_LOCK(%s, 0), 0)", lock).text, error);
 }
@@ -107,7 +121,10 @@ bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *sour
         hf_error_set(error, "%s", mysql_error(source));
         return false;
     }
-    if (!is_possible(request, source, error) || !request_backup(request, source, backup, error))
+    bool released = backup->held && can_release(request, source);
+    backup->held &= !released;
+    if (!is_possible(request, source, backup->held, error) ||
+        !request_backup(request, source, released, backup, error))
         return false;
     backup->input = hf_mariadb_backup_receive(request, &backup->receiver);
     if (backup->input < 0) {

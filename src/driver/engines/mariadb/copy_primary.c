@@ -66,7 +66,8 @@ static const char question[] =
     "SUM(VARIABLE_NAME =" HF_SQL_COUNTER("STATUS") "AND VARIABLE_VALUE = 'ON'), "
     SEMI("CLIENTS") SEMI("WAIT_SESSIONS") SEMI("YES_TX") SEMI("NO_TX") STATUS("'UPTIME'")
     "IS_USED_LOCK(IF(" HF_SQL("@@rpl_semi_sync_master_enabled", "FALSE") ", "
-    HF_MARIADB_HELD_BACKUP_LOCK ", " HF_MARIADB_BACKUP_LOCK ")) IS NOT NULL, "
+    HF_MARIADB_HELD_BACKUP_LOCK ", " HF_MARIADB_BACKUP_LOCK ")) IS NOT NULL OR "
+    "IS_USED_LOCK(" HF_MARIADB_UNHELD_BACKUP_LOCK ") IS NOT NULL, "
     "@@port," HF_SQL("@@extra_port", "@@admin_port") ") FROM" HF_SQL_STATUS
     "WHERE VARIABLE_NAME LIKE 'RPL_SEMI_SYNC%' OR VARIABLE_NAME = 'UPTIME'";
 /* clang-format on */

@@ -2,12 +2,14 @@
 #include "driver/engines/mariadb/dialect.h"
 
 #include "base/child.h"
+#include "base/clock.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
 #include "driver/engines/mariadb/shipper.h"
 
+#define ASK_MS 1000U
 #define RENAMED_STATUS 80200UL
 
 const struct hf_mariadb_dialect *hf_dialect_named(const char *type)
@@ -51,10 +53,12 @@ static uint64_t check(struct hf_mariadb *own, const struct hf_driver_request *re
 static bool donate(struct hf_mariadb *session, const struct hf_driver_request *request, bool wanted,
                    bool blocked)
 {
-    (void)session;
     (void)blocked;
-    if (wanted)
-        hf_mariadb_backup_offer(request, request->copy.awaited);
+    if (wanted &&
+        hf_mariadb_do(session, request, "SELECT IS_FREE_LOCK(" HF_MARIADB_UNHELD_BACKUP_LOCK ")",
+                      hf_monotonic_ms() + ASK_MS))
+        hf_mariadb_backup_offer(request, request->copy.awaited && session->value[0] == '1');
+    hf_mariadb_close(session);
     return false;
 }
 
