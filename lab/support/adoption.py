@@ -3,7 +3,7 @@
     original = Original(world, "postgresql").start()
     original.adopt(yaml)        # the file describes the instance `orders`
 
-The database has the table `kept` (MariaDB: `hf.kept`) with the value 1, and admits the lab's clients.
+The database has the table `kept` (MariaDB and MySQL: `hf.kept`) with the value 1, and admits the lab's clients.
 """
 
 import json
@@ -17,6 +17,7 @@ from .world import World, wait_until
 
 HOME = "/var/lib/original"
 OPTIONS = "/etc/mysql/conf.d/original.cnf"
+MYSQL_OPTIONS = "/etc/original.cnf"
 CLUSTER = f"{database.VERSION} original"
 CONFIG = f"/etc/postgresql/{database.VERSION}/original"
 
@@ -27,15 +28,19 @@ def add_mariadb_user(world: World) -> None:
 
 
 class Original:
-    def __init__(self, world: World, engine: str, node: str = "db1", home: str = HOME) -> None:
+    """MySQL needs `bindir`. It has its own option file, because those in /etc/mysql are MariaDB's."""
+
+    def __init__(self, world: World, engine: str, node: str = "db1", home: str = HOME, bindir: str = "") -> None:
         self.world, self.engine, self.node, self.home = world, engine, node, home
         self.data = f"{home}/data"
+        self.options = MYSQL_OPTIONS if engine == "mysql" else OPTIONS
+        self.server = f"{bindir}/mysqld --defaults-file={MYSQL_OPTIONS}" if engine == "mysql" else "mariadbd"
 
     def _run(self, command: str | list[str], check: bool = True) -> Any:
         return self.world.in_node(self.node, command, check=check, timeout=DEADLINE_S)
 
     def start(self, tablespace: bool = False) -> "Original":
-        """PostgreSQL gets a separate WAL directory, and MariaDB a separate binary log directory."""
+        """PostgreSQL gets a separate WAL directory, and the others a separate binary log directory."""
         if self.engine == "postgresql":
             self._run(f"""set -e
                 install -d -o postgres {self.home} {self.home}/space
@@ -44,13 +49,16 @@ class Original:
                 printf 'work_mem = 77kB\\nshared_buffers = 16MB\\n' > {CONFIG}/conf.d/local.conf""")
         else:
             add_mariadb_user(self.world)
+            own, install = (("innodb_redo_log_capacity = 8M", f"{self.server} --initialize-insecure")
+                            if self.engine == "mysql" else
+                            ("innodb_log_file_size = 8M", "mariadb-install-db --skip-test-db"))
             self.world.lab[self.node].put(
                 f"[mysqld]\nuser = mysql\ndatadir = {self.data}\nsocket = {self.home}/socket\nskip-networking\n"
                 f"pid-file = {self.home}/pid\nlog-bin = {self.home}/bin\nskip-name-resolve\nmax-connections = 77\n"
-                "innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 8M\n", OPTIONS, 0o644)
-            self._run(f"install -d -o mysql {self.home} && mariadb-install-db --skip-test-db")
+                f"innodb_buffer_pool_size = 16M\n{own}\n", self.options, 0o644)
+            self._run(f"install -d -o mysql {self.home} && {install}")
         assert self.try_start(), "the original server starts"
-        if self.engine == "mariadb":
+        if self.engine != "postgresql":
             self.sql("CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app; "
                      "CREATE TABLE hf.kept AS SELECT 1 AS n")
         else:
@@ -64,7 +72,8 @@ class Original:
             self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} start", check=False)
         else:
             ended = f"{self.home}/ended"
-            self._run(f"rm -f {ended}; setsid -f sh -c 'mariadbd; touch {ended}' </dev/null >{self.home}/log 2>&1")
+            self._run(f"rm -f {ended}; setsid -f sh -c '{self.server}; touch {ended}' "
+                      f"</dev/null >{self.home}/log 2>&1")
             wait_until(lambda: self.serves() or self._run(f"ls {ended}", check=False).out, DEADLINE_S,
                        "the original server starts or exits")
         return self.serves()
@@ -80,6 +89,8 @@ class Original:
     def adopt(self, yaml: str, *options: str, name: str = "orders") -> Any:
         """Returns the command's JSON output."""
         self.world.lab[self.node].put(yaml, YAML)
+        if self.engine == "mysql":
+            options += ("--config", self.options)
         return json.loads(self.world.cluster.run(self.node, "adopt", name, YAML, "--from", self.data, "--json",
                                                  *options, timeout=3 * DEADLINE_S))
 
@@ -87,4 +98,4 @@ class Original:
         if self.serves():
             self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} stop" if self.engine == "postgresql"
                       else f"mariadb-admin --no-defaults --socket={self.home}/socket shutdown")
-        self._run(f"rm -rf {HOME} {CONFIG} {OPTIONS}")
+        self._run(f"rm -rf {HOME} {CONFIG} {self.options}")

@@ -86,7 +86,7 @@ class LifeCycle:
 
     def adopt(self, yaml: str, *options: str) -> None:
         """A PostgreSQL database has its table `kept` in a tablespace."""
-        original = Original(self.world, self.instance.kind)
+        original = Original(self.world, self.instance.kind, bindir=self.instance.bindir)
         try:
             original.start(tablespace=True).sql(TABLE if self.instance.kind == "postgresql" else f"USE hf; {TABLE}")
             original.adopt(yaml, "--yes", *options, name=self.name)

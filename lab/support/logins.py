@@ -15,8 +15,8 @@ FILES = "/var/lib/holdfast /var/log /run/holdfast /var/lib/postgresql /srv/order
 
 
 class Logins:
-    def __init__(self, world: World, engine: str) -> None:
-        self.world, self.engine = world, engine
+    def __init__(self, world: World, engine: str, address: str = ADDRESS) -> None:
+        self.world, self.engine, self.address = world, engine, address
 
     def attempt(self, node: str, *options: str, stdin: str = "") -> Any:
         return self.world.cluster.attempt(node, "create", "orders", YAML, *options, stdin=stdin, timeout=2 * DEADLINE_S)
@@ -27,10 +27,10 @@ class Logins:
         return dict(json.loads(done.out))
 
     def _sql(self, user: str, password: str, name: str, statement: str) -> Any:
-        argv = ([f"{database.BIN}/psql", "-XAtqw", "-h", ADDRESS, "-U", user, "-c", statement]
+        argv = ([f"{database.BIN}/psql", "-XAtqw", "-h", self.address, "-U", user, "-c", statement]
                 if self.engine == "postgresql" else
-                ["mariadb", "--no-defaults", "--default-character-set=utf8mb4", "-N", "-h", ADDRESS, "-u", user,
-                 "-D", name, "-e", statement])
+                ["mariadb", "--no-defaults", "--default-character-set=utf8mb4", "-N", "-h", self.address,
+                 "-u", user, "-D", name, "-e", statement])
         env = {"PATH": "/usr/sbin:/usr/bin:/bin", "PGDATABASE": name, "PGPASSWORD": password, "MYSQL_PWD": password}
         return self.world.lab.client_run(argv, env=env, capture_output=True, text=True, timeout=DEADLINE_S)
 

@@ -25,6 +25,7 @@ class Instance(NamedTuple):
     kind: str
     disk: int
     owners: str
+    bindir: str = ""
 
     @property
     def address(self) -> str:
@@ -32,15 +33,27 @@ class Instance(NamedTuple):
 
     @property
     def sums(self) -> str:
-        return f"{self.name}{'/hf' if self.kind == 'mariadb' else ''}:{SUMS}"
+        return f"{self.name}{'' if self.kind == 'postgresql' else '/hf'}:{SUMS}"
+
+    @property
+    def engine(self) -> str:
+        return f"type: {self.kind}" + (f", bindir: {self.bindir}" if self.bindir else "")
 
 
 LEFT = Instance("left", "postgresql", 1, "db1, db3")
 RIGHT = Instance("right", "postgresql", 2, "db2, db3")
 ORDERS = Instance("orders", "mariadb", 3, "db2, db3")
 SETTINGS = {"postgresql": "shared_buffers: 16MB, max_prepared_transactions: 4",
-            "mariadb": "innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M, skip_name_resolve: on"}
+            "mariadb": "innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M, skip_name_resolve: on",
+            "mysql": "innodb_buffer_pool_size: 16M, innodb_redo_log_capacity: 8M, skip_name_resolve: on"}
 ID = 987  # of the user mysql, the same on every node
+MYSQL_GRANTS = "SELECT, EVENT, PROCESS, REPLICATION CLIENT, REPLICATION SLAVE, BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN"
+CREATE_MYSQL = f"""install -d -o mysql -g mysql -m 700 MOUNT/data
+printf '%s\\n' 'CREATE DATABASE hf;' 'USE hf;' '{TABLE};' 'CREATE USER app;' 'GRANT ALL ON hf.* TO app;' \\
+  "CREATE USER copier IDENTIFIED BY 'secret';" 'GRANT {MYSQL_GRANTS} ON *.* TO copier;' |
+  install -m 644 /dev/stdin MOUNT/data.sql
+BINDIR/mysqld --no-defaults --initialize-insecure --user=mysql --datadir=MOUNT/data --init-file=MOUNT/data.sql \\
+  --innodb-redo-log-capacity=8M"""
 # Log files of 1 MiB: each mark finishes one.
 PREPARE = {"postgresql": f"""set -e; mount DEVICE MOUNT; cd /
 runuser -u postgres -- {database.BIN}/pg_resetwal --wal-segsize=1 MOUNT/data
@@ -51,6 +64,8 @@ mariadb-install-db --no-defaults --user=mysql --datadir=MOUNT/data --skip-test-d
 printf '%s\\n' 'CREATE DATABASE hf;' 'USE hf;' '{TABLE};' 'FLUSH PRIVILEGES;' 'CREATE USER app;' \\
   'GRANT ALL ON hf.* TO app;' |
   runuser -u mysql -- mariadbd --no-defaults --datadir=MOUNT/data --innodb-log-file-size=8M --bootstrap
+umount MOUNT""", "mysql": f"""set -e; mkfs.ext4 -q -F DEVICE; mkdir -p MOUNT; mount DEVICE MOUNT
+{CREATE_MYSQL}
 umount MOUNT"""}
 OPEN_TREE, MOVE_MOUNT, HERE, CLONE, EMPTY_PATH, NEW_MOUNTS = 428, 429, -100, 1, 4, 0x20000
 
@@ -111,8 +126,8 @@ class Shipped:
             node, device = world.node(one.owners[:3]), world.lab.device(one.disk)
             if one.kind == "postgresql":
                 database.prepare(node, device, f"/srv/{one.name}")
-            node.run(PREPARE[one.kind].replace("DEVICE", device).replace("MOUNT", f"/srv/{one.name}"), timeout=180,
-                     check=True)
+            script = PREPARE[one.kind].replace("DEVICE", device).replace("MOUNT", f"/srv/{one.name}")
+            node.run(script.replace("BINDIR", one.bindir), timeout=180, check=True)
 
     def mount(self, *nodes: str) -> None:
         for name in nodes or [node.name for node in self.world.lab.nodes]:
@@ -120,7 +135,7 @@ class Shipped:
 
     def yaml(self, top: str, ship: str = "folder") -> str:
         return f"{self.world.yaml}{top}\ninstances:\n" + "".join(f"""  {one.name}:
-    engine: {{type: {one.kind}, data: /srv/{one.name}/data, settings: {{{SETTINGS[one.kind]}}}}}
+    engine: {{{one.engine}, data: /srv/{one.name}/data, settings: {{{SETTINGS[one.kind]}}}}}
     disks: [{{device: {self.world.lab.device(one.disk)}, mount: /srv/{one.name}}}]
     address: {one.address}
     owners: {{preferred: [{one.owners}]}}
@@ -201,7 +216,7 @@ class Writers:
 
     def _step(self, writer: int, step: int) -> bool:
         one = self.instances[step % len(self.instances)]
-        if one.kind == "mariadb":
+        if one.kind != "postgresql":
             argv = ["mariadb", "--no-defaults", "-nNB", "--skip-reconnect", "-h", one.address, "-u", "app", "hf"]
             statement = f"INSERT IGNORE INTO steps VALUES ({writer}, {step}); SELECT 1;\n"
         else:
@@ -229,7 +244,7 @@ class Writers:
         wanted = {f"{w}:{s}" for w, last in enumerate(self.acknowledged) for s in range(1, last + 1)}
         query = "SELECT concat(w, ':', s) FROM steps"
         for one in self.instances:
-            if one.kind == "mariadb":
+            if one.kind != "postgresql":
                 argv = ["mariadb", "--no-defaults", "-NB", "-h", one.address, "-u", "app", "hf", "-e", query]
                 rows = self.lab.client_run(argv, capture_output=True, text=True, timeout=SERVED_S).stdout
             else:

@@ -1,4 +1,4 @@
-"""A replicated instance of either engine, seen by clients that verify its certificate."""
+"""A replicated instance of any engine, seen by clients that verify its certificate."""
 
 import subprocess
 import threading
@@ -7,13 +7,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from . import database
-from .marks import ID
+from .marks import ID, SETTINGS
 from .replicated import ADDRESS, DATA, DEADLINE_S, Replicated
 from .world import World, expect
 from holdfast_lab import wait_until
 
 PASSWORD = "correct-horse-battery-staple"
-MARIADB = "mariadb, settings: {innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M, skip_name_resolve: on}"
 TABLE = "CREATE TABLE t (v text)"
 
 
@@ -22,7 +21,7 @@ class Secured(Replicated):
 
     def __init__(self, world: World, engine: str) -> None:
         self.engine, self.is_postgresql = engine, engine == "postgresql"
-        owners = "" if self.is_postgresql else "    owners: {possible: [db1, db2]}\n"
+        owners = "    owners: {possible: [db1, db2]}\n" if engine == "mariadb" else ""
         super().__init__(world, more=f"{owners}    failure: {{failovers: unlimited, restarts: unlimited}}\n")
         self.port = 5432 if self.is_postgresql else 3306
         self.ca = world.cluster.fetch_ca(world.folder)
@@ -30,7 +29,8 @@ class Secured(Replicated):
     def configure(self, keys: str = "", top: str = "") -> str:
         """cluster.yaml with further keys of the instance, on lines of their own, and further top-level keys."""
         text = self.yaml() + "".join(f"    {line}\n" for line in keys.splitlines()) + top
-        return text if self.is_postgresql else text.replace("type: postgresql", f"type: {MARIADB}")
+        engine = f"type: {self.engine}, settings: {{{SETTINGS[self.engine]}}}"
+        return text if self.is_postgresql else text.replace("type: postgresql", engine)
 
     def create(self, keys: str = "", top: str = "") -> "Secured":
         for node in self.lab.nodes if not self.is_postgresql else ():
@@ -51,7 +51,7 @@ class Secured(Replicated):
         """Runs a statement over a member's Unix socket."""
         home = f"/run/holdfast/orders@{node}"
         argv = (["runuser", "-u", "postgres", "--", f"{database.BIN}/psql", "-XAtq", "-h", home, "-c"]
-                if self.is_postgresql else ["mariadb", "--no-defaults", "-N", f"--socket={home}/mariadb.sock", "-e"])
+                if self.is_postgresql else ["mariadb", "--no-defaults", "-N", f"-S{home}/{self.engine}.sock", "-e"])
         return str(self.lab[node].run([*argv, statement], timeout=DEADLINE_S).out.strip())
 
     def ask(self, statement: str, how: str = "verified", host: str = ADDRESS) -> "subprocess.CompletedProcess[str]":
@@ -91,9 +91,9 @@ class Secured(Replicated):
                                             f"WHERE NOT ssl AND client_addr = '{self.lab[node].address()}'") != "0"
                 full, ca = "sslmode=verify-full" in shown, "sslmode=verify-ca" in shown
             else:
-                shown = self.lab[node].run(["mariadb", "--no-defaults", f"-S/run/holdfast/orders@{node}/mariadb.sock",
-                                            "-Ee", "SHOW SLAVE STATUS"]).out
-                plain, ca = "Master_SSL_Allowed: Yes" not in shown, "Master_SSL_CA_File: /" in shown
+                shown = self.lab[node].run(f"mariadb --no-defaults -S /run/holdfast/orders@{node}/{self.engine}.sock "
+                                           "-Ee 'SHOW REPLICA STATUS'").out
+                plain, ca = "_SSL_Allowed: Yes" not in shown, "_SSL_CA_File: /" in shown
                 full = ca and "Verify_Server_Cert: Yes" in shown
             found.add("plain" if plain else "full" if full else "ca" if ca else "nothing")
         return found

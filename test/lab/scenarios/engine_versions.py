@@ -5,10 +5,10 @@ from pathlib import Path
 
 from support import database
 from support.arrays import LOGIN, RULE
-from support.marks import LEFT, ORDERS, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark
+from support.marks import CREATE_MYSQL, LEFT, ORDERS, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark
 from support.world import expect, wait_until
 
-from .marks_copies import COPIES, GRANTS, configuration, promote, swap, wait_safe
+from .marks_copies import GRANTS, configuration, place_of_copy, promote, swap, wait_safe
 
 CLUSTER = "native"
 CACHE = Path("/var/cache/holdfast-engines")
@@ -32,6 +32,7 @@ runuser -u mysql -- mariadb-install-db $options --basedir=$prefix --skip-test-db
 printf '%s\\n' 'CREATE DATABASE hf;' 'USE hf;' '{TABLE};' 'FLUSH PRIVILEGES;' 'CREATE USER app;' \\
   'GRANT ALL ON hf.* TO app;' "CREATE USER copier IDENTIFIED BY 'secret';" 'GRANT {GRANTS} ON *.* TO copier;' |
   runuser -u mysql -- mariadbd $options --bootstrap""",
+    "mysql": CREATE_MYSQL.replace("BINDIR", "$prefix/bin").replace("MOUNT/data", "$data"),
 }
 
 
@@ -43,7 +44,7 @@ def _start(world, instance, name):
     for node in world.lab.nodes:
         node.put("copier\nsecret\n", LOGIN, 0o600)
         node.run(begin + LAYOUTS.get(name, ""), check=True)
-    disk, replica_disk = world.lab.device(instance.disk), world.lab.device(COPIES[instance][0])
+    disk, replica_disk = world.lab.device(instance.disk), world.lab.device(place_of_copy(instance)[0])
     world.node(instance.owners[:3]).run(
         f"{begin}mkfs.ext4 -qF {disk}; mkfs.ext4 -qF {replica_disk}; mount --mkdir {disk} /srv/{instance.name}\n"
         f"{CREATE[instance.kind]}\numount /srv/{instance.name}", timeout=SERVED_S, check=True)
@@ -66,7 +67,7 @@ def _run(world, instance, version):
     if not (CACHE / name / "installed").exists():
         raise unittest.SkipTest(f"run tools/install-engine {name} first")
     shipped, cluster = _start(world, instance, name), world.cluster
-    replica_disk, replica_node = COPIES[instance]
+    replica_disk, replica_node = place_of_copy(instance)
     cluster.run("db3", "validate", "--only", "engine.installed", timeout=SERVED_S)
 
     def lose_disk(_):
@@ -121,3 +122,11 @@ def test_version_mariadb_10_11(world):
 
 def test_version_mariadb_11_8(world):
     _run(world, ORDERS, "11.8")
+
+
+def test_version_mysql_8_0(world):
+    _run(world, ORDERS._replace(kind="mysql"), "8.0")
+
+
+def test_version_mysql_8_4(world):
+    _run(world, ORDERS._replace(kind="mysql"), "8.4")

@@ -108,3 +108,11 @@ def test_replicated_version_mariadb_10_11(world):
 
 def test_replicated_version_mariadb_11_8(world):
     _run(world, "mariadb", "11.8")
+
+
+def test_replicated_version_mysql_8_0(world):
+    _run(world, "mysql", "8.0")
+
+
+def test_replicated_version_mysql_8_4(world):
+    _run(world, "mysql", "8.4")

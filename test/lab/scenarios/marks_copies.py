@@ -13,6 +13,11 @@ COPIES = {LEFT: (2, "db2"), ORDERS: (4, "db1")}     # disk and node
 GRANTS = "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 
 
+def place_of_copy(instance):
+    """By name, so that `orders` can also be MySQL. None if the instance has no replica."""
+    return next((place for one, place in COPIES.items() if one.name == instance.name), None)
+
+
 def configuration(world, shipped, more="", top=f"shipping: {{folder: {FOLDER}}}", ship="folder"):
     text = shipped.yaml(top, ship)
     # One that is only preferred is not safe once it is half a second late, and is not promoted then.
@@ -23,7 +28,7 @@ def configuration(world, shipped, more="", top=f"shipping: {{folder: {FOLDER}}}"
     disks: [{{device: {world.lab.device(disk)}, mount: /srv/{one.name}-copy}}]
     address: 10.77.0.{120 + disk}
     owners: {{preferred: [{node}]}}
-{more}""" for one, (disk, node) in COPIES.items() if one in shipped.instances)
+{more}""" for one in filter(place_of_copy, shipped.instances) for disk, node in [place_of_copy(one)])
 
 
 def prepare(world, shipped):
