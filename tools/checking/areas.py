@@ -24,7 +24,7 @@ AREAS = {
     "replicated": ("replicated* regions", "replicated_power_cut"),
     "zones": ("zones*", "zones_mariadb"),
     "backups": ("marks* life_cycle*", "marks_folder"),
-    "differential": ("differential", "differential_postgresql differential_mariadb"),
+    "differential": ("differential*", "differential_postgresql differential_mariadb"),
     "applications": ("poolers guard strings", "poolers_hold_every_planned_move"),
     "alerts": ("alerts", "alerts_tell_a_cable_and_a_broken_way_but_no_drain"),
     "monitoring": ("watched web", "haproxy_follows_the_instance"),

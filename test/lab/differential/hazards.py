@@ -45,8 +45,8 @@ def replica_power_cut(run):
 @hazard(switchover, lose_disk)
 def reader_blocks_replay(run):
     pair, replica, table = run.pair, run.pair.replica, next(iter(run.workload.tables))
-    option, sleep, sessions = {"postgresql": ("-c", "pg_sleep(600)", "SELECT query FROM pg_stat_activity"),
-                               "mariadb": ("-e", "SLEEP(600)", "SHOW PROCESSLIST")}[pair.kind]
+    option, sleep, sessions = (("-c", "pg_sleep(600)", "SELECT query FROM pg_stat_activity")
+                               if pair.kind == "postgresql" else ("-e", "SLEEP(600)", "SHOW PROCESSLIST"))
     _wait_applied(run)
     pair.world.in_node(replica["owner"], ["setsid", "-f", "sh", "-c", '"$@" >/dev/null 2>&1', "-",
                                           *pair.admin_client(replica), option,
@@ -55,6 +55,10 @@ def reader_blocks_replay(run):
     run.workload.commit(run.workload.add_column(table))
     run.workload.write()
     yield
+    if pair.primary["name"] != replica["name"] and pair.kind != "postgresql":       # Another replica was elected.
+        for session in pair.admin(replica, sessions).splitlines():
+            if sleep in session:
+                pair.admin(replica, f"KILL {session.split()[0]}")
 
 
 @hazard(restore, may_refuse=True)
@@ -137,6 +141,16 @@ def statement_logged_on_replica(run):
     """ANALYZE TABLE takes the GTID sequence number that the primary's next commit has."""
     _wait_applied(run)
     run.pair.admin(run.pair.replica, "ANALYZE TABLE steps")
+    run.pair.power_cycle(run.pair.replica)
+    run.pair.repair()
+    run.workload.write()
+    yield
+
+
+@hazard(switchover, lose_disk, engine="mysql")
+def errant_transaction_on_replica(run):
+    """FLUSH STATUS gets a GTID in spite of super_read_only."""
+    run.pair.admin(run.pair.replica, "FLUSH STATUS")
     run.pair.power_cycle(run.pair.replica)
     run.pair.repair()
     run.workload.write()

@@ -14,15 +14,17 @@ SETTINGS = {
                    "commit_delay: 100", "wal_log_hints: on", "max_connections: 150"),
     "mariadb": ("default_week_format: 3", "div_precision_increment: 9", "innodb_strict_mode: off",
                 "character_set_server: utf8mb4"),
+    "mysql": ("default_week_format: 3", "div_precision_increment: 9", "innodb_strict_mode: off",
+              "character_set_server: latin1", "binlog_transaction_compression: on", "binlog_row_image: minimal"),
 }
 
 
 class History:
-    def __init__(self, world, instance, seed):
+    def __init__(self, world, instance, seed, layout=Pair):
         self.seed, self.draw = seed, random.Random(seed)
         settings = [one for one in SETTINGS[instance.kind] if self.draw.random() < 0.6]
         print(f"  seed {seed}: {', '.join(settings)}", flush=True)
-        self.pair = Pair(world, instance, settings)
+        self.pair = layout(world, instance, settings)
         self.pair.archive.wait_based()
         self.workload = Workload(self.pair, self.draw)
         self.points = []        # restore points: name, checksum query, its result
@@ -32,6 +34,7 @@ class History:
         self.round += 1
         self.draw.seed(f"{self.seed}/{self.round}")     # A refusal in one round does not change the later ones.
         hazard, operation = choose(self.draw, self.pair.kind)
+        operation = self.pair.substitutes.get(operation, operation)
         print(f"  seed {self.seed}, round {self.round}: {hazard.name}, {operation.__name__}", flush=True)
         began = time.monotonic()
         self.workload.write()

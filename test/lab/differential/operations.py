@@ -23,7 +23,7 @@ def _under_load(pair):
 
 def switchover(run):
     pair = run.pair
-    old, new = pair.members()
+    old, new = pair.members()[:2]
     if not new["owner"]:       # Commits wait for the rebuild, so there is no load.
         expect(pair.holdfast("promote", new["name"]).rc == REFUSED, "a stopped replica is not promoted")
         return False

@@ -10,10 +10,12 @@ UNLIMITED = "    failure: {failovers: unlimited, restarts: unlimited}\n"
 
 
 class Pair:
+    substitutes = {}        # for the operations that do not apply
+
     def __init__(self, world, instance, settings=(), copies=""):
         self.world, self.lab, self.cluster, self.instance = world, world.lab, world.cluster, instance
         self.kind, self.name = instance.kind, instance.name
-        self.disks = {self.name: instance.disk, f"{self.name}-copy": marks_copies.COPIES[instance][0]}
+        self.disks = {self.name: instance.disk, f"{self.name}-copy": marks_copies.place_of_copy(instance)[0]}
         self.changed_ms = 0     # Of the last promotion or new tablespace: restore points need a later base backup.
         self.archive = Shipped(world, instance)
         self.archive.mount()
@@ -48,12 +50,12 @@ class Pair:
         return self.cluster.run(self.cluster.any_member(), *argv, timeout=2 * SERVED_S)
 
     def _client(self, where):
-        if self.kind == "mariadb":
+        if self.kind != "postgresql":
             return ["mariadb", "--no-defaults", "--default-character-set=utf8mb4", "-NB", *where, "hf"]
         return [f"{database.BIN}/psql", "-qAtX", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-U", "postgres", *where]
 
     def attempt(self, script, address=None):
-        login = ["-u", "app", "--connect-timeout=3"] if self.kind == "mariadb" else ["-d", "connect_timeout=3"]
+        login = ["-u", "app", "--connect-timeout=3"] if self.kind != "postgresql" else ["-d", "connect_timeout=3"]
         return self.lab.client_run(self._client(["-h", address or self.instance.address, *login]), input=script,
                                    capture_output=True, encoding="utf-8", timeout=SERVED_S)
 
@@ -65,7 +67,7 @@ class Pair:
 
     def admin_client(self, member):
         directory = f"/run/holdfast/{member['name']}"
-        return self._client([f"--socket={directory}/mariadb.sock"] if self.kind == "mariadb" else ["-h", directory])
+        return self._client(["-h", directory] if self.kind == "postgresql" else [f"-S{directory}/{self.kind}.sock"])
 
     def admin(self, member, script):
         """As the database administrator, on the member's node."""

@@ -21,7 +21,11 @@ TABLE_OPTIONS = {
 }
 REWRITE = {"postgresql": "VACUUM FULL {table}", "mariadb": "ALTER TABLE {table} FORCE"}
 SERIES = {"postgresql": "generate_series({first}, {last}) AS id",
-          "mariadb": "(SELECT seq AS id FROM seq_{first}_to_{last}) AS series"}
+          "mariadb": "(SELECT seq AS id FROM seq_{first}_to_{last}) AS series",
+          "mysql": "(SELECT n + {first} - 1 AS id FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', {last} - {first}), ']'), "
+                   "'$[*]' COLUMNS (n FOR ORDINALITY)) AS numbers) AS series"}
+for common in (COLUMNS, TABLE_OPTIONS, REWRITE):
+    common["mysql"] = common["mariadb"]
 
 
 class Workload:
