@@ -15,7 +15,7 @@
 # make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
-# make soak           combine random faults and workloads; ENGINE=mariadb ROUNDS=150 SEED=N JSON=FILE
+# make soak           combine random faults and workloads; ENGINE=mariadb|mysql ROUNDS=150 SEED=N JSON=FILE
 # make soak-array     inject random faults into nodes with an iSCSI array; FAULTS=200 SEED=N JSON=FILE
 # make sim            run the simulator; SEEDS=100000 FIRST=1
 # make swarm          a long simulator run, optimised for this processor; SEEDS=2000000 FIRST=1

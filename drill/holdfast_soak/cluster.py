@@ -17,11 +17,12 @@ from typing import Any
 from . import judge
 from .clients import Clients
 from .expectation import NODES, Layout
-from .sessions import MARIADB, POSTGRESQL, Engine, Session, SqlError
+from .sessions import POSTGRESQL, Engine, Session, SqlError
 from support import REPOSITORY, database
 from support.cluster import TOLERANT
 from support.evidence import kept
 from support.marks import ID
+from support.mysqld import CACHE
 from support.native_world import SWITCH, connect_switch
 from support.replicated import ADDRESS, DATA, DEADLINE_S, DISK, YAML, ReplicatedWorld
 from support.zones import RTT_MS
@@ -40,24 +41,27 @@ instances:
     failure: {{restarts: unlimited, failovers: unlimited, retry: 2s}}
 """
 POSTGRESQL_SETTINGS = "shared_buffers = 16MB\nmax_connections = 40\nmin_wal_size = 32MB\nmax_wal_size = 64MB\n"
-MARIADB_SETTINGS = (", settings: {innodb_buffer_pool_size: 32M, innodb_log_file_size: 16M, skip_name_resolve: on, "
-                    "max_connections: 40}")
-MARIADB_INSTALL = ("install -d -o mysql -g mysql {0} && mariadb-install-db --no-defaults --user=mysql --datadir={0} "
-                   "--innodb-log-file-size=16M --skip-test-db && sync -f {0}")
-MARIADB_ACCOUNTS = ("CREATE DATABASE hf; CREATE USER app, dba; GRANT ALL ON hf.* TO app; "
-                    "GRANT ALL ON *.* TO dba WITH GRANT OPTION")
+MYSQL_PREFIX = CACHE / "mysql-8.4"
+MYSQLD_SETTINGS = "innodb_buffer_pool_size: 32M, skip_name_resolve: on, max_connections: 40"
+ENGINE_KEYS = {"postgresql": "", "mariadb": f", settings: {{{MYSQLD_SETTINGS}, innodb_log_file_size: 16M}}",
+               "mysql": f", bindir: {MYSQL_PREFIX}/bin, settings: {{{MYSQLD_SETTINGS}, innodb_redo_log_capacity: 16M}}"}
+INSTALL = {"mariadb": "mariadb-install-db --no-defaults --innodb-log-file-size=16M --skip-test-db",
+           "mysql": f"{MYSQL_PREFIX}/bin/mysqld --no-defaults --initialize-insecure --innodb-redo-log-capacity=16M"}
+MYSQLD_ACCOUNTS = ("CREATE DATABASE hf; CREATE USER app, dba; GRANT ALL ON hf.* TO app; "
+                   "GRANT ALL ON *.* TO dba WITH GRANT OPTION")
 POSTGRESQL_ACCOUNTS = "CREATE USER app; CREATE USER dba SUPERUSER; ALTER USER app SET log_min_messages = fatal"
 
 Status = dict[str, Any]
 
 
 class SoakCluster:
-    def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool) -> None:
-        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if engine is MARIADB
+    def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool,
+                 pair: bool = False) -> None:
+        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if pair
                        else Layout(required=1, quorum_commit=True))
-        sites = places.split_sites("1+1+1" if engine is MARIADB else "2+2+1") if zones else {}
+        sites = places.split_sites("2+2+1" if engine is POSTGRESQL and not pair else "1+1+1") if zones else {}
         self.layout = replace(self.layout, sites=tuple(map(tuple, sites.values())))
-        if engine is POSTGRESQL:
+        if not pair:
             self.layout = replace(self.layout, members=self.layout.nodes)
         self.world = ReplicatedWorld(name, folder, install, len(self.layout.nodes), YAML)
         self.world.disk_size, self.world.sites, self.world.rtt_ms = "2G", sites, RTT_MS * zones
@@ -92,7 +96,7 @@ class SoakCluster:
     def _configuration(self, receiver: str) -> str:
         text = CONFIGURATION.format(receiver=receiver, engine=self.engine.name, data=self.data,
                                     address="none" if self.layout.sites else ADDRESS,
-                                    settings=MARIADB_SETTINGS if self.engine is MARIADB else "",
+                                    settings=ENGINE_KEYS[self.engine.name],
                                     members=", ".join(self.layout.members))
         if not self.layout.shared:
             return f"{text}    storage: replicated\n"
@@ -110,7 +114,8 @@ class SoakCluster:
             for node in self.lab.nodes:
                 node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}; "
                          f"install -d -o mysql -g mysql {DATA} && sync -f {DATA}")
-            first.run(MARIADB_INSTALL.format(self.data), timeout=DEADLINE_S)
+            first.run(f"install -d -o mysql -g mysql {self.data} && {INSTALL[self.engine.name]} --user=mysql "
+                      f"--datadir={self.data} && sync -f {self.data}", timeout=DEADLINE_S)
         if self.layout.shared:
             first.run(["umount", SHARED])
 
@@ -119,7 +124,8 @@ class SoakCluster:
         if self.engine is POSTGRESQL:
             database.sql(self.lab, self._address(owner), POSTGRESQL_ACCOUNTS, DEADLINE_S)
         else:
-            self.lab[owner].run(f"mariadb --no-defaults -S /run/holdfast/orders*/mariadb.sock -e '{MARIADB_ACCOUNTS}'")
+            self.lab[owner].run(f"mariadb --no-defaults -S /run/holdfast/orders*/{self.engine.name}.sock "
+                                f"-e '{MYSQLD_ACCOUNTS}'")
         self.sql(*self.engine.schema, node=owner)
 
     def apply(self, more: str = "") -> None:

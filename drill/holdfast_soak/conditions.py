@@ -13,7 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from .cluster import SoakCluster
-from .sessions import POSTGRESQL, SqlError
+from .sessions import MARIADB, MYSQL, POSTGRESQL, SqlError
 from support.replicated import ADDRESS
 
 STRAY = "settings.bak"
@@ -71,6 +71,9 @@ def _altered(cluster: SoakCluster, accounts: list[str], change: str, undo: str) 
 def root_password(cluster: SoakCluster) -> AbstractContextManager[None]:
     if cluster.engine is POSTGRESQL:
         return _altered(cluster, ["postgres"], "PASSWORD 'secret'", "PASSWORD NULL")
+    if cluster.engine is MYSQL:
+        return _altered(cluster, ["root@localhost"], "IDENTIFIED WITH caching_sha2_password BY 'secret'",
+                        "IDENTIFIED WITH auth_socket")
     return _altered(cluster, ["root@localhost"], "IDENTIFIED BY 'secret'", "IDENTIFIED VIA unix_socket")
 
 
@@ -113,10 +116,11 @@ def remove_stray_files(cluster: SoakCluster) -> None:
 
 @contextmanager
 def commit_rule(required: int, cluster: SoakCluster) -> Iterator[None]:
-    """Commits wait for all synchronized replicas, and for at least `required`."""
+    """Commits wait for all synchronized replicas, and for at least `required`. MariaDB can wait for only one."""
     usual = cluster.layout
-    cluster.apply(f"    copies: {{required: {required}{', commit: all' * usual.quorum_commit}}}\n")
-    cluster.layout = replace(usual, required=required, quorum_commit=False)
+    waits_for_all = usual.quorum_commit and cluster.engine is not MARIADB
+    cluster.apply(f"    copies: {{required: {required}{', commit: all' * waits_for_all}}}\n")
+    cluster.layout = replace(usual, required=required, quorum_commit=usual.quorum_commit and not waits_for_all)
     yield
     cluster.apply("    copies: {commit: quorum}\n" * usual.quorum_commit)
     cluster.layout = usual

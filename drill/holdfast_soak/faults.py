@@ -64,7 +64,7 @@ def end_senders(cluster: SoakCluster, _: str) -> None:
     if cluster.engine is POSTGRESQL:
         cluster.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
         return
-    for (sender,) in cluster.sql("SELECT id FROM information_schema.processlist WHERE command = 'Binlog Dump'"):
+    for (sender,) in cluster.sql("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"):
         cluster.sql(f"KILL {sender}")
 
 

@@ -5,7 +5,7 @@ import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import psycopg2  # type: ignore[import]
@@ -47,7 +47,12 @@ MARIADB = Engine(
     "SELECT @@hostname, uuid_short() >> 24",
     "SET STATEMENT group_concat_max_len = 1000000000 FOR SELECT group_concat(id) FROM written",
     "sum(crc32(concat_ws(',', {})))", "LOCK TABLES busy WRITE")
-ENGINES = {engine.name: engine for engine in (POSTGRESQL, MARIADB)}
+MYSQL = replace(
+    MARIADB, name="mysql", program="mysqld",
+    schema=(*TABLES, "INSERT INTO bulk SELECT id, 0, repeat('x', 200) FROM json_table(concat('[0', "
+                     f"repeat(',0', {BULK_ROWS - 1}), ']'), '$[*]' COLUMNS (id FOR ORDINALITY)) AS series"),
+    ids="SELECT /*+ SET_VAR(group_concat_max_len = 1000000000) */ group_concat(id) FROM written")
+ENGINES = {engine.name: engine for engine in (POSTGRESQL, MARIADB, MYSQL)}
 
 
 class SqlError(Exception):
@@ -81,7 +86,7 @@ class Session:
             for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_NODELAY, 1),
                                   (TCP_USER_TIMEOUT, 1000 * silence_s)):
                 self._link.setsockopt(socket.IPPROTO_TCP, option, value)
-            if engine is MARIADB:
+            if engine is not POSTGRESQL:
                 self._connection.connect(self._link.dup())
         except (psycopg2.Error, pymysql.Error, OSError) as error:
             raise SqlError(f"{address}: {error}".strip()) from None

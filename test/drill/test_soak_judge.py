@@ -159,7 +159,7 @@ class Plan(unittest.TestCase):
         return list(itertools.islice(plan.draws(seed, plan.setup_of(*setup)), 150))
 
     def test_the_seed_determines_rounds_that_fit(self):
-        for setup in itertools.product(("postgresql", "mariadb"), ("shared", "replicated"), (False, True)):
+        for setup in itertools.product(("postgresql", "mariadb", "mysql"), ("shared", "replicated"), (False, True)):
             self.assertEqual(self.draws(1, *setup), self.draws(1, *setup))
             self.assertNotEqual(self.draws(1, *setup), self.draws(2, *setup))
             self.assertTrue(all(draw.fits(plan.setup_of(*setup)) for draw in self.draws(1, *setup)))
