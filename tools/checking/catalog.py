@@ -114,6 +114,23 @@ def in_lab(name: str, nodes: str, *argv: str, alone: bool = False) -> Job:
                counted=True, targets={BUILD: PRODUCT})
 
 
+def install(*servers: str) -> tuple[str, ...]:
+    """The command that installs servers."""
+    return ("sh", "-ec", 'for one; do tools/install-engine "$one"; done', "sh", *servers) if servers else ()
+
+
+def servers_of(name: str, tests: list[str]) -> Iterator[str]:
+    """The servers that a job of scenarios needs beside the host's."""
+    if "operations_upgrade_of_a_subscriber" in tests:
+        yield from ("postgresql-17-debian", "postgresql-17", "postgresql-18")
+    elif "/life_cycle" in name or "/marks_ranges/" in name:
+        yield "postgresql-17-debian"
+    if any("mysql" in test for test in tests):
+        yield from ("mysql-8.0", "mysql-8.4")
+    if any("mariadb_11_8" in test for test in tests):
+        yield "mariadb-11.8"
+
+
 def scenarios(full: bool) -> Iterator[Job]:
     """Each job starts a new cluster: for one scenario, or in a full run for those of one file, in a fixed order."""
     groups = defaultdict(list)
@@ -131,11 +148,7 @@ def scenarios(full: bool) -> Iterator[Job]:
         if full and "/differential/" in name:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
         tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
-        upgrades = "/life_cycle" in name or "/marks_ranges/" in name
-        engine = ("tools/install-engine", "postgresql-17-debian") if upgrades else ()
-        if "operations_upgrade_of_a_subscriber" in tests:
-            engine = ("sh", "-ec", "for v in 17-debian 17 18; do tools/install-engine postgresql-$v; done")
-        yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else engine)
+        yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else install(*servers_of(name, tests)))
 
 
 def without_cluster(server: str) -> Iterator[Job]:
@@ -189,13 +202,16 @@ def end_to_end(full: bool) -> Iterator[Job]:
 
 def soak(full: bool) -> Iterator[Job]:
     def job(name: str, *arguments: str) -> Job:
-        return replace(in_lab(f"soak/{name}", "native", "drill/soak", *arguments, alone=full), counted=False)
+        return replace(in_lab(f"soak/{name}", "native", "drill/soak", *arguments, alone=full), counted=False,
+                       prepare=install("mysql-8.4") if "mysql" in arguments else ())
 
     if not full:
         yield job("fixed", "--tolerant", "--draw", "port-blocked/primary+storm", "stop-corosync/others+lock",
                   "power-cut/replica+bulk+role-settings")
         return
-    for engine in ("postgresql", "mariadb"):
+    yield job("pair/mariadb", "--engine", "mariadb", "--pair", "--rounds", "15",
+              "--seed", str(secrets.randbelow(10 ** 6)))
+    for engine in ("postgresql", "mariadb", "mysql"):
         yield job(f"unobserved/{engine}", "--engine", engine, "--draw", "hung-server/replica+hung-disk/primary+long")
         yield job(f"zones/{engine}", "--engine", engine, "--zones", "--rounds", "12",
                   "--seed", str(secrets.randbelow(10 ** 6)))
