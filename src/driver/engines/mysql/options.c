@@ -76,7 +76,9 @@ static bool prune_persisted(const struct hf_driver_request *request,
     return done;
 }
 
-/* By default, the X plugin of every server on a node has the same port and socket. */
+/* By default, the X plugin of every server on a node has the same port and socket. If adopted
+ * data has the old semi-synchronous plugins installed, the new ones load only with those disabled.
+ */
 bool hf_mysql_prepare(const struct hf_driver_request *request, const json_t *options,
                       struct hf_server_command *command)
 {
@@ -85,5 +87,7 @@ bool hf_mysql_prepare(const struct hf_driver_request *request, const json_t *opt
     for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
         has_x |= begins(json_object_iter_key(at), "mysqlx");
     return (has_x || hf_server_add(command, "--loose-mysqlx=OFF")) &&
+           hf_server_add(command, "--loose-rpl-semi-sync-master=OFF") &&
+           hf_server_add(command, "--loose-rpl-semi-sync-slave=OFF") &&
            prune_persisted(request, command);
 }
