@@ -73,6 +73,52 @@ def test_mysql_errant_transactions(world):
     _shutdown_is_retained(orders)
 
 
+def _reset_replica_is_not_outvoted(orders):
+    """The only replica with the last commit forgets its GTIDs just before the primary fails."""
+    primary, (behind, reset) = orders.wait_healthy(), orders.replicas()
+    for n in range(5):
+        expect(orders.insert(primary, f"old-{n}"), "the primary commits")
+    orders.wait_equal()
+    orders.admin(reset, "STOP REPLICA; RESET REPLICA")
+    wait_until(lambda: "Yes" in orders.admin(reset, "SHOW REPLICA STATUS"), DEADLINE_S, "it replicates again")
+    expect(orders.insert(primary, "recent"), "the primary commits")
+    orders.wait_healthy()
+    with _cut_replication(orders, behind):
+        expect(orders.insert(primary, "last"), "the other replica acknowledges")
+        wait_until(lambda: "last" in orders.values(reset), DEADLINE_S, "it applies the commit")
+        with _cut_replication(orders, reset):
+            orders.admin(reset, "RESET BINARY LOGS AND GTIDS")
+            orders.lab.power_off(primary)
+    wait_until(lambda: "GTIDs were reset" in str(orders.members(behind)[reset]), DEADLINE_S, "the reset is reported")
+    orders.lab.power_on(primary)
+    orders.cluster.wait_members(3)
+    expect("last" in orders.values(orders.wait_healthy(deadline_s=2 * DEADLINE_S)), "the commit survives")
+    orders.wait_equal()
+
+
+def _offline_mode_ends(orders):
+    target = orders.replicas()[0]
+    orders.admin(target, "SET GLOBAL offline_mode = ON")
+    orders.run("move", "orders", target)
+    expect(orders.wait_healthy() == target and orders.insert(target, "online"), "the new primary admits clients")
+
+
+def _skipped_change_is_reported(orders):
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    orders.admin(primary, "SET sql_log_bin = 0; INSERT INTO hf.t VALUES (1000000, 'unlogged'); SET sql_log_bin = 1;"
+                          "UPDATE hf.t SET v = 'logged' WHERE n = 1000000")
+    orders.lab.power_off(primary)
+    wait_until(lambda: "holdfast.conflicts" in orders.cluster.attempt(replicas[0], "status").out, DEADLINE_S,
+               "status warns that the members may differ")
+
+
+def test_mysql_with_a_hurried_administrator(world):
+    orders = Mysqld(world, MYSQL).begin()
+    _reset_replica_is_not_outvoted(orders)
+    _offline_mode_ends(orders)
+    _skipped_change_is_reported(orders)
+
+
 def test_mysql_with_a_history(world):
     """Root has a password, Holdfast's account is dropped, settings are persisted, and an event is scheduled."""
     orders = Mysqld(world, MYSQL).begin()

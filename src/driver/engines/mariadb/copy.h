@@ -39,6 +39,8 @@
 
 /* Exists in a data directory that has replicated with a filter. A rebuild deletes it. */
 #define HF_MARIADB_FILTERED "holdfast.filtered"
+/* The promotion applied the relay log despite conflicting or missing rows. */
+#define HF_MARIADB_CONFLICTS "holdfast.conflicts"
 
 /* A dump is consistent only for InnoDB, and rounds FLOAT values to six digits. */
 /* clang-format off */

@@ -221,8 +221,9 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
 {
     if (drain(own, request))
         return true;
-    bool drained =
-        ask(own, request, "SET GLOBAL slave_exec_mode = IDEMPOTENT") && drain(own, request);
+    bool drained = hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 &&
+                   ask(own, request, "SET GLOBAL slave_exec_mode = IDEMPOTENT") &&
+                   drain(own, request);
     struct hf_error why;
     hf_error_set(&why, "%s", own->text);
     return ask(own, request, "SET GLOBAL slave_exec_mode = STRICT") &&

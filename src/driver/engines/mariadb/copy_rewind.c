@@ -15,6 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <errmsg.h>
+
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
@@ -207,6 +209,7 @@ static bool find_winner(struct hf_driver_request *other)
         hf_cut(copy->source, sizeof(copy->source), "%s", copy->nodes[k]);
         bool runs = hf_mariadb_source_open(other, 1, 1, &source, &error) == HF_SOURCE_ADMITS;
         bool won = runs && hf_mariadb_source_check(source, query, &error);
+        runs |= source && mysql_errno(source) == CR_SERVER_LOST; /* a promotion ends sessions */
         mysql_close(source);
         if (won)
             return true;

@@ -72,6 +72,12 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
         hf_cut(schema->advice, sizeof(schema->advice),
                "the primary had a replication filter while it was a replica, and may lack changes; "
                "check its data, then delete " HF_MARIADB_FILTERED " from its data directory");
+    if (!schema->advice[0] && hf_mariadb_has_file(&request->engine, HF_MARIADB_CONFLICTS))
+        hf_cut(
+            schema->advice, sizeof(schema->advice),
+            "the promotion overwrote or skipped conflicting rows, so the members may differ; see "
+            "the primary's server log, then delete " HF_MARIADB_CONFLICTS
+            " from its data directory");
     hf_mariadb_close(own);
     uint64_t rest_ms = EVERY_MS + REST_FACTOR * schema->took_ms;
     schema->due_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);

@@ -16,7 +16,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .log_options = HF_ARGV("gtid-mode=ON", "enforce-gtid-consistency=ON"),
     .member_options =
         HF_ARGV("log-replica-updates=1", "skip-replica-start=1", "replica-preserve-commit-order=1",
-                "replica-net-timeout=3", "rpl-semi-sync-replica-enabled=0",
+                "replica-net-timeout=3", "offline-mode=0", "rpl-semi-sync-replica-enabled=0",
                 "rpl-semi-sync-source-wait-no-replica=1"),
     .replica_options = HF_ARGV("super-read-only=1", "replica-skip-errors=OFF"),
     .restore_options =

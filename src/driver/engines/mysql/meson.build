@@ -12,5 +12,6 @@ driver_sources += files(
   'primary.c',
   'rejoin.c',
   'replica.c',
+  'reset.c',
   'ship_base.c',
 )

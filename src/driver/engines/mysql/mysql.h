@@ -84,6 +84,12 @@ struct hf_mysql_comparison {
     bool has_lacked;
 };
 
+/* reset.c. `count` leaves out errant transactions. False: the data directory is not writable. */
+bool hf_mysql_watch_reset(const struct hf_driver_request *request, const char *executed,
+                          uint64_t count);
+bool hf_mysql_was_reset(const struct hf_driver_request *request);
+void hf_mysql_forget_reset(const struct hf_driver_request *request);
+
 bool hf_mysql_read_sets(struct hf_mariadb *own, const struct hf_driver_request *request,
                         struct hf_mysql_sets *ret);
 /* Replaces `out` with all GTIDs of a primary, including those of waiting commits. */

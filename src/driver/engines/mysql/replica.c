@@ -22,6 +22,7 @@
 
 /* Has one GTID of the retrieved set, which shrinks only when the relay log is discarded. */
 #define WITNESS_FILE "holdfast.relay.received"
+#define RESET_TEXT "the replica's GTIDs were reset, for example by RESET BINARY LOGS AND GTIDS"
 #define ASK_MS 5000U
 #define STOP_MS 600000U /* the applier finishes its transactions */
 #define LOOK_MS 5U
@@ -79,6 +80,7 @@ bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *reque
         ret->applied = ret->logged = without_errant(&sets, sets.executed);
         ret->received = without_errant(&sets, sets.all);
         done = ((sets.own != UINT64_MAX || hf_mysql_record_own(request, &sets)) &&
+                hf_mysql_watch_reset(request, sets.executed, hf_gtids_sum(&ret->applied)) &&
                 (!ret_lost || watch_relay(request, sets.retrieved, ret_lost))) ||
                fail(own, "the data directory is not writable");
     }
@@ -173,9 +175,12 @@ uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *
         return 0;
     if (found.harmless)
         (void)ask(own, request, "START REPLICA SQL_THREAD");
-    if (found.history != HF_BINLOG_CONTAINED)
+    bool reset = found.history == HF_BINLOG_CONTAINED && hf_mysql_was_reset(request);
+    if (reset)
+        hf_error_set(error, RESET_TEXT);
+    if (reset || found.history != HF_BINLOG_CONTAINED)
         (void)stop(own, request, "IO_THREAD");
-    return verdict_of(found.history);
+    return reset ? HF_SAID_LOG_GONE : verdict_of(found.history);
 }
 
 static bool keeps_applying(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -230,9 +235,12 @@ static bool compare_and_follow(struct hf_mariadb *own, const struct hf_driver_re
     *ret_said = verdict_of(found.history);
     if (*ret_said)
         return fail(own, error.text);
-    *ret_said = found.gone ? HF_SAID_LOG_GONE : 0;
-    return found.gone ? fail(own, "the primary has purged binary logs that the replica needs")
-                      : follow(own, request, source);
+    if (!found.gone && !hf_mysql_was_reset(request))
+        return follow(own, request, source);
+    *ret_said = HF_SAID_LOG_GONE;
+    return fail(own, hf_mysql_was_reset(request)
+                         ? RESET_TEXT
+                         : "the primary has purged binary logs that the replica needs");
 }
 
 bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -257,7 +265,7 @@ bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *req
     if (!stop(own, request, "IO_THREAD") || !hf_mysql_look(own, request, &now, &lost))
         return false;
     *ret_position = hf_gtids_position(&now.received);
-    return true;
+    return !hf_mysql_was_reset(request) || fail(own, RESET_TEXT);
 }
 
 /* A row that was changed on the replica alone must not keep acknowledged commits from being
@@ -267,9 +275,9 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
     struct hf_error why;
     if (drain(own, request))
         return true;
-    bool drained = stop(own, request, "") &&
-                   ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") &&
-                   drain(own, request);
+    bool drained =
+        hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 && stop(own, request, "") &&
+        ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") && drain(own, request);
     hf_error_set(&why, "%s", own->text);
     return ask(own, request, "SET GLOBAL replica_exec_mode = STRICT") &&
            (drained || fail(own, why.text));
@@ -278,8 +286,9 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
 bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
     if (!stop(own, request, "IO_THREAD") || !drain_despite_conflicts(own, request) ||
-        !hf_mysql_reset_replica(own, request))
+        !hf_mysql_reset_replica(own, request) || !ask(own, request, "SET GLOBAL offline_mode = 0"))
         return false;
+    hf_mysql_forget_reset(request);
     hf_mysql_forget_own(request);
     return true;
 }
