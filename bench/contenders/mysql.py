@@ -181,7 +181,8 @@ class GroupReplication(Rival):
     def recover(self, node: str) -> None:
         self.lab.power_on(node)
         self.start_server(node)
-        self.admin(node, self.JOIN)
+        # A power cut can tear the group's relay log, which is not synced.
+        self.admin(node, f"RESET REPLICA ALL FOR CHANNEL 'group_replication_applier'; {self.JOIN}")
 
 
 class Galera(Rival):
