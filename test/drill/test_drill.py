@@ -148,12 +148,12 @@ class Asking(unittest.TestCase):
 
     def test_another_engine(self):
         with tempfile.TemporaryDirectory() as folder:
-            daemon = self._status(folder, "mariadb")
+            daemon = self._status(folder, "sqlserver")
             code, _, err = drill("--live", "--confirm", "msgbox", "--connect", "x", "msgbox", socket_path=daemon.path)
             self.assertEqual((code, "only PostgreSQL" in err), (REFUSED, True), err)
             daemon.close()
         with tempfile.TemporaryDirectory() as folder:
-            daemon = self._status(folder, "mariadb")
+            daemon = self._status(folder, "sqlserver")
             code, _, err = drill("--live", "msgbox", socket_path=daemon.path, text="")
             self.assertEqual((code, "will not check for lost rows" in err, "a table" in err), (NOT_CONFIRMED, True, False), err)
             daemon.close()
