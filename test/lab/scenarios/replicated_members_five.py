@@ -28,7 +28,8 @@ def _lose_zones(world, server, rule):
         rows += [f"{fault.__name__}-before", f"{fault.__name__}-after"]
         expect(orders.insert(old, rows[-2]), "the primary commits")
         with fault(world.lab, world.lab.site_of(old)):
-            outside = next(node.name for node in world.lab.nodes if world.lab.site_of(node.name) != world.lab.site_of(old))
+            outside = next(node.name for node in world.lab.nodes
+                           if world.lab.site_of(node.name) != world.lab.site_of(old))
             new = wait_until(lambda asked=outside, lost=old: next(
                 (node for node, one in orders.members(asked).items()
                  if node != lost and one["role"] == "primary" and one["phase"] == "online"), None),

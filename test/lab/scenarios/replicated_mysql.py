@@ -178,7 +178,8 @@ def test_mysql_is_adopted_with_its_replicas(world):
         _ask_unmanaged(world, node, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '{world.lab['db1'].address()}', "
                                     "SOURCE_USER = 'repl', SOURCE_AUTO_POSITION = 1; START REPLICA")
     for node in NODES[1:]:
-        wait_until(lambda n=node: _ask_unmanaged(world, n, "SELECT v FROM hf.t", False).out, DEADLINE_S, "it replicates")
+        wait_until(lambda n=node: _ask_unmanaged(world, n, "SELECT v FROM hf.t", False).out, DEADLINE_S,
+                   "it replicates")
         orders.mark_data(node)
         _ask_unmanaged(world, node, "SHUTDOWN")
     _ask_unmanaged(world, "db1", "INSERT INTO hf.t (v) VALUES ('last')")
