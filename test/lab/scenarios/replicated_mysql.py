@@ -73,6 +73,21 @@ def test_mysql_errant_transactions(world):
     _shutdown_is_retained(orders)
 
 
+def test_mysql_fails_in_a_large_transaction(world):
+    """The replicas have only a part of it, for which MySQL's applier would wait a minute."""
+    orders = Mysqld(world, MYSQL).begin()
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    load = ("SET cte_max_recursion_depth = 200000; INSERT INTO hf.t (v) WITH RECURSIVE c (n) AS "
+            "(SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 200000) SELECT REPEAT('x', 200) FROM c")
+    begun = f"find {DATA} -name '*relay*' -size +1M"
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(orders.attempt, primary, load)
+        wait_until(lambda: all(world.in_node(node, begun).out for node in replicas), DEADLINE_S, "both receive it")
+        world.lab.power_off(primary)
+    successor = orders.wait_healthy(1, but=primary, deadline_s=45)
+    expect(orders.admin(successor, "SELECT COUNT(*) FROM hf.t") == "0", "the incomplete transaction is rolled back")
+
+
 def _reset_replica_is_not_outvoted(orders):
     """The only replica with the last commit forgets its GTIDs just before the primary fails."""
     primary, (behind, reset) = orders.wait_healthy(), orders.replicas()

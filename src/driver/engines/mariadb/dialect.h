@@ -26,6 +26,12 @@
 #define HF_SQL_TIME_LIMIT HF_SQL("max_statement_time", "max_execution_time")
 #define HF_SQL_NO_WAIT HF_SQL("SET STATEMENT lock_wait_timeout = 0 FOR", "")
 
+/* A stop of MySQL's applier waits a minute for the rest of a partly received transaction. KILL
+ * does not. This condition selects that thread in the process list. */
+#define HF_MYSQL_APPLIER                                                                           \
+    "ID IN (SELECT processlist_id FROM performance_schema.threads WHERE name = "                   \
+    "'thread/sql/replica_sql')"
+
 /* A setting of the primary; whether a replica acknowledges. `prefix` is "@@" or "". */
 #define HF_SQL_SEMI_SYNC(prefix, name)                                                             \
     HF_SQL(prefix "rpl_semi_sync_master_" name, prefix "rpl_semi_sync_source_" name)

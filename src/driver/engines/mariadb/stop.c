@@ -120,7 +120,11 @@ static bool hands_over(const struct hf_server_stop *stop)
     uint64_t until_ms = hf_server_stop_eighths(stop, 5);
     hf_mariadb_init(&own);
     bool may = hf_mariadb_do(&own, request, "SELECT" HF_SQL_WAITS, until_ms);
-    if (may && own.value[0] == '1') {
+    bool waits = may && own.value[0] == '1';
+    if (may && !waits && hf_dialect(request) == &hf_mysql_dialect)
+        (void)hf_mariadb_end_sessions(
+            &own, request, HF_MYSQL_APPLIER " AND STATE LIKE '%has read all relay log%'", until_ms);
+    if (waits) {
         struct hf_gtids last = {0};
         /* A failure closes the session, which unblocks commits. */
         may = hf_dialect(request)->block_commits(&own, request, until_ms) &&

@@ -130,6 +130,7 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
 
 bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
+    (void)hf_mariadb_end_sessions(own, request, HF_MYSQL_APPLIER, hf_monotonic_ms() + ASK_MS);
     return stop(own, request, "") &&
            (hf_copy_data_remove(request, WITNESS_FILE) == 0 ||
             fail(own, "the data directory is not writable")) &&
