@@ -8,7 +8,7 @@
 #define HF_MARIADB_ACCOUNT "holdfast_local"
 #define HF_MARIADB_PASSWORD_SIZE 33U
 
-/* Held by whoever changes read_only, or lifts super_read_only for a moment. */
+/* A session holds this lock while it changes read_only or turns super_read_only off. */
 #define HF_MARIADB_READ_ONLY_LOCK "'holdfast_read_only'"
 
 /* Files in the directory of the server's socket. */
