@@ -206,6 +206,9 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
 /* Fills in what both dialects show in the same way. */
 bool hf_mariadb_replica_status(struct hf_mariadb *own, const struct hf_driver_request *request,
                                struct hf_replica *ret);
+/* `thread` is "IO_THREAD", or "" for both threads. */
+bool hf_mariadb_replica_stop(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *thread);
 /* Completes a statement that names the primary with the login, and runs it. `word` is the prefix of
  * its options. */
 bool hf_mariadb_replica_log_in(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -22,7 +22,6 @@
 #include "driver/engines/server/copy.h"
 
 #define ASK_MS 5000u
-#define STOP_MS 600000u /* it finishes the transaction that it applies */
 #define LOOK_MS 5u
 #define BRIEF_S 1u
 
@@ -94,7 +93,7 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
         return false;
     while (hf_mariadb_replica_look(own, request, &now)) {
         if (hf_gtids_cover(&now.applied, &relay->pending))
-            return hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS);
+            return hf_mariadb_replica_stop(own, request, "");
         if (!now.applies) {
             hf_cut(own->text, sizeof(own->text),
                    "cannot apply the relay log (rebuild the replica with holdfast recopy): %s",
@@ -110,8 +109,8 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
                          struct hf_relay *ret)
 {
     struct hf_replica now;
-    return hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) &&
-           ask(own, request, faithful) && hf_mariadb_replica_look(own, request, &now) &&
+    return hf_mariadb_replica_stop(own, request, "") && ask(own, request, faithful) &&
+           hf_mariadb_replica_look(own, request, &now) &&
            hf_mariadb_audit_relay(own, request, &now, ret);
 }
 
@@ -178,7 +177,7 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
     struct hf_relay relay;
     char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
     *ret_said = is_comparable(own, request) ? 0 : HF_SAID_FOREIGN;
-    if (*ret_said || !hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
+    if (*ret_said || !hf_mariadb_replica_stop(own, request, "") ||
         !hf_mariadb_drop_errant(own, request) || !stop_replica(own, request, &relay))
         return false;
     *ret_said = relay.conflict ? HF_SAID_UNMANAGED : 0;

@@ -1,4 +1,4 @@
-/* copy_role.c - a replica's status, its login and its promotion, in both dialects. */
+/* copy_role.c - a replica's status, its login, its stop and its promotion, in both dialects. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,8 +7,12 @@
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_socket.h"
+#include "driver/ship/ship.h"
 
 #define ASK_MS 5000u
+#define STOP_MS 600000U /* the applier finishes its transactions */
+#define CONNECT_MS 20U
 
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
                 const char *statement)
@@ -94,6 +98,31 @@ bool hf_mariadb_replica_status(struct hf_mariadb *own, const struct hf_driver_re
     if (ret->filtered && ret->applies)
         (void)hf_copy_data_touch(request, HF_MARIADB_FILTERED);
     return answered;
+}
+
+/* MariaDB's receiver connects to the primary once more when it stops, and either dialect's may be
+ * reconnecting. If that host is lost, the timeout would add at least a second to the failover. */
+bool hf_mariadb_replica_stop(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *thread)
+{
+    struct hf_ship_path statement = hf_ship_path("STOP" HF_SQL_REPLICA "%s", thread);
+    uint64_t until_ms = hf_monotonic_ms() + STOP_MS;
+    struct hf_process_user user;
+    struct hf_replica now;
+    if (!hf_mariadb_replica_status(own, request, &now))
+        return false;
+    bool deposed = request->copy.detach || strcmp(now.source, request->copy.source) != 0;
+    if (!deposed || hf_process_find_user(request->engine.user, &user) < 0)
+        return hf_mariadb_do(own, request, statement.text, until_ms);
+    for (uint64_t end_ms = hf_monotonic_ms() + ASK_MS; hf_left_ms(end_ms);) {
+        enum hf_answer answer = hf_mariadb_ask(own, statement.text, hf_monotonic_ms() + CONNECT_MS);
+        if (answer == HF_ANSWER_ERROR)
+            hf_mariadb_close(own);
+        if (answer != HF_ANSWER_NOT_YET)
+            return answer == HF_ANSWER_YES;
+        hf_socket_abort_connect(user.uid, now.source, (uint16_t)now.port);
+    }
+    return hf_mariadb_do(own, request, statement.text, until_ms);
 }
 
 bool hf_mariadb_replica_log_in(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -24,20 +24,12 @@
 #define WITNESS_FILE "holdfast.relay.received"
 #define RESET_TEXT "the replica's GTIDs were reset, for example by RESET BINARY LOGS AND GTIDS"
 #define ASK_MS 5000U
-#define STOP_MS 600000U /* the applier finishes its transactions */
 #define LOOK_MS 5U
 
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
                 const char *statement)
 {
     return hf_mariadb_do(own, request, statement, hf_monotonic_ms() + ASK_MS);
-}
-
-static bool stop(struct hf_mariadb *own, const struct hf_driver_request *request,
-                 const char *thread)
-{
-    return hf_mariadb_do(own, request, hf_ship_path("STOP REPLICA %s", thread).text,
-                         hf_monotonic_ms() + STOP_MS);
 }
 
 static bool fail(struct hf_mariadb *own, const char *text)
@@ -100,7 +92,7 @@ static bool undo_delay_and_filters(struct hf_mariadb *own, const struct hf_drive
         "SELECT CONCAT('CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, SOURCE_DELAY = 0, "
         "RELAY_LOG_FILE = ', QUOTE(Relay_log_name), ', RELAY_LOG_POS = ', Relay_log_pos) FROM "
         "mysql.slave_relay_log_info WHERE Channel_name = ''";
-    return stop(own, request, "") && ask(own, request, no_filters) &&
+    return hf_mariadb_replica_stop(own, request, "") && ask(own, request, no_filters) &&
            (!replica->delayed || (ask(own, request, no_delay) &&
                                   ask(own, request, hf_ship_path("%s", own->value).text)));
 }
@@ -131,7 +123,7 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
 bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
     (void)hf_mariadb_end_sessions(own, request, HF_MYSQL_APPLIER, hf_monotonic_ms() + ASK_MS);
-    return stop(own, request, "") &&
+    return hf_mariadb_replica_stop(own, request, "") &&
            (hf_copy_data_remove(request, WITNESS_FILE) == 0 ||
             fail(own, "the data directory is not writable")) &&
            ask(own, request, "RESET REPLICA ALL");
@@ -180,7 +172,7 @@ uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *
     if (reset)
         hf_error_set(error, RESET_TEXT);
     if (reset || found.history != HF_BINLOG_CONTAINED)
-        (void)stop(own, request, "IO_THREAD");
+        (void)hf_mariadb_replica_stop(own, request, "IO_THREAD");
     return reset ? HF_SAID_LOG_GONE : verdict_of(found.history);
 }
 
@@ -229,7 +221,7 @@ static bool compare_and_follow(struct hf_mariadb *own, const struct hf_driver_re
 {
     struct hf_mysql_comparison found;
     struct hf_error error;
-    if (!stop(own, request, "IO_THREAD"))
+    if (!hf_mariadb_replica_stop(own, request, "IO_THREAD"))
         return false;
     if (!judge(own, request, source, &found, &error))
         return fail(own, error.text);
@@ -263,7 +255,8 @@ bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *req
     struct hf_replica now;
     bool lost = false;
     hf_mariadb_end_readers(own, request);
-    if (!stop(own, request, "IO_THREAD") || !hf_mysql_look(own, request, &now, &lost))
+    if (!hf_mariadb_replica_stop(own, request, "IO_THREAD") ||
+        !hf_mysql_look(own, request, &now, &lost))
         return false;
     *ret_position = hf_gtids_position(&now.received);
     return !hf_mysql_was_reset(request) || fail(own, RESET_TEXT);
@@ -276,9 +269,10 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
     struct hf_error why;
     if (drain(own, request))
         return true;
-    bool drained =
-        hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 && stop(own, request, "") &&
-        ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") && drain(own, request);
+    bool drained = hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 &&
+                   hf_mariadb_replica_stop(own, request, "") &&
+                   ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") &&
+                   drain(own, request);
     hf_error_set(&why, "%s", own->text);
     return ask(own, request, "SET GLOBAL replica_exec_mode = STRICT") &&
            (drained || fail(own, why.text));
@@ -286,8 +280,9 @@ static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driv
 
 bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
-    if (!stop(own, request, "IO_THREAD") || !drain_despite_conflicts(own, request) ||
-        !hf_mysql_reset_replica(own, request) || !ask(own, request, "SET GLOBAL offline_mode = 0"))
+    if (!hf_mariadb_replica_stop(own, request, "IO_THREAD") ||
+        !drain_despite_conflicts(own, request) || !hf_mysql_reset_replica(own, request) ||
+        !ask(own, request, "SET GLOBAL offline_mode = 0"))
         return false;
     hf_mysql_forget_reset(request);
     hf_mysql_forget_own(request);

@@ -1,4 +1,4 @@
-/* copy_socket.c - TCP statistics from sock_diag(7). A failed request finds no connection. */
+/* copy_socket.c - TCP connections through sock_diag(7). A failed request finds nothing. */
 #include "driver/engines/server/copy_socket.h"
 
 #include <arpa/inet.h>
@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #define ESTABLISHED 1U
+#define SYN_SENT 2U
 
 static struct tcp_info read_info(const char *message, size_t size)
 {
@@ -41,8 +42,16 @@ static bool has_peer(const struct inet_diag_msg *one, const char *peer)
            memcmp(one->id.idiag_dst, address, sizeof(address)) == 0;
 }
 
-static void take_best(const char *bytes, size_t size, const char *peer, struct hf_socket *best)
+struct search {
+    uint8_t state;
+    const char *peer;  /* NULL = any */
+    const uid_t *user; /* the same */
+    struct hf_socket best;
+};
+
+static void take_best(const char *bytes, size_t size, struct search *search)
 {
+    struct hf_socket *best = &search->best;
     struct {
         struct nlmsghdr header;
         struct inet_diag_msg body;
@@ -56,54 +65,66 @@ static void take_best(const char *bytes, size_t size, const char *peer, struct h
         uint32_t silent_ms = info.tcpi_last_ack_recv < info.tcpi_last_data_recv
                                  ? info.tcpi_last_ack_recv
                                  : info.tcpi_last_data_recv;
-        if (info.tcpi_state == ESTABLISHED && (!peer || has_peer(&one.body, peer)) &&
+        if (info.tcpi_state == search->state &&
+            (!search->peer || has_peer(&one.body, search->peer)) &&
+            (!search->user || *search->user == one.body.idiag_uid) &&
             (!best->family || silent_ms < best->silent_ms))
             *best = (struct hf_socket){one.body.idiag_family, one.body.id, silent_ms,
                                        info.tcpi_bytes_acked, info.tcpi_retransmits > 0};
     }
 }
 
-static void ask(uint8_t family, struct inet_diag_sockid id, uint16_t flags, const char *peer,
-                struct hf_socket *best)
+static void ask(uint16_t type, uint8_t family, struct inet_diag_sockid id, uint16_t flags,
+                struct search *search)
 {
     struct {
         struct nlmsghdr header;
         struct inet_diag_req_v2 body;
-    } request = {{.nlmsg_len = sizeof(request),
-                  .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-                  .nlmsg_flags = NLM_F_REQUEST | flags},
-                 {.sdiag_family = family,
-                  .sdiag_protocol = IPPROTO_TCP,
-                  .idiag_ext = 1U << (INET_DIAG_INFO - 1),
-                  .idiag_states = 1U << ESTABLISHED,
-                  .id = id}};
+    } request = {
+        {.nlmsg_len = sizeof(request), .nlmsg_type = type, .nlmsg_flags = NLM_F_REQUEST | flags},
+        {.sdiag_family = family,
+         .sdiag_protocol = IPPROTO_TCP,
+         .idiag_ext = 1U << (INET_DIAG_INFO - 1),
+         .idiag_states = 1U << search->state,
+         .id = id}};
     char bytes[8192];
     int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
     if (fd < 0)
         return;
     ssize_t n = send(fd, &request, sizeof(request), 0);
     while (n > 0 && (n = recv(fd, bytes, sizeof(bytes), 0)) > 0)
-        take_best(bytes, (size_t)n, peer, best);
+        take_best(bytes, (size_t)n, search);
     (void)close(fd);
+}
+
+static struct hf_socket find(struct search *search, uint16_t port, uint16_t peer_port)
+{
+    struct inet_diag_sockid id = {.idiag_sport = htons(port), .idiag_dport = htons(peer_port)};
+    ask(SOCK_DIAG_BY_FAMILY, AF_INET, id, NLM_F_DUMP, search);
+    if (!search->best.family || !peer_port)
+        ask(SOCK_DIAG_BY_FAMILY, AF_INET6, id, NLM_F_DUMP, search);
+    return search->best;
 }
 
 struct hf_socket hf_socket_find(uint16_t port, const char *peer, uint16_t peer_port)
 {
-    struct inet_diag_sockid id = {.idiag_sport = htons(port), .idiag_dport = htons(peer_port)};
-    struct hf_socket best = {0};
-    ask(AF_INET, id, NLM_F_DUMP, peer, &best);
-    if (!best.family || !peer_port)
-        ask(AF_INET6, id, NLM_F_DUMP, peer, &best);
-    return best;
+    return find(&(struct search){.state = ESTABLISHED, .peer = peer}, port, peer_port);
 }
 
 bool hf_socket_refresh(struct hf_socket *known)
 {
-    struct hf_socket now = {0};
+    struct search search = {.state = ESTABLISHED};
     if (known->family)
-        ask(known->family, known->id, 0, NULL, &now);
-    *known = now;
-    return now.family != 0;
+        ask(SOCK_DIAG_BY_FAMILY, known->family, known->id, 0, &search);
+    *known = search.best;
+    return known->family != 0;
+}
+
+void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port)
+{
+    struct search search = {.state = SYN_SENT, .peer = peer, .user = &user};
+    if (peer[0] && peer_port && find(&search, 0, peer_port).family)
+        ask(SOCK_DESTROY, search.best.family, search.best.id, 0, &search);
 }
 
 bool hf_socket_has_delivered(int fd)

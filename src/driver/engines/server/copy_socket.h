@@ -1,10 +1,11 @@
-/* copy_socket.h - reads the kernel's statistics of a server's TCP connections. Nothing blocks. */
+/* copy_socket.h - finds a server's TCP connections in the kernel. Nothing blocks. */
 #ifndef HF_DRIVER_SERVER_COPY_SOCKET_H
 #define HF_DRIVER_SERVER_COPY_SOCKET_H
 
 #include <linux/inet_diag.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 struct hf_socket {
     uint8_t family; /* 0 = no such connection is established */
@@ -21,6 +22,10 @@ struct hf_socket hf_socket_find(uint16_t port, const char *peer, uint16_t peer_p
 
 /* Much cheaper than another search. Returns whether the connection is still established. */
 bool hf_socket_refresh(struct hf_socket *known);
+
+/* Makes one unanswered connect() of that user to exactly that address and port fail. Does nothing
+ * on a kernel without CONFIG_INET_DIAG_DESTROY. */
+void hf_socket_abort_connect(uid_t user, const char *peer, uint16_t peer_port);
 
 /* Whether a socket of this process is connected, and the peer has acknowledged all its data. */
 bool hf_socket_has_delivered(int fd);
