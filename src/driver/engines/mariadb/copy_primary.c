@@ -465,8 +465,10 @@ static void serve_replicas(struct lead *lead, uint64_t now_ms)
     const uint64_t *facts = lead->facts;
     bool blocked = facts[WAITING] && facts[CLIENTS] < lead->needed && lead->moved_ms &&
                    now_ms >= lead->moved_ms + ENTER_MS;
-    if (hf_dialect(lead->request)->donate(&lead->donor, lead->request, facts[BACKUP], blocked))
+    if (hf_dialect(lead->request)->donate(&lead->donor, lead->request, facts[BACKUP], blocked)) {
         forget_proof(lead);
+        lead->alone_ms = now_ms; /* the driver's own acknowledgement counts as a client */
+    }
     if (!lead->looked && (!facts[WAITING] || count_streaming(lead, false)))
         lead->looked = ask(lead, "DO 0") && ask(lead, hf_dialect_log_status(lead->main.client));
     EACH_REPLICA(lead, k)
@@ -508,6 +510,23 @@ static uint64_t one_round(struct lead *lead, bool all)
            (lead->schema.no_dump ? HF_SAID_NO_DUMP : 0);
 }
 
+/* Polls cost throughput, so they are rarer while all replicas are level, and one can be spared.
+ * MariaDB's stay frequent, because an isolated primary must be suspended before a client's KILL. */
+static unsigned intervals_to_rest(const struct lead *lead, uint64_t polled_ms)
+{
+    bool rests = lead->proved && lead->moved_ms >= polled_ms && lead->copy->slack &&
+                 hf_dialect(lead->request) == &hf_mysql_dialect;
+    EACH_REPLICA(lead, k)
+    {
+        rests &= lead->of[k].level_ms >= polled_ms;
+    }
+    if (rests)
+        return 5;
+    if (!lead->copy->awaited)
+        return 4;
+    return lead->facts[WAITING] ? 1 : 2;
+}
+
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct lead lead = {.request = request,
@@ -533,8 +552,7 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
         }
         if (due)
             hf_mariadb_admit(&lead.main, request, &lead.account, &lead.reply);
-        unsigned intervals = lead.facts[WAITING] ? 1 : 2;
-        hf_process_sleep(now_ms + (request->copy.awaited ? intervals : 4) * request->interval_ms);
+        hf_process_sleep(now_ms + intervals_to_rest(&lead, now_ms) * request->interval_ms);
     }
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
