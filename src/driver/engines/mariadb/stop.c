@@ -73,6 +73,10 @@ static const char *prepare(const struct hf_server_stop *stop)
     else if (connection.state == HF_MARIADB_IDLE &&
              hf_mariadb_ask(&connection, quick, hf_server_stop_eighths(stop, 4)) == HF_ANSWER_YES)
         how = "stopped with innodb_fast_shutdown=2; the next start will run crash recovery";
+    /* While anybody reads the binary log, MySQL's shutdown waits 8 s for its event scheduler. */
+    if (connection.state == HF_MARIADB_IDLE && hf_dialect(stop->request) == &hf_mysql_dialect)
+        (void)hf_mariadb_ask(&connection, "SET GLOBAL event_scheduler = OFF",
+                             hf_server_stop_eighths(stop, 4));
     hf_mariadb_close(&connection);
     return how;
 }
@@ -132,11 +136,9 @@ static bool hands_over(const struct hf_server_stop *stop)
         if (may && hf_mariadb_position(&own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
         may = may && own.state == HF_MARIADB_IDLE && send_rest(&own, request, until_ms);
-        /* MySQL's shutdown waits 8 s for its event scheduler. Its commits stay blocked without
-         * this session, so SIGTERM follows. */
-        if (may && hf_dialect(request) == &hf_mysql_dialect)
-            (void)hf_mariadb_do(&own, request, "SET GLOBAL event_scheduler = OFF", until_ms);
-        else if (may && hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
+        /* MySQL's commits stay blocked without this session, so SIGTERM follows. */
+        if (may && hf_dialect(request) == &hf_mariadb_dialect &&
+            hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
             (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
     }
     hf_mariadb_close(&own);
