@@ -91,14 +91,16 @@ static bool describe_votes(const struct hf_status_input *input, uint16_t group,
     for (unsigned k = 1; k < count; k++) {
         if (!(rule.members >> k & 1))
             continue;
+        uint64_t said = hf_json_uint(hf_copies_now(input, members[k]), "said");
+        bool voted = said & HF_SAID_DETACHED;
         available |= (unsigned)(hf_remedy_can_run(state, members[k]) &&
+                                (voted || !(said & HF_SAID_NO_REPLAY)) &&
                                 !hf_remedy_obstacle(input, members[k]))
                      << k;
         if (k == former)
             continue;
         if (!listed)
             hf_strbuf_addf(text, ", or %u of these replicas:", hf_rule_slack(rule) + 1U);
-        bool voted = hf_json_uint(hf_copies_now(input, members[k]), "said") & HF_SAID_DETACHED;
         const char *cause = voted ? "" : hf_copies_amiss(input, members[k]);
         hf_strbuf_addf(text, "%s %s (%s%s%s)", listed++ ? "," : "", node_name(state, members[k]),
                        hf_member_state(input, members[k]), cause[0] ? ": " : "", cause);

@@ -192,6 +192,7 @@ bool hf_mariadb_relay_end(const struct hf_driver_engine *engine, const char *nam
 struct hf_replica {
     bool receives, connects, applies;
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
+    bool reset;             /* MySQL: its GTIDs do not describe its data */
     bool has_ca, verifies_name;
     unsigned receive_error, port;
     char receive_text[400], apply_text[200], source[48], login[48];

@@ -281,10 +281,10 @@ static void hurry(struct follow *f, uint64_t now_ms)
 static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
-    bool detached = copies->said && !replica->receives && !replica->connects;
+    bool detached = copies->said && !replica->reset && !replica->receives && !replica->connects;
     copies->streams = copies->source_serves = false;
     if (!detached && !f->dialect->detach(&f->own, f->request, &copies->position))
-        return say(f, 0, f->own.text);
+        return say(f, replica->reset ? HF_SAID_NO_REPLAY : 0, f->own.text);
     note_loss(f, false, now_ms);
     return f->lost_ms ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
                       : say(f, HF_SAID_DETACHED, "");

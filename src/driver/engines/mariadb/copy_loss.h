@@ -9,6 +9,8 @@
 #define HF_MARIADB_LOST_TEXT                                                                       \
     "the replica's relay log was discarded, for example by RESET SLAVE, so the replica may lack "  \
     "acknowledged commits until it has fetched them from the primary again"
+#define HF_MYSQL_RESET_TEXT                                                                        \
+    "the replica's GTIDs were reset, for example by RESET BINARY LOGS AND GTIDS"
 
 /* Call it at every poll. Sets *ret_lost if it finds a new loss. False: the text of own says why. */
 bool hf_mariadb_watch_relay(struct hf_mariadb *own, const struct hf_driver_request *request,

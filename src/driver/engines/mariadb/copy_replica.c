@@ -105,13 +105,24 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
     return false;
 }
 
+/* RESET MASTER empties the GTID state, against which the others are compared after a promotion. */
+static bool restore_state(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const struct hf_replica *replica)
+{
+    char position[HF_GTID_TEXT];
+    if (replica->logged.count || !replica->applied.count)
+        return true;
+    hf_gtids_text(&replica->applied, position);
+    return hf_mariadb_reset_log(own, request, position);
+}
+
 static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request *request,
                          struct hf_relay *ret)
 {
     struct hf_replica now;
     return hf_mariadb_replica_stop(own, request, "") && ask(own, request, faithful) &&
            hf_mariadb_replica_look(own, request, &now) &&
-           hf_mariadb_audit_relay(own, request, &now, ret);
+           hf_mariadb_audit_relay(own, request, &now, ret) && restore_state(own, request, &now);
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/json.h"
+#include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
@@ -134,8 +135,12 @@ bool hf_mysql_compare_sets(struct hf_mariadb *own, const struct hf_driver_reques
     hf_error_set(error, "%s", own->text);
     bool compared = read && compare(own, request, source, &sets, ret, error);
     bool empty = read && !hf_mysql_count(sets.all, NULL);
+    bool reset = read && hf_mysql_was_reset(request, sets.executed);
     hf_strbuf_release(&sets.cells);
-    if (compared && empty && hf_copy_data_look(request) == HF_FOUND_OWN) {
+    if (compared && reset) {
+        hf_error_set(error, HF_MYSQL_RESET_TEXT ", so it cannot be compared with the primary");
+        *ret = (struct hf_mysql_comparison){.history = HF_BINLOG_UNRELATED};
+    } else if (compared && empty && hf_copy_data_look(request) == HF_FOUND_OWN) {
         hf_error_set(error, "the data has no GTIDs, so it cannot be compared with the primary");
         ret->history = HF_BINLOG_UNRELATED;
     } else if (compared && hf_mariadb_ran_unlogged(request)) {

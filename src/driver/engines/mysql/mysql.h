@@ -87,7 +87,7 @@ struct hf_mysql_comparison {
 /* reset.c. `count` leaves out errant transactions. False: the data directory is not writable. */
 bool hf_mysql_watch_reset(const struct hf_driver_request *request, const char *executed,
                           uint64_t count);
-bool hf_mysql_was_reset(const struct hf_driver_request *request);
+bool hf_mysql_was_reset(const struct hf_driver_request *request, const char *executed);
 void hf_mysql_forget_reset(const struct hf_driver_request *request);
 
 bool hf_mysql_read_sets(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -18,9 +18,10 @@
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 
+#define EMPTY_LOG_MAX 1000000
 #define STARTED ") starting as process "
 #define RELEASED "SEMISYNC: Forced shutdown"
-#define RELEASED_CAUSE "a shutdown acknowledged commits without a replica"
+#define RELEASED_CAUSE "a shutdown may have acknowledged commits without a replica"
 #define BYPASSED_CAUSE "it committed without waiting for a replica"
 
 /* The relay log is the only file that shows a replica's configuration. */
@@ -47,6 +48,27 @@ static bool shutdown_released_commits(const struct hf_driver_request *request)
     return strstr(last_run, RELEASED) != NULL;
 }
 
+static void find_any(void *found, const struct hf_mysql_transaction *one)
+{
+    *(bool *)found |= one->gtid.number != 0;
+}
+
+/* The error log may be rotated or filtered. A primary that has closed its binary log has finished
+ * every commit in it. A temporary server leaves a log without commits. */
+static bool was_shut_down(const struct hf_driver_request *request)
+{
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    const char *newest = json_string_value(json_array_get(logs, json_array_size(logs) - 1));
+    struct stat file;
+    if (!newest || hf_copy_data_look(request) != HF_FOUND_OWN || hf_mariadb_has_crashed(request) ||
+        hf_theirs_stat(request->engine.user, newest, &file) < 0)
+        return false;
+    bool found = file.st_size > EMPTY_LOG_MAX;
+    if (!found)
+        (void)hf_mysql_scan(request->engine.user, newest, find_any, &found);
+    return found;
+}
+
 static void find_anonymous(void *found, const struct hf_mysql_transaction *one)
 {
     *(bool *)found |= one->anonymous;
@@ -57,7 +79,7 @@ const char *hf_mysql_unmanaged_cause(const struct hf_driver_request *request,
                                      const struct timespec *created)
 {
     if (!created)
-        return shutdown_released_commits(request) ? RELEASED_CAUSE : NULL;
+        return shutdown_released_commits(request) || was_shut_down(request) ? RELEASED_CAUSE : NULL;
     json_auto_t *logs = hf_mariadb_list_logs(request);
     bool anonymous = false;
     for (size_t n = 0; n < json_array_size(logs); n++) {

@@ -22,7 +22,6 @@
 
 /* Has one GTID of the retrieved set, which shrinks only when the relay log is discarded. */
 #define WITNESS_FILE "holdfast.relay.received"
-#define RESET_TEXT "the replica's GTIDs were reset, for example by RESET BINARY LOGS AND GTIDS"
 #define ASK_MS 5000U
 #define LOOK_MS 5U
 
@@ -75,6 +74,7 @@ bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *reque
                 hf_mysql_watch_reset(request, sets.executed, hf_gtids_sum(&ret->applied)) &&
                 (!ret_lost || watch_relay(request, sets.retrieved, ret_lost))) ||
                fail(own, "the data directory is not writable");
+        ret->reset = hf_mysql_was_reset(request, sets.executed);
     }
     hf_strbuf_release(&sets.cells);
     return done;
@@ -97,6 +97,22 @@ static bool undo_delay_and_filters(struct hf_mariadb *own, const struct hf_drive
                                   ask(own, request, hf_ship_path("%s", own->value).text)));
 }
 
+/* After a reset, the executed set lacks transactions that the replica has applied. */
+static bool has_applied_all(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            const struct hf_replica *replica)
+{
+    static const char read_all[] =
+        "SELECT 1 FROM information_schema.PROCESSLIST WHERE " HF_MYSQL_APPLIER
+        " AND STATE LIKE '%has read all relay log%'";
+    static const char pending[] =
+        "SELECT 1 FROM performance_schema.replication_applier_status_by_coordinator WHERE "
+        "last_processed_transaction NOT IN (SELECT last_applied_transaction FROM "
+        "performance_schema.replication_applier_status_by_worker)";
+    return hf_gtids_cover(&replica->applied, &replica->received) ||
+           (replica->reset && ask(own, request, read_all) && own->value[0] &&
+            ask(own, request, pending) && !own->value[0]);
+}
+
 /* Needs a stopped receiver. */
 static bool drain(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
@@ -104,7 +120,7 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
     if (!hf_mysql_look(own, request, &now, NULL) ||
         ((now.delayed || now.filtered) && !undo_delay_and_filters(own, request, &now)))
         return false;
-    for (bool started = false; !hf_gtids_cover(&now.applied, &now.received); started = true) {
+    for (bool started = false; !has_applied_all(own, request, &now); started = true) {
         if (!started && !ask(own, request, "START REPLICA SQL_THREAD"))
             return false;
         if (started && !now.applies) {
@@ -168,12 +184,9 @@ uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *
         return 0;
     if (found.harmless)
         (void)ask(own, request, "START REPLICA SQL_THREAD");
-    bool reset = found.history == HF_BINLOG_CONTAINED && hf_mysql_was_reset(request);
-    if (reset)
-        hf_error_set(error, RESET_TEXT);
-    if (reset || found.history != HF_BINLOG_CONTAINED)
+    if (found.history != HF_BINLOG_CONTAINED)
         (void)hf_mariadb_replica_stop(own, request, "IO_THREAD");
-    return reset ? HF_SAID_LOG_GONE : verdict_of(found.history);
+    return verdict_of(found.history);
 }
 
 static bool keeps_applying(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -228,12 +241,10 @@ static bool compare_and_follow(struct hf_mariadb *own, const struct hf_driver_re
     *ret_said = verdict_of(found.history);
     if (*ret_said)
         return fail(own, error.text);
-    if (!found.gone && !hf_mysql_was_reset(request))
+    if (!found.gone)
         return follow(own, request, source);
     *ret_said = HF_SAID_LOG_GONE;
-    return fail(own, hf_mysql_was_reset(request)
-                         ? RESET_TEXT
-                         : "the primary has purged binary logs that the replica needs");
+    return fail(own, "the primary has purged binary logs that the replica needs");
 }
 
 bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -259,7 +270,7 @@ bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *req
         !hf_mysql_look(own, request, &now, &lost))
         return false;
     *ret_position = hf_gtids_position(&now.received);
-    return !hf_mysql_was_reset(request) || fail(own, RESET_TEXT);
+    return !now.reset || fail(own, HF_MYSQL_RESET_TEXT);
 }
 
 /* A row that was changed on the replica alone must not keep acknowledged commits from being

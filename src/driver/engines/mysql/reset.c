@@ -26,10 +26,11 @@ static uint64_t read_bound(const struct hf_driver_request *request, struct hf_my
     return bound;
 }
 
-bool hf_mysql_was_reset(const struct hf_driver_request *request)
+bool hf_mysql_was_reset(const struct hf_driver_request *request, const char *executed)
 {
-    struct hf_mysql_gtid unused;
-    return read_bound(request, &unused) == UINT64_MAX;
+    struct hf_mysql_gtid witness;
+    return read_bound(request, &witness) == UINT64_MAX ||
+           (witness.number && !hf_mysql_contains(executed, &witness));
 }
 
 bool hf_mysql_watch_reset(const struct hf_driver_request *request, const char *executed,
