@@ -138,8 +138,9 @@ static int mount_overlay(const struct identity *self)
 {
     char options[LAB_TEXT_MAX];
 
-    snprintf(options, sizeof options, "lowerdir=/lower%s,upperdir=/disk/root,workdir=/disk/work",
-             self->root);
+    /* Without xino, files and directories get different device numbers if the layers do. */
+    snprintf(options, sizeof options,
+             "lowerdir=/lower%s,upperdir=/disk/root,workdir=/disk/work,xino=auto", self->root);
     return mount_or("overlay", "/new", "overlay", MS_NOATIME, options);
 }
 
