@@ -275,9 +275,12 @@ static bool is_primary(const struct observer *o)
     return o->contacts.request->copy.role == HF_COPY_PRIMARY;
 }
 
+/* While a silent replica still appears alive, the core would drop a lagging one in its favour. */
 static uint64_t all_said(const struct observer *o)
 {
     uint64_t withheld = o->runs ? silent_bits(o) & ~o->confirmed : 0;
+    for (unsigned k = 0; withheld && k < HF_MEMBERS_MAX; k++)
+        withheld |= o->contacts.request->copy.awaited >> k & 1 ? HF_SAID_LAGS(k) : 0;
     return (o->reply.copies.said & ~withheld) | o->said;
 }
 
