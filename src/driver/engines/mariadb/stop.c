@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/server/copy.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/process.h"
 
@@ -147,6 +148,11 @@ static bool hands_over(const struct hf_server_stop *stop)
 
 static const char *rungs(const struct hf_server_stop *stop)
 {
+    /* A shutdown would wait for the clone, whose donor may be lost. */
+    if (hf_dialect(stop->request) == &hf_mysql_dialect &&
+        stop->request->copy.role == HF_COPY_FOLLOWS &&
+        hf_copy_data_look(stop->request) == HF_FOUND_HALF)
+        return "stopped during its clone";
     if (is_starting(stop)) {
         bool ended = hf_process_signal(stop->pidfd, SIGTERM) == -ESRCH ||
                      hf_process_wait(stop->pidfd, hf_monotonic_ms() + STARTING_MS) == 0;
