@@ -83,6 +83,10 @@ bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_requ
 /* Makes commits wait as the request's commit rule says. */
 bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *request,
                       uint64_t until_ms);
+/* That does not lower MySQL's number of acknowledgements while commits are under way. This does.
+ * `disconnects` first ends their sessions, so that no client is told of a success. */
+void hf_mariadb_lower_needed(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             bool disconnects, uint64_t until_ms);
 
 /* copy_source.c */
 enum hf_source_said { HF_SOURCE_ADMITS, HF_SOURCE_REFUSES, HF_SOURCE_SILENT };

@@ -11,7 +11,8 @@
  *   "rule"      the same: the primary is promoted
  *   "proved"    the same: a commit has met the current rule; the holder's session id is the token
  *   "has"       with that token, held by a replica that has synced all log up to then
- *   "progress"  held briefly by a replica that is receiving, or has everything
+ *   "progress"  held briefly by a replica that is receiving
+ *   "level"     with the session id of "rule", held briefly by a MySQL replica that has everything
  */
 #ifndef HF_DRIVER_MARIADB_COPY_GATE_H
 #define HF_DRIVER_MARIADB_COPY_GATE_H

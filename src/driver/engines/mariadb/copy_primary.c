@@ -30,6 +30,7 @@
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define TELL_MS 1000u
+#define LOWER_MS 10000U /* for the remaining replicas to receive the waiting commits */
 #define PURGE_MS 10000u
 #define RESET_MS 3000u /* a connected replica notices a reset of the binary log in that time */
 #define HEARTBEAT_BYTES 1024u /* the host of a frozen replica still accepts heartbeats */
@@ -77,10 +78,11 @@ static const char skipped_text[] =
 
 struct replica {
     bool streams;
-    bool was_steady; /* at the previous check, it streamed in the way that it should */
-    bool confirms;   /* it holds the lock "has" now */
-    bool confirmed;  /* it has held that lock since the proof */
-    uint64_t sender; /* the last one that was level while commits came through */
+    bool was_steady;      /* at the previous check, it streamed in the way that it should */
+    bool confirms;        /* it holds the lock "has" now */
+    bool confirmed;       /* it has held that lock since the proof */
+    uint64_t sender;      /* the last one that was level while commits came through */
+    uint64_t complete_ms; /* it last held the lock "level" */
     uint64_t level_ms, entered_ms;
     uint64_t delivered, delivered_ms; /* bytes sent to it, and when it last made progress */
     uint64_t measured_ms, heard_ms;   /* those bytes were read; they last grew at all */
@@ -170,8 +172,10 @@ static bool exchange_signals(struct lead *lead, uint64_t now_ms)
     {
         hf_strbuf_addf(&sql,
                        ", IS_USED_LOCK('%s') IS NOT NULL, "
+                       "IS_USED_LOCK(CONCAT('%s_', CONNECTION_ID())) IS NOT NULL, "
                        "IS_USED_LOCK(CONCAT('%s_', CONNECTION_ID())) IS NOT NULL",
                        hf_gate_name(lead->copy, k, "progress").text,
+                       hf_gate_name(lead->copy, k, "level").text,
                        hf_gate_name(lead->copy, k, "has").text);
     }
     hf_strbuf_add(&sql, ")");
@@ -190,6 +194,8 @@ static bool exchange_signals(struct lead *lead, uint64_t now_ms)
     {
         struct replica *one = &lead->of[k];
         one->delivered_ms = *digit++ == '1' ? now_ms : one->delivered_ms;
+        if (*digit++ == '1')
+            one->complete_ms = one->delivered_ms = now_ms;
         one->confirms = *digit++ == '1';
         one->confirmed |= one->confirms && lead->proved;
     }
@@ -255,7 +261,7 @@ static bool skipped_wait(struct lead *lead)
 /* When a third member is added, the first replica still acknowledges with the common login. */
 static unsigned count_known_clients(const struct lead *lead)
 {
-    unsigned count = lead->gated ? lead->senders.syncing : lead->senders.repeats;
+    unsigned count = (lead->gated ? lead->senders.syncing : 0) + lead->senders.repeats;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         count += lead->of[k].streams && is_admitted(lead, k) && !lead->senders.of[k].syncs;
     return count;
@@ -280,7 +286,7 @@ static const char *defiance(struct lead *lead, uint64_t now_ms)
                                 "manages this setting"
                               : NULL;
     if (!facts[ENABLED] || !facts[STRICT] || !facts[ON] ||
-        (facts[COUNT] && facts[COUNT] != lead->needed))
+        (facts[COUNT] && facts[COUNT] < lead->needed))
         return "commits are not guaranteed to wait for the replica; do not change "
                "rpl_semi_sync_* or sync_binlog";
     if (skipped_wait(lead))
@@ -323,10 +329,24 @@ static bool needs_commit(const struct lead *lead, uint64_t now_ms)
            (reconnected && now_ms >= lead->moved_ms + SILENT_MS);
 }
 
+/* MySQL keeps the last acknowledgement of a replica that has left the rule. With a lower number,
+ * that would release commits that the remaining replicas lack. */
+static void finish_rule(struct lead *lead, uint64_t now_ms)
+{
+    unsigned complete = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        complete += is_awaited(lead, k) && lead->of[k].complete_ms;
+    bool safe = lead->proved || complete >= lead->needed;
+    if (safe || now_ms >= lead->began_ms + LOWER_MS)
+        hf_mariadb_lower_needed(&lead->main, lead->request, !safe, now_ms + ASK_MS);
+}
+
 static void judge_rule(struct lead *lead, uint64_t now_ms)
 {
     uint64_t clients = lead->facts[CLIENTS];
     unsigned known = lead->gated ? lead->senders.syncing : count_streaming(lead, false);
+    if (lead->needed && lead->facts[COUNT] > lead->needed)
+        finish_rule(lead, now_ms);
     if (clients > known)
         forget_proof(lead);
     else if (lead->needed && clients >= lead->needed && lead->looked && needs_commit(lead, now_ms))
@@ -383,7 +403,7 @@ static uint64_t judge_wait(struct lead *lead, unsigned k, uint64_t now_ms)
                lead->copy->members[k]);
     if (silent || (lead->copy->slack && has_dropped_out(lead, k, now_ms)))
         return HF_SAID_SILENT(k);
-    return waited_ms >= SILENT_MS ? HF_SAID_LAGS(k) : 0;
+    return waited_ms >= SILENT_MS && now_ms >= one->complete_ms + SILENT_MS ? HF_SAID_LAGS(k) : 0;
 }
 
 /* Whether it fetches a backlog, and does not acknowledge although it may (copy_catchup.c). */
@@ -465,10 +485,8 @@ static void serve_replicas(struct lead *lead, uint64_t now_ms)
     const uint64_t *facts = lead->facts;
     bool blocked = facts[WAITING] && facts[CLIENTS] < lead->needed && lead->moved_ms &&
                    now_ms >= lead->moved_ms + ENTER_MS;
-    if (hf_dialect(lead->request)->donate(&lead->donor, lead->request, facts[BACKUP], blocked)) {
+    if (hf_dialect(lead->request)->donate(&lead->donor, lead->request, facts[BACKUP], blocked))
         forget_proof(lead);
-        lead->alone_ms = now_ms; /* the driver's own acknowledgement counts as a client */
-    }
     if (!lead->looked && (!facts[WAITING] || count_streaming(lead, false)))
         lead->looked = ask(lead, "DO 0") && ask(lead, hf_dialect_log_status(lead->main.client));
     EACH_REPLICA(lead, k)

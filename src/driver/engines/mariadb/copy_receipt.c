@@ -27,18 +27,23 @@
 #define IDLE_MS 30000U
 #define ANSWER_S 1U
 
-static bool commits_wait(MYSQL *source)
+/* *ret_rule is the holder of the lock "rule", or 0. */
+static bool commits_wait(MYSQL *source, unsigned long long *ret_rule)
 {
     json_auto_t *status =
-        hf_mariadb_source_pairs(source, "SELECT 'sessions', VARIABLE_VALUE FROM" HF_SQL_STATUS
+        hf_mariadb_source_pairs(source, "SELECT 'rule', IS_USED_LOCK(" HF_GATE_RULE ") UNION ALL "
+                                        "SELECT 'sessions', VARIABLE_VALUE FROM" HF_SQL_STATUS
                                         "WHERE VARIABLE_NAME =" HF_SQL_COUNTER("WAIT_SESSIONS"));
+    *ret_rule = strtoull(hf_json_text(status, "rule"), NULL, 10);
     return hf_json_text(status, "sessions")[0] > '0';
 }
 
 /* The server releases the lock, so a replica that freezes cannot keep it. */
-static bool show_progress(const struct hf_driver_request *request, MYSQL *source)
+static bool hold_briefly(const struct hf_driver_request *request, MYSQL *source, const char *lock,
+                         const char *suffix)
 {
-    struct hf_gate_name name = hf_gate_name(&request->copy, request->copy.self, "progress");
+    struct hf_ship_path name =
+        hf_ship_path("%s%s", hf_gate_name(&request->copy, request->copy.self, lock).text, suffix);
     return mysql_query(source, hf_ship_path("DO GET_LOCK('%s', 0), SLEEP(0.15), RELEASE_LOCK('%s')",
                                             name.text, name.text)
                                    .text) == 0;
@@ -100,13 +105,14 @@ void hf_mariadb_acknowledge(struct hf_mariadb_receipt *receipt,
         *receipt = (struct hf_mariadb_receipt){.offset = replica->offset};
     if ((moved && !among_others) || hf_left_ms(receipt->due_ms))
         return;
-    bool waits = commits_wait(source);
+    unsigned long long rule = 0;
+    bool waits = commits_wait(source, &rule);
     if (waits && receipt->waited && !hf_left_ms(receipt->repeat_ms)) {
         repeat(request, replica);
         receipt->repeat_ms = hf_monotonic_ms() + CHECK_MS;
     }
     if (waits && among_others && has_everything(source, replica))
-        (void)show_progress(request, source);
+        (void)hold_briefly(request, source, "level", hf_ship_path("_%llu", rule).text);
     receipt->waited = waits && !moved;
     receipt->due_ms = waits || moved ? 0 : hf_monotonic_ms() + CHECK_MS;
 }
@@ -170,7 +176,7 @@ static int report(void *request, int fd)
             open_newest(request, &relay);
         if (has_changed(relay.log, &relay.log_status)) {
             source = source ? source : connect_source(request);
-            bool sent = source && show_progress(request, source);
+            bool sent = source && hold_briefly(request, source, "progress", "");
             idle_ms = sent ? hf_monotonic_ms() + IDLE_MS : 0;
         }
         if (!hf_left_ms(idle_ms)) {

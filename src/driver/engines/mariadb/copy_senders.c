@@ -21,7 +21,8 @@ static const char question[] =
     "SELECT CONCAT_WS(' ', ID, IF(HOST LIKE '%:%', SUBSTRING_INDEX(HOST, ':', -1), 0), "
     "IFNULL(STATE LIKE '%has sent all binlog%', 0), DB <=> '" HF_MARIADB_RECEIPT_DB "', "
     "COMMAND LIKE 'Binlog Dump%', COMMAND = 'Killed'), USER FROM information_schema.PROCESSLIST "
-    "WHERE COMMAND LIKE 'Binlog Dump%' OR USER LIKE " HF_GATE_LOGINS " ORDER BY ID";
+    "WHERE COMMAND LIKE 'Binlog Dump%' OR COMMAND = 'Killed' OR USER LIKE " HF_GATE_LOGINS
+    " ORDER BY ID";
 
 struct listing {
     const struct hf_driver_request *request;
@@ -81,7 +82,7 @@ static void take(const struct listing *listing, const uint64_t *row, const char 
     unsigned k = find_by_login(copy, login);
     now->forbidden |= syncs && !row[KILLED] && !(hf_gate_admitted(listing->request) >> k & 1);
     now->syncing += syncs && (row[SENDS] || row[KILLED]);
-    now->repeats += row[SENDS] && row[REPEATS];
+    now->repeats += !syncs && (row[SENDS] || row[KILLED]) && row[REPEATS];
     if (!row[SENDS] || row[REPEATS])
         return;
     if (!hf_gate_applies(copy)) {

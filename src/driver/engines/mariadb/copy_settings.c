@@ -142,16 +142,24 @@ bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_requ
     return done;
 }
 
-/* `least` raises the number, but never lowers it. */
-static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *request, bool least,
-                       uint64_t until_ms)
+/* The number is not lowered if the SQL condition `keeps` holds. */
+static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *request,
+                       const char *keeps, uint64_t until_ms)
 {
     static const char name[] = "rpl_semi_sync_source_wait_for_replica_count";
-    char statement[2 * sizeof(name) + 96];
+    char statement[2 * sizeof(name) + 160];
     hf_cut(statement, sizeof(statement),
-           "SET GLOBAL %s = CAST(GREATEST(%u, %d * @@%s) AS UNSIGNED)", name,
-           hf_gate_needed(&request->copy), least, name);
+           "SET GLOBAL %s = CAST(GREATEST(%u, (%s) * @@%s) AS UNSIGNED)", name,
+           hf_gate_needed(&request->copy), keeps, name);
     return !counts_replicas(request) || hf_mariadb_do(own, request, statement, until_ms);
+}
+
+void hf_mariadb_lower_needed(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             bool disconnects, uint64_t until_ms)
+{
+    static const char committing[] = "@@global.gtid_owned RLIKE CONCAT('#', ID, '([^0-9]|$)')";
+    if (!disconnects || hf_mariadb_end_sessions(own, request, committing, until_ms))
+        (void)set_needed(own, request, "FALSE", until_ms);
 }
 
 /* Two members have no logins of their own, unless a third has been removed. Their commit rule does
@@ -179,8 +187,8 @@ bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *re
         return false;
     /* One that waits already is left as it is: what people have changed is to be seen. */
     bool waited = own->value[0] == '1';
-    return set_needed(own, request, true, until_ms) && set_gate(own, request) &&
-           set_needed(own, request, false, until_ms) &&
+    return set_needed(own, request, "TRUE", until_ms) && set_gate(own, request) &&
+           set_needed(own, request, waited ? "@@global.gtid_owned <> ''" : "FALSE", until_ms) &&
            (waited || (hf_mariadb_do(own, request, waits, until_ms) &&
                        hf_mariadb_do(own, request, on, until_ms)));
 }
