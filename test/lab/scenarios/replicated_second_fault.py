@@ -53,7 +53,7 @@ def test_mysql_forgets_acknowledgements_of_a_removed_replica(world):
     orders = Mysqld(world, MYSQL, "    replicas: {required: 2}\n").begin()
     primary, (cut, removed) = orders.wait_healthy(), orders.replicas()
     needed = "SELECT @@rpl_semi_sync_source_wait_for_replica_count"
-    with ThreadPoolExecutor(1) as pool, _cut_replication(orders, cut):
+    with ThreadPoolExecutor(1) as pool, faults.server_frozen(orders.lab, cut, f"orders@{cut}"):
         acknowledged = pool.submit(orders.insert, primary, "held")
         wait_until(lambda: "held" in orders.values(removed), DEADLINE_S, "one replica has the row")
         orders.run("offline", f"orders@{removed}", "--yes")
