@@ -133,3 +133,22 @@ def test_members_mysql_commit_rule(world):
 
 def test_members_mariadb_commit_rule(world):
     _commit_rule(world, "mariadb")
+
+
+def test_members_mariadb_rebuild_under_load(world):
+    """A dump would round the FLOAT column, and omit the prepared transaction."""
+    orders = Mysqld(world, "mariadb").begin()
+    primary, (first, second) = orders.wait_healthy(), orders.replicas()
+    orders.admin(primary, "XA START 'k'; INSERT INTO hf.t (v) VALUES ('prepared'); XA END 'k'; XA PREPARE 'k'")
+    with orders.writing():
+        with faults.filtered(world.lab, primary, "tcp dport 5413 reject with tcp reset"):
+            orders.run("recopy", f"orders@{first}", "--yes", "--no-wait")
+            wait_until(lambda: "prepared XA" in world.cluster.attempt(first, "status").out, DEADLINE_S,
+                       "no dump is made")
+        orders.wait_healthy()
+        orders.admin(primary, "CREATE TABLE hf.f (n SERIAL, f FLOAT)")
+        orders.run("recopy", f"orders@{second}", "--yes")
+        orders.wait_healthy()
+        orders.admin(orders.power_cycle(primary), "XA COMMIT 'k'")
+    orders.wait_equal("hf.t, hf.hf_rows")
+    expect(orders.values(first) == ["prepared"], "the prepared transaction survives the rebuilds and a failover")

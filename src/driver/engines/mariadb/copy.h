@@ -329,6 +329,10 @@ void hf_mariadb_admit(struct hf_mariadb *own, const struct hf_driver_request *re
 #define HF_MARIADB_HELD_BACKUP_LOCK "'holdfast_held_backup'"
 /* Requests an ordinary backup although commits wait, because another replica acknowledges them. */
 #define HF_MARIADB_UNHELD_BACKUP_LOCK "'holdfast_unheld_backup'"
+/* Whether a commit has been waiting for a replica for some seconds. */
+#define HF_MARIADB_STUCK                                                                           \
+    "EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE TIME > 2 AND STATE LIKE 'Waiting " \
+    "for semi-sync ACK%')"
 
 enum hf_transfer_result {
     HF_TRANSFER_COMPLETE,

@@ -62,17 +62,15 @@ static bool is_possible(const struct hf_driver_request *request, MYSQL *source, 
            hf_mariadb_has_tools(&request->engine, HF_ARGV("mbstream"), error);
 }
 
-/* A held backup is impossible with non-InnoDB tables, and unnecessary while commits go on. */
+/* A held backup cannot be rewound if another replica acknowledges commits meanwhile. A lost replica
+ * can still count as a client. */
 static bool can_release(const struct hf_driver_request *request, MYSQL *source)
 {
+    static const char query[] =
+        "SELECT IF(variable_value > 0 AND NOT " HF_MARIADB_STUCK ", '', 'held') FROM" HF_SQL_STATUS
+        "WHERE variable_name =" HF_SQL_COUNTER("CLIENTS");
     struct hf_error unused;
-    return hf_gate_applies(&request->copy) &&
-           hf_mariadb_source_check(source,
-                                   HF_MARIADB_SKIP_LOCKED
-                                   "SELECT IF(variable_value > 0 AND " HF_MARIADB_NON_INNODB
-                                   " IS NOT NULL, '', 'held') FROM" HF_SQL_STATUS
-                                   "WHERE variable_name =" HF_SQL_COUNTER("CLIENTS"),
-                                   &unused);
+    return hf_gate_applies(&request->copy) && hf_mariadb_source_check(source, query, &unused);
 }
 
 static bool request_backup(const struct hf_driver_request *request, MYSQL *source, bool released,

@@ -231,6 +231,18 @@ static bool play_dump(struct hf_mariadb_start *start, const char *const *argumen
     return hf_mariadb_transfer(request, &dump, 0, &play, start->send, start->user, &start->error);
 }
 
+/* A transaction can be prepared between the first check and the dump's snapshot. If it has ended by
+ * now, replication reports an error. */
+static bool dump_is_complete(struct hf_mariadb_start *start)
+{
+    MYSQL *source = NULL;
+    bool complete = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
+                                           &start->error) == HF_SOURCE_ADMITS &&
+                    hf_mariadb_has_no_prepared(source, &start->error);
+    mysql_close(source);
+    return complete;
+}
+
 /* Restores the two settings that were overridden while the dump was loaded. */
 static bool end_load(const struct hf_mariadb_start *start, struct hf_mariadb *own,
                      unsigned long packet_bytes)
@@ -258,7 +270,8 @@ bool hf_mariadb_load(struct hf_mariadb_start *start)
     done = done && hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
                                  hf_monotonic_ms() + ASK_MS);
     if (done && !start->physical &&
-        !(play_dump(start, time_zones) && play_dump(start, everything))) {
+        !(play_dump(start, time_zones) && play_dump(start, everything) &&
+          dump_is_complete(start))) {
         hf_mariadb_close(&own);
         return false;
     }

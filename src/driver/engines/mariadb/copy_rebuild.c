@@ -42,12 +42,25 @@ static const char doubtful_snapshot[] =
 static const char read_accounts[] =
     HF_MARIADB_SKIP_LOCKED "SELECT LEFT(COUNT(*), 0) FROM mysql.global_priv, mysql.db";
 
+bool hf_mariadb_has_no_prepared(MYSQL *source, struct hf_error *error)
+{
+    MYSQL_RES *prepared =
+        mysql_query(source, "XA RECOVER") == 0 ? mysql_store_result(source) : NULL;
+    bool none = prepared && !mysql_num_rows(prepared);
+    if (!none)
+        hf_error_set(error, "%s",
+                     prepared ? "a dump omits prepared XA transactions" : mysql_error(source));
+    mysql_free_result(prepared);
+    return none;
+}
+
 bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
                          struct hf_error *error)
 {
     return hf_mariadb_source_check(source, HF_MARIADB_DUMP_OBSTACLES, error) &&
            hf_mariadb_source_check(source, doubtful_snapshot, error) &&
            hf_mariadb_source_check(source, read_accounts, error) &&
+           hf_mariadb_has_no_prepared(source, error) &&
            hf_mariadb_has_tools(engine, HF_ARGV("mariadb-install-db", "mariadb-dump", "mariadb"),
                                 error);
 }

@@ -24,4 +24,7 @@ bool hf_mariadb_transfer(const struct hf_driver_request *request,
                          const struct hf_server_command *reader, hf_driver_reply_fn send,
                          void *user, struct hf_error *error);
 
+/* Whether the primary has no prepared XA transaction. Otherwise sets the error. */
+bool hf_mariadb_has_no_prepared(MYSQL *source, struct hf_error *error);
+
 #endif

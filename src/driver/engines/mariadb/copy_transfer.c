@@ -105,11 +105,16 @@ static bool only_innodb_waits(struct sender *sender)
                          "'(^|[*]/)[[:space:]]*XA[[:space:]]+(PREPARE|COMMIT|ROLLBACK)'");
 }
 
+/* An ordinary backup waits for commits, which may have begun to wait for the replica that it
+ * builds. */
 static bool may_continue(struct sender *sender, bool stalled)
 {
-    return (!sender->held ||
-            check(sender, "SELECT 'commits no longer wait for the replica' FROM DUAL "
-                          "WHERE NOT @@rpl_semi_sync_master_enabled")) &&
+    static const char released[] = "SELECT 'commits no longer wait for the replica' FROM DUAL "
+                                   "WHERE NOT @@rpl_semi_sync_master_enabled";
+    static const char blocked[] =
+        "SELECT 'no replica acknowledges commits' FROM information_schema.PROCESSLIST "
+        "WHERE STATE = 'Waiting for backup lock' AND TIME > 10 AND " HF_MARIADB_STUCK;
+    return check(sender, sender->held ? released : blocked) &&
            (!stalled ||
             check(sender, "SELECT IF(COUNT(*), '', 'mariadb-backup is not responding') FROM "
                           "information_schema.PROCESSLIST WHERE INFO LIKE 'BACKUP %'"));
