@@ -139,8 +139,8 @@ static int mount_overlay(const struct identity *self)
     char options[LAB_TEXT_MAX];
 
     /* Without xino, files and directories get different device numbers if the layers do. */
-    snprintf(options, sizeof options,
-             "lowerdir=/lower%s,upperdir=/disk/root,workdir=/disk/work,xino=auto", self->root);
+    snprintf(options, sizeof options, "lowerdir=/lower%s,upperdir=/disk/root,workdir=/disk/work%s",
+             self->root, self->native ? ",xino=on" : "");
     return mount_or("overlay", "/new", "overlay", MS_NOATIME, options);
 }
 
