@@ -42,14 +42,20 @@ static const char *offline_replica(const struct of *of, uint64_t before_ms)
     return NULL;
 }
 
+static bool responds(const struct of *of, unsigned k)
+{
+    return of->state->instances[of->members[k]].phase == HF_ONLINE &&
+           !hf_copies_catching_up(of->input, of->members[k]) &&
+           !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
+}
+
 /* A retained member is already offline, so `holdfast offline` does not release the commits. */
 static void advise_on_retained(const struct of *of, const char *name, json_t *warning)
 {
     unsigned required = of->state->spec.instances[of->members[0]].copies.required, running = 0;
     char hint[HF_ERROR_TEXT_MAX];
     for (unsigned k = 0; k < of->count; k++)
-        running += hf_copies_needed(of->state, of->members[k]) &&
-                   of->state->instances[of->members[k]].phase == HF_ONLINE;
+        running += hf_copies_needed(of->state, of->members[k]) && responds(of, k);
     (void)snprintf(hint, sizeof(hint),
                    "To continue with less redundancy and keep that data, lower replicas.required "
                    "from %u to %u in cluster.yaml and run holdfast apply. If the data is not "
@@ -77,13 +83,6 @@ static bool is_held(const struct of *of, uint16_t copy)
                    hf_copy_wanted(of->state, of->i) && hf_copy_may_be_awaited(of->state, copy);
     return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
            !hf_remedy_has_majority(of->state);
-}
-
-static bool responds(const struct of *of, unsigned k)
-{
-    return of->state->instances[of->members[k]].phase == HF_ONLINE &&
-           !hf_copies_catching_up(of->input, of->members[k]) &&
-           !(hf_json_uint(hf_copies_now(of->input, of->i), "said") & HF_SAID_SILENT(k));
 }
 
 static uint8_t responding_members(const struct of *of)
