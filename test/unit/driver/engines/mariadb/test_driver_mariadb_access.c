@@ -263,6 +263,9 @@ static void deleted_logs_are_replaced(void **state)
     begin_stream(&primary);
     begin_stream(&replica);
     expect_replication();
+    /* A replica reconnects when it has caught up, and would then need the deleted log. */
+    wait_for(&replica, "SELECT " HF_MARIADB_CATCHES_UP, "0");
+    expect_replication();
     json_auto_t *logs = hf_mariadb_list_logs(&primary);
     for (size_t n = 0; n < json_array_size(logs); n++)
         assert_int_equal(unlink(json_string_value(json_array_get(logs, n))), 0);
