@@ -85,16 +85,20 @@ class ReplicatedWorld(World):
                 self.cluster.run(node.name, "join", *identity, stdin=self.cluster.run("db1", "node", "add", node.name))
             self.cluster.wait_members(count)
 
+    def _resume_nodes(self) -> None:
+        for node in wait_until(self.cluster.status, RESTORE_S, "a node that answers")["nodes"]:
+            if node["drained"] or node["quarantined"]:
+                self.cluster.run("db1", "resume", node["name"])
+
     def restore(self) -> None:
         self._power_and_networks()
         self.cluster.wait_members(self.size, RESTORE_S)
         status = wait_until(self.cluster.status, RESTORE_S, "a node that answers")
         for instance in status["instances"]:
             self.cluster.run("db1", "offline", instance["name"], "--yes")
-        for node in status["nodes"]:
-            if node["drained"] or node["quarantined"]:
-                self.cluster.run("db1", "resume", node["name"])
+        self._resume_nodes()
         self.cluster.apply(self.yaml, "db1", "--yes")
+        self._resume_nodes()        # If the scenario had quarantine off, its failures count from now on.
         for node in self.lab.nodes:
             node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders && sync -f {HOME}")
 
