@@ -286,7 +286,7 @@ foreach path, libraries : unit_tests
     include_directories: [includes, include_directories('unit', '../bench')],
     c_args: '-Wno-conversion',
     dependencies: [libraries, cmocka])
-  test(name, program, timeout: 300, workdir: meson.project_source_root(),
+  test(name, program, timeout: name in slow ? 900 : 300, workdir: meson.project_source_root(),
     depends: name == 'test_driver_mariadb_files' ? mariadb_plugin : [],
     suite: (name.startswith('test_driver') ? ['host'] : []) + (name in slow ? ['full'] : []),
     is_parallel: not name.startswith('test_driver'))

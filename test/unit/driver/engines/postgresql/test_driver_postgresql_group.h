@@ -32,8 +32,8 @@
 #define SETTINGS "fsync = off\nshared_buffers = 4MB\nautovacuum = off\n"
 #define LOCAL "SET synchronous_commit = local; "
 
-/* The high numbers exercise the members beyond the fourth. */
-enum { A = 1, B = 4, C = 7 };
+/* The high numbers exercise the members beyond the fourth. On shared disks, 4 is the other site. */
+enum { A = 1, B = 5, C = 7 };
 static const unsigned all[] = {A, B, C};
 static struct hf_driver_request members[HF_MEMBERS_MAX];
 static struct server_probe streams[HF_MEMBERS_MAX];
@@ -201,7 +201,7 @@ static int set_up(void **unused)
     for (unsigned k = 1; k < HF_MEMBERS_MAX; k++) {
         (void)snprintf(copy.members[k], sizeof(copy.members[k]), "holdfast_%u_orders", k);
         (void)snprintf(copy.nodes[k], sizeof(copy.nodes[k]), "127.0.0.%u",
-                       k % 3 == 1 ? k / 3 + 2 : 1);
+                       k == A || k == B || k == C ? k / 3 + 2 : 1);
     }
     for (size_t n = 0; n < 3; n++) {
         struct hf_driver_request *member = &members[all[n]];

@@ -186,7 +186,7 @@ static void failed_start_fetches_the_primarys_files(void **unused)
           ">>%s/postgresql.conf",
           data(B), data(A));
     server_write(&members[A], "server.crt", "");
-    server_write(&members[A], "server.key", "");
+    SHELL("cp -p %s/server.key %s", data(B), data(A)); /* a key is fetched only over TLS */
     start(A, HF_DATA_SPARE);
     expect_sum(A, 3);
 }
