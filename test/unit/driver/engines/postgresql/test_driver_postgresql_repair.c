@@ -408,7 +408,7 @@ static void slow_replica_keeps_its_slot(void **unused)
     PGconn *slow = PQconnectdb("host=127.0.0.2 user=postgres replication=database");
     assert_true(works(
         slow,
-        hf_ship_path("START_REPLICATION SLOT holdfast_4_orders 0/%X", (unsigned)position).text));
+        hf_ship_path("START_REPLICATION SLOT holdfast_5_orders 0/%X", (unsigned)position).text));
     confirm(slow, position);
     write_segments(A, 8);
     watch(A);
@@ -418,9 +418,9 @@ static void slow_replica_keeps_its_slot(void **unused)
         last = server_probe_next(&streams[A]);
     }
     assert_true(last.copies.of[B].kept > 100U << 20);
-    assert_true(server_has(&members[A], "pg_replslot/holdfast_4_orders"));
+    assert_true(server_has(&members[A], "pg_replslot/holdfast_5_orders"));
     PQfinish(slow);
-    UNTIL(!server_has(&members[A], "pg_replslot/holdfast_4_orders"));
+    UNTIL(!server_has(&members[A], "pg_replslot/holdfast_5_orders"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, finish)
