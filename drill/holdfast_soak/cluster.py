@@ -183,6 +183,8 @@ class SoakCluster:
             if member["role"] != "primary" and not (member["phase"] == "online" and member["copy"]["streams"]
                                                     and (member["synchronized"] or self.layout.sites)):
                 return f"no-redundancy: {member['name']} is not synchronized ({member['state']})"
+            if member["unverified"]:
+                return f"no-redundancy: {member['name']} was not verified after its restart"
         if self.layout.sites and not any(one["synchronized"] and one["owner"] not in self.layout.site_of(self.primary())
                                          for one in instance["members"]):
             return "no-redundancy: no replica at another site is synchronized"

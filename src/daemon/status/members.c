@@ -105,6 +105,9 @@ json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
         json_object_get(replication, "lag"), "progress",
         starts ? json_object_get(replication, "text") : NULL, "holds",
         holds[hf_member_holds(input, member)]);
+    (void)json_object_set_new(
+        json, "unverified",
+        json_boolean(copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS));
     (void)json_object_set_new(json, "standby_leader",
                               json_boolean(hf_is_standby_leader(input->state, member)));
     (void)json_object_update_new(json, hf_member_role_json(input->state, member));
