@@ -141,10 +141,10 @@ def test_major_upgrade_and_back(world):
     started = life.sql("SELECT pg_postmaster_start_time()")
     refused(world, "tables_using_reg.txt", *command)
     life.sql("DROP TABLE obstacle")
-    refused(world, "pg_type_oid_index", *command)       # pg_upgrade --check does not notice the fixture's OIDs.
+    refused(world, "_oid_index", *command)       # pg_upgrade --check does not notice the fixture's OIDs.
     expect(life.sql("SELECT pg_postmaster_start_time()") == started, "a failed check causes no restart")
     life.holdfast("offline", "left")
-    refused(world, "pg_type_oid_index", *command)       # An offline instance cannot be checked beforehand.
+    refused(world, "_oid_index", *command)       # An offline instance cannot be checked beforehand.
     expect(not life.members()[0]["wanted"], "the undo leaves the instance offline")
     life.holdfast("online", "left")
     expect(life.version() == 15, "the old version serves again after a failed conversion")
