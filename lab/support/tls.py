@@ -26,6 +26,9 @@ class Secured(Replicated):
         self.port = 5432 if self.is_postgresql else 3306
         self.ca = world.cluster.fetch_ca(world.folder)
 
+    def yaml(self) -> str:
+        return "quarantine: {failures: 0}\n" + super().yaml()       # Earlier scenarios have failed these nodes too.
+
     def configure(self, keys: str = "", top: str = "") -> str:
         """cluster.yaml with further keys of the instance, on lines of their own, and further top-level keys."""
         text = self.yaml() + "".join(f"    {line}\n" for line in keys.splitlines()) + top
