@@ -1,6 +1,8 @@
 /* Lock-outs, and members that repair themselves. The tests take the core's part. */
 #include "test_driver_postgresql_group.h"
 
+#include "driver/engines/postgresql/copy_repair.h"
+
 #define END_SENDERS "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_replication"
 #define PASSWORDS "local all all scram-sha-256\nhost all postgres samehost trust\n"
 
@@ -13,6 +15,8 @@ static int finish(void **unused)
         PQfinish(pool[--pooled]);
     for (size_t n = 0; n < 3; n++) {
         crash(all[n]);
+        /* Only a primary's stream renews this setting, which is kept outside the data. */
+        (void)hf_postgresql_set_unreadable(&members[all[n]], "", &(struct hf_error){""});
         (void)umount2(data(all[n]), MNT_DETACH);
     }
     return tear_down(unused);
