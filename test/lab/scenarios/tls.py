@@ -163,7 +163,7 @@ def _own_certificate(world, engine):
         orders.wait_verification("full")
         wait_until(lambda: "certificate-expires" not in orders.warnings(), DEADLINE_S, "the warning ends")
     replica = _replica(orders)
-    successor = Path(world.folder, "successor")
+    successor = Path(world.folder, f"successor-{engine}")
     successor.mkdir()
     Authority(str(successor)).install(world, "third", [ADDRESS, *NODES], nodes=(replica,))
     world.lab[replica].run("sync")
