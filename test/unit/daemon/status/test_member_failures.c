@@ -224,6 +224,8 @@ static void no_offline_is_advised_if_a_retained_member_would_be_awaited(void **u
     decide(DB2, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_OUT);
     json_auto_t *figures = json_object();
     report_figure(figures, DB1, "said", HF_SAID_IN_FORCE | HF_SAID_SILENT(3));
+    json_object_set_new(json_object_get(figures, "orders@db1"), "role",
+                        json_integer(HF_COPY_PRIMARY));
     assert_non_null(strstr(advice("commits-wait", "hint"), "lower replicas.required from 1 to 0"));
     lose(DB3);
     assert_non_null(strstr(advice("commits-wait", "text"), "orders@db3"));
