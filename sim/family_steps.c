@@ -377,8 +377,9 @@ static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
     const struct sim_member *copy = &world->family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
+    uint64_t vote = HF_SAID_DETACHED | (copy->no_replay ? HF_SAID_NO_REPLAY : 0);
     if (world->family->replicated && !world->family->server[n][i].source)
-        return copy->slow_to_detach ? 0 : HF_SAID_DETACHED;
+        return copy->slow_to_detach ? 0 : vote;
     if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term ||
         (world->family->replicated && world->family->server[m][of].role != HF_COPY_PRIMARY))
         return 0;

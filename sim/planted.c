@@ -163,6 +163,7 @@ static const struct directed {
     {HF_PLANT_REPLICA_RESETS_NODE, sim_replicated_stories},
     {HF_PLANT_STALL_IGNORED, sim_replicated_stories},
     {HF_PLANT_SHUT_DOWN_AWAITED, sim_replicated_stories},
+    {HF_PLANT_ELECTED_WITHOUT_REPLAY, sim_replicated_stories},
     {HF_PLANT_STALLED_REELECTED, sim_replicated_stories},
     {HF_PLANT_ONE_OBSERVER_DEPOSES, sim_replicated_stories},
     {HF_PLANT_NO_BACKOFF, sim_replicated_stories},

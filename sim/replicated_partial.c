@@ -27,6 +27,24 @@ static void replica_detaches_slowly(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 3000) != 1, "the stalled primary is not elected again");
 }
 
+static void replicas_cannot_replay(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    bool both = variant % 2;
+    sim_power_off(world, 0);
+    members[2].no_replay = true;
+    members[3].no_replay = both;
+    pass(world, 15000);
+    sim_power_on(world, 0);
+    pass(world, 20000);
+    uint16_t primary = hf_copy_leader(sim_state_of(world), 0);
+    expect(world,
+           member(world, primary)->copy.role == HF_COPY_PRIMARY && !members[primary].no_replay,
+           "a member that can apply its log is elected");
+    members[2].no_replay = members[3].no_replay = false;
+    expect(world, serves_after(world, 5000) == primary, "the repaired replicas follow it");
+}
+
 static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
 {
     uint64_t silent_ms = 4000 + 100 * variant;
@@ -234,6 +252,8 @@ const struct sim_story sim_partial_stories[] = {
     {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
     {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
     {"the primary stalls: a slow replica", replica_detaches_slowly, {QUORUM}},
+    {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
+    {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},

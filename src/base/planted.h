@@ -72,6 +72,7 @@
     X(FAILSAFE_IN_MINORITY, 0, "a primary without quorum serves beside a separate majority")       \
     X(FAILSAFE_ALONE, 0, "a primary that waits for no replica serves without quorum")              \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
+    X(ELECTED_WITHOUT_REPLAY, 0, "a replica that cannot apply its log wins an election")           \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \

@@ -72,6 +72,7 @@ struct ballot {
     const struct hf_replication *g;
     struct hf_commit_rule rule;
     uint8_t running, detached, restarted; /* sets; restarted members are also detached */
+    uint8_t stuck; /* detached members that cannot apply their log: they vote, but cannot win */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
 };
@@ -90,6 +91,8 @@ static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
         return;
     }
     ballot->detached |= (uint8_t)(1U << k);
+    if (hf_replica_observed(g, i) & HF_SAID_NO_REPLAY && !HF_PLANTED(ELECTED_WITHOUT_REPLAY))
+        ballot->stuck |= (uint8_t)(1U << k);
     if (one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED))
         ballot->restarted |= (uint8_t)(1U << k);
     ballot->position[k] = hf_member_report(g->core, i)->copy_position;
@@ -120,7 +123,8 @@ static bool excludes_primary(const struct ballot *ballot)
 {
     const struct hf_replication *g = ballot->g;
     bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
-    bool others_will_do = is_enough(ballot, ballot->running) && !HF_PLANTED(STALLED_REELECTED) &&
+    bool others_will_do = is_enough(ballot, ballot->running & ~ballot->stuck) &&
+                          !HF_PLANTED(STALLED_REELECTED) &&
                           (!is_enough(ballot, ballot->detached) || is_proved(ballot));
     return (g->root->asked || stalled) &&
            !hf_replication_elapsed(g, g->lead->copy.since_ms, others_will_do ? SLOW_MS : ABSENT_MS);
@@ -197,7 +201,7 @@ static unsigned choose_winner(const struct ballot *ballot)
     unsigned candidates = 0;
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        if (!has_every_commit(ballot, k) ||
+        if (!has_every_commit(ballot, k) || ballot->stuck >> k & 1 ||
             (g->core->state.spec.instances[i].copies.never_promoted && i != g->leader))
             continue;
         if (g->root->asked && g->root->successor == i)
@@ -212,7 +216,7 @@ static unsigned choose_winner(const struct ballot *ballot)
 static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
 {
     const struct hf_replication *g = ballot->g;
-    unsigned rest = ballot->detached & ~(1U << winner);
+    unsigned rest = ballot->detached & ~ballot->stuck & ~(1U << winner);
     unsigned remote = hf_zones_remote(&g->core->state, g->members[winner]);
     uint64_t sets = 0;
     for (unsigned places = hf_rule_configured(&g->core->state, g->leader); places && rest;
@@ -240,7 +244,7 @@ static enum hf_reason_code why_not_elected(const struct ballot *ballot, unsigned
         return ballot->rule.members >> k & 1 ? HF_REASON_ELECTION_ABSENT : HF_REASON_COPY_NOT_SAFE;
     if (ballot->position[k] < ballot->position[winner])
         return HF_REASON_ELECTION_BEHIND;
-    if (!has_every_commit(ballot, k))
+    if (!has_every_commit(ballot, k) || ballot->stuck >> k & 1)
         return HF_REASON_COPY_NOT_SAFE;
     return winner == g->root->lead ? HF_REASON_ELECTION_FORMER : HF_REASON_ELECTION_TIED;
 }

@@ -88,6 +88,11 @@ static bool has_failed(const struct set *set, unsigned k)
            (set->said && yields_to_others(set, k));
 }
 
+static enum hf_reason_code failure_of(const struct set *set, unsigned k)
+{
+    return cannot_replay(set, k) ? HF_REASON_COPY_NO_REPLAY : HF_REASON_COPY_SILENT;
+}
+
 static bool is_alive(const struct set *set, unsigned k)
 {
     return !has_failed(set, k) && !is_drained(set, k);
@@ -209,7 +214,7 @@ static enum hf_reason_code why_leave(const struct set *set, unsigned k)
     if (code != HF_REASON_NONE || hf_sync_holds_margin(set, k))
         return code;
     if (has_failed(set, k) && blocks && set->needed > required && !hf_sync_may_be_needed(set, k))
-        return HF_REASON_COPY_SILENT;
+        return failure_of(set, k);
     if (is_drained(set, k) && blocks && set->needed > required &&
         others_synchronized(set, k) + set->stand_ins_alive >= required)
         return HF_REASON_DRAINED;
@@ -244,7 +249,7 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
     bool fell_back = is_remote(set, k) && !set->reached; /* releasing it starts its backoff */
     if (has_failed(set, k) &&
         (fell_back || hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS)))
-        return HF_REASON_COPY_SILENT;
+        return failure_of(set, k);
     if (yields_to_remote(set, k))
         return HF_REASON_COPY_SAME_SITE;
     bool surplus = set->needed < set->want_k

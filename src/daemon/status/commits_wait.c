@@ -176,6 +176,16 @@ static const char *retained_successor(const struct of *of, uint16_t replica)
                : NULL;
 }
 
+static const char *describe_required(const struct of *of, uint16_t replica)
+{
+    if (of->state->instances[replica].copy.role == HF_COPY_KEPT)
+        return "which is stopped with its data retained and is needed for ";
+    if (hf_json_uint(hf_copies_now(of->input, replica), "said") & HF_SAID_NO_REPLAY)
+        return "which cannot apply its log and is needed for ";
+    return hf_copies_catching_up(of->input, replica) ? "which is catching up and is needed for "
+                                                     : "which is not responding and is needed for ";
+}
+
 static bool warn_waits(const struct of *of)
 {
     unsigned blocking = lacks_quorum(of) ? hf_copy_awaited(of->state, of->i) : 0;
@@ -189,11 +199,7 @@ static bool warn_waits(const struct of *of)
         if (!(required || held) || responds(of, k))
             continue;
         any = true;
-        const char *why = of->state->instances[of->members[k]].copy.role == HF_COPY_KEPT
-                              ? "which is stopped with its data retained and is needed for "
-                          : hf_copies_catching_up(of->input, of->members[k])
-                              ? "which is catching up and is needed for "
-                              : "which is not responding and is needed for ";
+        const char *why = describe_required(of, of->members[k]);
         const char *key = remote >> k & 1 ? "replicas.cross_site" : "replicas.required";
         json_t *warning = hf_warning(
             of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s%s",

@@ -92,11 +92,11 @@ static bool describe_votes(const struct hf_status_input *input, uint16_t group,
         if (!(rule.members >> k & 1))
             continue;
         uint64_t said = hf_json_uint(hf_copies_now(input, members[k]), "said");
-        bool voted = said & HF_SAID_DETACHED;
-        available |= (unsigned)(hf_remedy_can_run(state, members[k]) &&
-                                (voted || !(said & HF_SAID_NO_REPLAY)) &&
-                                !hf_remedy_obstacle(input, members[k]))
-                     << k;
+        bool voted = said & HF_SAID_DETACHED && !(said & HF_SAID_NO_REPLAY);
+        available |=
+            (unsigned)(hf_remedy_can_run(state, members[k]) && !(said & HF_SAID_NO_REPLAY) &&
+                       !hf_remedy_obstacle(input, members[k]))
+            << k;
         if (k == former)
             continue;
         if (!listed)

@@ -64,9 +64,12 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
         input, hf_is_member(state, member) ? node_of(state, member) : one->owner);
     const json_t *cause = json_object_get(json_object_get(report, "unpromotable"),
                                           state->spec.instances[member].name);
-    if (one->phase == HF_ONLINE)
-        return is_full(input, member) ? HF_REMEDY_FULL : NULL;
-    return json_string_value(cause);
+    if (one->phase != HF_ONLINE)
+        return json_string_value(cause);
+    if (is_full(input, member))
+        return HF_REMEDY_FULL;
+    uint64_t said = hf_json_uint(hf_copies_now(input, member), "said");
+    return said & HF_SAID_DETACHED && said & HF_SAID_NO_REPLAY ? HF_REMEDY_STUCK : NULL;
 }
 
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
@@ -214,12 +217,12 @@ static const char *choose(const struct hf_status_input *input, uint16_t instance
                : "To promote without data loss";
 }
 
-static bool any_is_full(const struct hf_status_input *input, uint16_t instance)
+static bool any_has(const struct hf_status_input *input, uint16_t instance, const char *cause)
 {
     uint16_t members[HF_MEMBERS_MAX];
     for (unsigned k = 1, count = hf_copy_members(input->state, instance, members); k < count; k++) {
         const char *obstacle = hf_remedy_obstacle(input, members[k]);
-        if (obstacle && strcmp(obstacle, HF_REMEDY_FULL) == 0)
+        if (obstacle && strcmp(obstacle, cause) == 0)
             return true;
     }
     return false;
@@ -244,7 +247,11 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
         hf_strbuf_add(hint,
                       "No promotion can finish, because too few nodes can write the cluster state. "
                       "Start more nodes, or check the disk of /var/lib/holdfast on each node.");
-    else if (any_is_full(input, instance))
+    else if (any_has(input, instance, HF_REMEDY_STUCK))
+        hf_strbuf_add(hint, "Fix the error in the replicas' server logs, and the election "
+                            "continues. To give up the unapplied commits instead, run STOP REPLICA "
+                            "and RESET REPLICA on one replica, and promote it.");
+    else if (any_has(input, instance, HF_REMEDY_FULL))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
     else

@@ -6,6 +6,7 @@
 #include "daemon/status/status.h"
 
 /* The obstacle of a member whose promotion would fail, after retaining the other members. */
+#define HF_REMEDY_STUCK "it cannot apply its relay log"
 #define HF_REMEDY_FULL "its disk is full"
 #define HF_REMEDY_FULL_BYTES (UINT64_C(1) << 20)
 

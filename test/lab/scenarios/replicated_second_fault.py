@@ -66,3 +66,21 @@ def test_mysql_forgets_acknowledgements_of_a_removed_replica(world):
         orders.wait_blocked(primary)
         orders.run("offline", f"orders@{removed}", "--yes", "--no-wait")
         expect(acknowledged.result(), "a commit that this replica has does succeed")
+
+
+def test_mysql_account_statement_waits(world):
+    """It blocks all logins, including those that a change of the commit rule needs."""
+    orders = Mysqld(world, MYSQL, "    replicas: {commit: all, required: 1, preferred: 2}\n").begin()
+    primary, (first, second) = orders.wait_healthy(), orders.replicas()
+    idle = "SELECT COUNT(*) FROM performance_schema.variables_by_thread WHERE variable_value = '31536000' AND " \
+           "variable_name = 'wait_timeout'"
+    wait_until(lambda: int(orders.admin(primary, idle)) >= 2, DEADLINE_S, "the spare sessions are open")
+    with orders.writing() as client, faults.server_frozen(orders.lab, first, f"orders@{first}"):
+        with faults.server_frozen(orders.lab, second, f"orders@{second}"):
+            done = orders.attempt(primary, "CREATE USER waiting")
+            expect("ERROR 2013" in done.err or "ERROR 2026" in done.err, f"the client is disconnected: {done}")
+            expect(orders.admin(primary, "SELECT @@read_only") == "0", "the primary accepts logins again")
+        client.wait_rows(100, DEADLINE_S)
+    expect(orders.wait_healthy() == primary, "the healthy primary keeps its role")
+    orders.admin(primary, "DROP USER waiting; INSERT INTO hf.t (v) VALUES ('after')")
+    orders.wait_equal()

@@ -21,6 +21,7 @@
 #define HF_MARIADB_PRIVILEGES "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 #define HF_MARIADB_FOR_EVER "100000000000000" /* milliseconds */
 #define HF_MYSQL_FOR_EVER "4294967295"
+#define HF_MYSQL_COMMITTING "@@global.gtid_owned RLIKE CONCAT('#', ID, '([^0-9]|$)')"
 #define HF_SQL_FOR_EVER HF_SQL(HF_MARIADB_FOR_EVER, HF_MYSQL_FOR_EVER)
 /* MariaDB. Around a condition on PROCESSLIST: ends those sessions. 1094: one has already gone. */
 #define HF_MARIADB_END_WHERE                                                                       \
@@ -198,7 +199,7 @@ struct hf_replica {
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
     bool reset;             /* MySQL: its GTIDs do not describe its data */
     bool has_ca, verifies_name;
-    unsigned receive_error, port;
+    unsigned receive_error, apply_error, port;
     char receive_text[400], apply_text[200], source[48], login[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
     struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
@@ -223,7 +224,7 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
                               uint64_t *ret_said);
 bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
-                               uint64_t *ret_position);
+                               bool applies, uint64_t *ret_position);
 /* Ends all client sessions, whose locks could block the SQL thread. */
 void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request);
 

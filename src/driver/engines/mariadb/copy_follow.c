@@ -15,6 +15,7 @@
 #include "base/cut.h"
 #include "base/json.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
@@ -68,6 +69,7 @@ struct follow {
     uint64_t caught_up_ms;  /* when that mode last ended */
     uint64_t informed_ms;   /* the replica last had a session on the primary, or did not stream */
     struct hf_mariadb_receipt receipt;
+    struct hf_applier_vote vote;
     bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
     uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
     bool unlogged;             /* MariaDB: it may have changes that are in no binary log */
@@ -281,13 +283,17 @@ static void hurry(struct follow *f, uint64_t now_ms)
 static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
-    bool detached = copies->said && !replica->reset && !replica->receives && !replica->connects;
     copies->streams = copies->source_serves = false;
-    if (!detached && !f->dialect->detach(&f->own, f->request, &copies->position))
+    if (!copies->said)
+        f->vote.position = 0;
+    if (!hf_applier_vote(&f->own, f->request, replica, &f->vote))
         return say(f, replica->reset ? HF_SAID_NO_REPLAY : 0, f->own.text);
+    copies->position = f->vote.position;
     note_loss(f, false, now_ms);
-    return f->lost_ms ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
-                      : say(f, HF_SAID_DETACHED, "");
+    if (f->lost_ms)
+        return say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT);
+    return f->vote.stuck_at ? say(f, HF_SAID_DETACHED | HF_SAID_NO_REPLAY, f->vote.error.text)
+                            : say(f, HF_SAID_DETACHED, "");
 }
 
 /* With several replicas, commits can wait for this one as soon as a new primary is promoted. */
@@ -302,6 +308,17 @@ static uint64_t restart(struct follow *f)
     f->sampled_ms = 0;
     f->admitted = false;
     return verdict;
+}
+
+/* The same error can stop every replica, and commits would block without their receivers. */
+static uint64_t repair(struct follow *f, const struct hf_replica *replica, bool receiver_is_right)
+{
+    if (!receiver_is_right || f->catches_up || !hf_applier_fails_alone(replica))
+        return restart(f);
+    hf_cut(f->reply.text, sizeof(f->reply.text), HF_APPLIER_TEXT, replica->apply_text);
+    f->again_ms = hf_monotonic_ms() + AGAIN_MS;
+    (void)hf_mariadb_do(&f->own, f->request, "START" HF_SQL_REPLICA "SQL_THREAD", f->again_ms);
+    return 0;
 }
 
 /* The primary needs a moment to record a reset, which would explain its refusal. */
@@ -376,6 +393,15 @@ static bool has_right_login(const struct follow *f, const struct hf_replica *rep
            strcmp(replica->login, hf_gate_name(copy, copy->self, HF_GATE_LOGIN).text) != 0;
 }
 
+static bool receives_as_requested(const struct follow *f, const struct hf_replica *replica)
+{
+    return !replica->delayed && !replica->filtered &&
+           !strcmp(replica->source, f->request->copy.source) &&
+           (replica->receives || replica->connects) && has_right_login(f, replica) &&
+           !hf_mariadb_needs_other_port(f->request, replica) &&
+           !hf_mariadb_tls_is_outdated(f->request, replica);
+}
+
 /* The previous stream may have ended between stopping and starting the receiver. */
 static bool resume(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
@@ -429,11 +455,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         return say(f, 0, f->own.text);
     f->catches_up = f->own.value[1] == '1';
     f->barred = hf_gate_bars(f->request, &replica);
-    bool runs = f->own.value[0] == '1' && replica.applies && !replica.delayed &&
-                !replica.filtered && !strcmp(replica.source, f->request->copy.source) &&
-                (replica.receives || replica.connects) && has_right_login(f, &replica) &&
-                !hf_mariadb_needs_other_port(f->request, &replica) &&
-                !hf_mariadb_tls_is_outdated(f->request, &replica);
+    bool right = f->own.value[0] == '1' && receives_as_requested(f, &replica);
+    bool runs = right && replica.applies;
     copies->streams = copies->source_serves = replica.receives && replica.applies;
     hf_observer_note_replica(replica.receives && !strcmp(replica.source, f->request->copy.source),
                              hf_gtids_position(&replica.received));
@@ -451,7 +474,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
-    bool due = copies->streams && f->source && (!streamed || now_ms >= f->lineage_ms);
+    bool due = replica.receives && f->source && (!streamed || now_ms >= f->lineage_ms);
     uint64_t verdict = due ? check_history(f) : 0;
     if (verdict)
         return verdict;
@@ -464,7 +487,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         choose_mode(f, &replica, level, now_ms);
         acknowledge(f, &replica);
     }
-    verdict = !runs && now_ms >= f->again_ms ? restart(f) : 0;
+    verdict = !runs && now_ms >= f->again_ms ? repair(f, &replica, right) : 0;
     if (verdict)
         return verdict;
     if (copies->streams && now_ms >= f->purge_ms) {

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
@@ -74,30 +75,34 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
     return answered;
 }
 
-static bool apply(struct hf_mariadb *own, const struct hf_driver_request *request,
-                  const struct hf_relay *relay)
+static bool start_applier(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const struct hf_relay *relay)
 {
     /* The statement needs a host, although nothing connects to it. */
     const char *host = request->copy.source[0] ? request->copy.source : "localhost";
     char statement[448];
-    struct hf_replica now;
-    if (!relay->file[0])
-        return true;
     (void)snprintf(statement, sizeof(statement),
                    "CHANGE MASTER TO MASTER_HOST = '%.47s', MASTER_USE_GTID = no, "
                    "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64 ", " NO_DELAY_OR_FILTER,
                    host, relay->file, relay->offset);
     if (strpbrk(relay->file, "'\\"))
         return fail(own, "the relay log index is corrupt");
-    if (!ask(own, request, statement) || !ask(own, request, "START SLAVE SQL_THREAD"))
+    return ask(own, request, statement) && ask(own, request, "START SLAVE SQL_THREAD");
+}
+
+static bool apply(struct hf_mariadb *own, const struct hf_driver_request *request,
+                  const struct hf_relay *relay)
+{
+    struct hf_replica now;
+    if (!relay->file[0])
+        return true;
+    if (!start_applier(own, request, relay))
         return false;
     while (hf_mariadb_replica_look(own, request, &now)) {
         if (hf_gtids_cover(&now.applied, &relay->pending))
             return hf_mariadb_replica_stop(own, request, "");
         if (!now.applies) {
-            hf_cut(own->text, sizeof(own->text),
-                   "cannot apply the relay log (rebuild the replica with holdfast recopy): %s",
-                   now.apply_text);
+            hf_cut(own->text, sizeof(own->text), HF_APPLIER_TEXT, now.apply_text);
             return false;
         }
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
@@ -126,14 +131,13 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
-                               uint64_t *ret_position)
+                               bool applies, uint64_t *ret_position)
 {
     struct hf_relay relay;
-    hf_mariadb_end_readers(own, request);
     if (!stop_replica(own, request, &relay))
         return false;
     *ret_position = hf_gtids_position(&relay.last);
-    return true;
+    return !applies || !relay.file[0] || relay.conflict || start_applier(own, request, &relay);
 }
 
 struct contact {

@@ -81,6 +81,8 @@ static void take_status(void *user, const char *column, const char *value)
         replica->receive_error = (unsigned)strtoul(value, NULL, 10);
     } else if (is(column, "Last_IO_Error")) {
         hf_cut(replica->receive_text, sizeof(replica->receive_text), "%s", value);
+    } else if (is(column, "Last_SQL_Errno")) {
+        replica->apply_error = (unsigned)strtoul(value, NULL, 10);
     } else if (is(column, "Last_SQL_Error")) {
         hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", value);
     }

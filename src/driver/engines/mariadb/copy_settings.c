@@ -157,8 +157,7 @@ static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *r
 void hf_mariadb_lower_needed(struct hf_mariadb *own, const struct hf_driver_request *request,
                              bool disconnects, uint64_t until_ms)
 {
-    static const char committing[] = "@@global.gtid_owned RLIKE CONCAT('#', ID, '([^0-9]|$)')";
-    if (!disconnects || hf_mariadb_end_sessions(own, request, committing, until_ms))
+    if (!disconnects || hf_mariadb_end_sessions(own, request, HF_MYSQL_COMMITTING, until_ms))
         (void)set_needed(own, request, "FALSE", until_ms);
 }
 

@@ -131,8 +131,9 @@ struct hf_mariadb_dialect {
     uint64_t (*check)(struct hf_mariadb *own, const struct hf_driver_request *request,
                       MYSQL *source, struct hf_error *error);
     /* Stops receiving. The position counts all complete transactions in the binary and relay logs,
-     * so it is comparable between a former primary and its replicas. */
-    bool (*detach)(struct hf_mariadb *own, const struct hf_driver_request *request,
+     * so it is comparable between a former primary and its replicas. With `applies`, the SQL
+     * thread is started if the relay log has work for it. */
+    bool (*detach)(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
                    uint64_t *ret_position);
     /* Applies the relay log, and forgets the primary. */
     bool (*end)(struct hf_mariadb *own, const struct hf_driver_request *request);

@@ -20,6 +20,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mysql/logins.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/ship/ship.h"
 
@@ -208,6 +209,7 @@ static int keep(void *user, int fd)
     char password[HF_MARIADB_PASSWORD_SIZE] = "";
     const struct hf_mariadb_account account = own_account(password);
     struct hf_mariadb_upkeep upkeep = {0};
+    struct hf_mysql_logins logins = {0};
     struct hf_mariadb own;
     pid_t parent = getppid();
     (void)fd;
@@ -219,6 +221,8 @@ static int keep(void *user, int fd)
                     (provide_password(request->engine.user, directory, password) == 0 &&
                      (open_as(&own, request, NULL) || open_as(&own, request, "root") ||
                       open_as(&own, request, request->engine.user)));
+        if (open && hf_dialect(request) == &hf_mysql_dialect)
+            hf_mysql_unblock_logins(&own, request, &logins);
         if (open)
             (void)hf_mariadb_account_keep(&own, request, &account, &upkeep);
         hf_mariadb_rest(&own, hf_monotonic_ms() + (open || !own.error ? CHECK_MS : REFUSED_MS));

@@ -4,6 +4,7 @@ driver_sources += files(
   'account.c',
   'command.c',
   'connection.c',
+  'copy_applier.c',
   'copy_backlog.c',
   'copy_backup.c',
   'copy_build.c',

@@ -7,6 +7,7 @@ driver_sources += files(
   'events.c',
   'gtid.c',
   'history.c',
+  'logins.c',
   'options.c',
   'password.c',
   'primary.c',

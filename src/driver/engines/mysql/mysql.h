@@ -121,7 +121,7 @@ bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *requ
                     uint64_t *ret_said);
 uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *request,
                         MYSQL *source, struct hf_error *error);
-bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
                      uint64_t *ret_position);
 bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 /* Discards the relay log and the primary's name. */
@@ -129,6 +129,10 @@ bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_reque
 
 /* ---- primary.c ---- */
 
+/* Ends the wait of all logged commits, and uses up `needed` sessions for that. The condition
+ * `clients` must match at least the sessions that are committing. */
+void hf_mysql_release_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              const char *clients, struct hf_mariadb *sessions, unsigned needed);
 bool hf_mysql_donate(struct hf_mariadb *session, const struct hf_driver_request *request,
                      bool wanted, bool blocked);
 bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -40,25 +40,24 @@ bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_reque
 
 /* Only commits up to the position are released, and their clients are disconnected first. The
  * commit rule stays in force for all others, also if this process ends at any point. */
-static void release_commits(const struct hf_driver_request *request)
+void hf_mysql_release_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              const char *clients, struct hf_mariadb *sessions, unsigned needed)
 {
-    struct hf_mariadb own = {0};
     struct hf_strbuf HF_STRBUF_CLEANUP status;
     uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
     hf_strbuf_init(&status);
     bool ended =
-        hf_mariadb_do(&own, request, "DO 0", until_ms) &&
-        hf_mariadb_read(&own, request, hf_dialect_log_status(own.client), until_ms, &status) &&
-        hf_mariadb_end_sessions(&own, request, busy_clients, until_ms);
+        hf_mariadb_do(own, request, "DO 0", until_ms) &&
+        hf_mariadb_read(own, request, hf_dialect_log_status(own->client), until_ms, &status) &&
+        hf_mariadb_end_sessions(own, request, clients, until_ms);
     char *rest = status.data;
     const char *file = strsep(&rest, "\n");
-    for (unsigned n = 1; ended && rest && n <= hf_gate_needed(&request->copy); n++) {
-        ended = hf_mariadb_do(&own, request, "DO 0", until_ms);
+    for (unsigned n = 0; ended && rest && n < needed; n++) {
+        ended = hf_mariadb_do(&sessions[n], request, "DO 0", until_ms);
         if (ended)
-            hf_mariadb_request_log(own.client, file, strtoull(rest, NULL, 10), n);
-        hf_mariadb_close(&own);
+            hf_mariadb_request_log(sessions[n].client, file, strtoull(rest, NULL, 10), n + 1);
+        hf_mariadb_close(&sessions[n]);
     }
-    hf_mariadb_close(&own);
 }
 
 /* The replica that commits wait for may be the one that needs the clone. New writes then wait for a
@@ -80,6 +79,8 @@ bool hf_mysql_donate(struct hf_mariadb *session, const struct hf_driver_request 
         hf_mariadb_close(session);
     if (answer != HF_ANSWER_NOT_YET)
         return false;
-    release_commits(request);
+    struct hf_mariadb others[HF_MEMBERS_MAX] = {0};
+    hf_mysql_release_commits(others, request, busy_clients, others, hf_gate_needed(&request->copy));
+    hf_mariadb_close(others);
     return true;
 }

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
@@ -124,9 +125,7 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
         if (!started && !ask(own, request, "START REPLICA SQL_THREAD"))
             return false;
         if (started && !now.applies) {
-            hf_cut(own->text, sizeof(own->text),
-                   "cannot apply the relay log (rebuild the replica with holdfast recopy): %s",
-                   now.apply_text);
+            hf_cut(own->text, sizeof(own->text), HF_APPLIER_TEXT, now.apply_text);
             return false;
         }
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
@@ -260,17 +259,19 @@ bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *requ
 }
 
 /* The applier continues, which shortens a promotion. */
-bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
                      uint64_t *ret_position)
 {
     struct hf_replica now;
     bool lost = false;
-    hf_mariadb_end_readers(own, request);
     if (!hf_mariadb_replica_stop(own, request, "IO_THREAD") ||
         !hf_mysql_look(own, request, &now, &lost))
         return false;
     *ret_position = hf_gtids_position(&now.received);
-    return !now.reset || fail(own, HF_MYSQL_RESET_TEXT);
+    if (now.reset)
+        return fail(own, HF_MYSQL_RESET_TEXT);
+    return !applies || now.applies || now.filtered || hf_gtids_cover(&now.applied, &now.received) ||
+           ask(own, request, "START REPLICA SQL_THREAD");
 }
 
 /* A row that was changed on the replica alone must not keep acknowledged commits from being

@@ -1,0 +1,91 @@
+/*
+ * copy_applier.c - finds out before an election whether a replica can apply its relay log.
+ *
+ * A restart clears the server's last error, so an SQL thread that was not running is tried briefly.
+ * Failure mode: the failing transaction lies further back in a backlog -> the promotion fails.
+ */
+#include "driver/engines/mariadb/copy_applier.h"
+
+#include <mysqld_error.h>
+
+#include "base/clock.h"
+
+#define TRY_MS 300U
+#define LOOK_MS 10U
+#define RETRY_MS 2000U
+
+/* A promotion overrides these errors, in the server's idempotent mode. */
+static bool is_conflict(unsigned error)
+{
+    switch (error) {
+    case ER_DUP_ENTRY:
+    case ER_DUP_KEY:
+    case ER_DUP_UNIQUE:
+    case ER_KEY_NOT_FOUND:
+    case ER_NO_REFERENCED_ROW_2:
+    case ER_ROW_IS_REFERENCED_2:
+    case ER_GTID_STRICT_OUT_OF_ORDER:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Errant transactions are judged with both threads stopped. */
+bool hf_applier_fails_alone(const struct hf_replica *replica)
+{
+    return !replica->applies && replica->apply_error && !replica->reset &&
+           replica->apply_error != ER_GTID_STRICT_OUT_OF_ORDER &&
+           hf_gtids_cover(&replica->applied, &replica->logged);
+}
+
+/* Only progress shows that an error is gone, because a retry can take long to fail again. */
+static void judge(const struct hf_replica *replica, struct hf_applier_vote *vote)
+{
+    uint64_t applied = hf_gtids_position(&replica->applied);
+    if (applied != vote->stuck_at || applied >= vote->position || is_conflict(replica->apply_error))
+        vote->stuck_at = 0;
+    if (!replica->applies && replica->apply_error && !is_conflict(replica->apply_error) &&
+        applied < vote->position) {
+        vote->stuck_at = applied;
+        hf_error_set(&vote->error, HF_APPLIER_TEXT, replica->apply_text);
+    }
+}
+
+static bool watch_attempt(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          struct hf_applier_vote *vote)
+{
+    uint64_t until_ms = hf_monotonic_ms() + TRY_MS;
+    struct hf_replica now;
+    bool lost = false;
+    while (hf_dialect(request)->look(own, request, &now, &lost)) {
+        judge(&now, vote);
+        if (!now.applies || hf_gtids_position(&now.applied) >= vote->position ||
+            !hf_left_ms(until_ms))
+            return true;
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    return false;
+}
+
+bool hf_applier_vote(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     const struct hf_replica *replica, struct hf_applier_vote *vote)
+{
+    bool attached = replica->receives || replica->connects;
+    bool retries = vote->stuck_at && !replica->applies && !hf_left_ms(vote->retry_ms);
+    if (vote->position && !attached && !replica->reset && !retries) {
+        judge(replica, vote);
+        return true;
+    }
+    /* An administrator may be repairing the replica, so a retry leaves the sessions alone. */
+    if (!retries)
+        hf_mariadb_end_readers(own, request);
+    bool tries = !replica->applies || !attached;
+    bool done = hf_dialect(request)->detach(own, request, tries, &vote->position);
+    vote->retry_ms = hf_monotonic_ms() + RETRY_MS;
+    if (done)
+        judge(replica, vote);
+    if (!done || (tries && !watch_attempt(own, request, vote)))
+        vote->position = 0;
+    return vote->position != 0;
+}

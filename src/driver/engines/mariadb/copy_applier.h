@@ -1,0 +1,24 @@
+/* copy_applier.h - a replica whose SQL thread has stopped with an error, in both dialects. */
+#ifndef HF_DRIVER_MARIADB_COPY_APPLIER_H
+#define HF_DRIVER_MARIADB_COPY_APPLIER_H
+
+#include "driver/engines/mariadb/copy.h"
+
+#define HF_APPLIER_TEXT "cannot apply the relay log: %s"
+
+/* Whether the SQL thread can be restarted alone, so that the replica keeps acknowledging. */
+bool hf_applier_fails_alone(const struct hf_replica *replica);
+
+/* A replica's part in an election. Starts zeroed. */
+struct hf_applier_vote {
+    uint64_t position; /* 0 = not detached */
+    uint64_t stuck_at; /* the applied position at which a promotion would fail; 0 = none */
+    uint64_t retry_ms;
+    struct hf_error error;
+};
+
+/* Detaches the replica if necessary. Call it at every poll. Returns false with own->text. */
+bool hf_applier_vote(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     const struct hf_replica *replica, struct hf_applier_vote *vote);
+
+#endif

@@ -1,0 +1,88 @@
+"""MySQL and MariaDB with three members, whose replicas cannot apply a statement."""
+
+import shlex
+
+from support.mysqld import Mysqld
+from support.replicated import DEADLINE_S
+from support.world import expect, wait_until
+
+from .replicated_members import MYSQL
+
+CLUSTER = "replicated"
+
+
+def _unlogged(orders, node, statement):
+    if orders.kind == "mysql":
+        statement = f"SET GLOBAL super_read_only = 0; {statement}; SET GLOBAL super_read_only = 1"
+    orders.admin(node, f"SET sql_log_bin = 0; {statement}")
+
+
+def _break(orders, primary, replicas, index):
+    orders.wait_equal()
+    for node in replicas:
+        _unlogged(orders, node, f"CREATE INDEX {index} ON hf.t (n)")
+    orders.admin(primary, f"CREATE INDEX {index} ON hf.t (n)")
+    for node in replicas:
+        _warning(orders, primary, "cannot apply", f"orders@{node}")
+
+
+def _warning(orders, node, *words):
+    def found():
+        return [one for one in orders.cluster.status(node)["warnings"] if all(word in str(one) for word in words)]
+    return wait_until(found, DEADLINE_S, f"a warning has {words}")[0]
+
+
+def _intact_member_is_elected(orders):
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, replicas, "first")
+    expect(orders.insert(primary, "unapplied"), "commits continue, as with unmanaged servers")
+    orders.lab.power_off(primary)
+    _warning(orders, replicas[0], "no-primary", "cannot apply", "RESET REPLICA")
+    refused = orders.cluster.attempt(replicas[0], "promote", f"orders@{replicas[0]}", "--yes")
+    expect(refused.rc and "cannot apply" in refused.err, f"a promotion that would fail is refused: {refused}")
+    orders.lab.power_on(primary)
+    wait_until(lambda: orders.attempt(primary, "SELECT @@read_only").out.strip() == "0", DEADLINE_S,
+               "the former primary is elected")
+    for node in replicas:
+        _unlogged(orders, node, "DROP INDEX first ON hf.t")
+    expect(orders.wait_healthy() == primary, "the repaired replicas follow it")
+    orders.wait_equal()
+
+
+def _repair_completes_election(orders):
+    primary, (other, repaired) = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, (other, repaired), "second")
+    orders.lab.power_off(primary)
+    _warning(orders, other, "no-primary", "RESET REPLICA")
+    _unlogged(orders, repaired, "DROP INDEX second ON hf.t")
+    wait_until(lambda: orders.primary() == repaired, DEADLINE_S, "the repaired replica is elected")
+    orders.lab.power_on(primary)
+    orders.wait_healthy(1)
+    expect(orders.insert(repaired, "after"), "commits continue without the broken replica")
+    _unlogged(orders, other, "DROP INDEX second ON hf.t")
+
+
+def _unapplied_commits_are_given_up(orders):
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, replicas, "third")
+    orders.lab.power_off(primary)
+    _warning(orders, replicas[0], "no-primary", "RESET REPLICA")
+    orders.admin(replicas[0], "STOP REPLICA; RESET REPLICA")
+    orders.run(*shlex.split(_warning(orders, replicas[0], "no-primary", "--lose")["command"])[1:], "--no-wait")
+    wait_until(lambda: orders.attempt(replicas[0], "SELECT @@read_only").out.strip() == "0", DEADLINE_S,
+               "the recommended promotion succeeds")
+    expect(orders.values(replicas[0]) == ["unapplied", "after"], "the earlier commits are kept")
+
+
+def _apply_errors(orders):
+    _intact_member_is_elected(orders)
+    _repair_completes_election(orders)
+    _unapplied_commits_are_given_up(orders)
+
+
+def test_mariadb_apply_errors(world):
+    _apply_errors(Mysqld(world, "mariadb").begin())
+
+
+def test_mysql_apply_errors(world):
+    _apply_errors(Mysqld(world, MYSQL).begin())
