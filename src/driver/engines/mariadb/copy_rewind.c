@@ -192,6 +192,13 @@ bool hf_mariadb_has_crashed(const struct hf_driver_request *request)
     return in_use;
 }
 
+/* A login that an election interrupts can end with any other error, such as one from TLS. */
+static bool is_unreachable(unsigned error)
+{
+    return error == CR_CONNECTION_ERROR || error == CR_CONN_HOST_ERROR ||
+           hf_mariadb_is_denied(error);
+}
+
 /* Sets other->copy.source. Each poll needs a new session, because an election ends the sessions of
  * a replica. A member that does not answer is not asked again. */
 static bool find_winner(struct hf_driver_request *other)
@@ -207,9 +214,9 @@ static bool find_winner(struct hf_driver_request *other)
         if (!(running >> k & 1))
             continue;
         hf_cut(copy->source, sizeof(copy->source), "%s", copy->nodes[k]);
-        bool runs = hf_mariadb_source_open(other, 1, 1, &source, &error) == HF_SOURCE_ADMITS;
-        bool won = runs && hf_mariadb_source_check(source, query, &error);
-        runs |= source && mysql_errno(source) == CR_SERVER_LOST; /* a promotion ends sessions */
+        bool won = hf_mariadb_source_open(other, 1, 1, &source, &error) == HF_SOURCE_ADMITS &&
+                   hf_mariadb_source_check(source, query, &error);
+        bool runs = source && !is_unreachable(mysql_errno(source));
         mysql_close(source);
         if (won)
             return true;
