@@ -305,13 +305,32 @@ def test_operations_upgrade_checks_first(world):
     expect(life.version() == 15, "the rollback uses the data that the other replica has kept")
 
 
+def _launch_with_partial_record(world, life):
+    """The WAL writer flushes only full pages. The background writer would soon cause a flush of the rest."""
+    life.sql("ALTER SYSTEM SET autovacuum = off")
+    life.sql("SELECT pg_reload_conf()")
+    writer = life.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'")
+    world.in_node("db1", f"kill -STOP {writer}")
+    _launch(world, NODE, *UPGRADE, "--yes")
+
+    def is_checked():
+        steps = {step["name"]: step["state"] for step in _latest(world)["steps"]}
+        if steps["connect"] == "pending":
+            life.sql("BEGIN; SELECT pg_logical_emit_message(false, 'test', repeat('x', 20000)); ROLLBACK")
+        return steps["connect"] not in ("pending", "running")
+    try:
+        wait_until(is_checked, COMMAND_S, "the replicas are checked")
+    finally:
+        world.in_node("db1", f"kill -CONT {writer}", check=False)
+
+
 def test_operations_upgrade_finishes_on_a_replica(world):
     """The primary cannot move its files, so a replica starts as the primary without a recovery."""
     life = _begin(world)
     life.sql("ALTER TABLE scratch ADD PRIMARY KEY (n)")
     checksum = life.sql(CHECKSUM)
     world.in_node("db1", f"touch {DATA}.holdfast-old")
-    _launch(world, NODE, *UPGRADE, "--yes")
+    _launch_with_partial_record(world, life)
     _await_step(world, "analyze")
     world.in_node("db1", f"rm {DATA}.holdfast-old")
     expect(_await_end(world)["state"] == "done" and life.version() == 17, "the upgrade finishes")

@@ -302,7 +302,8 @@ static int convert(struct hf_ship *ship, const json_t *request, const json_t *fa
     return r == 0 ? 0 : add_cause(ship);
 }
 
-/* A paused replay resumes, as for a switchover. The checkpoint shortens the replica's stop. */
+/* A paused replay resumes, as for a switchover. The checkpoint shortens the replica's stop.
+ * An idle primary can flush only the full pages of a record, and replay then waits for the rest. */
 static int catch_up(struct hf_ship *ship, bool strict)
 {
     struct hf_ship_path last = {""};
@@ -311,8 +312,11 @@ static int catch_up(struct hf_ship *ship, bool strict)
             ship, "SELECT coalesce(pg_last_wal_receive_lsn(), '0/0'), pg_wal_replay_resume()",
             target) < 0)
         return -EIO;
-    struct hf_ship_path question = hf_ship_path(
-        "SELECT lsn < '%s', lsn FROM pg_last_wal_replay_lsn() lsn", hf_ship_cell(target, 0, 0));
+    struct hf_ship_path question =
+        hf_ship_path("SELECT lsn < target AND NOT (%s = %d AND "
+                     "(target - '0/0') %% current_setting('wal_block_size')::int = 0), lsn "
+                     "FROM pg_last_wal_replay_lsn() lsn, CAST('%s' AS pg_lsn) target",
+                     HF_REPLAY_WAIT_SQL, HF_WAIT_WAL, hf_ship_cell(target, 0, 0));
     for (uint64_t until_ms = UINT64_MAX; hf_monotonic_ms() < until_ms;) {
         json_auto_t *rows = json_array();
         if (hf_postgresql_ship_ask(ship, question.text, rows) < 0)
