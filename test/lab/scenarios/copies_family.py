@@ -111,6 +111,13 @@ class Family:
         self.wait_safe("orders-copy")
         return self
 
+    def load_module(self):
+        """The primary has run since before it had a replica, so it lacks holdfast_commit."""
+        self.wait_warning("copy-unprotected", "orders", "holdfast_commit")
+        self.run("restart", "orders")
+        self.wait_safe("orders-copy")
+        return self
+
     def sql(self, statement, name="orders", timeout=SOON_S):
         return database.sql(self.lab, self.address_of(name), statement, timeout=timeout)
 

@@ -45,7 +45,7 @@ def _alerts(world):
 
 
 def test_one_verdict_in_all_interfaces(world):
-    family = Family(world).begin()
+    family = Family(world).begin().load_module()
     family.sql(GRANT)
     start_web(world.lab)
     _wait_verdict(world, "ok", None)

@@ -33,7 +33,7 @@ def _safe_column(family):
 
 
 def test_copies_are_drilled_and_their_loss_is_told(world):
-    family = Family(world).begin()
+    family = Family(world).begin().load_module()
     _nothing_fails(family)
     _wait_plan(family, "itself", "orders-copy")
     mentions = family.run("databases").count("orders-copy")

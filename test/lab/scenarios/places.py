@@ -62,7 +62,7 @@ def test_of_one_node(world):
     """What only one node has: told of while it serves, refused by apply, and no takeover waits for it."""
     fast, kept, key = f"{SPACES}/fast", f"{SPACES}/kept", "/etc/msgbox.key"
     world.in_node("db1", ["install", "-d", "-o", "postgres", "-m", "700", fast, kept])
-    world.in_node("db1", ["install", "-o", "postgres", "-m", "600", "/dev/null", key])
+    world.in_node("db1", ["install", "-o", "postgres", "-m", "600", "/run/holdfast/msgbox/tls.pem", key])
     world.sql("msgbox", f"CREATE TABLESPACE fast LOCATION '{fast}'")
     world.sql("msgbox", f"CREATE TABLESPACE kept LOCATION '{kept}'")
     world.sql("msgbox", "CREATE TABLE quick (n int) TABLESPACE kept")
