@@ -44,6 +44,7 @@ struct archiver {
     uint16_t serving;
     uint32_t generation, attempt;
     struct periodic look, tidy;
+    uint64_t tidied_shipped_ms; /* look's "shipped_ms" when tidy last began */
 };
 
 /* Every member may be a former primary, so the job backlog runs after each of its starts. */
@@ -235,6 +236,15 @@ static void free_archiver(struct archiver **archiver)
     *archiver = NULL;
 }
 
+/* A base backup can finish before its last log file is archived, and has no range until then. */
+static bool awaits_first_range(const struct archiver *archiver)
+{
+    const json_t *ranges = json_object_get(archiver->tidy.result, "ranges");
+    return ranges && !json_array_size(ranges) && !hf_json_text(archiver->tidy.result, "fault")[0] &&
+           hf_json_uint(archiver->tidy.result, "bases") == 1 &&
+           hf_json_uint(archiver->look.result, "shipped_ms") != archiver->tidied_shipped_ms;
+}
+
 static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *archiver)
 {
     uint64_t now_ms = hf_host_now_ms(host);
@@ -242,8 +252,12 @@ static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *arch
     const json_t *based = json_object_get(archiver->tidy.result, "history");
     if (kind && based && !json_equal(kind, based) && now_ms >= archiver->tidy.began_ms + RETRY_MS)
         archiver->tidy.due_ms = 0; /* the new log history needs a base backup */
-    if (is_due(&archiver->tidy))
+    if (awaits_first_range(archiver) && now_ms >= archiver->tidy.began_ms + RETRY_MS)
+        archiver->tidy.due_ms = 0;
+    if (is_due(&archiver->tidy)) {
+        archiver->tidied_shipped_ms = hf_json_uint(archiver->look.result, "shipped_ms");
         begin(&archiver->tidy, hf_backups_input(host, i), LONG_TIMEOUT_MS);
+    }
     if (is_due(&archiver->look))
         begin(&archiver->look, hf_backups_input(host, i), LOOK_TIMEOUT_MS);
     else if (archiver->look.job.task && now_ms >= archiver->look.began_ms + STALLED_MS &&
