@@ -252,8 +252,6 @@ const struct sim_story sim_partial_stories[] = {
     {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
     {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
     {"the primary stalls: a slow replica", replica_detaches_slowly, {QUORUM}},
-    {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
-    {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
@@ -275,5 +273,7 @@ const struct sim_story sim_partial_stories[] = {
     {"a replica flaps", replica_flaps, {QUORUM}},
     {"a replica flaps: all", replica_flaps, {TRIO, .required = 1}},
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
+    {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
+    {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {0},
 };
