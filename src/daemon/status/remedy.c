@@ -248,9 +248,11 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
                       "No promotion can finish, because too few nodes can write the cluster state. "
                       "Start more nodes, or check the disk of /var/lib/holdfast on each node.");
     else if (any_has(input, instance, HF_REMEDY_STUCK))
-        hf_strbuf_add(hint, "Fix the error in the replicas' server logs, and the election "
-                            "continues. To give up the unapplied commits instead, run STOP REPLICA "
-                            "and RESET REPLICA on one replica, and promote it.");
+        hf_strbuf_add(
+            hint,
+            "The election continues once you fix the apply error on the replicas; their server "
+            "logs have the details. To lose the unapplied commits instead, including acknowledged "
+            "ones, run STOP REPLICA and RESET REPLICA on one replica, and promote it.");
     else if (any_has(input, instance, HF_REMEDY_FULL))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
