@@ -160,6 +160,7 @@ static const struct directed {
     {HF_PLANT_FAILSAFE_UNPROVED, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_IN_MINORITY, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_ALONE, sim_replicated_stories},
+    {HF_PLANT_FAILSAFE_PROMISE_EXPIRES, sim_replicated_stories},
     {HF_PLANT_REPLICA_RESETS_NODE, sim_replicated_stories},
     {HF_PLANT_STALL_IGNORED, sim_replicated_stories},
     {HF_PLANT_SHUT_DOWN_AWAITED, sim_replicated_stories},

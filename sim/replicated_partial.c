@@ -159,11 +159,18 @@ static void cluster_layer_fails(struct sim_world *world, unsigned variant)
 static void daemon_restarts_without_quorum(struct sim_world *world, unsigned variant)
 {
     uint64_t before = starts(world);
+    uint8_t n = (uint8_t)(variant % 3);
+    world->node[n].watchdog = variant < 3;
+    sim_daemon_kill(world, n);
+    sim_daemon_start(world, n);
+    pass(world, 5000);
     sim_group_stop(world, 1);
     sim_group_stop(world, 2);
-    expect_no_pause(world, 30000);
-    sim_daemon_kill(world, (uint8_t)(variant % 3));
-    sim_daemon_start(world, (uint8_t)(variant % 3));
+    for (unsigned restart = 0; restart < 8; restart++) {
+        expect_no_pause(world, 6500);
+        sim_daemon_kill(world, n);
+        sim_daemon_start(world, n);
+    }
     expect_no_pause(world, 30000);
     sim_replicated_heal(world);
     expect_no_pause(world, 10000);
@@ -252,6 +259,8 @@ const struct sim_story sim_partial_stories[] = {
     {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
     {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
     {"the primary stalls: a slow replica", replica_detaches_slowly, {QUORUM}},
+    {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
+    {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
@@ -273,7 +282,5 @@ const struct sim_story sim_partial_stories[] = {
     {"a replica flaps", replica_flaps, {QUORUM}},
     {"a replica flaps: all", replica_flaps, {TRIO, .required = 1}},
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
-    {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
-    {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {0},
 };

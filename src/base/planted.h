@@ -71,6 +71,7 @@
     X(FAILSAFE_UNPROVED, 0, "a primary without quorum serves after its replicas have left")        \
     X(FAILSAFE_IN_MINORITY, 0, "a primary without quorum serves beside a separate majority")       \
     X(FAILSAFE_ALONE, 0, "a primary that waits for no replica serves without quorum")              \
+    X(FAILSAFE_PROMISE_EXPIRES, 0, "a daemon restart in failsafe mode resets the node")            \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
     X(ELECTED_WITHOUT_REPLAY, 0, "a replica that cannot apply its log wins an election")           \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \

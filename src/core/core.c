@@ -405,12 +405,6 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
     };
 }
 
-uint64_t hf_core_promise_ms(const struct hf_core *core, uint64_t now_ms)
-{
-    bool part = hf_has_quorum(core) && core->synced_self;
-    return part ? now_ms + core->state.spec.cluster.quorum_loss_stop_ms : 0;
-}
-
 /* What was not looked at yet counts. */
 static bool may_serve(const struct hf_core *core, uint16_t i)
 {
@@ -425,6 +419,23 @@ static bool may_serve(const struct hf_core *core, uint16_t i)
     if (!unknown && hf_spec_is_member(&core->state.spec.instances[i]))
         return local->address_up || (local->engine_up && !local->kill);
     return unknown || local->engine_up || local->address_up || writes;
+}
+
+static bool serves_only_in_failsafe_mode(const struct hf_core *core)
+{
+    bool any = false;
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        if (may_serve(core, i))
+            return false;
+        any |= hf_failsafe_has_proof(core, i);
+    }
+    return any && !HF_PLANTED(FAILSAFE_PROMISE_EXPIRES);
+}
+
+uint64_t hf_core_promise_ms(const struct hf_core *core, uint64_t now_ms)
+{
+    bool renews = (hf_has_quorum(core) && core->synced_self) || serves_only_in_failsafe_mode(core);
+    return renews ? now_ms + core->state.spec.cluster.quorum_loss_stop_ms : 0;
 }
 
 bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms, uint64_t promised_ms)

@@ -130,7 +130,8 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
 uint32_t hf_core_awaits_ms(const struct hf_core *core, uint8_t node);
 
 /* What a member promises with each feeding of the watchdog: to be a member still at that time, or
- * to serve nothing. It outlives the daemon. 0: this node is no member now. */
+ * to serve nothing except in failsafe mode. It outlives the daemon. 0: this node is neither a
+ * member nor entirely in failsafe mode. */
 uint64_t hf_core_promise_ms(const struct hf_core *core, uint64_t now_ms);
 
 /* Whether this node keeps its promises (what must be stopped is stopped in time). While it is false

@@ -4,7 +4,8 @@
  * Each feed by a member is a promise to the other nodes: after quorum_loss_stop, this node is still
  * a member, runs nothing, or is reset within the watchdog timeout. The promise is saved in /run.
  * Opening the device feeds it, so the next daemon sets the timeout to the remaining time. It uses
- * the full timeout if the file is missing or the device rejects that value.
+ * the full timeout if the file is missing or the device rejects that value. A node whose instances
+ * are all in failsafe mode also renews its promise.
  *
  * Version 0.1.0 feeds the watchdog without updating the file. To detect that, a clean exit replaces
  * the control socket with a dangling symlink. The promise is void if the link is gone.
