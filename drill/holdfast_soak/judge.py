@@ -108,12 +108,13 @@ def status(commits: Sequence[Commit], samples: Sequence[Sample]) -> Iterator[str
             return
 
 
-def outage(failover: Failover, reported: Mapping[str, Any] | None) -> Iterator[str]:
-    """`reported` is the field `last` of status."""
+def outage(failover: Failover, reported: Mapping[str, Any] | None, unobserved_s: float = 0) -> Iterator[str]:
+    """`reported` is the field `last` of status. It may include the time for which the server committed unobserved."""
     seen = failover.first.acknowledged - failover.last.acknowledged
+    error = max(OUTAGE_ERROR_S, seen / 2)
     if not reported or reported["time_ms"] / 1000 < failover.last.sent or reported["planned"]:
         yield f"wrong-outage: status does not show the failover to {failover.first.node}: {reported}"
-    elif abs((said := (reported["outage_ms"] or 0) / 1000) - seen) > max(OUTAGE_ERROR_S, seen / 2):
+    elif not -error <= (said := (reported["outage_ms"] or 0) / 1000) - seen <= error + unobserved_s:
         yield f"wrong-outage: status reports {said:.1f} s, but the clients waited {seen:.1f} s"
 
 

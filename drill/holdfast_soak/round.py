@@ -218,7 +218,7 @@ class Round:
             raise Finding(defect)
         self._note("redundancy has returned")
 
-    def _judge_records(self, start: float) -> Iterator[str]:
+    def _judge_records(self, start: float, broken: float) -> Iterator[str]:
         commits, end = self.clients.commits[:], time.time()
         present = set(map(int, (self.cluster.sql(self.cluster.engine.ids)[0][0] or "0").split(",")))
         yield from judge.rows(commits, present, self.cluster.remedies)
@@ -231,7 +231,10 @@ class Round:
         unobserved = self.cluster.layout.shared and self.kinds[0].harm in Harm.CLUSTER
         timed = not (self.kinds[0].untimed or unobserved)
         if len(self.unplanned) == len(self.kinds) == 1 and self._must_serve() and timed:
-            yield from judge.outage(self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")["last"])
+            failover, status = self.unplanned[0], self.cluster.world.cluster.ask(own[-1].node, "status")
+            isolated = self.cluster.layout.shared and Harm.CLUSTER in self.kinds[0].harm
+            unobserved_s = max(0, failover.last.acknowledged - broken) if isolated else 0
+            yield from judge.outage(failover, status["last"], unobserved_s)
 
     def play(self) -> Iterator[str]:
         """Yields the findings that leave the cluster usable, and raises the others."""
@@ -244,8 +247,9 @@ class Round:
             with ExitStack() as load:
                 for word in filter(WORKLOADS.__contains__, self.draw.words):
                     load.enter_context(WORKLOADS[word].begin(self.cluster))
+                broken = time.time()
                 self._break_and_repair()
             self._wait_redundant()
-            yield from self._judge_records(start)
+            yield from self._judge_records(start, broken)
         if histories:
             self.cluster.wait_whole()

@@ -139,6 +139,11 @@ class Reports(unittest.TestCase):
         for wrong in ({"outage_ms": 230}, {"outage_ms": 99_000}, {"time_ms": 50_000}, {"planned": True}):
             self.assertEqual(codes(judge.outage(FAILOVER, true | wrong)), ["wrong-outage"])
 
+    def test_outage_of_an_isolated_server(self):
+        for outage_ms, expected in ((230, ["wrong-outage"]), (39_000, []), (99_000, []), (150_000, ["wrong-outage"])):
+            reported = {"time_ms": 139_500, "outage_ms": outage_ms, "planned": False}
+            self.assertEqual(codes(judge.outage(FAILOVER, reported, unobserved_s=60)), expected)
+
     def test_missing_alert(self):
         text = "orders failed over to db2"
         self.assertTrue(judge.is_alerted(FAILOVER, [alert("node-down", text)]))
