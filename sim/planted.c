@@ -165,6 +165,7 @@ static const struct directed {
     {HF_PLANT_STALL_IGNORED, sim_replicated_stories},
     {HF_PLANT_SHUT_DOWN_AWAITED, sim_replicated_stories},
     {HF_PLANT_ELECTED_WITHOUT_REPLAY, sim_replicated_stories},
+    {HF_PLANT_BROKEN_REPLICA_SWAPPED, sim_single_ack},
     {HF_PLANT_STALLED_REELECTED, sim_replicated_stories},
     {HF_PLANT_ONE_OBSERVER_DEPOSES, sim_replicated_stories},
     {HF_PLANT_NO_BACKOFF, sim_replicated_stories},

@@ -3,6 +3,7 @@
  * commit, a failed cluster layer, and a flapping replica. Member 1 on the first node starts as the
  * primary.
  */
+#include "core/replication/rule.h"
 #include "replicated_story.h"
 
 static void stall(struct sim_world *world, uint16_t i, bool disk, bool begins)
@@ -43,6 +44,32 @@ static void replicas_cannot_replay(struct sim_world *world, unsigned variant)
            "a member that can apply its log is elected");
     members[2].no_replay = members[3].no_replay = false;
     expect(world, serves_after(world, 5000) == primary, "the repaired replicas follow it");
+}
+
+/* Such a replica still acknowledges, but cannot reconnect once it has left the commit rule. */
+static void last_replica_cannot_replay(struct sim_world *world, unsigned variant)
+{
+    uint16_t first = (uint16_t)(2 + variant % 2), second = (uint16_t)(5 - first);
+    const uint64_t apart_ms[] = {0, 60, 300, 8000};
+    struct sim_member *members = world->family->member;
+    for (unsigned round = 0; round < 5; round++) {
+        unsigned connected = 1U << first | 1U << second;
+        if (round == 4) {
+            sim_power_off(world, (uint8_t)(first - 1));
+            pass(world, 20000);
+        }
+        members[first].no_replay = true;
+        for (uint64_t ms = 0; ms < 25000; ms += 10) {
+            members[second].no_replay = ms >= apart_ms[round % 4];
+            pass(world, 10);
+            connected &= hf_copy_awaited(sim_state_of(world), 0);
+        }
+        if (!hf_rule_is_met(hf_rule_for_commits(sim_state_of(world), 0), (uint8_t)connected))
+            sim_violation(world, "I15: commits wait for a replica that cannot reconnect");
+        (void)serves_after(world, 0);
+        members[first].no_replay = members[second].no_replay = false;
+        pass(world, 120000);
+    }
 }
 
 static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
@@ -282,5 +309,7 @@ const struct sim_story sim_partial_stories[] = {
     {"a replica flaps", replica_flaps, {QUORUM}},
     {"a replica flaps: all", replica_flaps, {TRIO, .required = 1}},
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
+    {"the last replica cannot replay", last_replica_cannot_replay, {QUORUM}},
+    {"the last replica cannot replay: all", last_replica_cannot_replay, {TRIO, .required = 1}},
     {0},
 };

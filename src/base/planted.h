@@ -74,6 +74,7 @@
     X(FAILSAFE_PROMISE_EXPIRES, 0, "a daemon restart in failsafe mode resets the node")            \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
     X(ELECTED_WITHOUT_REPLAY, 0, "a replica that cannot apply its log wins an election")           \
+    X(BROKEN_REPLICA_SWAPPED, 0, "a replica that cannot apply its log yields to a worse one")      \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \

@@ -16,6 +16,7 @@ core_sources += files(
   'rule.c',
   'standby.c',
   'switchover.c',
+  'sync_replay.c',
   'sync_set.c',
   'sync_single.c',
   'sync_sites.c',

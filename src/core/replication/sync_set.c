@@ -108,7 +108,7 @@ static enum hf_reason_code doubt(const struct set *set, unsigned k)
         return HF_REASON_COPY_SPARE;
     if (set->g->replicated && member(set, k)->stamp.refused)
         return HF_REASON_COPY_SILENT;
-    if (cannot_replay(set, k))
+    if (cannot_replay(set, k) && !hf_sync_completes_release(set, k))
         return HF_REASON_COPY_NO_REPLAY;
     bool crashed = own & HF_SAID_CRASH_UNSAFE ||
                    (set->said & HF_SAID_CRASH_UNSAFE && member(set, k)->phase != HF_ONLINE);
@@ -457,12 +457,12 @@ static bool decide_leaving(const struct set *set, unsigned k)
     if (is_remote(set, k) && set->margin < 1 && !HF_PLANTED(LAST_REMOTE_LEAVES) &&
         replace_remote(set))
         return true;
+    bool stays = too_few && unfit(set, k) == HF_REASON_NONE;
     for (unsigned other = 1; g->replicated && too_few && other < g->count; other++) {
-        if (g->members[other] == hf_copy_substitute(set->state, g->leader) &&
+        if (g->members[other] == hf_sync_substitute(set, k, stays) &&
             unfit(set, other) == HF_REASON_NONE)
             return move(set, other, HF_STAND_NAMED, HF_REASON_NONE);
     }
-    bool stays = too_few && unfit(set, k) == HF_REASON_NONE;
     return move(set, k, stays ? HF_STAND_NAMED : HF_STAND_OUT, HF_REASON_NONE);
 }
 

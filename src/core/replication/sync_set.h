@@ -53,6 +53,14 @@ bool hf_single_displace(const struct set *set, unsigned k);
  * that the latest decision is durable. */
 bool hf_single_finish_leaving(const struct set *set);
 
+/* sync_replay.c */
+/* Whether the replica runs and is not silent, but cannot apply its log. */
+bool hf_sync_only_receives(const struct set *set, unsigned k);
+/* Whether such a replica keeps its vote until another voter is out. */
+bool hf_sync_completes_release(const struct set *set, unsigned k);
+/* hf_copy_substitute for a `leaving` member, except that one such replica replaces no other. */
+uint16_t hf_sync_substitute(const struct set *set, unsigned k, bool may_stay);
+
 /* sync_sites.c */
 /* Whether the local replicas could meet the rule if this one left. */
 bool hf_sync_holds_margin(const struct set *set, unsigned k);

@@ -64,7 +64,9 @@ static unsigned usefulness(const struct set *set, unsigned k)
 {
     uint16_t i = set->g->members[k];
     bool runs = has(set->single.working, k) && hf_member_runs(set->g->core, i);
+    bool awaited = has(hf_copy_awaited(set->state, i), k);
     const bool merits[] = {has(set->single.ready, k),
+                           awaited && hf_sync_only_receives(set, k),
                            runs && hf_replica_observed(set->g, i) & HF_SAID_PRIMARY_ANSWERS,
                            runs,
                            has_rested(set, k),
