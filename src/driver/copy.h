@@ -126,9 +126,12 @@ struct hf_driver_copies {
      * HF_OP_ENGINE_STOP of a primary: the value that a replica reaches with the last record, or
      * HF_POSITION_UNKNOWN. 0 = the engine does not report it. */
     uint64_t applied;
+    uint64_t received;     /* replica without a byte position: in the unit of `applied` */
     uint64_t unapplied;    /* replica: bytes received and not yet applied */
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
+    bool apply_fails;      /* replica: it cannot apply a transaction, and cannot reconnect */
+    bool apply_stuck;      /* replica: a promotion could not override that error */
     bool replay_paused;    /* replica: an administrator has paused replay */
     bool unanswered;       /* replica: hf_stall_is_unreached; primary: the last poll timed out */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */

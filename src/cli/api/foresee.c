@@ -159,6 +159,9 @@ static json_t *refuse_member(const struct sight *sight, const json_t *instance, 
         if (hf_json_is(member, "node", target) &&
             hf_json_bool(json_object_get(member, "lag"), "apply_paused"))
             return hf_control_replay_paused(hf_json_text(member, "name"));
+        if (hf_json_is(member, "node", target) &&
+            hf_json_bool(json_object_get(member, "lag"), "apply_fails"))
+            return hf_control_apply_fails(hf_json_text(member, "name"));
     }
     return sight->request->force ? NULL : hf_control_refuse_slots(instance, target);
 }

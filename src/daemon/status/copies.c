@@ -253,10 +253,11 @@ json_t *hf_copies_lag_json(const struct hf_status_input *input, uint16_t i)
     json_t *ms = hf_rule_guarantees(input->state, i) || level ? json_integer(0)
                  : heard_ms ? json_integer((json_int_t)(at_ms > heard_ms ? at_ms - heard_ms : 0))
                             : json_null();
-    return json_pack("{s:o, s:o, s:O?, s:O?, s:O*}", "bytes", bytes, "ms", ms, "apply_bytes",
+    return json_pack("{s:o, s:o, s:O?, s:O?, s:O*, s:O*}", "bytes", bytes, "ms", ms, "apply_bytes",
                      json_object_get(own, "unapplied"), "apply_ms",
                      json_object_get(own, "apply_lag_ms"), "apply_paused",
-                     json_object_get(own, "replay_paused"));
+                     json_object_get(own, "replay_paused"), "apply_fails",
+                     json_object_get(own, "apply_fails"));
 }
 
 bool hf_copies_differ(const struct hf_status_input *input, uint16_t i, const char *key)

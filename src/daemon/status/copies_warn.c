@@ -132,6 +132,8 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
                        "The replica's disk is full. Enlarge it, or reduce transaction log "
                        "retention in engine.settings.");
+    else if (hf_json_bool(own, "apply_fails"))
+        (void)snprintf(ret, HF_ERROR_TEXT_MAX, HF_REMEDY_APPLY, of->name);
     else if ((answers || hf_is_member(of->state, of->i)) &&
              of->state->spec.instances[of->i].copies.delay_ms)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",

@@ -20,13 +20,15 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
     if (now->copy.role != HF_COPY_PRIMARY || !now->wanted || !hf_gave_up(now))
         return false;
     uint16_t next = hf_remedy_candidate(input, i);
-    if (next == HF_INSTANCE_NONE)
+    if (next == HF_INSTANCE_NONE && !hf_remedy_any_has(input, i, HF_REMEDY_STUCK))
         return false;
-    const char *name = state->spec.instances[next].name;
+    const char *name = next == HF_INSTANCE_NONE ? NULL : state->spec.instances[next].name;
     hf_strbuf_addf(
         text, "no replica of %s can be promoted automatically: ", state->spec.instances[i].name);
     if (hf_in_maintenance(state, i)) {
         hf_strbuf_add(text, "the instance is in maintenance mode");
+    } else if (!name) {
+        hf_strbuf_add(text, "a replica cannot apply its relay log");
     } else if (!hf_remedy_is_lossless(state, next)) {
         const struct hf_copy_state *copy = &state->instances[next].copy;
         hf_strbuf_addf(text, "%s might be missing acknowledged commits", name);

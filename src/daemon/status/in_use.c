@@ -107,7 +107,7 @@ static json_t *refuse(const struct hf_status_input *input, uint16_t i, uint8_t n
                              name, spec->nodes[node].name, text);
 }
 
-/* With paused replay, the switchover would stop the primary, wait, and then be rolled back. */
+/* Without replay, the switchover would stop the primary, wait, and then be rolled back. */
 static json_t *refuse_member(const struct hf_status_input *input, uint16_t primary, uint8_t node)
 {
     const struct hf_state *state = input->state;
@@ -119,6 +119,8 @@ static json_t *refuse_member(const struct hf_status_input *input, uint16_t prima
         const char *name = state->spec.instances[members[k]].name;
         if (state->instances[members[k]].owner != target)
             continue;
+        if (hf_json_bool(hf_copies_now(input, members[k]), "apply_fails"))
+            return hf_control_apply_fails(name);
         return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused")
                    ? hf_control_replay_paused(name)
                    : hf_control_slots_missing(name, hf_copies_missing_slots(input, members[k]));

@@ -31,7 +31,8 @@ static unsigned readiness(const struct hf_status_input *input, uint16_t primary,
     for (unsigned k = 1, count = hf_copy_members(input->state, primary, members); k < count; k++) {
         const struct hf_instance_state *one = &input->state->instances[members[k]];
         if (one->owner != node || one->copy.stand != HF_STAND_SAFE || one->phase != HF_ONLINE ||
-            hf_health_is_locked_out(input, members[k]))
+            hf_health_is_locked_out(input, members[k]) ||
+            hf_json_bool(hf_copies_now(input, members[k]), "apply_stuck"))
             continue;
         if (said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)))
             return 1;

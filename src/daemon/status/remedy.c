@@ -68,8 +68,11 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
         return json_string_value(cause);
     if (is_full(input, member))
         return HF_REMEDY_FULL;
-    uint64_t said = hf_json_uint(hf_copies_now(input, member), "said");
-    return said & HF_SAID_DETACHED && said & HF_SAID_NO_REPLAY ? HF_REMEDY_STUCK : NULL;
+    const json_t *own = hf_copies_now(input, member);
+    uint64_t said = hf_json_uint(own, "said");
+    bool stuck =
+        said & HF_SAID_DETACHED ? said & HF_SAID_NO_REPLAY : hf_json_bool(own, "apply_stuck");
+    return stuck ? HF_REMEDY_STUCK : NULL;
 }
 
 uint16_t hf_remedy_failover_target(const struct hf_state *state, uint16_t named)
@@ -105,10 +108,22 @@ static unsigned rank_of(const struct hf_state *state, uint16_t i)
     return rank;
 }
 
+/* After a forced promotion that has failed, the other member has only the former primary's log. */
+static bool was_last_primary_of(const struct hf_state *state, uint16_t member, uint16_t other)
+{
+    const struct hf_instance_state *one = &state->instances[member];
+    const struct hf_copy_state *replica = &state->instances[other].copy;
+    return one->copy.role == HF_COPY_KEPT && one->reason.code == HF_REASON_SUPERSEDED &&
+           !one->stamp.refused && replica->role == HF_COPY_FOLLOWS && replica->history.term &&
+           replica->history.term == one->copy.history.term && !hf_remedy_is_lossless(state, other);
+}
+
 bool hf_remedy_is_ahead(const struct hf_status_input *input, uint16_t member, uint16_t other)
 {
-    static const char *const measures[] = {"position", "heard_ms"};
+    static const char *const measures[] = {"position", "received", "heard_ms"};
     const struct hf_state *state = input->state;
+    if (was_last_primary_of(state, member, other) || was_last_primary_of(state, other, member))
+        return was_last_primary_of(state, member, other);
     if (rank_of(state, member) != rank_of(state, other))
         return rank_of(state, member) > rank_of(state, other);
     for (size_t m = 0; m < sizeof(measures) / sizeof(measures[0]); m++) {
@@ -217,10 +232,10 @@ static const char *choose(const struct hf_status_input *input, uint16_t instance
                : "To promote without data loss";
 }
 
-static bool any_has(const struct hf_status_input *input, uint16_t instance, const char *cause)
+bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, const char *cause)
 {
     uint16_t members[HF_MEMBERS_MAX];
-    for (unsigned k = 1, count = hf_copy_members(input->state, instance, members); k < count; k++) {
+    for (unsigned k = 0, count = hf_copy_members(input->state, instance, members); k < count; k++) {
         const char *obstacle = hf_remedy_obstacle(input, members[k]);
         if (obstacle && strcmp(obstacle, cause) == 0)
             return true;
@@ -247,13 +262,13 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
         hf_strbuf_add(hint,
                       "No promotion can finish, because too few nodes can write the cluster state. "
                       "Start more nodes, or check the disk of /var/lib/holdfast on each node.");
-    else if (any_has(input, instance, HF_REMEDY_STUCK))
+    else if (hf_remedy_any_has(input, instance, HF_REMEDY_STUCK))
         hf_strbuf_add(
             hint,
-            "The election continues once you fix the apply error on the replicas; their server "
+            "Bring back the primary, or fix the apply error on the replicas; their server "
             "logs have the details. To lose the unapplied commits instead, including acknowledged "
             "ones, run STOP REPLICA and RESET REPLICA on one replica, and promote it.");
-    else if (any_has(input, instance, HF_REMEDY_FULL))
+    else if (hf_remedy_any_has(input, instance, HF_REMEDY_FULL))
         hf_strbuf_add(hint, "No member can be promoted while its disk is full. Enlarge the disks, "
                             "or delete files that do not belong to the database.");
     else

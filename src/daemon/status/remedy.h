@@ -10,6 +10,11 @@
 #define HF_REMEDY_FULL "its disk is full"
 #define HF_REMEDY_FULL_BYTES (UINT64_C(1) << 20)
 
+/* The hint for a replica with an apply error. It takes the replica's name. */
+#define HF_REMEDY_APPLY                                                                            \
+    "Fix the error on the replica (see Apply errors in docs/concepts/replication.md), or erase "   \
+    "and rebuild the replica: holdfast recopy %s"
+
 /* Whether enough nodes are up to record a decision. Otherwise a command needs --force. */
 bool hf_remedy_has_majority(const struct hf_state *state);
 
@@ -21,6 +26,9 @@ bool hf_remedy_can_run(const struct hf_state *state, uint16_t member);
 
 /* Why the member's data could not start as a primary, as its node reports; or NULL. */
 const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t member);
+
+/* Whether a member of the instance has that obstacle. */
+bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, const char *cause);
 
 /* A replica that a forced failover can promote now, or HF_INSTANCE_NONE. The name of the group's
  * root stands for any replica. */

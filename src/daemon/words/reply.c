@@ -119,3 +119,10 @@ json_t *hf_control_replay_paused(const char *member)
         "move the instance to another node, or use --force.",
         "cannot switch over: WAL replay is paused on %s", member);
 }
+
+json_t *hf_control_apply_fails(const char *member)
+{
+    return hf_control_errorf("copy-cut-off",
+                             "The primary was not stopped. Run holdfast status to see the error.",
+                             "cannot switch over: %s cannot apply its relay log", member);
+}

@@ -23,7 +23,7 @@ def _break(orders, primary, replicas, index):
         _unlogged(orders, node, f"CREATE INDEX {index} ON hf.t (n)")
     orders.admin(primary, f"CREATE INDEX {index} ON hf.t (n)")
     for node in replicas:
-        _warning(orders, primary, "cannot apply", f"orders@{node}")
+        _warning(orders, primary, "cannot apply", "Duplicate key name", f"recopy orders@{node}")
 
 
 def _warning(orders, node, *words):
@@ -78,6 +78,46 @@ def _apply_errors(orders):
     _intact_member_is_elected(orders)
     _repair_completes_election(orders)
     _unapplied_commits_are_given_up(orders)
+
+
+def _refused(orders, node, *command):
+    refused = orders.cluster.attempt(node, *command)
+    expect(refused.rc and "cannot apply" in refused.out + refused.err, f"{command} is refused: {refused}")
+
+
+def _lasting_errors(orders):
+    """The errors begin one after the other, and last until no replica is synchronized."""
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    orders.wait_equal()
+    for node in replicas:
+        _unlogged(orders, node, f"CREATE INDEX {node} ON hf.t (n)")
+    for node in replicas:
+        orders.admin(primary, f"CREATE INDEX {node} ON hf.t (n)")
+        _warning(orders, primary, "cannot apply", f"orders@{node}")
+    _refused(orders, primary, "move", "orders", replicas[1])
+    _warning(orders, primary, "copy-apply-lag")
+    expect(orders.insert(primary, "late"), "commits continue")
+    _refused(orders, primary, "restart", "orders")
+    expect(orders.insert(primary, "last"), "the refused restart has blocked nothing")
+    orders.lab.power_off(primary)
+    advice = _warning(orders, replicas[0], "cannot apply", "RESET REPLICA")
+    expect("promote" not in advice.get("command", ""), f"no promotion is recommended: {advice}")
+    for node in replicas:
+        _refused(orders, node, "promote", f"orders@{node}", "--yes")
+    _unlogged(orders, replicas[1], f"DROP INDEX {replicas[1]} ON hf.t")
+    advice = _warning(orders, replicas[1], f"promote orders@{replicas[1]} --lose")
+    orders.run(*shlex.split(advice["command"])[1:], "--no-wait")
+    wait_until(lambda: orders.attempt(replicas[1], "SELECT @@read_only").out.strip() == "0", DEADLINE_S,
+               "the repaired replica is promoted")
+    expect(orders.values(replicas[1]) == ["late", "last"], "it has the commits that it acknowledged")
+
+
+def test_mariadb_lasting_apply_errors(world):
+    _lasting_errors(Mysqld(world, "mariadb").begin())
+
+
+def test_mysql_lasting_apply_errors(world):
+    _lasting_errors(Mysqld(world, MYSQL).begin())
 
 
 def test_mariadb_apply_errors(world):

@@ -78,6 +78,8 @@ static void put_progress(json_t *json, const struct hf_driver_copies *sample, co
     put(json, "applied_ms", frozen ? applied : most(applied, sample->applied_ms));
     put(json, "heard_ms", most(hf_json_uint(before, "heard_ms"), sample->heard_ms));
     put(json, "position", sample->position);
+    if (sample->received && !sample->streams)
+        put(json, "received", sample->received);
     put(json, "source_position", sample->source_position);
 }
 
@@ -92,6 +94,10 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
     }
     if (sample->prepared_ms)
         put(json, "prepared_ms", sample->prepared_ms);
+    if (sample->apply_fails)
+        (void)json_object_set_new(json, "apply_fails", json_true());
+    if (sample->apply_stuck)
+        (void)json_object_set_new(json, "apply_stuck", json_true());
     if (sample->replay_paused)
         (void)json_object_set_new(json, "replay_paused", json_true());
     if (sample->unprotected[0])

@@ -6,6 +6,7 @@
  * certificate is due, and for a dry run of `restart`. The node report gets "settings": {INSTANCE:
  * {"pending","overridden","raises","lowers","checked_ms","asked_ms"}}.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "core/maintenance.h"
@@ -15,6 +16,8 @@
 #include "daemon/modules/poolers/poolers.h"
 #include "daemon/modules/requests/requests.h"
 #include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/reply.h"
@@ -217,6 +220,33 @@ static json_t *servers_json(const struct hf_state *state, uint16_t named)
     return servers;
 }
 
+/* A replica with an apply error acknowledges commits only until it is disconnected. */
+static json_t *refuse_blocking(struct hf_host *host, uint16_t i)
+{
+    struct hf_status_input input;
+    uint16_t members[HF_MEMBERS_MAX];
+    char hint[HF_ERROR_TEXT_MAX];
+    const char *broken = NULL;
+    unsigned working = 0;
+    hf_modules_describe(host, &input);
+    const struct hf_state *state = input.state;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        if (!(hf_copy_awaited(state, i) >> k & 1))
+            continue;
+        if (!hf_json_bool(hf_copies_now(&input, members[k]), "apply_fails"))
+            working++;
+        else if (i == members[k] || i == hf_copy_leader(state, i))
+            broken = state->spec.instances[members[k]].name;
+    }
+    if (!broken || working >= state->spec.instances[members[0]].copies.required)
+        return NULL;
+    (void)snprintf(hint, sizeof(hint), "To restart anyway, add --force. " HF_REMEDY_APPLY, broken);
+    return hf_control_errorf(hf_reason_word(HF_REASON_COPY_NO_REPLAY), hint,
+                             "a restart could block commits: they need %s, which cannot apply its "
+                             "relay log and would not reconnect",
+                             broken);
+}
+
 static void on_command(struct hf_host *host, uint64_t connection,
                        const struct hf_control_request *request)
 {
@@ -234,10 +264,15 @@ static void on_command(struct hf_host *host, uint64_t connection,
                                                now_ms, "servers", servers_json(state, i))));
         return;
     }
+    i = hf_group_server(state, i);
+    json_t *refusal = request->force ? NULL : refuse_blocking(host, i);
+    if (refusal) {
+        hf_host_answer(host, connection, refusal);
+        return;
+    }
     struct hf_command *command = hf_command_new(host, connection);
     if (!command)
         return;
-    i = hf_group_server(state, i);
     command->result = json_pack("{s:b, s:o}", "changed", true, "text",
                                 json_sprintf("%s is restarting", state->spec.instances[i].name));
     command->follow.instance = i;

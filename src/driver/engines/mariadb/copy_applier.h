@@ -9,6 +9,9 @@
 /* Whether the SQL thread can be restarted alone, so that the replica keeps acknowledging. */
 bool hf_applier_fails_alone(const struct hf_replica *replica);
 
+/* Updates apply_fails and apply_stuck. Call it before updating the applied position. */
+void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *copies);
+
 /* A replica's part in an election. Starts zeroed. */
 struct hf_applier_vote {
     uint64_t position; /* 0 = not detached */

@@ -257,14 +257,16 @@ static bool waits_for_lock(struct follow *f, uint64_t now_ms)
 static void note_progress(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
+    hf_applier_note(replica, copies);
     if (copies->applied != hf_gtids_position(&replica->applied))
         f->failed_ms = 0;
     if (!f->failed_ms && !replica->applies && replica->apply_text[0])
         f->failed_ms = now_ms;
     copies->transactions = hf_gtids_sum(&replica->applied);
     copies->applied = hf_gtids_position(&replica->applied);
-    copies->apply_lag_ms =
-        hf_apply_lag_ms(&f->timer, hf_gtids_position(&replica->received), copies->applied, now_ms);
+    uint64_t received = hf_gtids_position(&replica->received);
+    copies->received = received > copies->applied ? received : copies->applied;
+    copies->apply_lag_ms = hf_apply_lag_ms(&f->timer, received, copies->applied, now_ms);
     hf_mariadb_measure_backlog(&f->own, f->request, copies);
     copies->readers_block =
         !hf_gtids_cover(&replica->applied, &replica->received) && waits_for_lock(f, now_ms);
@@ -302,7 +304,7 @@ static uint64_t restart(struct follow *f)
     uint64_t verdict = 0;
     confirm_proof(f, 0);
     bool begun = f->dialect->begin(&f->own, f->request, &verdict);
-    if (!begun)
+    if (!begun && (verdict || !f->reply.copies.apply_fails))
         (void)say(f, 0, f->own.text);
     f->again_ms = hf_monotonic_ms() + (hf_gate_applies(&f->request->copy) ? LOOK_MS : AGAIN_MS);
     f->sampled_ms = 0;
@@ -315,7 +317,6 @@ static uint64_t repair(struct follow *f, const struct hf_replica *replica, bool 
 {
     if (!receiver_is_right || f->catches_up || !hf_applier_fails_alone(replica))
         return restart(f);
-    hf_cut(f->reply.text, sizeof(f->reply.text), HF_APPLIER_TEXT, replica->apply_text);
     f->again_ms = hf_monotonic_ms() + AGAIN_MS;
     (void)hf_mariadb_do(&f->own, f->request, "START" HF_SQL_REPLICA "SQL_THREAD", f->again_ms);
     return 0;
@@ -472,6 +473,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (copies->streams &&
         (!streamed || replica.filtered || now_ms >= f->login_ms || events_changed(f, now_ms)))
         check_source(f, now_ms);
+    else if (copies->apply_fails && !replica.applies)
+        hf_cut(f->reply.text, sizeof(f->reply.text), HF_APPLIER_TEXT, replica.apply_text);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
     bool due = replica.receives && f->source && (!streamed || now_ms >= f->lineage_ms);

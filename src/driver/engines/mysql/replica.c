@@ -61,12 +61,25 @@ static bool watch_relay(const struct hf_driver_request *request, const char *ret
     return !first.number || hf_copy_data_write(request, WITNESS_FILE, text) == 0;
 }
 
+/* The replica's status says only that a worker has failed. */
+static void read_worker_error(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              struct hf_replica *replica)
+{
+    static const char query[] =
+        "SELECT TRIM(SUBSTRING(last_error_message, LOCATE(';', last_error_message) + 1)) FROM "
+        "performance_schema.replication_applier_status_by_worker WHERE last_error_number AND "
+        "channel_name = '' ORDER BY last_error_timestamp LIMIT 1";
+    if (replica->apply_error && ask(own, request, query) && own->value[0])
+        hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", own->value);
+}
+
 bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *request,
                    struct hf_replica *ret, bool *ret_lost)
 {
     struct hf_mysql_sets sets;
     if (!hf_mysql_finish_drop(own, request) || !hf_mariadb_replica_status(own, request, ret))
         return false;
+    read_worker_error(own, request, ret);
     bool done = hf_mysql_read_sets(own, request, &sets);
     if (done) {
         ret->applied = ret->logged = without_errant(&sets, sets.executed);
@@ -246,6 +259,23 @@ static bool compare_and_follow(struct hf_mariadb *own, const struct hf_driver_re
     return fail(own, "the primary has purged binary logs that the replica needs");
 }
 
+static bool resume_applier(struct hf_mariadb *own, const struct hf_driver_request *request,
+                           const struct hf_replica *now)
+{
+    return now->applies || now->filtered || hf_gtids_cover(&now->applied, &now->received) ||
+           ask(own, request, "START REPLICA SQL_THREAD");
+}
+
+/* Without a primary, the applier shows whether a promotion could succeed. */
+static bool apply_alone(struct hf_mariadb *own, const struct hf_driver_request *request,
+                        const char *why)
+{
+    struct hf_replica now;
+    if (hf_mysql_look(own, request, &now, NULL) && !now.reset)
+        (void)resume_applier(own, request, &now);
+    return fail(own, why);
+}
+
 bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
                     uint64_t *ret_said)
 {
@@ -253,7 +283,7 @@ bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *requ
     MYSQL *source = NULL;
     bool begun = hf_mariadb_source_reach(request, &source, &error) == HF_SOURCE_ADMITS
                      ? compare_and_follow(own, request, source, ret_said)
-                     : fail(own, error.text);
+                     : apply_alone(own, request, error.text);
     mysql_close(source);
     return begun;
 }
@@ -270,8 +300,7 @@ bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *req
     *ret_position = hf_gtids_position(&now.received);
     if (now.reset)
         return fail(own, HF_MYSQL_RESET_TEXT);
-    return !applies || now.applies || now.filtered || hf_gtids_cover(&now.applied, &now.received) ||
-           ask(own, request, "START REPLICA SQL_THREAD");
+    return !applies || resume_applier(own, request, &now);
 }
 
 /* A row that was changed on the replica alone must not keep acknowledged commits from being

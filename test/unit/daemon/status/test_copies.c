@@ -399,6 +399,18 @@ static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");
 }
 
+static void a_replica_with_an_apply_error_is_no_switchover_target(void **unused)
+{
+    (void)unused;
+    struct hf_driver_copies retrying = {.applied = 1, .streams = true, .apply_fails = true};
+    tell(COPY, retrying, "");
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "", false), "text", "cannot apply");
+    fake.wall_ms += 10000;
+    retrying.streams = false;
+    tell(COPY, retrying, "");
+    HAS(warning("copy-cut-off"), "hint", "holdfast recopy standby");
+}
+
 static void an_old_prepared_transaction_is_reported(void **unused)
 {
     (void)unused;
@@ -439,6 +451,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_family_at_rest),
         TEST(a_switchover_needs_a_replica_that_keeps_up),
+        TEST(a_replica_with_an_apply_error_is_no_switchover_target),
         TEST(what_a_promotion_loses_is_reported),
         TEST(an_old_prepared_transaction_is_reported),
         TEST(figures_are_told_when_they_change_or_age),

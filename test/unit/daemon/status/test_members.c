@@ -342,6 +342,32 @@ static void the_most_complete_member_is_recommended(void **unused)
     assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db2"));
 }
 
+static void the_replica_that_received_most_is_recommended(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    state->instances[slot(DB2)].copy.stand = state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    lose(DB1);
+    report_figure(figures, DB2, "received", 5);
+    report_figure(figures, DB3, "received", 6);
+    assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db3"));
+}
+
+static void the_former_primary_is_recommended_after_a_failed_promotion(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    state->instances[slot(DB2)].copy.stand = state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    lose(DB1);
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNSAFE, 0);
+    strand(DB2);
+    state->nodes[DB1].up = true;
+    assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db1"));
+    state->instances[slot(DB3)].copy.history.term = 0; /* it has followed the new primary */
+    assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db3"));
+}
+
 static void a_manual_promotion_is_not_a_network_fault(void **unused)
 {
     json_auto_t *figures = json_object();
@@ -433,6 +459,8 @@ int main(void)
         TEST(blocked_commits_have_a_way_out),
         TEST(a_reelected_primary_does_not_replace_itself),
         TEST(the_most_complete_member_is_recommended),
+        TEST(the_replica_that_received_most_is_recommended),
+        TEST(the_former_primary_is_recommended_after_a_failed_promotion),
         TEST(a_manual_promotion_is_not_a_network_fault),
         TEST(an_instance_does_not_wait_for_itself),
         TEST(a_member_with_a_substitute_is_not_needed),
