@@ -104,6 +104,8 @@ def _lasting_errors(orders):
     expect("promote" not in advice.get("command", ""), f"no promotion is recommended: {advice}")
     for node in replicas:
         _refused(orders, node, "promote", f"orders@{node}", "--yes")
+    orders.admin(replicas[0], "STOP REPLICA; RESET REPLICA")
+    _warning(orders, replicas[0], f"promote orders@{replicas[0]} --lose")
     _unlogged(orders, replicas[1], f"DROP INDEX {replicas[1]} ON hf.t")
     advice = _warning(orders, replicas[1], f"promote orders@{replicas[1]} --lose")
     orders.run(*shlex.split(advice["command"])[1:], "--no-wait")

@@ -39,14 +39,15 @@ bool hf_applier_fails_alone(const struct hf_replica *replica)
            hf_gtids_cover(&replica->applied, &replica->logged);
 }
 
-/* The server clears its error while it retries. */
+/* The server clears its error while it retries. A promotion ends the readers that hold locks. */
 void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *copies)
 {
     if (replica->applies && copies->applied == hf_gtids_position(&replica->applied) &&
         !hf_gtids_cover(&replica->applied, &replica->received))
         return;
     copies->apply_fails = hf_applier_fails_alone(replica);
-    copies->apply_stuck = copies->apply_fails && !is_conflict(replica->apply_error);
+    copies->apply_stuck = copies->apply_fails && !is_conflict(replica->apply_error) &&
+                          replica->apply_error != ER_LOCK_WAIT_TIMEOUT;
 }
 
 /* Only progress shows that an error is gone, because a retry can take long to fail again. */
