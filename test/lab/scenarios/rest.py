@@ -8,6 +8,7 @@ ON_KERNELS = ("state_is_sized_by_what_is_there",)
 ALONE = ("state_is_sized_by_what_is_there",)
 BACK_S = 60
 BASE_KIB, INSTANCE_KIB = 6 * 1024, 40
+UNTRIMMED_KIB = 512     # GROWN_BYTES in src/daemon/host/memory.c
 SHARED = ("hf:heartbeat", "hf:key-watch", "hf:disk-check", "hf:clients")
 TEMPLATE = "/etc/systemd/system/idle@.service"
 OFFLINE = "  idle-{0}:\n    engine: {{type: service, unit: idle@{0}.service}}\n    online: false\n"
@@ -40,7 +41,7 @@ def test_state_is_sized_by_what_is_there(world):
     try:
         for count in (1, 10, 100):
             world.cluster.apply(text + "".join(map(OFFLINE.format, range(count))))
-            most = BASE_KIB + count * INSTANCE_KIB
+            most = BASE_KIB + UNTRIMMED_KIB + count * INSTANCE_KIB
             wait_until(lambda m=most: max(_own_kib(world, n) for n in ("db1", "db3")) <= m, BACK_S,
                        f"with {count} more instances holdfastd has at most {most} KiB of its own")
             print(f"  {count} more: {_own_kib(world, 'db1')} KiB", flush=True)
