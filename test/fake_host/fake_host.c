@@ -247,6 +247,19 @@ REPLACE(uint32_t, hf_core_awaits_ms, const struct hf_core *core, uint8_t node)
     return 0;
 }
 
+REPLACE(uint8_t, hf_core_next, const struct hf_core *core, uint16_t instance)
+{
+    (void)core, (void)instance;
+    return HF_NODE_NONE;
+}
+
+REPLACE(enum hf_reason_code, hf_core_lacks, const struct hf_core *core, uint16_t instance,
+        uint8_t node)
+{
+    (void)core, (void)instance, (void)node;
+    return HF_REASON_NONE;
+}
+
 REPLACE(bool, hf_core_beside, const struct hf_core *core, uint16_t *ret_instance,
         uint64_t *ret_place)
 {
