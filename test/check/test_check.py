@@ -81,6 +81,12 @@ class Results(InDirectory):
         self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed", tests=["first", "other"]), (3, 1, 0))
         self.assertEqual(self.counts("echo '==1==ERROR: AddressSanitizer: in a child'", False), (0, 1, 0))
 
+    def test_output_of_a_scenario_begins_no_test(self):
+        job = Job("lab", [], counted=True, tests=["tutorial"])
+        lines = ("tutorial ...", "Setting up holdfast (0.3.0) ...", "  passed in 1.0 s", "1 passed, 0 failed")
+        found = results_of(job, 0, [(0, line) for line in lines], 1)
+        self.assertEqual([(one.test, one.result) for one in found], [("lab:tutorial", "passed")])
+
     def test_times(self):
         lines = [(1, "a ..."), (3, "  passed"), (7, "b: ok"), (7, "2 passed, 0 failed")]
         self.assertEqual([r.seconds for r in results_of(Job("j", [], counted=True), 0, lines, 7)], [3, 4])

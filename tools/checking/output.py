@@ -24,7 +24,7 @@ Lines = list[tuple[float, str]]     # Each line with its time since the start of
 def named_tests(job: Job, lines: Lines) -> list[Result]:
     found, begun, since = [], "", 0.0
     for at, line in lines:
-        if match := BEGUN.match(line):
+        if (match := BEGUN.match(line)) and (not job.tests or match[1] in job.tests):
             begun = match[1]
             continue
         if begun and (match := ENDED.match(line)):
