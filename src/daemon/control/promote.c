@@ -184,7 +184,7 @@ static json_t *check_switchover(struct hf_copy_ask *ask)
         hf_json_bool(replica, "readers_block") && hf_json_uint(replica, "unapplied") <= BLOCKED_MAX;
     char hint[HF_ERROR_TEXT_MAX] =
         "The primary was not stopped. Run holdfast status to see the cause.";
-    if (hf_json_bool(replica, "apply_fails")) {
+    if (hf_json_bool(replica, ask->request->force ? "apply_stuck" : "apply_fails")) {
         ask->settles = true;
         return hf_control_apply_fails(ask->name);
     }

@@ -368,6 +368,21 @@ static void the_former_primary_is_recommended_after_a_failed_promotion(void **un
     assert_non_null(strstr(advice("no-promotion", "command"), "promote orders@db3"));
 }
 
+static void force_overrides_only_a_row_conflict(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    input.wall_ms += 10000;
+    report_figure(figures, DB2, "received", 5);
+    json_t *replica = json_object_get(figures, "orders@db2");
+    (void)json_object_set_new(replica, "apply_fails", json_true());
+    assert_non_null(strstr(str(PROMOTE(slot(DB2), .dry_run = true), "text"), "cannot apply"));
+    assert_null(json_object_get(PROMOTE(slot(DB2), .dry_run = true, .force = true), "code"));
+    (void)json_object_set_new(replica, "apply_stuck", json_true());
+    assert_non_null(json_object_get(PROMOTE(slot(DB2), .dry_run = true, .force = true), "code"));
+}
+
 static void a_manual_promotion_is_not_a_network_fault(void **unused)
 {
     json_auto_t *figures = json_object();
@@ -460,6 +475,7 @@ int main(void)
         TEST(a_reelected_primary_does_not_replace_itself),
         TEST(the_most_complete_member_is_recommended),
         TEST(the_replica_that_received_most_is_recommended),
+        TEST(force_overrides_only_a_row_conflict),
         TEST(the_former_primary_is_recommended_after_a_failed_promotion),
         TEST(a_manual_promotion_is_not_a_network_fault),
         TEST(an_instance_does_not_wait_for_itself),
