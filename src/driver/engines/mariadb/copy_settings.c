@@ -9,6 +9,8 @@
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/copy_member.h"
 
+#define COUNT "rpl_semi_sync_source_wait_for_replica_count"
+
 static const char *const of_all[] = {"sync-binlog=1", "innodb-flush-log-at-trx-commit=1", NULL};
 
 static const char *const of_copy[] = {"read-only=1",
@@ -146,7 +148,7 @@ bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_requ
 static bool set_needed(struct hf_mariadb *own, const struct hf_driver_request *request,
                        const char *keeps, uint64_t until_ms)
 {
-    static const char name[] = "rpl_semi_sync_source_wait_for_replica_count";
+    static const char name[] = COUNT;
     char statement[2 * sizeof(name) + 160];
     hf_cut(statement, sizeof(statement),
            "SET GLOBAL %s = CAST(GREATEST(%u, (%s) * @@%s) AS UNSIGNED)", name,
@@ -159,6 +161,30 @@ void hf_mariadb_lower_needed(struct hf_mariadb *own, const struct hf_driver_requ
 {
     if (!disconnects || hf_mariadb_end_sessions(own, request, HF_MYSQL_COMMITTING, until_ms))
         (void)set_needed(own, request, "FALSE", until_ms);
+}
+
+/* MySQL keeps the acknowledgement of a replica that leaves the rule. With that of its substitute,
+ * it could release a commit that a synchronized replica lacks. Commits therefore wait for every
+ * replica until the number is lowered. If only the slack shrinks, the core waits for a proof. */
+static bool outnumber_leavers(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              uint64_t until_ms)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    if (!counts_replicas(request) || !hf_gate_applies(copy))
+        return true;
+    hf_strbuf_addf(&sql,
+                   "SET GLOBAL " COUNT " = (SELECT CAST(GREATEST(@@" COUNT ", IF(@@" COUNT " > 1 "
+                   "AND SUM(was > will) AND (@@" COUNT " > %u OR SUM(was < will)), COUNT(*) - 1, "
+                   "0)) AS UNSIGNED) FROM (SELECT account_locked = 'N' AS was, User IN (''",
+                   hf_gate_needed(copy));
+    for (unsigned k = 1; k < copy->count; k++) {
+        if (copy->awaited >> k & 1)
+            hf_strbuf_addf(&sql, ", '%s'", hf_gate_name(copy, k, HF_GATE_LOGIN).text);
+    }
+    hf_strbuf_add(&sql, ") AS will FROM mysql.user WHERE User LIKE " HF_GATE_LOGINS ") logins)");
+    return hf_strbuf_ok(&sql) && hf_mariadb_do(own, request, sql.data, until_ms);
 }
 
 /* Two members have no logins of their own, unless a third has been removed. Their commit rule does
@@ -186,7 +212,8 @@ bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *re
         return false;
     /* One that waits already is left as it is: what people have changed is to be seen. */
     bool waited = own->value[0] == '1';
-    return set_needed(own, request, "TRUE", until_ms) && set_gate(own, request) &&
+    return (!waited || outnumber_leavers(own, request, until_ms)) &&
+           set_needed(own, request, "TRUE", until_ms) && set_gate(own, request) &&
            set_needed(own, request, waited ? "@@global.gtid_owned <> ''" : "FALSE", until_ms) &&
            (waited || (hf_mariadb_do(own, request, waits, until_ms) &&
                        hf_mariadb_do(own, request, on, until_ms)));
