@@ -292,6 +292,9 @@ static int restart_turns(struct restart *restart, uint32_t options, unsigned fir
     for (size_t k = json_array_size(before); code == HF_EXIT_OK && k < json_array_size(names);
          k++) {
         const char *name = json_string_value(json_array_get(names, k));
+        const json_t *refusal = json_object_get(hf_json_named(restart->group, name), "refusal");
+        if (dry_run && refusal && !restart->options.force)
+            return hf_answer_refused(refusal);
         say(restart, json_sprintf("%s %s (%zu of %zu)", dry_run ? "would restart" : "restarting",
                                   name, k + 1, json_array_size(all)));
         code = dry_run ? HF_EXIT_OK : restart_one(restart, name);

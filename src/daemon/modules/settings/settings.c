@@ -203,24 +203,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     }
 }
 
-/* The servers that `holdfast restart` covers. Only a group's first name stands for all of them. */
-static json_t *servers_json(const struct hf_state *state, uint16_t named)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    json_t *servers = json_array();
-    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++) {
-        uint16_t i = members[k];
-        if (!hf_is_group(state, i) && (named == members[0] || named == i))
-            (void)json_array_append_new(
-                servers, json_pack("{s:s, s:b, s:b}", "name", state->spec.instances[i].name,
-                                   "primary", hf_copy_leader(state, i) == i, "database",
-                                   (hf_engine(state->spec.instances[i].engine.type)->is &
-                                    HF_IS_DATABASE) != 0));
-    }
-    return servers;
-}
-
-/* A replica with an apply error acknowledges commits only until it is disconnected. */
+/* A replica with an apply error acknowledges commits, but cannot always reconnect. */
 static json_t *refuse_blocking(struct hf_host *host, uint16_t i)
 {
     struct hf_status_input input;
@@ -243,8 +226,27 @@ static json_t *refuse_blocking(struct hf_host *host, uint16_t i)
     (void)snprintf(hint, sizeof(hint), "To restart anyway, add --force. " HF_REMEDY_APPLY, broken);
     return hf_control_errorf(hf_reason_word(HF_REASON_COPY_NO_REPLAY), hint,
                              "a restart could block commits: they need %s, which cannot apply its "
-                             "relay log and would not reconnect",
+                             "relay log and might not reconnect",
                              broken);
+}
+
+/* The servers that `holdfast restart` covers. Only a group's first name stands for all of them. */
+static json_t *servers_json(struct hf_host *host, uint16_t named)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t members[HF_MEMBERS_MAX];
+    json_t *servers = json_array();
+    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++) {
+        uint16_t i = members[k];
+        if (!hf_is_group(state, i) && (named == members[0] || named == i))
+            (void)json_array_append_new(
+                servers, json_pack("{s:s, s:b, s:b, s:o*}", "name", state->spec.instances[i].name,
+                                   "primary", hf_copy_leader(state, i) == i, "database",
+                                   (hf_engine(state->spec.instances[i].engine.type)->is &
+                                    HF_IS_DATABASE) != 0,
+                                   "refusal", refuse_blocking(host, i)));
+    }
+    return servers;
 }
 
 static void on_command(struct hf_host *host, uint64_t connection,
@@ -261,7 +263,7 @@ static void on_command(struct hf_host *host, uint64_t connection,
             json_pack("{s:s, s:I}", "check", request->instance, "asked_ms", now_ms));
         hf_host_answer(host, connection,
                        hf_control_ok(json_pack("{s:b, s:I, s:o}", "changed", false, "asked_ms",
-                                               now_ms, "servers", servers_json(state, i))));
+                                               now_ms, "servers", servers_json(host, i))));
         return;
     }
     i = hf_group_server(state, i);
