@@ -58,7 +58,8 @@ static const char *condition_text(enum hf_core_condition condition)
     case HF_CORE_NO_GROUP:
         return "no connection to corosync";
     case HF_CORE_NO_QUORUM:
-        return "no quorum: this node cannot make changes and will stop its instances";
+        return "no quorum: this node cannot make changes and will stop its instances, except "
+               "those in failsafe mode";
     case HF_CORE_JOINING:
         return "quorum reached; waiting for the cluster state";
     case HF_CORE_MEMBER:
