@@ -130,7 +130,7 @@ struct hf_driver_copies {
     uint64_t unapplied;    /* replica: bytes received and not yet applied */
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
-    bool apply_fails;      /* replica: it cannot apply a transaction, and cannot reconnect */
+    bool apply_fails;      /* replica: it cannot apply a transaction, and might not reconnect */
     bool apply_stuck;      /* replica: a promotion could not override that error */
     bool replay_paused;    /* replica: an administrator has paused replay */
     bool unanswered;       /* replica: hf_stall_is_unreached; primary: the last poll timed out */

@@ -1,7 +1,7 @@
 /*
  * sync_replay.c - keeps commits running when the last replica cannot apply its log.
  *
- * Such a replica acknowledges while it is in the commit rule. With MariaDB and MySQL, it cannot
+ * Such a replica acknowledges while it is in the commit rule. With MariaDB, it cannot
  * reconnect once it has left, because that would discard its relay log.
  */
 #include "base/planted.h"

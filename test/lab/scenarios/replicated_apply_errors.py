@@ -97,6 +97,7 @@ def _lasting_errors(orders):
     _refused(orders, primary, "move", "orders", replicas[1])
     _warning(orders, primary, "copy-apply-lag")
     expect(orders.insert(primary, "late"), "commits continue")
+    _refused(orders, primary, "restart", "orders", "--dry-run")
     _refused(orders, primary, "restart", "orders")
     expect(orders.insert(primary, "last"), "the refused restart has blocked nothing")
     orders.lab.power_off(primary)
@@ -112,6 +113,31 @@ def _lasting_errors(orders):
     wait_until(lambda: orders.attempt(replicas[1], "SELECT @@read_only").out.strip() == "0", DEADLINE_S,
                "the repaired replica is promoted")
     expect(orders.values(replicas[1]) == ["late", "last"], "it has the commits that it acknowledged")
+
+
+def _broken_replicas_restart(orders):
+    """MariaDB would discard the relay log if it reconnected, so its commits wait for the rebuild."""
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, replicas, "first")
+    expect(orders.insert(primary, "before"), "commits continue")
+    _warning(orders, primary, "copy-apply-lag")
+    for node in replicas:
+        orders.run("restart", f"orders@{node}", "--force")
+    if orders.kind == "mysql":
+        expect(orders.insert(primary, "restarted"), "a restarted replica acknowledges again")
+    for node in replicas:
+        _warning(orders, primary, "cannot apply", f"recopy orders@{node}")
+        orders.run("recopy", f"orders@{node}", "--yes")
+    expect(orders.wait_healthy() == primary and orders.insert(primary, "after"), "the rebuilds restore service")
+    orders.wait_equal()
+
+
+def test_mariadb_broken_replicas_restart(world):
+    _broken_replicas_restart(Mysqld(world, "mariadb").begin())
+
+
+def test_mysql_broken_replicas_restart(world):
+    _broken_replicas_restart(Mysqld(world, MYSQL).begin())
 
 
 def test_mariadb_lasting_apply_errors(world):

@@ -5,7 +5,7 @@
  * primary's address. The applier keeps running, because MySQL discards the relay log if the address
  * changes while both threads are stopped. If the applier has stopped, it first applies that log.
  * Failure mode: a transaction cannot be applied -> the relay log stays, and the replica neither
- * follows nor is promoted. Whatever is interrupted can be repeated.
+ * follows a new primary nor is promoted. Whatever is interrupted can be repeated.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -201,14 +201,30 @@ uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *
     return verdict_of(found.history);
 }
 
-static bool keeps_applying(struct hf_mariadb *own, const struct hf_driver_request *request,
-                           const struct hf_replica *replica)
+static bool is_configured(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const struct hf_replica *replica)
 {
-    return replica->applies && !replica->delayed && !replica->filtered &&
+    return !replica->delayed && !replica->filtered &&
            ask(own, request,
                "SELECT auto_position = '1' AND @@replica_preserve_commit_order FROM "
                "performance_schema.replication_connection_configuration WHERE channel_name = ''") &&
            own->value[0] == '1';
+}
+
+/* Commits may need a replica that cannot apply. It can reconnect only with its stored settings,
+ * because a change would discard the relay log. */
+static bool receive_alone(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_replica now;
+    struct hf_error why;
+    hf_error_set(&why, "%s", own->text);
+    if (!hf_mysql_look(own, request, &now, NULL) || !hf_applier_fails_alone(&now) ||
+        strcmp(now.source, request->copy.source) != 0 || hf_gate_bars(request, &now) ||
+        hf_mariadb_needs_other_port(request, &now) || hf_mariadb_tls_is_outdated(request, &now) ||
+        !is_configured(own, request, &now))
+        return fail(own, why.text);
+    return hf_mariadb_choose_mode(own, request, false) &&
+           ask(own, request, "START REPLICA IO_THREAD");
 }
 
 static bool follow(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *source)
@@ -230,9 +246,11 @@ static bool follow(struct hf_mariadb *own, const struct hf_driver_request *reque
     hf_mariadb_tls_replication(request, source, &statement);
     if (!ask(own, request, durable) || !hf_mariadb_replica_status(own, request, &now))
         return false;
-    if (!keeps_applying(own, request, &now)) {
+    if (!now.applies || !is_configured(own, request, &now)) {
         hf_strbuf_add(&statement, ", SOURCE_AUTO_POSITION = 1");
-        if (!drain(own, request) || !hf_mysql_reset_replica(own, request) ||
+        if (!drain(own, request))
+            return admitted && receive_alone(own, request);
+        if (!hf_mysql_reset_replica(own, request) ||
             !ask(own, request, "SET GLOBAL replica_preserve_commit_order = 1"))
             return false;
     }
