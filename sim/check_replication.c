@@ -2,7 +2,7 @@
  * acknowledged commit is discarded (I16). Sets in the simulator have one bit per instance slot. */
 #include "core/node_set.h"
 #include "core/replication/rule.h"
-#include "family.h"
+#include "standby.h"
 
 uint8_t sim_member_slots(const struct hf_state *state, uint8_t set)
 {
@@ -77,6 +77,14 @@ void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log)
     }
 }
 
+/* A site that was promoted by mistake may have built on rows that this site never acknowledged. */
+static bool only_other_site_needs(struct sim_family *family, const struct sim_log *log,
+                                  const struct sim_log *primary)
+{
+    return family->site.split && sim_log_within(log, &sim_other_site(family)->log) &&
+           sim_log_within(&family->acknowledged, primary);
+}
+
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary)
 {
     const struct sim_family *family = world->family;
@@ -88,7 +96,8 @@ void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary)
             rows = acknowledged < log.part[p].end ? acknowledged : log.part[p].end;
     }
     sim_log_cut(&log, rows);
-    if (family->has_history && !sim_log_within(&log, &family->member[primary].log))
+    if (family->has_history && !sim_log_within(&log, &family->member[primary].log) &&
+        !only_other_site_needs(world->family, &log, &family->member[primary].log))
         sim_violation(world, "I16: member %u discards acknowledged rows that member %u lacks", i,
                       primary);
 }
