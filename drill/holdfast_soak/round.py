@@ -65,10 +65,15 @@ class Round:
         if self.status:
             instance = self.status["instances"][0]
             health = instance["health"]
-            self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"], health["code"],
-                                             self._is_observed(instance)))
+            codes = [warning["code"] for warning in self.status["warnings"]]
+            # On shared disks, no other node sees whether an isolated owner still serves.
+            unseen = (self.cluster.layout.shared and "node-awaited" in codes and
+                      instance["owner"] in harmed(self.harms, Harm.CLUSTER))
+            if health["available"] or not unseen:
+                self.samples.append(judge.Sample(self.status["time_ms"] / 1000, node, health["available"],
+                                                 health["code"], self._is_observed(instance)))
             self._note(f"status on {node}: {instance['phase']} on {instance['owner']}, available "
-                       f"{health['available']}, {[warning['code'] for warning in self.status['warnings']]}")
+                       f"{health['available']}, {codes}")
 
     def _watch(self, done: Callable[[], object], seconds: float, pause_s: float = 0.1) -> bool:
         end = time.time() + seconds
