@@ -192,6 +192,7 @@ static const struct directed {
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_OUTAGE_NOT_DOUBTED, sim_standby_stories},
+    {HF_PLANT_OLD_REPORT_SERVES, sim_standby_stories},
     {HF_PLANT_CHOICE_DOUBTED, sim_standby_stories},
     {HF_PLANT_OFFER_BEFORE_DURABLE, sim_standby_stories},
     {HF_PLANT_DEMOTED_NOT_LEADER, sim_standby_stories},

@@ -112,7 +112,7 @@ static void administer(struct sim_world *world, bool overdue)
     if (!family->site.serves && !family->site.offers && !family->site.newest && root->standby &&
         abandoned && (family->site.chosen_us || root->offered))
         promote(world, hf_copy_leader(state, 0));
-    else if (root->standby && family->site.newest && overdue)
+    else if ((root->standby || root->unsure) && family->site.newest && overdue)
         family->site.chosen_us = 0; /* that command was refused or lost */
     sim_site_happens(world, SIM_SITE_PROMOTED);
 }

@@ -362,6 +362,18 @@ static unsigned tell_shared(struct sim_world *world)
     return bad;
 }
 
+static unsigned run_regressions(struct sim_world *world)
+{
+    static const unsigned seeds[] = {2099542104, 2099549789, 2099558929};
+    unsigned bad = 0;
+    for (size_t s = 0; s < sizeof(seeds) / sizeof(seeds[0]) && !(bad && world->hunting); s++) {
+        sim_saved_forget(world);
+        sim_standby_run(world, seeds[s]);
+        bad += report(world, "regression", seeds[s]);
+    }
+    return bad;
+}
+
 unsigned sim_standby_stories(struct sim_world *world)
 {
     static const struct {
@@ -400,6 +412,7 @@ unsigned sim_standby_stories(struct sim_world *world)
         }
     }
     bad += bad && world->hunting ? 0 : tell_shared(world);
+    bad += bad && world->hunting ? 0 : run_regressions(world);
     sim_saved_forget(world);
     return bad;
 }

@@ -206,6 +206,7 @@
     X(CRASHED_STAYS_SAFE, 0, "a crashed replica with MyISAM tables counts as synchronized")        \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")       \
     X(OUTAGE_NOT_DOUBTED, 0, "a site serves after a long outage without asking the other site")    \
+    X(OLD_REPORT_SERVES, 0, "a report from before a loss of quorum hides a site's outage")         \
     X(CHOICE_DOUBTED, 0, "a site that an administrator promoted waits for the other site")         \
     X(OFFER_BEFORE_DURABLE, 0, "a site offers the primary role before its demotion is durable")    \
     X(DEMOTED_NOT_LEADER, 0, "the only member with the last commits does not make the offer")      \

@@ -110,9 +110,11 @@ struct hf_gave_way {
     bool waiting;
     uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
     uint64_t contact_ms;        /* until then the member replicated without its node (failsafe.c) */
+    uint64_t reported_ms;       /* its owner's last report arrived then */
     /* Root (other_site.c): until then the instance served; UINT64_MAX = it does, 0 = unknown. */
     uint64_t served_ms;
-    bool chosen; /* an administrator has promoted this site, which has not served since */
+    uint64_t absent_ms; /* this node's last loss of quorum began to stop servers then */
+    bool chosen;        /* an administrator has promoted this site, which has not served since */
 };
 
 struct hf_local {

@@ -90,6 +90,7 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
         return;
     memcpy(&core->reports[i], report, sizeof(*report));
     core->report_node[i] = node;
+    core->gave_way[i].reported_ms = core->now_ms;
 }
 
 void hf_report_message(struct hf_core *core, uint8_t node, struct hf_message *message)

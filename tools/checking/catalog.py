@@ -95,7 +95,6 @@ def simulator(full: bool) -> Iterator[Job]:
     yield job("operations", "copies", "--operations")
     yield job("replicated-stories", "copies", "--replicated", "--stories")
     yield job("fixed-standby-seeds", "copies", "--standby", "--seeds", 500)
-    yield job("standby-regression-seed", "copies", "--standby", "--seed", 2099542104)
     yield job("standby-stories", "copies", "--standby", "--stories")
     yield job("interrupted-site-switchovers", "copies", "--standby", "--orders")
     yield job("zones", "copies", "--zones")

@@ -29,19 +29,28 @@ static bool primary_is_online(const struct hf_replication *g)
 
 /* ---- Outages of a replicated instance ---- */
 
-/* Only its replicas see a primary in failsafe mode. */
-static bool serves(const struct hf_replication *g)
+/* Ignores reports from before since_ms. Only its replicas see a primary in failsafe mode. */
+static bool serves(const struct hf_replication *g, uint64_t since_ms)
 {
-    uint64_t said = 0;
-    for (unsigned k = 1; g->lead->copy.role == HF_COPY_PRIMARY && k < g->count; k++)
-        said |= hf_replica_observed(g, g->members[k]);
-    return primary_is_online(g) || said & HF_SAID_PRIMARY_ANSWERS;
+    for (unsigned k = 1; g->lead->copy.role == HF_COPY_PRIMARY && k < g->count; k++) {
+        uint16_t i = g->members[k];
+        bool says = i == g->leader ? primary_is_online(g)
+                                   : (hf_replica_observed(g, i) & HF_SAID_PRIMARY_ANSWERS) != 0;
+        if (says && g->core->gave_way[i].reported_ms >= since_ms)
+            return true;
+    }
+    return false;
+}
+
+static bool lacks_quorum(const struct hf_core *core)
+{
+    return core->quorum_lost_ms && core->now_ms >= hf_local_duty_starts(core);
 }
 
 /* Whether this node has been stalled, or without quorum, for long enough to stop servers. */
 static bool was_absent(const struct hf_core *core)
 {
-    return (core->quorum_lost_ms && core->now_ms >= hf_local_duty_starts(core)) ||
+    return lacks_quorum(core) ||
            (core->now_ms < core->tilt_until_ms &&
             core->tilt_gap_ms >= core->state.spec.cluster.quorum_loss_stop_ms / 2);
 }
@@ -52,10 +61,14 @@ static void watch(const struct hf_replication *g)
     bool held = own->served_ms == UINT64_MAX;
     bool switches = held && g->lead->copy.turn == HF_TURN_GIVES_WAY && g->lead->copy.planned;
     bool absent = was_absent(g->core);
-    own->chosen &= !absent && g->lead->wanted && !serves(g);
+    /* Nodes that lose quorum together keep each other's reports until they have it again. */
+    if (lacks_quorum(g->core) && !HF_PLANTED(OLD_REPORT_SERVES))
+        own->absent_ms = hf_local_duty_starts(g->core);
+    bool serving = serves(g, own->absent_ms);
+    own->chosen &= !absent && g->lead->wanted && !serving;
     if (absent)
         own->served_ms = 0;
-    else if (!g->core->quorum_lost_ms && (own->chosen || switches || serves(g)))
+    else if (!g->core->quorum_lost_ms && (own->chosen || switches || serving))
         own->served_ms = UINT64_MAX;
     else if (held)
         own->served_ms = g->core->now_ms;
@@ -90,7 +103,7 @@ static bool returns_from_outage(const struct hf_replication *g)
     bool unreported = g->lead->copy.role == HF_COPY_PRIMARY && g->lead->copy.turn == HF_TURN_NONE &&
                       g->lead->owner != HF_NODE_NONE && !hf_member_report(g->core, g->leader);
     if (!g->replicated || !g->root->term || g->root->standby || g->root->unsure ||
-        !g->lead->wanted || unreported || serves(g) || HF_PLANTED(OUTAGE_NOT_DOUBTED))
+        !g->lead->wanted || unreported || serves(g, 0) || HF_PLANTED(OUTAGE_NOT_DOUBTED))
         return false;
     return !served_ms || (served_ms != UINT64_MAX && g->core->now_ms >= served_ms + OUTAGE_MS);
 }
