@@ -45,7 +45,16 @@ static bool command(json_t *request, char *why, size_t room)
     struct hf_error error = {0};
     json_t *reply = NULL;
     (void)json_object_set_new(request, "follow", json_true());
-    int r = hf_control_stream(request, COMMAND_MS, any_line, NULL, &reply, &error);
+    uint64_t end_ms = hf_monotonic_ms() + ROWS_WAIT_MS;
+    int r = 0;
+    /* A replica that has just rejoined counts as synchronized while it is still catching up. */
+    while ((r = hf_control_stream(request, COMMAND_MS, any_line, NULL, &reply, &error)) == 0 &&
+           hf_json_is(json_object_get(reply, "error"), "code", "no-replica-ready") &&
+           hf_left_ms(end_ms) > 0) {
+        json_decref(reply);
+        reply = NULL;
+        (void)poll(NULL, 0, 5 * LOOK_MS);
+    }
     json_decref(request);
     bool good = r == 0 && hf_json_bool(reply, "ok");
     if (r != 0)
