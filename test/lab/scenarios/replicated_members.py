@@ -23,6 +23,9 @@ def _fail_over_and_back(orders):
         expect(orders.power_cycle(first) != first, "a replica is promoted")
         expect(orders.has_marked_data(first), "the former primary rejoins without a full copy")
         client.wait_rows(30, DEADLINE_S)
+        count = "SELECT COUNT(*) FROM hf.hf_rows"
+        written = int(orders.admin(orders.primary(), count))
+        wait_until(lambda: int(orders.admin(first, count)) >= written, DEADLINE_S, "it has applied its backlog")
         orders.run("move", "orders", first)
         expect(orders.wait_healthy() == first, "the switchover reaches its target")
         client.wait_rows(30, DEADLINE_S)
