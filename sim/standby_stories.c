@@ -364,7 +364,7 @@ static unsigned tell_shared(struct sim_world *world)
 
 static unsigned run_regressions(struct sim_world *world)
 {
-    static const unsigned seeds[] = {2099542104, 2099549789, 2099558929};
+    static const unsigned seeds[] = {745057443, 2099542104, 2099549789, 2099558929};
     unsigned bad = 0;
     for (size_t s = 0; s < sizeof(seeds) / sizeof(seeds[0]) && !(bad && world->hunting); s++) {
         sim_saved_forget(world);
