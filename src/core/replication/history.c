@@ -73,7 +73,7 @@ void hf_history_record(struct hf_state *state, const struct hf_change *promotion
 }
 
 /* A delayed member keeps its data for as long as it can. While this site offers the primary role,
- * it may have the only copy of the last commits. */
+ * any member may have commits that the other site lacks. */
 bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i)
 {
     return state->instances[i].wanted && !state->spec.instances[i].copies.delay_ms &&
