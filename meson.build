@@ -1,5 +1,5 @@
 project('holdfast', 'c',
-  version: '0.3.0',
+  version: '0.4.0',
   meson_version: '>= 0.56',
   default_options: [
     'c_std=c17',

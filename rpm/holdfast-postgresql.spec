@@ -34,5 +34,8 @@ make -C postgresql PG_CONFIG=@PG_CONFIG@ DESTDIR=%{buildroot} install
 %{pkglibdir}/holdfast_commit.so
 
 %changelog
+* Fri Jan 01 2027 Holdfast developers <holdfast@localhost> - 0.4.0-1
+- New version; see the release notes.
+
 * Wed Dec 30 2026 Holdfast developers <holdfast@localhost> - 0.3.0-1
 - Add the package.

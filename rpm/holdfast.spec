@@ -154,6 +154,9 @@ fi
 %{_mandir}/man8/holdfast-guard.8*
 
 %changelog
+* Fri Jan 01 2027 Holdfast developers <holdfast@localhost> - 0.4.0-1
+- New version; see the release notes.
+
 * Wed Dec 30 2026 Holdfast developers <holdfast@localhost> - 0.3.0-1
 - New version; see the release notes.
 
