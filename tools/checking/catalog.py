@@ -1,9 +1,8 @@
-"""The jobs of `make check` and `make check-full`, and the two builds that they use."""
+"""The jobs of `make check` and `make check-full`."""
 
 import json
 import os
 import secrets
-import shutil
 import subprocess
 from collections import defaultdict
 from collections.abc import Iterator
@@ -12,23 +11,14 @@ from pathlib import Path
 
 from holdfast_lab import host
 
+from . import simulator, soak
 from .areas import AREAS, area_of
+from .builds import BUILD, OPTIONS, PRODUCT, SANITIZED, in_lab
 from .job import SLOTS, SOURCE, Job
+from .servers import install, servers_of
 
-BUILD = Path(os.environ.get("HOLDFAST_BUILD", SOURCE / "build/check")).resolve()
-SANITIZED = BUILD.with_name(BUILD.name + "-sanitized")
-FAST_LINKER = ["-Dc_link_args=-fuse-ld=gold"] if shutil.which("ld.gold") else []
-# -g1 is enough for stack traces and compiles faster. UBSan's instrumentation causes false conversion warnings.
-OPTIONS = {
-    BUILD: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Dc_args=-g1"],
-    SANITIZED: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Doptimization=0", "-Db_sanitize=address,undefined",
-                "-Dc_args=-g1 -Wno-conversion -fno-sanitize-recover=all", *FAST_LINKER],
-}
-PRODUCT = ["--stage", *(f"test/{name}" for name in (
-    "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
 MEMORY_CHECKS = {"MALLOC_PERTURB_": "165", "ASAN_OPTIONS": "allocator_may_return_null=1",
                  "UBSAN_OPTIONS": "print_stacktrace=1"}
-KERNEL_SLOTS = 2
 
 
 def static(full: bool) -> Iterator[Job]:
@@ -66,69 +56,6 @@ def unit(full: bool) -> Iterator[Job]:
             yield job
         elif full and not job.needs:
             yield replace(job, name=job.name.replace("unit/", "optimized/"))
-
-
-def simulator(full: bool) -> Iterator[Job]:
-    def job(name: str, program: str, *arguments: object) -> Job:
-        return Job(f"sim/{name}", [str(BUILD / "sim" / program), *map(str, arguments)],
-                   targets={BUILD: [f"sim/{program}"]})
-
-    if full:
-        first = secrets.randbelow(2 ** 31)
-        yield job("planted-faults", "planted")
-        yield job("fresh-seeds", "sim", "--seeds", 10000, "--first", first, "--jobs", 1)
-        yield job("fresh-replica-seeds", "copies", "--seeds", 5000, "--first", first)
-        yield job("fresh-replicated-seeds", "copies", "--replicated", "--seeds", 5000, "--first", first)
-        yield job("fresh-standby-seeds", "copies", "--standby", "--seeds", 5000, "--first", first)
-        yield job("fresh-zone-seeds", "copies", "--replicated", "--seeds", 3000, "--first", 10 ** 12 + first)
-        yield job("fresh-single-ack-seeds", "copies", "--replicated", "--seeds", 3000, "--first", 2 * 10 ** 12 + first)
-        yield job("fresh-module-seeds", "modules", "--seeds", 3000, "--first", first)
-        yield job("operation-seeds", "copies", "--operations", "--seeds", 2000, "--first", first)
-        yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
-        yield job("replicated-fault-pairs", "copies", "--replicated", "--orders", "--every", 7)
-        yield job("interrupted-prefixes", "worlds", "prefixes")
-        yield job("small-worlds", "worlds", "small", 2)
-        yield Job("sim/model", ["sim/model/check"], counted=True)
-    yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
-    yield job("fixed-replica-seeds", "copies", "--seeds", 500)
-    yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
-    yield job("operations", "copies", "--operations")
-    yield job("replicated-stories", "copies", "--replicated", "--stories")
-    yield job("fixed-standby-seeds", "copies", "--standby", "--seeds", 500)
-    yield job("standby-stories", "copies", "--standby", "--stories")
-    yield job("interrupted-site-switchovers", "copies", "--standby", "--orders")
-    yield job("zones", "copies", "--zones")
-    yield job("single-ack", "copies", "--single-ack")
-    yield job("placement-stories", "copies", "--placement")
-    yield job("fixed-module-seeds", "modules", "--seeds", 300)
-    yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
-    yield Job("sim/published-result", ["tools/verified", "check"])
-    yield Job("sim/core-purity", ["sh", "-c", 'test/core_purity.sh "$0"/src/core/libholdfast-core.a.p/*.o', str(BUILD)],
-              targets={BUILD: ["src/core/libholdfast-core.a"]})
-    for story in sorted(SOURCE.glob("test/golden/*.txt")):
-        yield job(f"golden/{story.stem}", "golden", story.relative_to(SOURCE))
-
-
-def in_lab(name: str, nodes: str, *argv: str, alone: bool = False) -> Job:
-    return Job(name, list(argv), slots=SLOTS if alone else KERNEL_SLOTS if nodes == "kernels" else 1, needs=nodes,
-               counted=True, targets={BUILD: PRODUCT})
-
-
-def install(*servers: str) -> tuple[str, ...]:
-    """The command that installs servers."""
-    return ("sh", "-ec", 'for one; do tools/install-engine "$one"; done', "sh", *servers) if servers else ()
-
-
-def servers_of(name: str, tests: list[str]) -> Iterator[str]:
-    """The servers that a job of scenarios needs beside the host's."""
-    if "operations_upgrade_of_a_subscriber" in tests:
-        yield from ("postgresql-17-debian", "postgresql-17", "postgresql-18")
-    elif "/life_cycle" in name or "/marks_ranges/" in name:
-        yield "postgresql-17-debian"
-    if any("mysql" in test for test in tests):
-        yield from ("mysql-8.0", "mysql-8.4")
-    if any("mariadb_11_8" in test for test in tests):
-        yield "mariadb-11.8"
 
 
 def scenarios(full: bool) -> Iterator[Job]:
@@ -200,28 +127,8 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms))
 
 
-def soak(full: bool) -> Iterator[Job]:
-    def job(name: str, *arguments: str) -> Job:
-        return replace(in_lab(f"soak/{name}", "native", "drill/soak", *arguments, alone=full), counted=False,
-                       prepare=install("mysql-8.4") if "mysql" in arguments else ())
-
-    if not full:
-        yield job("fixed", "--tolerant", "--draw", "port-blocked/primary+storm", "stop-corosync/others+lock",
-                  "power-cut/replica+bulk+role-settings")
-        return
-    yield job("pair/mariadb", "--engine", "mariadb", "--pair", "--rounds", "15",
-              "--seed", str(secrets.randbelow(10 ** 6)))
-    for engine in ("postgresql", "mariadb", "mysql"):
-        yield job(f"unobserved/{engine}", "--engine", engine, "--draw", "hung-server/replica+hung-disk/primary+long")
-        yield job(f"zones/{engine}", "--engine", engine, "--zones", "--rounds", "12",
-                  "--seed", str(secrets.randbelow(10 ** 6)))
-        for storage, rounds in (("replicated", "25"), ("shared", "10")):
-            yield job(f"{storage}/{engine}", "--engine", engine, "--storage", storage, "--rounds", rounds,
-                      "--seed", str(secrets.randbelow(10 ** 6)))
-
-
 def jobs(full: bool, selectors: list[str]) -> list[Job]:
-    found = [job for part in (static, simulator, unit, end_to_end, soak, scenarios) for job in part(full)]
+    found = [job for part in (static, simulator.jobs, unit, end_to_end, soak.jobs, scenarios) for job in part(full)]
     if any(word.startswith("engine-versions") for word in selectors):       # Only on request: it downloads servers.
         found += engine_versions()
     if selectors:                   # Only on request: they download Debian 11 and 13.
