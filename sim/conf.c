@@ -2,7 +2,7 @@
  * conf.c - corosync.conf: each daemon writes it from the state (src/daemon/modules/corosync), its
  * corosync reads it when it starts or when anybody in the ring asks all to read theirs again. A
  * node has no vote until it was a member once. Between two members' writing, the files differ.
- * Where a node was removed, all are asked once everybody has heard of that, or after a while.
+ * After a removal, the reload waits for the members' reports, which arrive without delay here.
  */
 #include "world.h"
 
@@ -10,8 +10,6 @@
 
 #include "base/planted.h"
 #include "core/request.h"
-
-#define ALL_WRITE_US (3 * SIM_S)
 
 static struct sim_conf render(const struct hf_state *state)
 {
@@ -34,6 +32,39 @@ static bool same(const struct sim_conf *a, const struct sim_conf *b)
            a->host == b->host;
 }
 
+/* Otherwise the two could form a ring in which this healthy node has no place. */
+static void check_reload(struct sim_world *world, uint8_t n)
+{
+    const struct sim_node *node = &world->node[n];
+    uint64_t ring = world->ring[node->ring].members;
+    uint64_t dropped = ring & ~node->file.nodes;
+    for (uint8_t m = 0; m < SIM_NODES && node->told_quorate; m++) {
+        if (ring & node->file.nodes & sim_bit(m) && world->node[m].file.nodes & dropped)
+            sim_violation(world, "reload: %s drops a node that %s still lists",
+                          sim_node_name(world, n), sim_node_name(world, m));
+    }
+}
+
+static void reload_when_confirmed(struct sim_world *world, uint8_t n)
+{
+    struct sim_node *node = &world->node[n];
+    if (!node->reload_due)
+        return;
+    struct hf_node_lists lists = {0};
+    for (uint8_t m = 0; m < SIM_NODES; m++) {
+        const struct sim_node *other = &world->node[m];
+        if (m == n || (other->connected && other->ring == node->ring)) {
+            lists.listed[m] = other->file.nodes;
+            lists.reporting |= sim_bit(m);
+        }
+    }
+    if (hf_core_reload_awaits(node->core, &lists))
+        return;
+    node->reload_due = false;
+    check_reload(world, n);
+    sim_group_conf(world, n);
+}
+
 /* The daemon of a member looks after each step whether the list of nodes has changed: also of one
  * that has no vote yet, for others may have been let in since it got its file. */
 void sim_conf_follow(struct sim_world *world, uint8_t n)
@@ -41,11 +72,7 @@ void sim_conf_follow(struct sim_world *world, uint8_t n)
     struct sim_node *node = &world->node[n];
     const struct hf_state *state = hf_core_state(node->core);
     struct hf_core_view view;
-    if (node->reload_by_us &&
-        (hf_core_votes_known(node->core) || world->now >= node->reload_by_us)) {
-        node->reload_by_us = 0;
-        sim_group_conf(world, n);
-    }
+    reload_when_confirmed(world, n);
     if (node->conf_seen == state->nodes_version)
         return;
     struct sim_conf conf = render(state);
@@ -62,10 +89,8 @@ void sim_conf_follow(struct sim_world *world, uint8_t n)
     if (same(&conf, &node->file) && same(&conf, &node->live))
         return; /* it looks again what counts, in modules/corosync, after a start in between */
     node->file = conf;
-    if (fewer)
-        node->reload_by_us = world->now + ALL_WRITE_US;
-    else
-        sim_group_conf(world, n);
+    node->reload_due = true;
+    reload_when_confirmed(world, n);
 }
 
 /* Every corosync of the ring reads its own file, at one place of the order. */

@@ -210,7 +210,8 @@ void sim_daemon_start(struct sim_world *world, uint8_t n)
     node->config.watchdog = node->watchdog;
     node->config.watchdog_s = node->watchdog_s;
     uint64_t unfed_us = node->unfed_us;
-    node->unfed_us = node->conf_seen = node->unserved_us = node->reload_by_us = 0;
+    node->unfed_us = node->conf_seen = node->unserved_us = 0;
+    node->reload_due = false;
     if (node->watchdog && node->promised_us && world->now > node->promised_us)
         node->unfed_us = node->promised_us; /* it is opened with the time that is left */
     node->lacking = 0;

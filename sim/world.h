@@ -223,9 +223,9 @@ struct sim_node {
     struct sim_voter voter;
     struct sim_forced forced;
     struct sim_beats paces;
-    uint64_t conf_seen;    /* version of the nodes' list that its daemon wrote */
-    uint64_t reload_by_us; /* then at the latest it asks all to read theirs again, 0 = it has */
-    bool told_quorate;     /* what votequorum said last */
+    uint64_t conf_seen; /* version of the nodes' list that its daemon wrote */
+    bool reload_due;    /* it has written its file, and not yet requested a reload */
+    bool told_quorate;  /* what votequorum said last */
     uint64_t view, view_incarnations[SIM_NODES];
     uint64_t ring_seq;                 /* highest it knows; on its disk */
     uint64_t unfed_us;                 /* watchdog not fed since, 0 = fed */

@@ -50,6 +50,7 @@ unit_tests = {
   'core/test_core_lifecycle': [core],
   'core/test_core_local': [core],
   'core/test_core_persist': [core],
+  'core/test_core_reload': [core],
   'core/test_core_request': [core],
   'core/test_core_shot': [core],
   'core/test_core_site': [core],

@@ -141,6 +141,7 @@
       "a second node's and the witness's vote count before the first knows")                       \
     X(SECOND_UNTRIED, 0, "a second node gets its vote while the witness takes no writes")          \
     X(LIST_FORGOTTEN, 0, "a daemon that starts anew takes nobody for listed in corosync.conf")     \
+    X(RELOAD_UNCONFIRMED, 1000, "Corosync reloads while a member still lists a removed node")      \
     X(OTHER_USE_IGNORED, 0, "a newer state of another use of the witness disk says nothing")       \
     X(REMOVED_GOES_ON, 1000, "a node that was removed goes on")                                    \
     X(HALF_KNOWS_ALL, 0, "half of the cluster does not doubt what it knows of the other half")     \

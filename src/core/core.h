@@ -88,10 +88,18 @@ uint8_t hf_core_next(const struct hf_core *core, uint16_t instance);
 /* Why the node could not run it now, first of all what it lacks; HF_REASON_NONE: it could. */
 enum hf_reason_code hf_core_lacks(const struct hf_core *core, uint16_t instance, uint8_t node);
 
-/* Every member that has a vote says that it holds the newest list of the votes: its daemon has
- * written that to its corosync.conf. */
-bool hf_core_votes_known(const struct hf_core *core);
-/* It stands on so many disks that no quorum of nodes which do not know it is left. */
+/* What the nodes have reported about their corosync.conf. */
+struct hf_node_lists {
+    uint64_t listed[HF_NODES_MAX]; /* the nodes in each node's file; 0 = not reported */
+    uint64_t reporting;            /* nodes whose daemon runs and is not too old to report that */
+};
+
+/* The nodes whose corosync.conf may still list a removed node. Corosync must not reload while there
+ * is one, because that node could then form a ring with the removed node, without the others. */
+uint64_t hf_core_reload_awaits(const struct hf_core *core, const struct hf_node_lists *lists);
+/* Whether the ring would lose quorum without one of its votes. A removed node stays until then. */
+bool hf_quorum_needs_all(const struct hf_event_quorum *quorum);
+/* The newest list of the votes is on so many disks that every possible quorum knows it. */
 bool hf_core_votes_settled(const struct hf_core *core);
 /* Enough to drop a removed node from corosync.conf: the other half of the votes is no quorum by the
  * list in which that one still has its own. */

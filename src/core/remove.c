@@ -219,6 +219,36 @@ bool hf_core_removal_settled(const struct hf_core *core)
            hf_core_votes_settled(core);
 }
 
+/*
+ * A node that cannot report is awaited only while a removed node is in the ring. Afterwards a
+ * reload cuts no link that is in use. Without quorum, nothing is awaited: the others may be unable
+ * to write their files until this reload has restored it.
+ */
+uint64_t hf_core_reload_awaits(const struct hf_core *core, const struct hf_node_lists *lists)
+{
+    const struct hf_state *state = &core->state;
+    uint64_t nodes = hf_spec_nodes(&state->spec);
+    uint64_t outdated = 0;
+    uint64_t unknown = 0;
+    if (!core->quorum.quorate || HF_PLANTED(RELOAD_UNCONFIRMED))
+        return 0;
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        outdated |= lists->listed[n] & ~nodes ? hf_bit(n) : 0;
+        unknown |= lists->listed[n] ? 0 : hf_bit(n);
+    }
+    unsigned votes = hf_count_bits(hf_state_voters(state)) + hf_state_has_witness(state);
+    if (core->quorum.nodes & ~nodes)
+        outdated |= unknown;
+    else if (core->quorum.expected > votes)
+        outdated |= unknown & lists->reporting;
+    return outdated & core->quorum.nodes & nodes;
+}
+
+bool hf_quorum_needs_all(const struct hf_event_quorum *quorum)
+{
+    return quorum->quorate && 2 * quorum->votes <= quorum->expected + 2;
+}
+
 /* What its vote is needed for. */
 static struct hf_reason vote_needed(const struct hf_core *core, uint8_t node, bool force,
                                     bool others)

@@ -207,12 +207,6 @@ unsigned hf_nodes_holding(const struct hf_core *core, uint64_t index)
     return hf_count_bits(set & hf_state_voters(&core->state));
 }
 
-bool hf_core_votes_known(const struct hf_core *core)
-{
-    uint64_t here = hf_up_nodes(core) & hf_state_voters(&core->state);
-    return hf_nodes_holding(core, core->vote_index) >= hf_count_bits(here);
-}
-
 /* By the voters of now: one may have been removed since it was asked, or have got its vote, and is
  * counted among those who hold it. */
 static unsigned needed_now(const struct hf_core *core, const struct hf_waiting *waiting)

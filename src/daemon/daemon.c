@@ -51,6 +51,7 @@ static void group_down(void *user, const char *why)
     struct hf_daemon *daemon = user;
     hf_log_warning("corosync: %s", why);
     daemon->host.members = 0;
+    daemon->vote_needed = false;
     HF_NOTIFY(&daemon->host, disconnected, user);
     struct hf_event event = {.type = HF_EVENT_GROUP_DOWN};
     hf_host_submit(&daemon->host, &event);
@@ -84,6 +85,7 @@ static void group_quorum(void *user, const struct hf_group_quorum *quorum)
         .votes = quorum->votes,
         .expected = quorum->expected_votes,
     };
+    daemon->vote_needed = hf_quorum_needs_all(&event.quorum);
     HF_NOTIFY(&daemon->host, quorum, user, &event.quorum);
     hf_host_submit(&daemon->host, &event);
 }

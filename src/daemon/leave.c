@@ -18,12 +18,14 @@
 #include "daemon/modules/routes/routes.h"
 #include "group/corosync_conf.h"
 
-#define ALONE_TICKS 10u /* seconds to wait for the other nodes to drop this one */
+#define ALONE_TICKS 10u /* seconds to wait to be dropped, if the others can spare this vote */
 
 void hf_leave_follow(struct hf_daemon *daemon)
 {
     struct hf_host *host = &daemon->host;
     uint64_t self = 1ull << (host->node.id - 1);
+    if (host->ring_nodes & ~self && daemon->vote_needed)
+        return;
     if (host->members & ~self && ++daemon->leaving_s < ALONE_TICKS)
         return;
     hf_routes_remove(host);

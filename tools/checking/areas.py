@@ -15,7 +15,7 @@ AREAS = {
     "health": ("health recovery_time", "hung_postmaster"),
     "daemon": ("processes unseen leaks rest orderly*", "drain_of_an_administrator_stays"),
     "administration": ("administration diagnostics versions export said words", "config_history_and_rollback"),
-    "nodes": ("setup* removal replacing*", "node_remove_and_back"),
+    "nodes": ("setup* removal* replacing*", "node_remove_and_back removal_waits_for_held_up_members"),
     "planning": ("demand drill validate", "drill_from_another_node"),
     "engines": ("engines companions", "ocf_agent"),
     "mariadb": ("mariadb mariadb_apparmor copies_mariadb*", "copy_of_mariadb"),

@@ -25,6 +25,7 @@ struct hf_daemon {
     struct hf_server_watch *watches[HF_INSTANCES_MAX];
     uint64_t synced_mark; /* the latest that the journal has confirmed */
     unsigned leaving_s;   /* since this node was removed */
+    bool vote_needed;     /* the ring would lose quorum without this node */
     bool too_old;         /* for the cluster's state */
 };
 

@@ -6,8 +6,8 @@
  *
  * A removal adds two waits. The write waits until every possible quorum knows of the removal, or a
  * quorum could continue with the removed node and lose contact with this one. The reload waits
- * until every member has written, or a member with the old list could form a ring with the removed
- * node. Corosync can need another reload to lower its expected votes.
+ * until every member reports that it has written (hf_core_reload_awaits), however long that takes.
+ * Corosync can need another reload to lower its expected votes.
  *
  * A new node has no vote until it first becomes a member, so adding a node never costs quorum. It
  * gets this text and the key over its join connection.
@@ -24,10 +24,11 @@
 #include "core/node_set.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/corosync/internal.h"
+#include "daemon/modules/node_report/node_report.h"
 #include "group/corosync_conf.h"
 
-#define OTHERS_WRITE_MS 1000u /* the members start to write together, but one may be busy */
-#define ALL_WRITE_MS 3000u    /* limits the wait for a member whose disk hangs */
+#define REPORT_KEY "corosync_nodes"
+#define LOG_WAIT_S 3U
 
 int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_error *error)
 {
@@ -77,17 +78,45 @@ static uint64_t listed_in_file(void)
                : hf_corosync_conf_nodes(text);
 }
 
-static void reload(struct hf_host *host)
+static uint64_t awaited_nodes(struct hf_host *host)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
+    struct hf_node_lists lists = {0};
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        lists.listed[n] = hf_json_uint(hf_report_all(host)[n], REPORT_KEY);
+        lists.reporting |= hf_report_may_have(host, n, REPORT_KEY) ? hf_bit(n) : 0;
+    }
+    lists.listed[hf_core_self(host->core)] = corosync->nodes_listed;
+    return hf_core_reload_awaits(host->core, &lists);
+}
+
+static void reload_when_confirmed(struct hf_host *host)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    if (!corosync->reload_due || corosync->writing || host->leaving || awaited_nodes(host))
+        return;
     int rc = hf_host_reload(host);
-    corosync->reload_by_ms = 0;
-    if (rc == -EBUSY)
-        corosync->reload_again = true;
-    else if (rc < 0)
+    corosync->reload_due = rc == -EBUSY;
+    corosync->waited_s = 0;
+    if (rc < 0 && rc != -EBUSY)
         hf_log_error("cannot make corosync reload " HF_COROSYNC_CONF_PATH
                      ": %s; run `corosync-cfgtool -R`",
                      uv_strerror(rc));
+}
+
+static void log_wait(struct hf_host *host)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    if (!corosync->reload_due || ++corosync->waited_s != LOG_WAIT_S)
+        return;
+    uint64_t awaited = awaited_nodes(host);
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        if (awaited & hf_bit(n))
+            hf_log_warning(
+                "the removal of a node is waiting for %s to update " HF_COROSYNC_CONF_PATH
+                "; check holdfastd and the system disk there",
+                hf_core_state(host->core)->spec.nodes[n].name);
+    }
 }
 
 /*
@@ -113,8 +142,8 @@ static void count_votes(struct hf_host *host)
     uint32_t votes = hf_count_bits(hf_state_voters(state)) + hf_state_has_witness(state);
     struct hf_core_view view;
     hf_core_view(host->core, &view);
-    if (host->leaving || corosync->writing || corosync->reload_by_ms || view.expected <= votes ||
-        !file_counts(host, view.condition))
+    if (host->leaving || corosync->writing || corosync->reload_due || view.expected <= votes ||
+        !file_counts(host, view.condition) || awaited_nodes(host))
         return;
     /* A failure is retried at the next tick. */
     (void)hf_group_recount(hf_host_group(host), votes, hf_spec_nodes(&state->spec),
@@ -131,16 +160,32 @@ static void check_votes(struct hf_host *host)
 
 static void write_nodes(struct hf_host *host);
 
+static void set_listed(struct hf_host *host, uint64_t nodes)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    bool fewer = corosync->nodes_listed & ~nodes;
+    corosync->nodes_listed = nodes;
+    corosync->write_error = 0;
+    if (fewer)
+        hf_report_send(host);
+    else
+        hf_report_changed(host);
+}
+
 static void written(void *user, int rc)
 {
     struct corosync *corosync = user;
     corosync->writing = false;
-    if (rc < 0)
-        hf_log_error("cannot update " HF_COROSYNC_CONF_PATH ": %s", uv_strerror(rc));
-    else if (corosync->fewer)
-        corosync->reload_by_ms = hf_host_now_ms(corosync->host) + ALL_WRITE_MS;
-    else
-        reload(corosync->host);
+    if (rc < 0) {
+        if (rc != corosync->write_error)
+            hf_log_error("cannot update " HF_COROSYNC_CONF_PATH ": %s; retrying every second",
+                         uv_strerror(rc));
+        corosync->write_error = rc;
+        return;
+    }
+    set_listed(corosync->host, corosync->nodes_written);
+    corosync->reload_due = true;
+    reload_when_confirmed(corosync->host);
     write_nodes(corosync->host); /* the list can have changed meanwhile */
 }
 
@@ -149,11 +194,8 @@ static void write_nodes(struct hf_host *host)
     struct corosync *corosync = HF_STATE(host, corosync);
     const struct hf_state *state = hf_core_state(host->core);
     struct hf_core_view view;
-    uint64_t early_ms = hf_core_votes_known(host->core) ? ALL_WRITE_MS - OTHERS_WRITE_MS : 0;
-    if (corosync->reload_by_ms && hf_host_now_ms(host) + early_ms >= corosync->reload_by_ms)
-        reload(host);
     hf_timings_update(host);
-    if (corosync->timings.changed && !corosync->reload_by_ms) {
+    if (corosync->timings.changed) {
         corosync->timings.changed = false;
         corosync->nodes_version = 0;
     }
@@ -177,14 +219,16 @@ static void write_nodes(struct hf_host *host)
     if (first)
         return;
     corosync->nodes_version = state->nodes_version;
-    corosync->nodes_listed = listed;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_error error = {""};
     hf_strbuf_init(&text);
     int rc = hf_corosync_render(host, &text, &error);
-    if (rc == 0 && same_as_file(&text))
+    if (rc == 0 && same_as_file(&text) && !corosync->write_error) {
+        if (corosync->nodes_listed != listed)
+            set_listed(host, listed);
         return;
-    corosync->fewer = fewer;
+    }
+    corosync->nodes_written = listed;
     corosync->writing = rc == 0;
     if (rc == 0)
         hf_host_persist(host, HF_COROSYNC_CONF_PATH, text.data, 0644, written, corosync);
@@ -196,23 +240,38 @@ static void write_nodes(struct hf_host *host)
 static void on_stepped(struct hf_host *host)
 {
     write_nodes(host);
+    reload_when_confirmed(host);
     count_votes(host);
 }
 
 static void on_tick(struct hf_host *host)
 {
+    struct corosync *corosync = HF_STATE(host, corosync);
+    if (corosync->write_error && !corosync->writing)
+        corosync->nodes_version = 0;
     on_stepped(host);
     check_votes(host);
+    log_wait(host);
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    (void)json_object_set_new(report, REPORT_KEY, json_integer((json_int_t)corosync->nodes_listed));
+}
+
+static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)
+{
+    (void)node;
+    (void)report;
+    reload_when_confirmed(host);
 }
 
 static void on_reloaded(struct hf_host *host, int rc)
 {
-    struct corosync *corosync = HF_STATE(host, corosync);
     if (rc < 0)
         hf_log_error("corosync failed to reload its configuration: %s", uv_strerror(rc));
-    if (corosync->reload_again)
-        (void)hf_host_reload(host);
-    corosync->reload_again = false;
+    reload_when_confirmed(host);
 }
 
 static void on_describe(struct hf_host *host, struct hf_status_input *input)
@@ -232,5 +291,7 @@ const struct hf_module hf_corosync_module = {
     .tick = on_tick,
     .stepped = on_stepped,
     .reloaded = on_reloaded,
+    .report = on_report,
+    .reported = on_reported,
     .describe = on_describe,
 };

@@ -20,9 +20,11 @@ struct corosync {
     struct hf_timings timings;
     uint64_t nodes_version; /* the version in corosync.conf */
     uint64_t nodes_listed;  /* the nodes in that file; 0 = unknown */
-    uint64_t reload_by_ms;  /* deadline of a deferred reload; 0 = none */
-    bool reload_again;      /* the file changed during a reload */
-    bool writing, fewer;    /* a write is in progress; it removes a node */
+    uint64_t nodes_written; /* the nodes in the write that is in progress */
+    bool writing;
+    int write_error;   /* of the last write, which the next tick repeats */
+    bool reload_due;   /* the file has changed since this node's last reload */
+    unsigned waited_s; /* for other nodes, with that reload */
 };
 
 void hf_timings_update(struct hf_host *host);

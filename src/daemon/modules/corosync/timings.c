@@ -73,8 +73,8 @@ static void corrected(void *user, int rc)
                         .argv = HF_ARGV("systemctl", "--no-block", "start", "corosync"),
                         .timeout_ms = CHILD_MS,
                         .done = corosync_started});
-    else if (!corosync->reload_by_ms)
-        corosync->reload_by_ms = hf_host_now_ms(host);
+    else
+        corosync->reload_due = true;
 }
 
 static bool has_refused(const struct hf_timings *timings, const char *text)
