@@ -104,6 +104,7 @@ def test_dead_node_removed(world):
     """One that is dead is removed; when it comes back all the same it is alone and disturbs nobody."""
     world.lab.power_off("db3")
     wait_until(lambda: _votes(world, "db1")[0] == 2, GONE_S, "db3 is gone")
+    wait_until(lambda: world.cluster.status("db2")["nodes"][2]["state"] == "down", GONE_S, "db3 is declared down")
     with world.rows():
         said = world.cluster.run("db2", "node", "remove", "db3", "--yes")
         expect("systemctl disable --now holdfastd corosync" in said, f"what to do there: {said}")
