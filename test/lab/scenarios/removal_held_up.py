@@ -5,6 +5,7 @@ import time
 from contextlib import contextmanager
 
 from support import faults
+from support.answers import wait_warning
 from support.world import expect, wait_until
 
 from . import phrases
@@ -39,6 +40,11 @@ def _read_only(world, node):
         world.in_node(node, f"umount {DIRECTORY}")
 
 
+def _daemon_hung(world, node):
+    """With its monitor, which would have it restarted after 5 s."""
+    return faults.together(*(faults.hung(world.lab, node, program) for program in ("hf:hang", "holdfastd")))
+
+
 def _disk_hung(world, node):
     device = world.lab.device(1)
     world.in_node(node, f"mkfs.ext4 -q {device} && mount {device} /mnt && cp -a {DIRECTORY}/. /mnt && "
@@ -47,14 +53,17 @@ def _disk_hung(world, node):
 
 
 def _remove(world, removed, remaining, fault, seconds):
+    """The fault holds up the last of the remaining nodes."""
     before = {node: _log(world, node, "corosync") for node in remaining}
     reloads = _reloads(world, "db1")
     with fault:
         world.cluster.run("db1", "node", "remove", removed, "--yes")
-        wait_until(lambda: phrases.EXIT_AFTER_REMOVAL in _log(world, removed, "holdfastd"), DEADLINE_S,
+        wait_until(lambda: phrases.EXIT_AFTER_REMOVAL.replace("db3", removed) in _log(world, removed, "holdfastd"), DEADLINE_S,
                    f"{removed} knows that it was removed")
         time.sleep(seconds)         # the duration of the fault
         expect(_reloads(world, "db1") == reloads, f"Corosync does not reload while a member still lists {removed}")
+        expect(world.cluster.status("db1")["cluster"]["quorate"], "db1 keeps its quorum")
+        wait_warning(world, "db1", "removal-waits", remaining[-1])
     votes = (len(remaining),) * 2
     wait_until(lambda: all(_votes(world, node) == votes for node in remaining), DEADLINE_S, f"{votes} votes")
     wait_until(lambda: not world.pid(removed, "corosync"), DEADLINE_S, f"{removed} has stopped its Corosync")
@@ -65,10 +74,9 @@ def _remove(world, removed, remaining, fault, seconds):
 
 
 def test_removal_waits_for_held_up_members(world):
+    before = _reloads(world, "db1")
     world.cluster.apply(world.yaml.replace("fencing:", FOURTH))
-    _remove(world, "db4", ["db1", "db2", "db3"], faults.hung(world.lab, "db3", "holdfastd"), HELD_UP_S)
+    wait_until(lambda: _reloads(world, "db1") >= before + 4, DEADLINE_S, "each node has reloaded the new timings")
+    _remove(world, "db4", ["db1", "db2", "db3"], _daemon_hung(world, "db3"), HELD_UP_S)
     _remove(world, "db3", ["db1", "db2"], _disk_hung(world, "db2"), HELD_UP_S)
-    earlier = _log(world, "db1", "corosync")
-    _remove(world, "db2", ["db1"], _read_only(world, "db1"), HELD_UP_LONG_S)
-    expect("non-primary component" not in _log(world, "db1", "corosync").removeprefix(earlier),
-           "db2 keeps its vote until db1 can do without it")
+    _remove(world, "db2", ["db1"], _read_only(world, "db1"), HELD_UP_LONG_S)       # db1 needs the vote of db2

@@ -25,10 +25,12 @@
 #include "daemon/module/system.h"
 #include "daemon/modules/corosync/internal.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/status/warning.h"
 #include "group/corosync_conf.h"
 
 #define REPORT_KEY "corosync_nodes"
-#define LOG_WAIT_S 3U
+#define WARN_S 3U
+#define REPEAT_S 10U
 
 int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_error *error)
 {
@@ -97,26 +99,21 @@ static void reload_when_confirmed(struct hf_host *host)
         return;
     int rc = hf_host_reload(host);
     corosync->reload_due = rc == -EBUSY;
-    corosync->waited_s = 0;
     if (rc < 0 && rc != -EBUSY)
         hf_log_error("cannot make corosync reload " HF_COROSYNC_CONF_PATH
                      ": %s; run `corosync-cfgtool -R`",
                      uv_strerror(rc));
 }
 
-static void log_wait(struct hf_host *host)
+/* A reload can fail, or be lost when the daemon restarts. The removed node then stays in the ring.
+ */
+static void repeat_lost_reload(struct hf_host *host)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
-    if (!corosync->reload_due || ++corosync->waited_s != LOG_WAIT_S)
-        return;
-    uint64_t awaited = awaited_nodes(host);
-    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
-        if (awaited & hf_bit(n))
-            hf_log_warning(
-                "the removal of a node is waiting for %s to update " HF_COROSYNC_CONF_PATH
-                "; check holdfastd and the system disk there",
-                hf_core_state(host->core)->spec.nodes[n].name);
-    }
+    uint64_t known = corosync->nodes_listed | hf_spec_nodes(&hf_core_state(host->core)->spec);
+    bool stray = corosync->nodes_listed && host->ring_nodes & ~known;
+    corosync->stray_s = stray ? corosync->stray_s + 1 : 0;
+    corosync->reload_due |= stray && corosync->stray_s % REPEAT_S == 0;
 }
 
 /*
@@ -249,9 +246,27 @@ static void on_tick(struct hf_host *host)
     struct corosync *corosync = HF_STATE(host, corosync);
     if (corosync->write_error && !corosync->writing)
         corosync->nodes_version = 0;
+    repeat_lost_reload(host);
     on_stepped(host);
     check_votes(host);
-    log_wait(host);
+    bool waits =
+        (corosync->reload_due || corosync->writing || corosync->write_error) && awaited_nodes(host);
+    corosync->waited_s = waits ? corosync->waited_s + 1 : 0;
+}
+
+static void on_warn(struct hf_host *host, json_t *warnings)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    uint64_t awaited = corosync->waited_s >= WARN_S ? awaited_nodes(host) : 0;
+    if (!awaited)
+        return;
+    const char *name = hf_core_state(host->core)->spec.nodes[__builtin_ctzll(awaited)].name;
+    hf_warning_hint(
+        hf_warning(warnings, HF_WARNING_REMOVAL_WAITS,
+                   "%s has not updated " HF_COROSYNC_CONF_PATH
+                   ", so Corosync still counts the vote of a removed node",
+                   name),
+        "Check that holdfastd runs on that node and can write the file: journalctl -u holdfastd");
 }
 
 static void on_report(struct hf_host *host, json_t *report)
@@ -291,6 +306,7 @@ const struct hf_module hf_corosync_module = {
     .tick = on_tick,
     .stepped = on_stepped,
     .reloaded = on_reloaded,
+    .warn = on_warn,
     .report = on_report,
     .reported = on_reported,
     .describe = on_describe,

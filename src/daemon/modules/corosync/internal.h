@@ -24,7 +24,8 @@ struct corosync {
     bool writing;
     int write_error;   /* of the last write, which the next tick repeats */
     bool reload_due;   /* the file has changed since this node's last reload */
-    unsigned waited_s; /* for other nodes, with that reload */
+    unsigned waited_s; /* for a node's file to drop a removed node */
+    unsigned stray_s;  /* for so long, the ring has had a node that this node's file lacks */
 };
 
 void hf_timings_update(struct hf_host *host);

@@ -56,11 +56,13 @@ static void refuse(struct renewal *renewal, json_int_t id, const char *why, int 
                   json_sprintf("%s%s%s", why, rc ? ": " : "", rc ? uv_strerror(rc) : "")));
 }
 
-/* A reload affects every host in the ring, so each of them needs a daemon. */
+/* A reload affects every host in the ring, so each of them needs a daemon. A removed node must have
+ * left first, because the members' files can still differ about it. */
 bool hf_renewal_may_act(const struct renewal *renewal)
 {
     const struct hf_host *host = renewal->host;
-    return hf_core_condition(host->core) == HF_CORE_MEMBER && host->members == host->ring_nodes;
+    return hf_core_condition(host->core) == HF_CORE_MEMBER && host->members == host->ring_nodes &&
+           !(host->ring_nodes & ~hf_spec_nodes(spec_of(renewal)));
 }
 
 static void on_begin(struct renewal *renewal, json_int_t id)
@@ -297,7 +299,7 @@ static void repeat_reload(struct renewal *renewal)
 {
     struct hf_host *host = renewal->host;
     bool first = host->members && __builtin_ctzll(host->members) == hf_core_self(host->core);
-    if (first && host->ring_nodes != hf_spec_nodes(spec_of(renewal)) && hf_host_reload(host) == 0)
+    if (first && hf_spec_nodes(spec_of(renewal)) & ~host->ring_nodes && hf_host_reload(host) == 0)
         renewal->reload_agreed = false;
 }
 

@@ -200,6 +200,8 @@ static void on_tick(struct hf_host *host)
 
 int hf_watchdog_release(struct hf_host *host)
 {
+    struct hf_last_boot *last = HF_STATE(host, watchdog);
+    hf_hang_monitor_update(&last->hang, false); /* a removed node runs on without ticks */
     return holds_anything(host) ? 0 : disarm();
 }
 
