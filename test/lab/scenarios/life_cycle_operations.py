@@ -1,6 +1,6 @@
 """Long operations on replicated storage: exact results, refusals before the stop, and lost terminals and nodes.
 
-HOLDFAST_SEED repeats the random moments of a run, which prints its seed.
+SEED in the environment selects other moments.
 """
 
 import json
@@ -103,8 +103,8 @@ def _await_end(world):
 
 
 def _chance():
-    seed = int(os.environ.get("HOLDFAST_SEED", random.randrange(10**6)))
-    print(f"  HOLDFAST_SEED={seed}", flush=True)
+    seed = int(os.environ.get("SEED", 1))
+    print(f"  SEED={seed}", flush=True)
     return random.Random(seed)
 
 
