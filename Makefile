@@ -9,7 +9,9 @@
 # make demo           show a failover on shared disks, or with STORAGE=replicated; KEEP=1 leaves the cluster running
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
-# make check-full     run all tests; PART=next runs the next part of under an hour, RESUME=1 all remaining jobs
+# make lint           run the linters and type checkers
+# make check-full     run all tests and linters; PART=next runs the next part of under an hour, RESUME=1 all remaining jobs
+# make search         look for new faults with fresh seeds and draws; MINUTES=30 CHECK=sim SEED=N
 # make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
 # make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
@@ -34,6 +36,7 @@
 # make bench-election time the phases of a replicated failover
 # make bench-operations downtime of a restore and an upgrade, at two sizes
 # make bench-backup   compare backups to S3 with pgBackRest
+# make bench-soak     compare the outage of each fault with its target; STORAGE=replicated ENGINE=mariadb
 # make bench-rest     compare idle resource use with Pacemaker
 #
 # With STORAGE=replicated, demo, guide, soak, swarm-copies and bench-compare (with Patroni) use no shared disk.
@@ -91,6 +94,16 @@ check:
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK_OPTIONS) $(CHECK)
 
+.PHONY: lint search bench-soak
+lint:
+	@tools/install-packages $(LAB_PACKAGES) lint
+	@tools/install-javascript
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --lint $(CHECK_OPTIONS) $(CHECK)
+
+search:
+	@tools/install-packages $(LAB_PACKAGES)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --search $(or $(MINUTES),30) $(SEED:%=--seed %) $(CHECK)
+
 .PHONY: check-versions
 check-versions:
 	@tools/install-packages $(LAB_PACKAGES) check
@@ -98,7 +111,7 @@ check-versions:
 		$(or $(addprefix engine-versions/,$(ENTRY)),engine-versions)
 
 check-full:
-	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full patroni
+	@tools/install-packages $(LAB_PACKAGES) check lint deb docs check-full patroni
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(CHECK_OPTIONS) $(CHECK)
 
@@ -133,6 +146,9 @@ bench: lab
 
 bench-poolers bench-marks bench-election bench-operations: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
+
+bench-soak: stage
+	@$(IN_LAB) drill/soak --benchmark --storage $(STORAGE) $(ENGINE:%=--engine %) $(ARGS)
 
 bench-backup: stage
 	@tools/install-packages check-full

@@ -549,8 +549,5 @@ test('engine', python, args: files('engine/test_engine.py'), timeout: 900, prior
 test('module', python, args: [files('module/test_module.py'), meson.project_build_root()], depends: holdfastd,
   env: {'CC': ' '.join(cc.cmd_array())}, timeout: 300)
 
-# What looks at new Python and JavaScript finds what is wrong there.
-test('lint', python, args: files('lint/test_lint.py'), timeout: 300)
-
 # What runs all tests counts them, and leaves nothing behind.
 test('check', python, args: files('check/test_check.py'), timeout: 120)

@@ -2,6 +2,7 @@
 """What `make check` counts and ends: a runner that dies is a failure, never fewer tests, and nothing outlives it."""
 
 import io
+import math
 import os
 import re
 import runpy
@@ -20,9 +21,11 @@ sys.dont_write_bytecode = True
 SOURCE = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(SOURCE / "tools"), str(SOURCE / "lab")]
 
+from checking import expected, scenarios  # noqa: E402
 from checking.areas import AREAS  # noqa: E402
-from checking.catalog import engine_versions, scenarios  # noqa: E402
-from checking.job import SLOTS, Job  # noqa: E402
+from checking.catalog import engine_versions, fresh, jobs, linters  # noqa: E402
+from checking.inputs import Checkout  # noqa: E402
+from checking.job import CORES, SLOTS, Job  # noqa: E402
 from checking.output import results_of  # noqa: E402
 from checking.schedule import execute, fits  # noqa: E402
 from holdfast_lab.processors import Seat, choose  # noqa: E402
@@ -77,6 +80,8 @@ class Results(InDirectory):
         self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed"), (3, 0, 0))
         for ending in ("kill -9 $$", "exit 0", "echo 3 passed, 1 failed", "echo 3 passed, 0 failed; exit 3"):
             self.assertEqual(self.counts(f"{GOOD}; {ending}"), (3, 1, 0), ending)
+        for ending, failed in (("3 failed; exit 1", 3), ("4 failed; exit 1", 4), ("3 failed; kill -SEGV $$", 4)):
+            self.assertEqual(self.counts(f"{BAD}; echo 0 passed, {ending}"), (0, failed, 0), ending)
         self.assertEqual(self.counts("echo 0 passed, 0 failed"), (0, 1, 0))
         self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed", tests=["first", "other"]), (3, 1, 0))
         self.assertEqual(self.counts("echo '==1==ERROR: AddressSanitizer: in a child'", False), (0, 1, 0))
@@ -129,20 +134,34 @@ class Ending(InDirectory):
 
 
 class Runs(InDirectory):
-    def check(self, scripts, resume=False, source="one", ci="", needs="", slots=1, **more):
-        """Returns the exit status, the last line, and the jobs that ran."""
+    def setUp(self):
+        super().setUp()
+        self.tree = self.directory / "tree"
+        subprocess.run(["git", "init", "-q", self.tree], check=True)
+        self.listed = self.directory / "listed"
+        self.listed.touch()
+        self.program = runpy.run_path(str(SOURCE / "tools/check"))
+
+    def call(self, function, *arguments, ci="", **more):
+        with (mock.patch.dict(self.program["run"].__globals__, Checkout=lambda: Checkout(self.tree),
+                              why_not=lambda _: "no root"),
+              mock.patch.object(expected.read, "__defaults__", (self.listed,)),
+              mock.patch.dict(os.environ, CI=ci), redirect_stdout(io.StringIO()) as output):
+            status = self.program[function](*arguments, **more)
+        self.output = output.getvalue()
+        self.full_pass = "Full pass" in self.output
+        return status, self.output.splitlines()[-1]
+
+    def check(self, scripts, resume=False, source="one", needs="", slots=1, **more):
+        """Returns the exit status, the last line, and the jobs that ran. Only a job's name and `source` are inputs."""
         ran = self.directory / "ran"
         ran.write_text("")
-        version = self.directory / "source"
-        version.write_text(source)
-        jobs = [Job(name, ["sh", "-c", f"echo {name} >>{ran}; {script}"], needs=needs, slots=slots)
-                for name, script in scripts.items()]
-        run = runpy.run_path(str(SOURCE / "tools/check"))["run"]
-        with (mock.patch.dict(run.__globals__, source_version=version.read_text, why_not=lambda _: "no root"),
-              mock.patch.dict(os.environ, CI=ci), redirect_stdout(io.StringIO()) as output):
-            status = run(jobs, self.directory, resume, **more)
-        self.full_pass = "Full pass" in output.getvalue()
-        return status, output.getvalue().splitlines()[-1], sorted(ran.read_text().split())
+        (self.tree / "source").write_text(source)
+        for name, script in scripts.items():
+            (self.directory / Path(name).name).write_text(f"echo {name} >>{ran}; {script}")
+        found = [Job(name, ["sh", str(self.directory / Path(name).name)], needs=needs, slots=slots,
+                     reads=["source", name]) for name in scripts]
+        return *self.call("run", found, self.directory, resume, **more), sorted(ran.read_text().split())
 
     def test_resume(self):
         self.assertEqual(self.check({"a": "true", "b": "false"}), (1, "1 passed, 1 failed", ["a", "b"]))
@@ -164,9 +183,54 @@ class Runs(InDirectory):
                           (0, True)])
 
     def test_sources_change_during_a_run(self):
-        self.assertEqual(self.check({"a": f"printf two >{self.directory}/source"}, everything=True)[0], 3)
+        self.assertEqual(self.check({"a": f"printf two >{self.tree}/source"}, everything=True)[0], 3)
         self.assertFalse(self.full_pass)
         self.assertEqual(self.check({"a": "true"}, True)[2], ["a"], "undoing the change does not revive the result")
+
+    def test_only_its_own_inputs_invalidate_a_result(self):
+        both = dict.fromkeys("ab", "true")
+        self.check(both)
+        (self.tree / "page.md").write_text("new")
+        self.assertEqual(self.check(both, True, everything=True), (0, "2 passed, 0 failed", []))
+        self.assertTrue(self.full_pass)
+        (self.tree / "b").write_text("new")
+        self.assertEqual(self.check(both, True)[2], ["b"])
+
+    def test_a_later_job_changes_the_input_of_an_earlier_one(self):
+        self.assertEqual(self.check({"a": "true", "b": f"echo >{self.tree}/a"}, slots=SLOTS, everything=True)[0], 3)
+
+    def test_expected_failures(self):
+        self.listed.write_text("\ufeff# comment\r\n\r\n  b |lost a row| A row is lost. \r\n")
+        for script, outcome, words in (
+                ("echo it lost a row; false", (0, "1 passed, 0 failed"), "Expected failures, not counted below: 1"),
+                ("echo no lab; false", (1, "1 passed, 1 failed"), 'only a failure with "lost a row" is expected'),
+                ("true", (1, "1 passed, 1 failed"), "passed unexpectedly")):
+            self.assertEqual(self.check({"a": "true", "b": script}, everything=True)[:2], outcome)
+            self.assertIn(words, self.output)
+            self.assertFalse(self.full_pass)
+        self.listed.write_text("")
+        self.assertEqual(self.check({"a": "true", "b": "true"}, True), (0, "2 passed, 0 failed", []))
+
+    def test_an_expected_failure_needs_a_test(self):
+        self.listed.write_text("gone | why | A row is lost.")
+        self.assertEqual(self.check({"a": "true"})[0], 0)
+        self.assertEqual(self.check({"a": "true"}, everything=True)[:2], (1, "1 passed, 1 failed"))
+
+    def test_malformed_list(self):
+        for text in ("a | why", "a || A fault.", "a | why | A fault.\na | why | Another."):
+            self.listed.write_text(text)
+            self.assertRaisesRegex(SystemExit, r"listed:\d", self.check, {"a": "true"})
+
+    def test_search_continues_with_new_seeds(self):
+        seeds = []
+
+        def draw(seed):
+            seeds.append(seed)
+            return [Job("a", ["true"]), Job("b", ["test", str(seed), "!=", "7"])]
+        clock = mock.Mock(monotonic=lambda: 0 if len(set(seeds)) < 3 else math.inf)
+        with mock.patch.dict(self.program["run"].__globals__, time=clock):
+            self.assertEqual(self.call("search", draw, self.directory, 7, 1e18), (1, "5 passed, 1 failed"))
+        self.assertRegex(self.output, r"FAILED .* b/7 ")
 
     def test_no_full_pass_with_a_failure_a_skip_or_a_selection(self):
         for script, everything in (("false", True), ("exit 77", True), ("true", False)):
@@ -185,10 +249,86 @@ class Runs(InDirectory):
         plain, alone, host = Job("a", []), Job("b", [], slots=SLOTS), Job("c", [], needs="host")
         self.assertTrue(fits(alone, []) and fits(host, [plain]))
         self.assertFalse(fits(alone, [plain]) or fits(plain, [alone]) or fits(host, [host]))
+        native, kernels = Job("d", [], needs="native"), Job("e", [], needs="kernels")
+        self.assertTrue(fits(kernels, [native] * (CORES - 1)))
+        self.assertFalse(fits(kernels, [native] * CORES))
+
+
+class Inputs(InDirectory):
+    FILES = {"test/a/run.py": 'import sys\n"""See docs/other.md."""\nsys.path.append(ROOT / "lab")\n'
+                              'from support import one\nopen(ROOT / "docs" / "read.md")\nrun(f"{ROOT}/demo/tool x")',
+             "lab/support/one.py": 'from .two import x\nload("examples/*.yaml")', "lab/support/two.py": "",
+             "lab/support/unused.py": "", "docs/read.md": "docs/other.md", "docs/other.md": "", "examples/a.yaml": "",
+             "demo/tool": "#!/bin/sh\n# docs/other.md\ncat $here/data/", "demo/data/x": "", "src/main.c": ""}
+
+    def setUp(self):
+        super().setUp()
+        subprocess.run(["git", "init", "-q", self.directory], check=True)
+        for name, text in {**self.FILES, ".gitignore": "/build"}.items():
+            self.write(name, text)
+        self.job = Job("j", ["test/a/run.py"], cwd=self.directory, targets={self.directory / "build": ["--stage", "t"]})
+
+    def write(self, name, text):
+        (self.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.directory / name).write_text(text)
+
+    def changes_with(self, name):
+        before = Checkout(self.directory).fingerprint(self.job)
+        self.write(name, self.FILES.get(name, "") + "\n")
+        return Checkout(self.directory).fingerprint(self.job) != before
+
+    def test_files(self):
+        self.assertEqual([name for name in self.FILES if not self.changes_with(name)],
+                         ["lab/support/unused.py", "docs/other.md", "src/main.c"])
+        self.assertTrue(self.changes_with("examples/new.yaml") and self.changes_with("test/a/expected.txt"))
+
+    def test_settings(self):
+        before = Checkout(self.directory).fingerprint(self.job)
+        with mock.patch.dict(os.environ, HF_UPDATE="1"):
+            self.assertNotEqual(Checkout(self.directory).fingerprint(self.job), before)
+
+    def test_built_programs(self):
+        self.assertTrue(self.changes_with("build/t") and self.changes_with("build/stage/usr/local/sbin/holdfastd"))
+        self.assertFalse(self.changes_with("build/other"))
+
+    def test_a_scenario_depends_on_no_page_or_other_scenario(self):
+        job = next(job for job in scenarios.jobs(True) if "replicated_power_cut" in job.tests)
+        used = Checkout().used_by(job)
+        self.assertLess({"test/lab/scenarios/replicated.py", "lab/support/replicated.py", "test/lab/replicated.yaml",
+                         "lab/holdfast_lab/native.py", "lab/node/main.c"}, used)
+        self.assertFalse([name for name in used if name.endswith((".md", "/zones_mariadb.py"))])
+
+
+class Catalog(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(mock.patch("checking.catalog.unit", lambda full: []))     # It needs both builds.
+
+    def test_the_verdict_is_fixed_and_the_search_is_not(self):
+        self.assertEqual(jobs(True, []), jobs(True, []))
+        self.assertEqual(fresh(1, []), fresh(1, []))
+        for one, other in zip(fresh(1, []), fresh(2, []), strict=True):
+            self.assertNotEqual(one.argv, other.argv)
+
+    def test_linters_run_apart_and_before_a_release(self):
+        for job in linters([]):
+            self.assertNotIn(job, jobs(False, []))
+            self.assertIn(job, jobs(True, []))
+
+    def test_names_are_unique(self):
+        for found in (jobs(False, []), jobs(True, []), fresh(1, [])):
+            self.assertEqual(len({job.name for job in found}), len(found))
+
+    def test_each_expected_failure_names_a_test(self):
+        known = {name for job in jobs(True, []) for test in job.tests or [""]
+                 for name in (job.name, test, f"{job.name}:{test}")}
+        unnamed = tuple(f"{job.name}:" for job in jobs(True, []) if job.counted and not job.tests)
+        self.assertEqual([one.test for one in expected.read()
+                          if one.test not in known and not one.test.startswith((*unnamed, "unit/", "programs/"))], [])
 
 
 class Scenarios(unittest.TestCase):
-    full, gate = list(scenarios(True)), list(scenarios(False))
+    full, gate = list(scenarios.jobs(True)), list(scenarios.jobs(False))
 
     def named(self, variable):
         texts = "".join(path.read_text(encoding="utf-8") for path in (SOURCE / "test/lab/scenarios").glob("*.py"))
@@ -196,8 +336,8 @@ class Scenarios(unittest.TestCase):
 
     def test_full_run_has_each_once(self):
         every = subprocess.check_output(SCENARIOS, text=True).split()
-        jobs = [*self.full, *engine_versions()]
-        self.assertEqual(sorted(test for job in jobs for test in job.tests), sorted(set(every)))
+        found = [*self.full, *engine_versions()]
+        self.assertEqual(sorted(test for job in found for test in job.tests), sorted(set(every)))
 
     def test_gate_covers_each_area(self):
         self.assertEqual(len({job.name for job in self.gate}), len(self.gate))

@@ -22,4 +22,4 @@ KERNEL_SLOTS = 2
 
 def in_lab(name: str, nodes: str, *argv: str, alone: bool = False) -> Job:
     return Job(name, list(argv), slots=SLOTS if alone else KERNEL_SLOTS if nodes == "kernels" else 1, needs=nodes,
-               counted=True, targets={BUILD: PRODUCT})
+               counted=True, targets={BUILD: PRODUCT}, reads=["lab", "package-lock.json"])

@@ -2,33 +2,39 @@
 
 import json
 import os
-import secrets
-import subprocess
-from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from holdfast_lab import host
 
-from . import simulator, soak
-from .areas import AREAS, area_of
-from .builds import BUILD, OPTIONS, PRODUCT, SANITIZED, in_lab
+from . import scenarios, simulator, soak
+from .builds import BUILD, PRODUCT, SANITIZED, in_lab
 from .job import SLOTS, SOURCE, Job
-from .servers import install, servers_of
 
 MEMORY_CHECKS = {"MALLOC_PERTURB_": "165", "ASAN_OPTIONS": "allocator_may_return_null=1",
                  "UBSAN_OPTIONS": "print_stacktrace=1"}
+EVERYTHING = ["*"]
+# What these programs read through paths that they compute, or as a compiler's input.
+FURTHER_INPUTS = {"engine": EVERYTHING, "check": ["tools", "test/lab"], "docs_commands": EVERYTHING}
+
+
+def linters(selectors: list[str]) -> list[Job]:
+    """The jobs of `make lint`. The last one checks that the linters find planted faults."""
+    return select([Job("lint/new-files", ["tools/lint"], counted=True, targets={BUILD: PRODUCT}, reads=EVERYTHING),
+                   Job("lint/source", ["tools/static-checks"], counted=True, reads=EVERYTHING),
+                   Job("lint/self-test", ["/usr/bin/python3", "test/lint/test_lint.py"], reads=[".clang-tidy"])],
+                  selectors)
 
 
 def static(full: bool) -> Iterator[Job]:
-    for name, tool in (("source", "static-checks"), ("docs", "docs-checks"), ("lint", "lint")):
-        yield Job(f"static/{name}", [f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
+    yield Job("static/docs", ["tools/docs-checks"], counted=True, targets={BUILD: PRODUCT}, reads=EVERYTHING)
     yield Job("static/lab-node", ["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror",
                                   "-o", str(BUILD / "lab-node"), *map(str, sorted(SOURCE.glob("lab/node/*.c")))])
     if full:
-        yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]})
-        yield Job("static/site", ["tools/build-docs"])
+        yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]},
+                  reads=["*.c", "*.h", "*.def", "*meson.build"])
+        yield Job("static/site", ["tools/build-docs"], reads=["*.md", "docs", "mkdocs.yml"])
 
 
 def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
@@ -36,6 +42,8 @@ def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
     tests, targets = (json.loads((build / f"meson-info/intro-{what}.json").read_text(encoding="utf-8"))
                       for what in ("tests", "targets"))
     files = {target["id"]: target["filename"] for target in targets}
+    sources = {target["id"]: [os.path.relpath(file, SOURCE) for part in target["target_sources"]
+                              for file in part.get("sources", [])] for target in targets}
     # A namespace that another job creates would otherwise inherit a test's mounts and keep them busy.
     isolated = [] if host.why_no_namespaces() else ["unshare", "--mount"]
     for test in sorted(tests, key=lambda t: -t["priority"]):
@@ -46,7 +54,9 @@ def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
             yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", isolated + test["cmd"],
                       {**test["env"], **MEMORY_CHECKS},
                       Path(test["workdir"] or build), test["timeout"], needs="host" if "host" in suites else "",
-                      targets={build: needed if compiled else PRODUCT + needed}), compiled
+                      targets={build: needed if compiled else PRODUCT + needed},
+                      reads=[file for target in test["depends"] for file in sources[target] if file.startswith("test/")]
+                      + FURTHER_INPUTS.get(test["name"], [])), compiled
 
 
 def unit(full: bool) -> Iterator[Job]:
@@ -56,26 +66,6 @@ def unit(full: bool) -> Iterator[Job]:
             yield job
         elif full and not job.needs:
             yield replace(job, name=job.name.replace("unit/", "optimized/"))
-
-
-def scenarios(full: bool) -> Iterator[Job]:
-    """Each job starts a new cluster: for one scenario, or in a full run for those of one file, in a fixed order."""
-    groups = defaultdict(list)
-    for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
-        if scenario["file"].startswith("engine_versions"):
-            continue
-        area, nodes = area_of(scenario["file"]), "native" if scenario["native"] else "kernels"
-        if full:
-            name = f"{scenario['file']}/{nodes}{'-alone' if scenario['alone'] else ''}"
-            groups[f"cluster/{area}/{name}", nodes, scenario["alone"]].append(scenario["name"])
-        elif scenario["name"] in AREAS[area][1].split():
-            groups[f"cluster/{area}/{scenario['file']}", nodes, scenario["alone"]].append(scenario["name"])
-    for (name, nodes, alone), tests in groups.items():
-        job = in_lab(name, nodes, "test/lab/run", *([] if full else ["--tolerant"]), *tests, alone=alone)
-        if full and "/differential/" in name:
-            job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
-        tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
-        yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else install(*servers_of(name, tests)))
 
 
 def without_cluster(server: str) -> Iterator[Job]:
@@ -91,14 +81,13 @@ def without_cluster(server: str) -> Iterator[Job]:
 
 
 def engine_versions() -> Iterator[Job]:
-    for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
+    for scenario in scenarios.listed():
         if scenario["file"].startswith("engine_versions"):
             engine, *version = scenario["name"].partition("version_")[2].split("_")
             shared = scenario["file"] == "engine_versions"
             server = f"{engine}-{'.'.join(version)}"
-            job = in_lab(f"engine-versions/{server}{'' if shared else '/replicated'}", "native", "test/lab/run",
-                         "--tolerant", scenario["name"])
-            yield replace(job, tests=[scenario["name"]], prepare=("tools/install-engine", server))
+            yield replace(scenarios.job_of([scenario], tolerant=True), prepare=("tools/install-engine", server),
+                          name=f"engine-versions/{server}{'' if shared else '/replicated'}")
             if engine == "postgresql" and shared:
                 yield from without_cluster(server)
 
@@ -122,23 +111,34 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield replace(in_lab("demo/replicated", "native", "demo/run", "--check", *replicated, alone=True), counted=False)
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
-                  prepare=("tools/deb", packages))
+                  prepare=("tools/deb", packages), reads=EVERYTHING)
     rpms = str(BUILD.with_name(BUILD.name + "-rpm"))
-    yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms))
+    yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms), reads=EVERYTHING)
+
+
+def select(found: list[Job], selectors: list[str]) -> list[Job]:
+    return [job for job in found if not selectors or any(map(job.matches, selectors))]
+
+
+def fresh(seed: int, selectors: list[str]) -> list[Job]:
+    """The jobs of `make search` for one seed."""
+    return select([job for part in (simulator, soak, scenarios) for job in part.fresh(seed)], selectors)
 
 
 def jobs(full: bool, selectors: list[str]) -> list[Job]:
-    found = [job for part in (static, simulator.jobs, unit, end_to_end, soak.jobs, scenarios) for job in part(full)]
+    found = [job for part in (static, simulator.jobs, unit, end_to_end, soak.jobs) for job in part(full)]
+    found += scenarios.jobs(full, by_area=full or bool(selectors))
+    if full:
+        found = linters([]) + found
     if any(word.startswith("engine-versions") for word in selectors):       # Only on request: it downloads servers.
         found += engine_versions()
     if selectors:                   # Only on request: they download Debian 11 and 13.
         found += [Job(f"builds/{entry}", ["tools/build-matrix", entry], {"HOLDFAST_BUILD": str(BUILD)},
-                      timeout_s=3600, slots=SLOTS) for entry in ("debian11", "gcc14", "clang", "arm64")]
+                      timeout_s=3600, slots=SLOTS, reads=EVERYTHING)
+                  for entry in ("debian11", "gcc14", "clang", "arm64")]
     if "nvme" in selectors:         # Only on request: it downloads an emulator and two kernels.
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
                          targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},
                          prepare=("tools/install-packages", "test/nvme/packages")))
-    # Host tests run one at a time, so they start first. With long timeouts, native labs can overlap the unit tests.
-    first = ("host",) if full else ("host", "native")
-    return sorted((job for job in found if not selectors or any(map(job.matches, selectors))),
-                  key=lambda job: job.needs not in first)
+    # Host tests run one at a time and labs two at a time, so they start first. The other jobs fill the gaps.
+    return sorted(select(found, selectors), key=lambda job: not job.needs)

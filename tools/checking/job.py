@@ -22,15 +22,21 @@ class Job:
     tests: list[str] = field(default_factory=list)          # Tests that must appear in that output.
     targets: dict[Path, list[str]] = field(default_factory=dict)    # What to compile first, by build directory.
     prepare: tuple[str, ...] = ()   # A further build command. The job itself reports if its product is missing.
+    reads: list[str] = field(default_factory=list)          # Files, directories and patterns; see inputs.py.
+
+    @property
+    def has_lab(self) -> bool:
+        return self.needs in ("native", "kernels")
 
     def matches(self, selector: str) -> bool:
         """`cluster/replicas/copies` matches `cluster`, `replicas` and `replicas/copies`, and the names of its tests."""
-        return f"/{selector.strip('/')}/" in f"/{self.name}/" or selector in self.tests
+        words = self.name.replace("+", "/")     # `a+b`: the job runs the scenarios of both
+        return f"/{selector.strip('/').replace('+', '/')}/" in f"/{words}/" or selector in self.tests
 
 
 @dataclass
 class Result:
     test: str
-    result: str                     # passed, failed or skipped
+    result: str                     # passed, failed, skipped or expected (expected.py)
     seconds: float
     reason: str = ""

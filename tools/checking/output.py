@@ -59,6 +59,7 @@ def results_of(job: Job, status: int, lines: Lines, seconds: float) -> list[Resu
     if not job.counted:
         return [failure] if status else [Result(job.name, "passed", seconds), *skipped_cases(job, text)]
     found, closing = named_tests(job, lines), CLOSING.match(last)
-    if not closing or not found or ((status or int(closing[2])) and all(r.result != "failed" for r in found)):
+    failed = sum(r.result == "failed" for r in found)
+    if not closing or not found or int(closing[2]) > failed or status not in (0, bool(failed)):
         found.append(failure)
     return found

@@ -13,7 +13,9 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[2]
+from .inputs import file_hash
+from .job import SOURCE
+
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "holdfast-lint")
 BATCH = 200
 
@@ -27,13 +29,8 @@ def version(program: str) -> str:
     return re.sub(r"Host CPU.*", "", text)
 
 
-@functools.cache
-def _hash(path: Path, _changed_ns: int) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()
-
-
 def _entry(argv: list[str], name: str, inputs: Iterable[str | Path]) -> Path:
-    contents = [_hash(path, path.stat().st_ctime_ns) for path in map(SOURCE.joinpath, inputs)]
+    contents = [file_hash(path) for path in map(SOURCE.joinpath, inputs)]
     key = repr([version(argv[0]), argv, name, contents]).replace(f"{SOURCE}/", "")
     return CACHE / hashlib.sha256(key.encode()).hexdigest()
 

@@ -25,7 +25,7 @@ def without_unexpected_skips(results: list[Result]) -> list[Result]:
 
 def line_of(result: Result) -> str:
     word = "FAILED" if result.result == "failed" else result.result
-    return f"{word:7} {result.seconds:6.1f} s  {result.test}  {result.reason[:600]}".rstrip()
+    return f"{word:8} {result.seconds:6.1f} s  {result.test}  {result.reason[:600]}".rstrip()
 
 
 def progress(job: Job, results: list[Result], log: Path) -> None:
@@ -40,10 +40,11 @@ def summary(results: list[Result], notes: list[str]) -> int:
     """Returns the exit status."""
     if slow := sorted((r for r in results if r.seconds >= 1), key=lambda r: -r.seconds):
         print("\nSlowest tests:", *map(line_of, slow[:SLOWEST]), sep="\n")
-    for kind in ("skipped", "failed"):
+    for kind, title in (("expected", "Expected failures"), ("skipped", "Skipped"), ("failed", "Failed")):
         if some := [line_of(r) for r in results if r.result == kind]:
-            print(f"\n{kind.capitalize()}:", *some, sep="\n")
+            print(f"\n{title}:", *some, sep="\n")
     count = Counter(r.result for r in results)
     skipped = f", {count['skipped']} skipped" if count["skipped"] else ""
-    print("", *notes, f"{count['passed']} passed, {count['failed']} failed{skipped}", sep="\n", flush=True)
+    expected = [f"Expected failures, not counted below: {count['expected']}"] if count["expected"] else []
+    print("", *notes, *expected, f"{count['passed']} passed, {count['failed']} failed{skipped}", sep="\n", flush=True)
     return 1 if count["failed"] or not results else 0

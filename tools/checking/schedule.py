@@ -17,7 +17,6 @@ from .output import Lines, results_of
 
 POLL_S = 0.2
 CLEANUP_S = 60                      # between SIGTERM and SIGKILL
-AT_ONCE = {"host": 1, "native": CORES}
 END_WITH_PARENT = ["setpriv", "--pdeathsig", "TERM"]
 
 
@@ -27,7 +26,8 @@ def log_of(directory: Path, job: str) -> Path:
 
 def fits(job: Job, running: list[Job]) -> bool:
     return (sum(other.slots for other in running) + job.slots <= SLOTS
-            and sum(other.needs == job.needs for other in running) < AT_ONCE.get(job.needs, SLOTS))
+            and not (job.needs == "host" and any(other.needs == "host" for other in running))
+            and not (job.has_lab and sum(other.has_lab for other in running) >= CORES))
 
 
 def follow(pid: int, log: Path, timeout_s: float, stop: threading.Event) -> tuple[Lines, bool]:
@@ -56,7 +56,7 @@ def execute(job: Job, log: Path, lab: str, stop: threading.Event) -> list[Result
             follow(process.pid, log, CLEANUP_S, threading.Event())
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
-    if job.needs in ("native", "kernels"):
+    if job.has_lab:
         subprocess.run([SOURCE / "lab/down"], env=env, start_new_session=True, check=False)
     seconds = round(lines[-1][0], 2)
     if not exited:
