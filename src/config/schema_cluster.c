@@ -412,8 +412,10 @@ const struct hf_key hf_node_keys[] = {
      NODE(site),
      .unset = "none",
      .example = "a",
-     .doc = "label of the node's room or building. With it, holdfast plan also reports the loss of "
-            "a whole site"},
+     .doc = "label of the node's room, building or availability zone. If the synchronous members "
+            "of a new replicated instance are at several sites, its commits wait for a replica at "
+            "another site (replicas.cross_site). With labels, holdfast plan also reports the loss "
+            "of a whole site"},
     {.name = "role",
      .kind = HF_KIND_CHOICE,
      NODE(role),

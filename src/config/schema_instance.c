@@ -342,7 +342,7 @@ static const struct hf_key failure_keys[] = {
      .min = 1,
      .max = HF_FAILOVERS_KEPT,
      .unlimited = true,
-     .unset = "nodes - 1",
+     .unset = "possible owners - 1, from 1 to 16",
      .example = "2",
      .doc = "number of failovers within failure.failover_period before the instance enters the "
             "failed state"},
