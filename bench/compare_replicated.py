@@ -47,7 +47,8 @@ def run_pgbench(lab: Lab, node: str, *options: str, seconds: int = 0) -> str:
 def throughput(servers: Servers, seconds: int) -> float:
     node = servers.wait_ready()
     database.sql(servers.lab, servers.lab[node].address(), "CHECKPOINT")
-    os.sync()
+    for one in servers.lab.nodes:
+        one.sync()
     run_pgbench(servers.lab, node, "-n", f"-c{CLIENTS}", "-T3")
     output = run_pgbench(servers.lab, node, "-n", f"-c{CLIENTS}", f"-T{seconds}", seconds=seconds)
     return float(re.findall(r"tps = ([\d.]+)", output)[0])

@@ -3,8 +3,8 @@
 from .scenario import scenario
 
 MOUNT = "/srv/msgbox"
-FILL = f"dd if=/dev/zero of={MOUNT}/big bs=1M; sync"
-FREE = f"rm -f {MOUNT}/big; sync"
+FILL = f"dd if=/dev/zero of={MOUNT}/big bs=1M; sync -f {MOUNT}"
+FREE = f"rm -f {MOUNT}/big; sync -f {MOUNT}"
 # An error makes ext4 read-only, as a damaged file system would.
 FAIL = (f"mount -o remount,errors=remount-ro {MOUNT} && disk=$(awk '$2 == \"{MOUNT}\" {{print $1}}' /proc/mounts) && "
         "echo 1 > /sys/fs/ext4/$(basename $(readlink -f $disk))/trigger_fs_error")

@@ -25,8 +25,8 @@ FULL = "big"                    # the file that fills a file system
 BACKUP, BY_HAND = "/mnt/backup", "/mnt/by-hand"
 # Room is taken and nothing written: in ever smaller pieces, until nobody gets any more, root included.
 FILL = """cd {folder} && for size in 256M 32M 4M 512K 32K 4K; do
-n=0; while [ $n -lt 64 ] && fallocate -l $size {file}.$size.$n 2> /dev/null; do n=$((n + 1)); done; done; sync"""
-FEW = "cd {folder} && fallocate -l $(($(df --output=avail -B1 . | tail -1) - {left})) {file}.some; sync"
+n=0; while [ $n -lt 64 ] && fallocate -l $size {file}.$size.$n 2> /dev/null; do n=$((n + 1)); done; done; sync -f ."""
+FEW = "cd {folder} && fallocate -l $(($(df --output=avail -B1 . | tail -1) - {left})) {file}.some; sync -f ."
 SERVERS = "/usr/lib/postgresql/*/bin/postgres"
 SLIP = "work_mem = lots  # typed in a hurry"
 
@@ -85,14 +85,14 @@ def fill_disk(world: World, name: str, left_mib: int = 0) -> Undo:
     command = FEW.format(folder=mount, file=FULL, left=left_mib << 20) if left_mib else \
         FILL.format(folder=mount, file=FULL)
     world.in_node(owner(world, name), command, check=False, timeout=120)
-    return lambda: on_its_disk(world, name, f"rm -f {FULL}.* && sync")
+    return lambda: on_its_disk(world, name, f"rm -f {FULL}.* && sync -f .")
 
 
 def fill_var(world: World, node: str) -> Undo:
     world.in_node(node, FILL.format(folder="/var", file=FULL), check=False, timeout=120)
 
     def undo() -> None:
-        world.in_node(node, f"rm -f /var/{FULL}.*; sync; systemctl start corosync; systemctl start holdfastd")
+        world.in_node(node, f"rm -f /var/{FULL}.*; sync -f /var; systemctl start corosync; systemctl start holdfastd")
     return undo
 
 
@@ -101,8 +101,8 @@ def fill_var(world: World, node: str) -> Undo:
 def slip(world: World, name: str) -> Undo:
     """In PostgreSQL's own file: nobody reads it before the next start."""
     file = f"{INSTANCES[name]['data']}/postgresql.conf"
-    world.in_node(owner(world, name), f"echo '{SLIP}' >> {file}; sync")
-    return lambda: on_its_disk(world, name, f"sed -i '/^{SLIP}$/d' data/postgresql.conf && sync")
+    world.in_node(owner(world, name), f"echo '{SLIP}' >> {file}; sync -f {file}")
+    return lambda: on_its_disk(world, name, f"sed -i '/^{SLIP}$/d' data/postgresql.conf && sync -f .")
 
 
 # -- Disks that others have in hand, and disks that are gone
@@ -145,8 +145,8 @@ def lose_disk(world: World, name: str, node: str) -> Undo:
 
 def lose_server(world: World, node: str) -> Undo:
     """As where the package was taken away, or never installed; what runs goes on."""
-    world.in_node(node, f"chmod a-x {SERVERS}; sync")
-    return lambda: world.in_node(node, f"chmod a+x {SERVERS}; sync") and None
+    world.in_node(node, f"chmod a-x {SERVERS}; sync -f /usr")
+    return lambda: world.in_node(node, f"chmod a+x {SERVERS}; sync -f /usr") and None
 
 
 def damage_server(world: World, node: str) -> Undo:

@@ -170,6 +170,10 @@ class Node:
         if kind != "X":
             raise OSError(f"{self.name}: {path}: {text.decode()}")
 
+    def sync(self):
+        """Flush the node's own file systems. In a native node, a plain `sync` would also flush those of other labs."""
+        self.run("sync -f / $(findmnt -rno TARGET -t ext4,xfs)")
+
     def put_file(self, source, path):
         with open(source, "rb") as file:
             self.put(file.read(), path, os.stat(source).st_mode & 0o777)

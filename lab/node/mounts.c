@@ -6,6 +6,8 @@
 #include "node.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -72,4 +74,29 @@ void mounts_late(void)
     link_standard_streams();
     folder_make("/run/lock", 01777);
     folder_make("/run/lab", 0755);
+}
+
+/* Flushes the file system that holds this directory. */
+void mount_sync(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return;
+    syncfs(fd);
+    close(fd);
+}
+
+/* In a native node, sync() would also flush the file systems of other nodes and labs. */
+void mounts_sync(void)
+{
+    FILE *table = setmntent("/proc/self/mounts", "re");
+
+    mount_sync("/");
+    if (!table)
+        return;
+    for (const struct mntent *one = getmntent(table); one; one = getmntent(table))
+        if (strcmp(one->mnt_type, "ext4") == 0 || strcmp(one->mnt_type, "xfs") == 0)
+            mount_sync(one->mnt_dir);
+    endmntent(table);
 }

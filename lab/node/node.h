@@ -64,6 +64,8 @@ int native_enter(const struct identity *self);
 int root_build(const struct identity *self);
 void mounts_early(void);
 void mounts_late(void);
+void mounts_sync(void);
+void mount_sync(const char *path);
 int module_load(const char *folder, const char *name, const char *options);
 int net_configure(const struct identity *self);
 void settle_files(const struct identity *self);

@@ -146,7 +146,7 @@ static void go_down(void)
     }
     if (left)
         return;
-    sync();
+    mounts_sync();
     if (strcmp(way_down, "poweroff") == 0)
         fence_self();
     reboot(RB_POWER_OFF); /* the lab boots a node that ends by itself again */

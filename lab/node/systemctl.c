@@ -82,7 +82,7 @@ static int enable(const char *name, bool on)
 
     int r = on ? file_write(path, "") : unlink(path);
 
-    sync(); /* it must survive a power cut */
+    mount_sync(LAB_ENABLED); /* it must survive a power cut */
     return r < 0;
 }
 

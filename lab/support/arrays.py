@@ -100,7 +100,7 @@ class ArraysWorld(World):
         self.cluster.apply(self.stated())
         self.wait_safe(MEMBERS[1])
         for node in self.lab.nodes:
-            node.run(["sync"])
+            node.sync()
 
     def restore(self) -> None:
         if not self.native:

@@ -112,7 +112,7 @@ class LayersWorld(World):
             self.cluster.apply(self.yaml, "db1", "--yes")
             self.restore()
             for node in self.lab.nodes:
-                node.run(["sync"])
+                node.sync()
         except BaseException:
             keep(self.lab, "bring-up")
             self.lab.down()

@@ -44,7 +44,7 @@ def start_web(lab: Lab, nodes: Iterable[str] = ()) -> None:
     names = list(nodes) or [node.name for node in lab.nodes]
     for name in names:
         lab[name].run("{ id holdfast-web || useradd --system --user-group --no-create-home holdfast-web; } && "
-                      "systemctl enable --now holdfast-web && sync", check=True, timeout=START_S)
+                      "systemctl enable --now holdfast-web && sync -f /", check=True, timeout=START_S)
     for name in names:
         wait_until(lambda n=name: fetch(lab, n, "/liveness").status, START_S, f"holdfast-web answers on {name}")
 

@@ -69,7 +69,7 @@ class World:
                 self.cluster.apply(self.yaml)
                 self.wait_home()
             for node in self.lab.nodes:
-                node.run(["sync"])
+                node.sync()
         except BaseException:
             keep(self.lab, "bring-up")
             self.lab.down()

@@ -109,7 +109,7 @@ def _alerts(world, timings=""):
             for node in world.lab.nodes:
                 node.put(KEEP.replace("WAY", "mail"), "/usr/sbin/sendmail", 0o755)
                 node.put(KEEP.replace("WAY", "command"), COMMAND, 0o755)
-                node.run(f"rm -rf {KEPT} && mkdir -p -m 1777 {KEPT} && sync")
+                node.run(f"rm -rf {KEPT} && mkdir -p -m 1777 {KEPT} && sync -f / {KEPT}")
             wait_until((folder / "port").exists, SOON_S, "the receiver listens")
             _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + timings + world.yaml)
             told = Told(world, folder)

@@ -41,7 +41,7 @@ def _fencing(world, levels, more=""):
         world.cluster.apply(text, "db2")
         both("online")
     _options(world)
-    world.in_node("db2", ["sync"])
+    world.lab["db2"].sync()
     change(world.yaml + f"fencing: [{levels}]\n{more}")
     try:
         world.wait_home()

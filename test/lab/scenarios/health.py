@@ -154,7 +154,7 @@ def test_full_disk(world):
         time.sleep(2 * TIMEOUT_S)       # A failure would cause a restart within this time.
         expect(world.cluster.postmaster("msgbox") == engine, "it is not started anew again")
     finally:
-        world.in_node("db1", "rm -f /srv/msgbox/big*; sync")
+        world.in_node("db1", "rm -f /srv/msgbox/big*; sync -f /srv/msgbox")
     for code in ("connections-fail", "commits-blocked"):
         wait_no_warning(world, "db3", code)
     with world.rows("msgbox"):

@@ -71,7 +71,7 @@ def test_key_renewal_tolerates_a_membership_gap(world):
 
 def test_removed_nodes_key_is_worth_nothing(world):
     """It was stolen; its name and addresses are let in again, for the computer that comes in its place."""
-    world.in_node("db3", f"cp {KEY} /root/stolen && sync")
+    world.in_node("db3", f"cp {KEY} /root/stolen && sync -f /root")
     world.lab.power_off("db3")
     wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 is gone")
     world.cluster.wait_members(2)       # the daemons know it later than corosync
@@ -102,7 +102,8 @@ def test_key_renewal_outlives_a_power_cut(world):
     late = str(world.pid("db3", "holdfastd"))
     with world.rows(), ThreadPoolExecutor(1) as beside:
         asked = beside.submit(world.cluster.attempt, "db1", "key", "renew")
-        world.in_node("db3", f"until [ -e {KEY}.offered -o -e {KEY}.next ]; do :; done; kill -STOP {late}; sync")
+        world.in_node("db3", f"until [ -e {KEY}.offered -o -e {KEY}.next ]; do :; done; kill -STOP {late}; "
+                             f"sync -f {KEY}")
         world.lab.power_off("db3")
         wait_until(lambda: "key-unfinished" in _warnings(world), SOON_S, "status tells")
         expect(world.cluster.attempt("db2", "token").rc == 1, "no token is made meanwhile")

@@ -36,7 +36,7 @@ def _life(world, kind, owners):
         node.run(f"rm -rf {DATA} {DATA}.*", check=True)
         if kind == "mariadb":       # The parent directory belongs to postgres.
             node.run(f"install -d -o mysql -g mysql {DATA}; chmod a+w {DATA}/..", check=True)
-        node.run(f"sync -f {DATA}/.. || sync")
+        node.run(f"sync -f $(dirname {DATA})")
     return life
 
 
@@ -192,7 +192,7 @@ def test_operations_struck_create_and_adopt(world):
         try:
             options = ("--from", original.start().data) if kind == "adopt" else ()
             world.lab["db1"].put(_yaml(world, life.instance), YAML)
-            world.in_node("db1", "sync")
+            world.lab["db1"].sync()
             result = _strike(life, rng, cut, kind, "orders", YAML, "--yes", *options, node="db1", victims=("db1",))
             if result["state"] != "done":       # The power cut has also crashed the original server.
                 expect(kind == "adopt" and original.try_start(), f"the original is intact: {result}")

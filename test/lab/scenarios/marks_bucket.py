@@ -25,7 +25,7 @@ def _erase(world, kind):
         node.run(f"rm -rf {DATA} {DATA}.*", check=True)
         if kind == "mariadb":       # The parent directory belongs to postgres.
             node.run(f"install -d -o mysql -g mysql {DATA}; chmod a+w {DATA}/..", check=True)
-        node.run(f"sync -f {DATA}/.. || sync")
+        node.run(f"sync -f $(dirname {DATA})")
 
 
 def _yaml(world, instance, shipping="", more=""):

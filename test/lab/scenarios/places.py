@@ -88,7 +88,7 @@ def test_of_one_node(world):
 
     world.sql("msgbox", "DROP TABLE quick")
     world.sql("msgbox", "DROP TABLESPACE kept")
-    world.in_node("db1", ["sync"])      # the server does not: its link would be back after the power cut
+    world.lab["db1"].sync()      # the server does not: its link would be back after the power cut
     with world.rows("msgbox") as clients:
         clients["msgbox"].wait_rows(50)
         world.lab.power_off("db1")

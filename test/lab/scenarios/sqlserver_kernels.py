@@ -16,7 +16,7 @@ def test_sqlserver_power_cut_and_frozen_owner(world):
     try:
         install(world.lab)
         for node in world.lab.nodes:        # these nodes have less memory than the least limit
-            node.run(f"sed -i /memory/d {HOME}/mssql.conf && sync")
+            node.run(f"sed -i /memory/d {HOME}/mssql.conf && sync -f {HOME}")
         state(world, world.yaml[:world.yaml.index(MAIN)], orders)
         if orders.wait_online() != "db2":       # a busy machine may lose a member for a moment
             wait_until(lambda: world.cluster.attempt("db1", "move", "orders", "db2").rc == 0, SERVED_S, "it moves")
