@@ -4,5 +4,8 @@
 
 #define HF_CA_FILE "/etc/holdfast/ca.crt"
 #define HF_CA_NAME "Holdfast-CA" /* its common name begins with this */
+/* The organization in the self-signed certificate that holdfast-web presents until the authority
+ * has issued one. */
+#define HF_WEB_PROVISIONAL "Holdfast (provisional)"
 
 #endif

@@ -11,6 +11,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "base/ca.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"

@@ -14,8 +14,6 @@
 #define HF_WEB_LIFETIME_MS (824 * HF_DAY_MS)
 /* A self-signed certificate is replaced so long before it expires. */
 #define HF_WEB_RENEW_MS (60 * HF_DAY_MS)
-/* The organization in a self-signed certificate that an issued one may replace. */
-#define HF_WEB_PROVISIONAL "Holdfast (provisional)"
 
 /* state: the folder for its own. NULL: error says why. Else error may have something to be told. */
 SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,

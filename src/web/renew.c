@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/ca.h"
 #include "base/clock.h"
 #include "web/certificate.h"
 

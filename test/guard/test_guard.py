@@ -34,10 +34,10 @@ def soon(look, what):
     return wait_until(look, DEADLINE_S, what)
 
 
-def certificate(name):
+def certificate(name, subject=""):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{KEYS}/{name}.key",
-                    "-out", f"{KEYS}/{name}.pem"], check=True, capture_output=True)
+                    "-subj", f"{subject}/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", f"{KEYS}/{name}.key", "-out", f"{KEYS}/{name}.pem"], check=True, capture_output=True)
 
 
 class Talk(http.server.BaseHTTPRequestHandler):

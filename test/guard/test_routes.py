@@ -33,6 +33,20 @@ class Node(test_guard.Node):
         return {**super().status(), **({} if self.now.get("old") else {"routes": self.routes()})}
 
 
+class NewNode(Node):
+    """It presents a provisional certificate to its first connections."""
+
+    def __init__(self, connections):
+        self.connections = connections
+        super().__init__("provisional")
+
+    def get_request(self):
+        if self.connections == 0:
+            self.socket.context.load_cert_chain(f"{test_guard.KEYS}/good.pem", f"{test_guard.KEYS}/good.key")
+        self.connections -= 1
+        return super().get_request()
+
+
 class Routes(unittest.TestCase):
     def setUp(self):
         self.host = GuardHost(PROGRAM)
@@ -189,6 +203,19 @@ class Routes(unittest.TestCase):
         soon(lambda: host.guard("status").returncode == 0, "the new token works")
         self.assertEqual(writer.node(), "db3")
 
+    def test_setup_waits_for_the_issued_certificate(self):
+        self.node = NewNode(connections=3)
+        self.addCleanup(self.node.end)
+        self.begin()
+        self.assertEqual(self.host.read("nodes.pem"), Path(test_guard.KEYS, "good.pem").read_text())
+
+    def test_setup_refuses_a_provisional_certificate(self):
+        node = NewNode(connections=sys.maxsize)
+        self.addCleanup(node.end)
+        done = self.setup("orders", "--nodes", node.name, "--trust-nodes")
+        self.assertEqual((done.returncode, self.host.read("nodes.pem"), node.asked), (3, "", []))
+        self.assertIn("provisional certificate", done.stderr)
+
     def test_what_setup_refuses(self):
         host, nodes = self.host, ("--nodes", self.node.name)
         host.put("other.pem", Path(test_guard.KEYS, "bad.pem").read_text())
@@ -222,4 +249,5 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as test_guard.KEYS:
         test_guard.certificate("good")
         test_guard.certificate("bad")
+        test_guard.certificate("provisional", "/O=Holdfast (provisional)")
         unittest.main(verbosity=2, buffer=True)
