@@ -44,15 +44,14 @@ def _wait_status(host, key, **fields):
 
 def _set_up(world, host):
     """As the man page says."""
-    host.put("nodes.pem", world.in_node("db1", "cat /etc/holdfast/ca.crt").out)
-    host.put("token", api_token(world.node("db1"), "root", "--role", "view") + "\n", 0o600)
+    token = api_token(world.node("db1"), "root", "--role", "view")
     host.put("guard.yaml", GUARD.replace("NODES", str([address(node.name) for node in world.lab.nodes])))
     host.start(worker=WORKER, inbox=SLEEPS)
-    wait_until(lambda: "cannot be verified" not in host.guard("check", "--json").stdout, SOON_S,
-               "the nodes have replaced their provisional certificates")
+    done = host.guard("setup", "--trust-nodes", stdin=token)
+    expect(done.returncode == 0, f"setup succeeds just after the first start of holdfast-web: {done}")
+    host.put("nodes.pem", world.in_node("db1", "cat /etc/holdfast/ca.crt").out)     # This verifies the nodes too.
     done = host.guard("check", "--json")
     expect(done.returncode == 0 and not json.loads(done.stdout)["findings"], f"check is content: {done}")
-    host.systemctl("start", "holdfast-guard")
     _wait_status(host, "instances", name="msgbox", serves=True, owner="db2")
 
 
