@@ -8,9 +8,12 @@ What it does to a cluster is shown in the lab (test/lab/scenarios/drill.py).
 
 import json
 import os
+import socketserver
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -191,6 +194,34 @@ class Asking(unittest.TestCase):
             daemon.close()
             self.assertEqual(code, REFUSED)
             self.assertIn("unknown instance 'other'", err)
+
+
+class SlowReplica(socketserver.StreamRequestHandler):
+    """A daemon that refuses the first four moves, and notes when it got each request."""
+
+    def handle(self):
+        verb = json.loads(self.rfile.readline())["verb"]
+        times = self.server.times.setdefault(verb, [])
+        times.append(time.time())
+        instance = {"name": "msgbox", "phase": "online", "owner": "db1", "engine": "sqlserver"}
+        reply = {"ok": True, "data": {"instances": [instance]}}
+        if verb == "move" and len(times) <= 4:
+            reply = {"ok": False, "error": {"code": "no-replica-ready", "text": "no replica is ready"}}
+        self.wfile.write(json.dumps(reply).encode() + b"\n")
+
+
+class Refusals(unittest.TestCase):
+    def test_a_repeated_step_is_announced_and_timed_from_its_last_attempt(self):
+        with tempfile.TemporaryDirectory() as folder, \
+                socketserver.UnixStreamServer(f"{folder}/control.sock", SlowReplica) as daemon:
+            daemon.times = {}
+            threading.Thread(target=daemon.serve_forever, args=(0.05,), daemon=True).start()
+            _, out, err = drill("--live", "msgbox", "--confirm", "msgbox", "--json", socket_path=daemon.server_address)
+            daemon.shutdown()
+        move, = (step for step in json.loads(out)["scenarios"] if step["name"] == "move")
+        self.assertEqual((move["verdict"], err.count("no-replica-ready")), ("passed", 1))
+        last_refusal, step_end = daemon.times["move"][3], daemon.times["why"][0]
+        self.assertLessEqual(move["served_ms"], 1000 * (step_end - last_refusal))
 
 
 if __name__ == "__main__":

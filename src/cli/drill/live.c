@@ -26,8 +26,10 @@ struct live {
     char server[NAME_MAX_]; /* the instance, or its primary member */
     int64_t nodes, restarts;
     bool replicated, redundant; /* redundant: all replicas that should be synchronized are */
+    bool unverified;            /* a synchronized replica has restarted, and may lack commits */
     bool drained;               /* its node, by us */
     int64_t acknowledged;
+    int64_t since_ms; /* wall clock: the start of the current step */
 };
 
 /* ---- Asking the daemon ---- */
@@ -39,21 +41,37 @@ static bool any_line(void *user, const json_t *line)
     return true;
 }
 
-/* Sends a command and waits until it is carried out. why: room for what is wrong. */
-static bool command(json_t *request, char *why, size_t room)
+/* What happened before now is not part of the step. */
+static void start_timing(struct live *live)
+{
+    int64_t end_ms = 0;
+    if (live->client)
+        (void)hf_drill_client_gap(live->client, &end_ms);
+    live->since_ms = (int64_t)hf_wall_ms();
+}
+
+/* Sends a command and waits until it is carried out. why: room for what is wrong. A switchover can
+ * be refused although status shows the replica as ready. It is then repeated, and only the last
+ * attempt is timed. */
+static bool command(struct live *live, json_t *request, char *why, size_t room)
 {
     struct hf_error error = {0};
     json_t *reply = NULL;
     (void)json_object_set_new(request, "follow", json_true());
     uint64_t end_ms = hf_monotonic_ms() + ROWS_WAIT_MS;
     int r = 0;
-    /* A replica that has just rejoined counts as synchronized while it is still catching up. */
+    bool repeated = false;
     while ((r = hf_control_stream(request, COMMAND_MS, any_line, NULL, &reply, &error)) == 0 &&
            hf_json_is(json_object_get(reply, "error"), "code", "no-replica-ready") &&
            hf_left_ms(end_ms) > 0) {
+        if (!repeated)
+            (void)fprintf(stderr, "holdfast drill: the step was refused (no-replica-ready); "
+                                  "retrying until a replica is ready\n");
+        repeated = true;
         json_decref(reply);
         reply = NULL;
         (void)poll(NULL, 0, 5 * LOOK_MS);
+        start_timing(live);
     }
     json_decref(request);
     bool good = r == 0 && hf_json_bool(reply, "ok");
@@ -76,6 +94,16 @@ static bool is_redundant(const json_t *instance)
             return false;
     }
     return !members || hf_json_int(copy, "safe_copies") >= hf_json_int(copy, "wanted");
+}
+
+static bool has_unverified(const json_t *instance)
+{
+    const json_t *members = json_object_get(instance, "members");
+    for (size_t k = 0; k < json_array_size(members); k++) {
+        if (hf_json_bool(json_array_get(members, k), "unverified"))
+            return true;
+    }
+    return false;
 }
 
 /* Where it is, and on which node we are. */
@@ -103,6 +131,7 @@ static int look(struct live *live, char *ret_owner, size_t room)
         live->restarts = hf_json_int(instance, "restarts");
         live->replicated = json_object_get(instance, "members") != NULL;
         live->redundant = is_redundant(instance);
+        live->unverified = has_unverified(instance);
         (void)snprintf(live->server, sizeof(live->server), "%s",
                        hf_json_text(instance, live->replicated ? "primary" : "name"));
         code = online ? HF_EXIT_OK : HF_EXIT_REFUSED;
@@ -128,7 +157,8 @@ static void wait_redundant(struct live *live)
     char owner[NAME_MAX_];
     uint64_t end_ms = hf_monotonic_ms() + COMMAND_MS;
     while (live->replicated &&
-           (look(live, owner, sizeof(owner)) == HF_EXIT_REFUSED || !live->redundant) &&
+           (look(live, owner, sizeof(owner)) == HF_EXIT_REFUSED || !live->redundant ||
+            live->unverified) &&
            hf_left_ms(end_ms) > 0)
         (void)poll(NULL, 0, 5 * LOOK_MS);
 }
@@ -187,18 +217,14 @@ static json_t *record_new(const struct live *live, const char *name, const char 
     return record;
 }
 
-/* What the client waited before is not of this step. Returns the wall clock. */
-static int64_t step_begin(struct live *live)
+static void step_begin(struct live *live)
 {
-    int64_t end_ms = 0;
     wait_redundant(live);
-    if (live->client)
-        (void)hf_drill_client_gap(live->client, &end_ms);
-    return (int64_t)hf_wall_ms();
+    start_timing(live);
 }
 
 /* Whether it serves again; adds when. */
-static bool record_served(struct live *live, json_t *record, int64_t since_ms)
+static bool record_served(struct live *live, json_t *record)
 {
     bool serves =
         live->client ? hf_drill_client_wait(live->client, ROWS, ROWS_WAIT_MS) : wait_online(live);
@@ -206,14 +232,13 @@ static bool record_served(struct live *live, json_t *record, int64_t since_ms)
     if (live->client)
         (void)json_object_set_new(record, "outage_ms",
                                   json_integer(hf_drill_client_gap(live->client, &end_ms)));
-    (void)json_object_set_new(record, "served_ms", json_integer(end_ms - since_ms));
+    (void)json_object_set_new(record, "served_ms", json_integer(end_ms - live->since_ms));
     return serves;
 }
 
-static void record_end(struct live *live, json_t *record, int64_t since_ms, bool good,
-                       const char *why)
+static void record_end(struct live *live, json_t *record, bool good, const char *why)
 {
-    bool flows = record_served(live, record, since_ms);
+    bool flows = record_served(live, record);
     char owner[NAME_MAX_], seen[160];
     bool online = look(live, owner, sizeof(owner)) == HF_EXIT_OK;
     (void)snprintf(seen, sizeof(seen), "%s is %s%s", live->instance,
@@ -221,7 +246,7 @@ static void record_end(struct live *live, json_t *record, int64_t since_ms, bool
     (void)json_object_set_new(record, "verdict",
                               json_string(good && flows && online ? "passed" : "failed"));
     (void)json_object_set_new(record, "seen", json_string(seen));
-    (void)json_object_set_new(record, "phases", phases_since(live, since_ms));
+    (void)json_object_set_new(record, "phases", phases_since(live, live->since_ms));
     if (!good || !online)
         (void)json_object_set_new(record, "why",
                                   json_string(why[0] ? why : "the instance is not online"));
@@ -247,12 +272,12 @@ static void say(const char *what)
 
 /* ---- Steps ---- */
 
-static bool move_to(const struct live *live, const char *node, char *why, size_t room)
+static bool move_to(struct live *live, const char *node, char *why, size_t room)
 {
     json_t *request = json_pack("{s:s, s:s}", "verb", "move", "instance", live->instance);
     if (node)
         (void)json_object_set_new(request, "node", json_string(node));
-    return command(request, why, room);
+    return command(live, request, why, room);
 }
 
 /* Without a client, the drill cannot check for lost rows. */
@@ -266,12 +291,12 @@ static void step_move(struct live *live, const char *name, const char *title, co
 {
     char why[HF_ERROR_TEXT_MAX] = "";
     say(title);
-    int64_t since_ms = step_begin(live);
+    step_begin(live);
     json_t *record = record_new(live, name, title,
                                 live->client ? "clients are interrupted briefly, and no row is lost"
                                              : "the instance comes online on the target node");
     bool good = move_to(live, node, why, sizeof(why));
-    record_end(live, record, since_ms, good, why);
+    record_end(live, record, good, why);
 }
 
 static void step_kill(struct live *live)
@@ -289,7 +314,7 @@ static void step_kill(struct live *live)
         return;
     }
     say("The server's main process is killed");
-    int64_t since_ms = step_begin(live);
+    step_begin(live);
     pid_t pid = hf_drill_engine_pid(live->server);
     bool good = pid > 0 && kill(pid, SIGKILL) == 0;
     if (!good)
@@ -298,21 +323,21 @@ static void step_kill(struct live *live)
     else if ((!live->client || live->replicated) && !(good = wait_noticed(live)))
         (void)snprintf(why, sizeof(why),
                        "the cluster did not detect that the server process was killed");
-    record_end(live, record, since_ms, good, why);
+    record_end(live, record, good, why);
 }
 
 static void step_drain(struct live *live)
 {
     char why[HF_ERROR_TEXT_MAX] = "";
     say("The instance's node is drained");
-    int64_t since_ms = step_begin(live);
+    step_begin(live);
     json_t *record =
         record_new(live, "drain", "Maintenance: the instance's node is drained and resumed",
                    "all instances move off the node, and none moves back automatically");
     live->drained = true;
-    bool good =
-        command(json_pack("{s:s, s:s}", "verb", "drain", "node", live->home), why, sizeof(why));
-    record_end(live, record, since_ms, good, why);
+    bool good = command(live, json_pack("{s:s, s:s}", "verb", "drain", "node", live->home), why,
+                        sizeof(why));
+    record_end(live, record, good, why);
 }
 
 /* Waits for it. wanted: NULL = any. False: there is none; *ret_meant: whether one is to be. */
@@ -347,12 +372,12 @@ static bool step_promote(struct live *live, const char *name, const char *title,
 {
     char why[HF_ERROR_TEXT_MAX] = "";
     say(title);
-    int64_t since_ms = step_begin(live);
+    step_begin(live);
     json_t *record = record_new(live, name, title, promotion_result(live));
-    bool good =
-        command(json_pack("{s:s, s:s}", "verb", "promote", "instance", copy), why, sizeof(why));
+    bool good = command(live, json_pack("{s:s, s:s}", "verb", "promote", "instance", copy), why,
+                        sizeof(why));
     live->instance = good ? copy : live->instance;
-    record_end(live, record, since_ms, good, why);
+    record_end(live, record, good, why);
     return good;
 }
 
@@ -384,7 +409,8 @@ static void put_back(struct live *live)
 {
     char owner[NAME_MAX_] = "", why[256] = "";
     if (live->drained &&
-        !command(json_pack("{s:s, s:s}", "verb", "resume", "node", live->home), why, sizeof(why)))
+        !command(live, json_pack("{s:s, s:s}", "verb", "resume", "node", live->home), why,
+                 sizeof(why)))
         (void)fprintf(stderr,
                       "holdfast drill: cannot resume node %s: %s\n"
                       "  To try again, run: holdfast resume %s\n",

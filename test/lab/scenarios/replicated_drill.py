@@ -18,6 +18,7 @@ def drill(world, node, *options):
 
 def expect_counted(done):
     expect(done.rc == 0, f"the drill passes: {done.out}{done.err}")
+    expect("no-replica-ready" not in done.err, f"no step is refused and repeated: {done.err}")
     steps = json.loads(done.out)["scenarios"]
     expect(all(step["verdict"] == "passed" and "outage_ms" in step for step in steps), f"every step passes: {steps}")
     expect(steps[-1]["acknowledged"] > 100 and steps[-1]["lost"] == 0, f"rows are counted: {steps[-1]}")

@@ -35,7 +35,9 @@ def test_replicated_commands(world):
         cluster.run("db3", *command.split())
     for command in ("export", "databases"):
         expect("orders@" not in cluster.run("db3", *command.split()), f"{command} does not list members")
-    report = json.loads(cluster.run("db1", "drill", "--live", "orders", "--confirm", "orders", "--json", timeout=RUN_S))
+    done = cluster.attempt("db1", "drill", "--live", "orders", "--confirm", "orders", "--json", timeout=RUN_S)
+    expect(done.rc == 0 and "no-replica-ready" not in done.err, f"no step fails or is repeated: {done.out}{done.err}")
+    report = json.loads(done.out)
     expect({step["verdict"] for step in report["scenarios"]} == {"passed"}, f"the drill passes: {report}")
     expect(orders.wait_healthy() == "db1", "the drill ends with the original primary")
 
