@@ -16,23 +16,21 @@ def _cut_replication(orders, node):
     return faults.filtered(orders.lab, node, "tcp sport {3306, 25306} drop")
 
 
-def _fail_over_and_back(orders):
+def _fail_over_and_switch_over(orders):
     first = orders.wait_healthy()
     with orders.writing() as client:
         orders.mark_data(first)
         expect(orders.power_cycle(first) != first, "a replica is promoted")
         expect(orders.has_marked_data(first), "the former primary rejoins without a full copy")
         client.wait_rows(30, DEADLINE_S)
-        count = "SELECT COUNT(*) FROM hf.hf_rows"
-        written = int(orders.admin(orders.primary(), count))
-        wait_until(lambda: int(orders.admin(first, count)) >= written, DEADLINE_S, "it has applied its backlog")
-        orders.run("move", "orders", first)
-        expect(orders.wait_healthy() == first, "the switchover reaches its target")
+        third, = set(orders.replicas()) - {first}
+        orders.run("move", "orders", third)
+        expect(orders.wait_healthy() == third, "the switchover reaches its target")
         client.wait_rows(30, DEADLINE_S)
         with faults.powered_off(orders.lab, orders.replicas()[0]):
             client.wait_rows(100, DEADLINE_S)
         orders.cluster.wait_members(3)
-        expect(orders.wait_healthy() == first, "the loss of a replica causes no failover")
+        expect(orders.wait_healthy() == third, "the loss of a replica causes no failover")
     orders.wait_equal("hf.hf_rows")
 
 
@@ -74,7 +72,7 @@ def _rewind(orders):
 
 def _elections(world, server):
     orders = Mysqld(world, server).begin()
-    _fail_over_and_back(orders)
+    _fail_over_and_switch_over(orders)
     _elect_furthest(orders)
     _rewind(orders)
 

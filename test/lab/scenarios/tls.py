@@ -132,9 +132,8 @@ def test_tls_switch_mariadb(world):
         wait_until(lambda: "without TLS" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S, "status warns")
         orders.run("restart", f"orders@{replica}", "--force")
         orders.wait_healthy()
-    # A restarted replica stays synchronized, so only the refusal shows that it has not reconnected yet.
-    wait_until(lambda: "up to date" not in world.cluster.attempt("db1", "move", "orders", replica, "--yes").err,
-               DEADLINE_S, "the switchover is accepted")
+        wait_until(lambda: not orders.members()[replica]["unverified"], DEADLINE_S, "the primary verifies the replica")
+    orders.run("move", "orders", replica, "--yes")
     orders.wait_served()
     orders.wait_verification("full")
     expect(orders.ask("SELECT 1", "plain").returncode and orders.primary() != primary, "the switch is complete")
