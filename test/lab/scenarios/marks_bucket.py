@@ -5,7 +5,7 @@ import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from support import database
+from support import database, faults
 from support.bucket import CREDENTIALS, KEY, RCLONE_CONFIG, Bucket
 from support.cluster import YAML
 from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle
@@ -180,12 +180,17 @@ def _finish_log_file(life):
                                   "-e", "FLUSH BINARY LOGS"])
 
 
-def _wait_caught_up(life, writers):
-    """A failover during the outage can end a recoverable range. A new base backup then begins the next one."""
+def _wait_archived(life, writers):
     ended_ms = wall_ms()
     writers.wait_more()
     _finish_log_file(life)
-    wait_until(lambda: _listed(life)["ranges"][-1]["to_ms"] > ended_ms, SERVED_S, "archiving catches up")
+    wait_until(lambda: any(one["to_ms"] > ended_ms for one in _listed(life)["ranges"]), SERVED_S,
+               "archiving catches up")
+
+
+def _wait_caught_up(life, writers):
+    """The archive may have a gap by now; test_bucket_outage_leaves_one_range checks that."""
+    _wait_archived(life, writers)
     wait_until(lambda: not any(map(life.shipped.warnings, ("shipping-fails", "archive-backlog", "backup-damaged"))),
                SERVED_S, "the warnings end")
 
@@ -225,6 +230,27 @@ def test_bucket_outage_postgresql(world):
 
 def test_bucket_outage_mariadb(world):
     _outage(world, "mariadb")
+
+
+def test_bucket_outage_leaves_one_range(world):
+    """The primary fails while the store is down. The replica has received the WAL that was not archived."""
+    with Bucket(world) as bucket:
+        life = _create(world, "postgresql")
+        primary = _primary(life)
+        with life.writing() as writers:
+            _wait_archived(life, writers)
+            bucket.stop()
+            for _ in range(3):
+                _finish_log_file(life)
+                writers.wait_more()
+            world.lab[primary].sync()       # PostgreSQL does not sync its notes of which segments to archive.
+            with faults.powered_off(world.lab, primary):
+                Replicated(world).wait_healthy(0, but=primary)
+                bucket.start()
+                _wait_archived(life, writers)
+                ranges = _listed(life)["ranges"]
+            wait_until(lambda: len(_listed(life)["ranges"]) == 1, SERVED_S, "the former primary archives its WAL")
+        expect(len(ranges) == 1, f"the archive has no gap without the former primary: {ranges}")
 
 
 def _add_noise(life, engine="InnoDB"):
