@@ -1,5 +1,6 @@
 // The banner of a replicated instance from its creation, through blocked commits and a failover, to its recovery.
 // This file runs last, because an instance that is added later would inherit the failover in the cluster's history.
+// The scenario new_instance_inherits_no_history shows that fault.
 
 import { expectBanner, go, LAPTOP, PHONE, says, sees } from "./browser.js";
 import { expectCauseThenRisk, ONE_NODE_DOWN, ready } from "./failures.js";
