@@ -65,25 +65,33 @@ class Installer(unittest.TestCase):
             policy.unlink()
         shutil.copytree(REPOSITORY / "tools", self.root / "tmp/tools")
         self.package("hf-old")
-        run("chroot", self.root, "dpkg", "-i", "/tmp/hf-old.deb")
+        self.preinstall("hf-old_1")
         self.old = self.active()
         self.assertEqual(len(self.old), 9)  # Three units, four run levels, a cron job, and the start.
         self.package("hf-dependency")
 
     def package(self, name, depends="", then=""):
-        tree, deb = self.work / name, self.root / f"tmp/{name}.deb"
-        control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: test\n"
-        control += f"Depends: {depends}\n" if depends else ""
-        write(tree / "DEBIAN/control", control)
+        tree = self.work / f"{name}_1"
         write(tree / "DEBIAN/postinst", POSTINST.format(name) + then)
         write(tree / "etc/init.d" / name, INIT.format(name))
         write(tree / "etc/cron.d" / name, "")
         for kind, target in (("service", "multi-user"), ("socket", "sockets"), ("timer", "timers")):
             write(tree / f"usr/lib/systemd/system/{name}.{kind}", f"[Install]\nWantedBy={target}.target\n")
+        self.build(name, 1, Depends=depends)
+
+    def build(self, name, version, in_mirror=True, **fields):
+        tree, deb = self.work / f"{name}_{version}", self.root / f"tmp/{name}_{version}.deb"
+        control = f"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: test\nDescription: test\n"
+        control += "".join(f"{field}: {value}\n" for field, value in fields.items() if value)
+        write(tree / "DEBIAN/control", control)
         run("dpkg-deb", "-Znone", "-b", tree, deb)
-        with (self.root / "tmp/Packages").open("a") as index:
-            index.write(f"{control}Filename: {deb.name}\nSize: {deb.stat().st_size}\n"
-                        f"SHA256: {run('sha256sum', deb)[:64]}\n\n")
+        if in_mirror:
+            with (self.root / "tmp/Packages").open("a") as index:
+                index.write(f"{control}Filename: {deb.name}\nSize: {deb.stat().st_size}\n"
+                            f"SHA256: {run('sha256sum', deb)[:64]}\n\n")
+
+    def preinstall(self, *packages):
+        run("chroot", self.root, "dpkg", "-i", *(f"/tmp/{package}.deb" for package in packages))
 
     def active(self):
         patterns = ("etc/systemd/system/*/hf-*", "etc/rc?.d/S??hf-*", "etc/cron.d/hf-*", "run/hf-*.started")
@@ -157,6 +165,77 @@ class Installer(unittest.TestCase):
         output = self.finish(self.start(present + "\nhf-dependency # library: hf-absent"), 1, [])
         self.assertIn("hf-absent", output)
         self.assertNotIn("hf-shell", output)
+
+    def install(self, wanted, status, *versions):
+        """Afterwards exactly these packages are installed, beside hf-old."""
+        process = self.start(wanted)
+        output = process.communicate(timeout=120)[0]
+        self.assertEqual(process.returncode, status, output)
+        found = run("chroot", self.root, "dpkg-query", "-W", "-f", "${Package}_${Version} ").split()
+        self.assertEqual(set(found), {"hf-old_1", *versions}, output)
+        self.assertFalse((self.root / POLICY).exists())
+        return output
+
+    def postgresql(self, old_in_mirror):
+        """The dependencies are Debian 12's. Version 1 of the server is installed, and the mirror has version 2."""
+        for version in (1, 2):
+            for name, source, depends in (
+                    ("postgresql-common", "", ""),
+                    ("postgresql-server-dev-all", "postgresql-common",
+                     f"postgresql-common (= {version}), postgresql-server-dev-15"),
+                    ("libpq5", "postgresql-15", ""),
+                    ("libpq-dev", "postgresql-15", f"libpq5 (= {version})"),
+                    ("postgresql-15", "", "postgresql-common, libpq5"),
+                    ("postgresql-server-dev-15", "postgresql-15", "postgresql-common, libpq-dev")):
+                self.build(name, version, version == 2 or old_in_mirror, Source=source, Depends=depends)
+        server = ("postgresql-common_1", "postgresql-15_1")
+        self.preinstall(*server, "libpq5_1")
+        return server
+
+    def test_headers_match_the_installed_server(self):
+        server = self.postgresql(old_in_mirror=True)
+        self.install("postgresql-server-dev-all", 0, *server, "libpq5_1", "libpq-dev_1", "postgresql-server-dev-15_1")
+
+    def test_newer_headers_if_the_mirror_lacks_the_installed_version(self):
+        server = self.postgresql(old_in_mirror=False)
+        self.install("postgresql-server-dev-all", 0, *server, "libpq5_2", "libpq-dev_2", "postgresql-server-dev-15_2")
+
+    def test_required_upgrade_of_a_server_needs_consent(self):
+        servers = ("postgresql", "postgresql-17", "postgresql-17-postgis-3", "postgresql-plpython3-17",
+                   "timescaledb-2-postgresql-17", "percona-postgresql-17", "mariadb-server", "mariadb-server-core",
+                   "mariadb-plugin-rocksdb", "galera-4", "mysql-server-core-8.0", "mysql-community-server",
+                   "percona-server-server", "percona-xtradb-cluster-server", "mssql-server", "mssql-server-fts")
+        names = (*servers, "libpq5", "postgresql-client-17", "mariadb-client")
+        for name in names:
+            for version in (1, 2):
+                self.build(name, version)
+        self.preinstall(*(f"{name}_1" for name in names))
+        self.build("hf-new", 1, Depends=", ".join(f"{name} (>= 2)" for name in names))
+        output = self.install("hf-new", 1, *(f"{name}_1" for name in names))
+        self.assertIn("  postgresql-17 1 would be replaced with 2\n", output)
+        consent = output.splitlines()[-1].split()
+        self.assertCountEqual(consent, ["apt-get", "install", *(f"{name}=2" for name in servers)])
+        run("chroot", self.root, *consent, "--yes")
+        self.install("hf-new", 0, "hf-new_1", *(f"{name}_2" for name in names))
+
+    def test_server_is_not_replaced_with_another(self):
+        self.build("mysql-community-server", 1)
+        self.preinstall("mysql-community-server_1")
+        self.build("mariadb-server-core", 1, Conflicts="mysql-community-server")
+        output = self.install("mariadb-server-core", 1, "mysql-community-server_1")
+        self.assertIn("  mysql-community-server 1 would be removed\n", output)
+        self.assertIn("  apt-get install mysql-community-server-\n", output)
+
+    def test_preferences_of_the_administrator_apply_but_do_not_downgrade_a_server(self):
+        for version in (1, 2):
+            self.build("mariadb-server", version)
+            self.build("hf-new", version)
+        self.preinstall("mariadb-server_2")
+        write(self.root / "etc/apt/preferences", "Package: hf-new mariadb-server\nPin: version 1\nPin-Priority: 1001\n")
+        self.install("hf-new", 0, "hf-new_1", "mariadb-server_2")
+        self.build("hf-plugin", 1, Depends="mariadb-server (= 1)")
+        output = self.install("hf-plugin", 1, "hf-new_1", "mariadb-server_2")
+        self.assertIn("  mariadb-server 2 would be replaced with 1\n", output)
 
 
 if __name__ == "__main__":
