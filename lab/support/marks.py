@@ -195,8 +195,9 @@ def causes_missing(*reports: Any) -> int:
 class Writers:
     """Each writes its steps 1, 2, ... into the instances in turn, the next when the last is acknowledged."""
 
-    def __init__(self, lab: Any, instances: tuple[Instance, ...], count: int, rest_s: float) -> None:
-        self.lab, self.instances, self.rest_s = lab, instances, rest_s
+    def __init__(self, lab: Any, instances: tuple[Instance, ...], count: int, rest_s: float, options: str = "") -> None:
+        """`options` are added to the connection string for PostgreSQL."""
+        self.lab, self.instances, self.rest_s, self.options = lab, instances, rest_s, options
         self.acknowledged = [0] * count
         self.ended = threading.Event()
         self.sessions: dict[tuple[int, str], subprocess.Popen[str]] = {}
@@ -221,7 +222,8 @@ class Writers:
             statement = f"INSERT IGNORE INTO steps VALUES ({writer}, {step}); SELECT 1;\n"
         else:
             argv = [f"{database.BIN}/psql", "-qAtX", "-v", "ON_ERROR_STOP=1",
-                    f"host={one.address} user=postgres connect_timeout=2 tcp_user_timeout=5000 keepalives_idle=2"]
+                    f"host={one.address} user=postgres connect_timeout=2 tcp_user_timeout=5000 keepalives_idle=2 "
+                    f"{self.options}"]
             statement = f"INSERT INTO steps VALUES ({writer}, {step}) ON CONFLICT DO NOTHING; \\echo 1\n"
         key = (writer, one.name)
         if key not in self.sessions:
