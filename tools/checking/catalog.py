@@ -11,6 +11,7 @@ from holdfast_lab import host
 from . import scenarios, simulator, soak
 from .builds import BUILD, PRODUCT, SANITIZED, in_lab
 from .job import SLOTS, SOURCE, Job
+from .servers import install
 
 MEMORY_CHECKS = {"MALLOC_PERTURB_": "165", "ASAN_OPTIONS": "allocator_may_return_null=1",
                  "UBSAN_OPTIONS": "print_stacktrace=1"}
@@ -86,8 +87,7 @@ def engine_versions() -> Iterator[Job]:
             engine, *version = scenario["name"].partition("version_")[2].split("_")
             shared = scenario["file"] == "engine_versions"
             server = f"{engine}-{'.'.join(version)}"
-            yield replace(scenarios.job_of([scenario], tolerant=True), prepare=("tools/install-engine", server),
-                          name=f"engine-versions/{server}{'' if shared else '/replicated'}")
+            yield replace(scenarios.job_of([scenario], tolerant=True), name=f"engine-versions/{server}{'' if shared else '/replicated'}")
             if engine == "postgresql" and shared:
                 yield from without_cluster(server)
 
@@ -107,7 +107,8 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield replace(in_lab("demo/fallbacks", "native", "test/demo/test_fallbacks.py", alone=True), counted=False,
                   targets={BUILD: [*PRODUCT, "sim/golden"]})
     replicated = ("--storage", "replicated")
-    yield replace(in_lab("guide/replicated", "native", "test/guide/run", *replicated), counted=False)
+    yield replace(in_lab("guide/replicated", "native", "test/guide/run", *replicated), counted=False,
+                  prepare=install("minio"))
     yield replace(in_lab("demo/replicated", "native", "demo/run", "--check", *replicated, alone=True), counted=False)
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),

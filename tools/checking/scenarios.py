@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import TypedDict
 
 from .areas import AREAS, area_of
-from .builds import BUILD, in_lab
+from .builds import in_lab
 from .job import SOURCE, Job
-from .servers import install, servers_of
+from .servers import preparation_of
 
 # These clusters take long to start, so the scenarios of several files share one. Any other file gets a new cluster.
 SHARED = ("three",)
@@ -44,9 +44,8 @@ def job_of(group: list[Scenario], tolerant: bool) -> Job:
     nodes, alone = "native" if group[0]["native"] else "kernels", group[0]["alone"]
     name = f"cluster/{'+'.join(sorted(set(map(area_of, files))))}/{'+'.join(files)}/{nodes}{'-alone' * alone}"
     job = in_lab(name, nodes, "test/lab/run", *(["--tolerant"] if tolerant else []), *tests, alone=alone)
-    tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
     return replace(job, tests=tests, reads=[*job.reads, *inputs_of(group)],
-                   prepare=(tool, str(BUILD)) if tool else install(*servers_of(name, tests)))
+                   prepare=preparation_of((one["file"], one["name"]) for one in group))
 
 
 def jobs(full: bool, by_area: bool = True) -> Iterator[Job]:

@@ -1,20 +1,59 @@
-"""The database servers that jobs need beside the host's."""
+"""What a scenario needs beside the product and the host's packages: other servers, releases and systemd nodes."""
 
-from collections.abc import Iterator
+import re
+import shlex
+from collections.abc import Iterable
+from fnmatch import fnmatch
+
+from .builds import BUILD
+from .job import SOURCE
+
+Command = tuple[str, ...]
+
+# Server: patterns of the scenarios that use it. The scenarios in engine_versions*.py have the server in their name.
+SERVERS = {
+    "postgresql-17-debian": "life_cycle_postgresql life_cycle_replicated_postgresql major_upgrade_and_back "
+                            "layout_upgrade_postgresql operations_struck_upgrade operations_pause_the_pooler "
+                            "operations_upgrade_checks_first operations_upgrade_finishes_on_a_replica "
+                            "ranges_across_an_upgrade regions_restore_and_upgrade site_follows_an_upgrade",
+    "postgresql-17": "operations_upgrade_of_a_subscriber",
+    "postgresql-18": "operations_upgrade_of_a_subscriber",
+    "mariadb-11.8": "upgrade_mariadb_11_8_*",
+    "mysql-8.0": "upgrade_mysql_*",
+    "mysql-8.4": "*mysql*",
+    "minio": "bucket_* replicated_production systemd_tutorial systemd_ansible_production release_*_encrypted_*",
+}
+# Runs each argument as a command. A skip (77) does not prevent the later commands.
+RUN_ALL = 'for one; do eval "$one" || { status=$?; [ $status = 77 ] || exit $status; }; done'
 
 
-def install(*servers: str) -> tuple[str, ...]:
+def servers_of(file: str, test: str) -> list[str]:
+    """The arguments for tools/install-engine. For example, ("marks_bucket", "bucket_outage_mariadb") needs minio."""
+    if file.startswith("engine_versions"):
+        engine, *version = test.partition("version_")[2].split("_")
+        return [f"{engine}-{'.'.join(version)}"]
+    return [server for server, patterns in SERVERS.items() if any(fnmatch(test, one) for one in patterns.split())]
+
+
+def builds_of(file: str) -> list[Command]:
+    """The commands that prepare systemd nodes, and build the release that the scenario's file names in RELEASE."""
+    text = (SOURCE / f"test/lab/scenarios/{file}.py").read_text(encoding="utf-8")
+    commands: list[Command] = [("lab/prepare-systemd", str(BUILD))] if file.startswith("systemd_") else []
+    return commands + [("tools/released", str(BUILD), commit) for commit in re.findall(r'(?m)^RELEASE = "(\w+)"', text)]
+
+
+def combine(commands: Iterable[Command]) -> Command:
+    """One command for Job.prepare. It is empty if there is nothing to do."""
+    lines = sorted(set(map(shlex.join, commands)))
+    return ("sh", "-c", RUN_ALL, "sh", *lines) if lines else ()
+
+
+def install(*servers: str) -> Command:
     """The command that installs servers."""
-    return ("sh", "-ec", 'for one; do tools/install-engine "$one"; done', "sh", *servers) if servers else ()
+    return combine(("tools/install-engine", server) for server in servers)
 
 
-def servers_of(name: str, tests: list[str]) -> Iterator[str]:
-    """The servers that a job of scenarios needs beside the host's."""
-    if "operations_upgrade_of_a_subscriber" in tests:
-        yield from ("postgresql-17-debian", "postgresql-17", "postgresql-18")
-    elif "/life_cycle" in name or "/marks_ranges/" in name:
-        yield "postgresql-17-debian"
-    if any("mysql" in test for test in tests):
-        yield from ("mysql-8.0", "mysql-8.4")
-    if any("mariadb_11_8" in test for test in tests):
-        yield "mariadb-11.8"
+def preparation_of(scenarios: Iterable[tuple[str, str]]) -> Command:
+    """The command that prepares everything for these scenarios, each given as (file, test)."""
+    return combine(command for file, test in scenarios for command in (
+        *(("tools/install-engine", server) for server in servers_of(file, test)), *builds_of(file)))
