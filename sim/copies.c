@@ -3,13 +3,13 @@
  *
  *   copies --seeds N [--first K]   drawn clusters and faults
  *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
- *   copies --seed S, --order N     one of these, with all printed
+ *   copies --seed S, --order N     one of these, with all printed; with --case, as a saved case
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
  *   copies --single-ack [--trace]  the same for servers that wait for only one acknowledgement
  *   copies --placement             companions and placement rules (placement.h)
- *   copies --operations            long operations (operations.h); also --seeds, or --plan NUMBERS
+ *   copies --operations            long operations (operations.h); also --seeds and --seed
  */
 #include <stdlib.h>
 #include <string.h>
@@ -34,12 +34,13 @@ static int usage(void)
 {
     (void)fputs(
         "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
+        "       copies ... --seed S --case\n"
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
         "       copies --zones [--trace]\n"
         "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
-        "       copies --operations [--seeds N [--first K] | --plan NUMBERS]\n",
+        "       copies --operations [--seeds N [--first K] | --seed S]\n",
         stderr);
     return 2;
 }
@@ -55,98 +56,140 @@ static int tell_stories(struct sim_coverage *coverage, unsigned (*stories)(struc
     return bad ? 1 : 0;
 }
 
-static int run_operations(struct sim_coverage *coverage, int argc, char **argv)
+static void draw_replicated(void *plan, uint64_t seed)
 {
-    struct sim_world *world = sim_world_new();
-    uint64_t numbers[16];
-    unsigned count = 0, bad = 0;
-    world->coverage = coverage;
-    if (is(argc, argv, 2, "--plan")) {
-        for (; count < 16 && (int)count + 3 < argc; count++)
-            numbers[count] = number(argc, argv, (int)count + 3);
-        world->trace = stdout;
-        world->trace_steps = true;
-        bad = !sim_operation_replay(world, numbers, count);
-    } else if (is(argc, argv, 2, "--seeds")) {
-        bad = sim_operation_seeds(world, number(argc, argv, 5), number(argc, argv, 3));
-    } else {
-        bad = sim_operations(world);
+    sim_replicated_draw(plan, seed, 0);
+}
+
+static const struct mode {
+    const char *option;
+    const struct sim_generator *generator;
+    void (*draw)(void *plan, uint64_t seed);
+    bool (*order)(void *plan, uint64_t number);
+    unsigned (*stories)(struct sim_world *world);
+} modes[] = {
+    {"", &sim_family_generator, sim_family_draw, sim_family_order, NULL},
+    {" --replicated", &sim_replicated_generator, draw_replicated, sim_replicated_pair,
+     sim_replicated_stories},
+    {" --standby", &sim_standby_generator, sim_standby_draw, sim_standby_interrupt,
+     sim_standby_stories},
+    {" --operations", &sim_operation_generator, sim_operation_draw, NULL, NULL},
+};
+
+union plan {
+    struct sim_family_plan family;
+    struct sim_replicated_plan replicated;
+    struct sim_operation_plan operation;
+};
+
+struct range {
+    const struct mode *mode;
+    bool one, orders;
+    uint64_t first, step, count, branch;
+};
+
+/* Returns the branch that ran last, whose plan it leaves behind. */
+static uint64_t run_branches(struct sim_world *world, struct sim_replicated_plan *plan,
+                             uint64_t seed, uint64_t branch)
+{
+    uint64_t first = sim_replicated_run(world, plan);
+    for (unsigned b = 0; first && b < SIM_BRANCHES && !world->violation[0] && !world->trace; b++) {
+        branch = first + b;
+        sim_replicated_draw(plan, seed, branch);
+        (void)sim_replicated_run(world, plan);
     }
-    printf("operations: %u violations\n", bad);
+    return branch;
+}
+
+static bool draw(const struct range *range, union plan *plan, uint64_t at)
+{
+    if (range->orders)
+        return range->mode->order(plan, at);
+    if (range->branch)
+        sim_replicated_draw(&plan->replicated, at, range->branch);
+    else
+        range->mode->draw(plan, at);
+    return true;
+}
+
+static int run_range(struct sim_coverage *coverage, const struct range *range)
+{
+    const struct sim_generator *generator = range->mode->generator;
+    struct sim_world *world = sim_world_new();
+    uint64_t runs = 0, bad = 0;
+    union plan plan;
+    world->coverage = coverage;
+    world->trace = range->one ? stdout : NULL;
+    world->trace_steps = range->one;
+    for (; runs < range->count && bad < TOLD_MAX; runs++) {
+        uint64_t at = range->first + runs * range->step, branch = range->branch;
+        if (!draw(range, &plan, at))
+            break;
+        if (generator == &sim_replicated_generator && !range->orders)
+            branch = run_branches(world, &plan.replicated, at, branch);
+        else
+            generator->run(world, &plan);
+        if (!world->violation[0])
+            continue;
+        bad++;
+        printf("copies%s --%s %llu", range->mode->option, range->orders ? "order" : "seed",
+               (unsigned long long)at);
+        if (branch)
+            printf(" --branch %llu", (unsigned long long)branch);
+        printf(": %s\n", world->violation);
+        sim_case_report(world, generator, &plan);
+    }
+    printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,
+           range->orders ? "orders" : "seeds", (unsigned long long)bad);
     sim_world_free(world);
     return bad ? 1 : 0;
 }
 
-/* Returns the branch that ran last. */
-static uint64_t run_branches(struct sim_world *world, uint64_t seed, uint64_t branch)
+static int run_mode(struct sim_coverage *coverage, const struct mode *mode, int argc, char **argv)
 {
-    uint64_t first = sim_replicated_run(world, seed, branch);
-    for (unsigned b = 0; first && b < SIM_BRANCHES && !world->violation[0] && !world->trace; b++) {
-        branch = first + b;
-        (void)sim_replicated_run(world, seed, branch);
-    }
-    return branch;
+    struct range range = {.mode = mode};
+    range.one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
+    range.orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
+    range.first = number(argc, argv, range.one ? 2 : 4);
+    range.step = is(argc, argv, 2, "--every") ? number(argc, argv, 3) : 1;
+    range.count = range.one ? 1 : range.orders ? UINT64_MAX : number(argc, argv, 2);
+    range.branch = is(argc, argv, 3, "--branch") ? number(argc, argv, 4) : 0;
+    if ((!range.one && !range.orders && !is(argc, argv, 1, "--seeds")) || !range.step ||
+        (range.orders && !mode->order) || (range.branch && mode->draw != draw_replicated))
+        return usage();
+    if (!range.one || !is(argc, argv, argc - 1, "--case"))
+        return run_range(coverage, &range);
+    union plan plan;
+    if (!draw(&range, &plan, range.first))
+        return usage();
+    sim_case_print(mode->generator, &plan);
+    return 0;
+}
+
+static unsigned run_operations(struct sim_world *world)
+{
+    unsigned bad = sim_operations(world);
+    printf("operations: %u violations\n", bad);
+    return bad;
 }
 
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
-    if (is(argc, argv, 1, "--operations"))
-        return run_operations(&coverage, argc, argv);
+    if (argc == 2 && is(argc, argv, 1, "--operations"))
+        return tell_stories(&coverage, run_operations, false);
     if (is(argc, argv, 1, "--placement"))
         return tell_stories(&coverage, sim_placement_stories, is(argc, argv, 2, "--trace"));
     if (is(argc, argv, 1, "--zones"))
         return tell_stories(&coverage, sim_zones, is(argc, argv, 2, "--trace"));
     if (is(argc, argv, 1, "--single-ack"))
         return tell_stories(&coverage, sim_single_ack, is(argc, argv, 2, "--trace"));
-    bool replicated = is(argc, argv, 1, "--replicated");
-    bool standby = is(argc, argv, 1, "--standby");
-    const char *kind = replicated ? " --replicated" : standby ? " --standby" : "";
-    argc -= replicated || standby;
-    argv += replicated || standby;
-    if (kind[0] && is(argc, argv, 1, "--stories"))
-        return tell_stories(&coverage, standby ? sim_standby_stories : sim_replicated_stories,
-                            is(argc, argv, 2, "--trace"));
-    bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
-    bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
-    if (!one && !orders && !is(argc, argv, 1, "--seeds"))
-        return usage();
-    uint64_t first = number(argc, argv, one ? 2 : 4), runs = 0, bad = 0;
-    uint64_t step = is(argc, argv, 2, "--every") ? number(argc, argv, 3) : 1;
-    if (!step)
-        return usage();
-    uint64_t count = one ? 1 : orders ? UINT64_MAX : number(argc, argv, 2);
-    struct sim_world *world = sim_world_new();
-    struct sim_family_plan plan;
-    world->coverage = &coverage;
-    world->trace = one ? stdout : NULL;
-    world->trace_steps = one;
-    for (; runs < count && bad < TOLD_MAX; runs++) {
-        uint64_t at = first + runs * step;
-        uint64_t branch = one ? number(argc, argv, 4) : 0;
-        if (orders && !(standby      ? sim_standby_interrupt(world, at)
-                        : replicated ? sim_replicated_pair(world, at)
-                                     : sim_family_order(&plan, at)))
-            break;
-        if (!orders && standby)
-            sim_standby_run(world, at);
-        else if (!orders && replicated)
-            branch = run_branches(world, at, branch);
-        else if (!orders)
-            sim_family_draw(&plan, at);
-        if (!kind[0])
-            sim_family_run(world, &plan);
-        if (!world->violation[0])
+    for (size_t m = 1; m < SIM_COUNT(modes); m++) {
+        if (!is(argc, argv, 1, modes[m].option + 1))
             continue;
-        bad++;
-        printf("copies%s --%s %llu", kind, orders ? "order" : "seed", (unsigned long long)at);
-        if (branch)
-            printf(" --branch %llu", (unsigned long long)branch);
-        printf(": %s\n", world->violation);
-        (void)fflush(stdout);
+        if (modes[m].stories && is(argc, argv, 2, "--stories"))
+            return tell_stories(&coverage, modes[m].stories, is(argc, argv, 3, "--trace"));
+        return run_mode(&coverage, &modes[m], argc - 1, argv + 1);
     }
-    printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,
-           orders ? "orders" : "seeds", (unsigned long long)bad);
-    sim_world_free(world);
-    return bad ? 1 : 0;
+    return run_mode(&coverage, &modes[0], argc, argv);
 }

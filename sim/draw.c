@@ -19,6 +19,10 @@
 #define VARIANT_SHIFT 58u
 #define FEW_FAULTS 5u
 #define GAP_US (5 * SIM_S)
+/* Recording and replaying a seed doubles its time, and it makes its cluster itself: of those that
+ * share one, so many times less are. */
+#define RECORD_EVERY 64u
+#define RECORD_SELDOM 8u
 
 /* From here on chance is the seed's own, no more its root's. */
 static void part(struct sim_rng *rng, const struct sim_plan *plan)
@@ -236,7 +240,7 @@ static void draw_hosts(struct sim_plan *plan)
 }
 
 /* In a fifth of the clusters machines are virtual or have stood still before, and do: for about as
- * long as they may, often with more in that time. None of regressions.txt is among these. */
+ * long as they may, often with more in that time. */
 static void draw_pauses(struct sim_plan *plan)
 {
     struct sim_rng rng = {plan->root * 0xc2b2ae3d27d4eb4full + 17934};
@@ -400,4 +404,10 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t seed)
 {
     draw(plan, seed);
     plan->grows = grows(plan);
+    plan->brisk = !plan->alone;
+    plan->cut_on_ack = plan->seed % 4 == 0;
+    plan->aimed = !plan->alone && !plan->whole;
+    plan->awaits_retries = plan->seed % 2 && !(plan->alone && plan->whole);
+    plan->recorded = plan->seed % (plan->alone ? RECORD_EVERY : RECORD_EVERY * RECORD_SELDOM) == 3;
+    plan->delays = plan->chance * 0x94d049bb133111ebull + 1;
 }

@@ -30,6 +30,12 @@ struct sim_plan {
     uint8_t fencing_count, fencing[HF_FENCING_MAX]; /* 0 = the default levels */
     int32_t utc_offset_s;
     uint64_t ends;
+    bool brisk, cut_on_ack; /* see sim_world */
+    bool aimed;             /* faults strike only the instances that exist */
+    bool awaits_retries;    /* no administrator starts the failed instances in the end */
+    bool recorded;          /* the event logs are replayed */
+    uint64_t delays;        /* their seed; with `alone`, those of the setup continue instead */
+    const struct sim_configuration *configuration; /* NULL = the run draws one (plan.h) */
     struct sim_fault fault[SIM_FAULTS_MAX];
 };
 

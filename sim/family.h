@@ -7,7 +7,7 @@
 #ifndef HF_SIM_FAMILY_H
 #define HF_SIM_FAMILY_H
 
-#include "world.h"
+#include "case.h"
 
 #define SIM_LOG_PARTS 48u
 #define SIM_WRITERS 256u
@@ -186,18 +186,25 @@ bool sim_standby_story(struct sim_world *world, char *const *words, unsigned cou
 /* family_plan.c */
 #define SIM_FAMILY_ALIKE 256u /* so many seeds begin in one cluster */
 #define SIM_FAMILY_FAULTS 7u
+struct sim_family_cluster {
+    uint64_t seed; /* of the delays while it is built */
+    uint8_t nodes, members, format, required, preferred;
+    uint32_t patience_ms;
+    bool watchdog, fence_agent, no_reservations, other_site, neighbour;
+};
+
 struct sim_family_plan {
-    uint64_t seed;
+    struct sim_family_cluster cluster;
+    uint64_t delays; /* their seed */
     unsigned faults;
     struct sim_fault fault[SIM_FAMILY_FAULTS];
 };
 
 /* A stage of SIM_STRIKE. `late` is the node that returns last, plus one; 0 = none. */
 void sim_family_strike(struct sim_world *world, uint64_t stage, uint64_t late);
-void sim_family_draw(struct sim_family_plan *plan, uint64_t seed);
+void sim_family_draw(void *plan, uint64_t seed);
 /* Every order of three faults, numbered from 0; false beyond the last. */
-bool sim_family_order(struct sim_family_plan *plan, uint64_t number);
-void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan);
+bool sim_family_order(void *plan, uint64_t number);
 /* In place of drawn faults: in a cluster of three nodes, with one copy, which is preferred; from
  * variant SIM_FAMILY_ALIKE on in the cluster of that seed. */
 typedef void sim_family_story(struct sim_world *world, unsigned variant);

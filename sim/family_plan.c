@@ -13,18 +13,11 @@
 #define HUNT_SEEDS 40000u
 #define CLEAN_SEEDS 1024u
 
-/* Beside those of fault.h. a: a member, counted from the leader; or its owner. */
-enum {
-    ARRAY = SIM_F_KINDS,
-    CUT,
-    LAGS,
-    LOG_GONE,
-    LIES,
-    ASKS,
-    STRIKES,
-    SITE_LOST,
-    OWNER, /* b: a kind of fault.h */
-};
+/* Beside those of fault.h. a: a member, counted from the leader. */
+enum { ARRAY = SIM_F_KINDS, CUT, LAGS, LOG_GONE, LIES, ASKS, STRIKES, SITE_LOST, EVENT_KINDS };
+
+/* The variants of ASKS. */
+enum { PROMOTE = 1, RECOPY, OFFLINE, ONLINE, MOVE, DEMOTE, FAILOVER };
 
 struct run {
     struct sim_family family, saved;
@@ -55,10 +48,11 @@ static bool ask(struct sim_world *world, enum hf_verb verb, uint16_t i)
 
 static void asks(struct sim_world *world, const struct sim_fault *fault)
 {
-    static const enum hf_verb verbs[] = {HF_VERB_PROMOTE, HF_VERB_PROMOTE, HF_VERB_PROMOTE,
-                                         HF_VERB_RECOPY,  HF_VERB_OFFLINE, HF_VERB_ONLINE,
-                                         HF_VERB_MOVE,    HF_VERB_DEMOTE,  HF_VERB_FAILOVER};
-    enum hf_verb verb = verbs[fault->b % (sizeof(verbs) / sizeof(verbs[0]))];
+    static const enum hf_verb verbs[] = {
+        [PROMOTE] = HF_VERB_PROMOTE,  [RECOPY] = HF_VERB_RECOPY, [OFFLINE] = HF_VERB_OFFLINE,
+        [ONLINE] = HF_VERB_ONLINE,    [MOVE] = HF_VERB_MOVE,     [DEMOTE] = HF_VERB_DEMOTE,
+        [FAILOVER] = HF_VERB_FAILOVER};
+    enum hf_verb verb = verbs[fault->variant];
     if (verb != HF_VERB_PROMOTE || !world->family->site_serves)
         (void)ask(world, verb, (uint16_t)fault->a);
 }
@@ -80,14 +74,13 @@ static void lies(struct sim_world *world, struct sim_fault *fault)
 /* It is made of what it hits when it begins. */
 static void aim(const struct sim_world *world, struct sim_fault *fault)
 {
-    if (fault->kind < ARRAY || fault->kind == STRIKES)
+    if ((fault->kind < ARRAY && !fault->on_owner) || fault->kind == STRIKES)
         return;
     fault->a = from_leader(world, fault->a);
-    if (fault->kind != OWNER)
+    if (!fault->on_owner)
         return;
-    fault->kind = (uint8_t)(fault->b & 0xff);
     fault->a = state_of(world)->instances[fault->a].owner % world->nodes;
-    fault->b = fault->kind == SIM_F_PARTITION ? sim_bit((unsigned)fault->a) : fault->b >> 8;
+    fault->b = fault->kind == SIM_F_PARTITION ? sim_bit((unsigned)fault->a) : fault->b;
 }
 
 static void happens(struct sim_world *world, struct sim_fault *fault, bool begins)
@@ -154,7 +147,7 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
 
 /* ---- The cluster ---- */
 
-static void state_family(struct sim_world *world, struct sim_rng *rng, bool plain)
+static void state_family(struct sim_world *world, const struct sim_family_cluster *plan)
 {
     struct hf_spec *spec = world->spec;
     unsigned count = world->family->count;
@@ -168,29 +161,27 @@ static void state_family(struct sim_world *world, struct sim_rng *rng, bool plai
             one->apart_from[one->apart_count++] = other;
     }
     struct hf_copies_spec *copies = &spec->instances[0].copies;
-    copies->required = sim_chance(rng, 400);
-    if (plain)
-        return;
-    copies->preferred = (uint8_t)sim_between(rng, 1, count - 1);
-    copies->patience_ms = sim_chance(rng, 100) ? 4000 : 0;
-    if (sim_chance(rng, 200))
+    copies->required = plan->required;
+    copies->preferred = plan->preferred ? plan->preferred : copies->preferred;
+    copies->patience_ms = plan->patience_ms;
+    if (plan->other_site)
         (void)snprintf(copies->site, sizeof(copies->site), "10.88.0.100");
-    if (sim_chance(rng, 200)) {
+    if (plan->neighbour) {
         sim_spec_instance(spec, (uint16_t)count, "app");
         spec->instances[count].after_count = 1;
     }
 }
 
-static void state_cluster(struct sim_world *world, struct sim_rng *rng)
+static void state_cluster(struct sim_world *world, const struct sim_family_cluster *plan)
 {
     struct hf_cluster_spec *cluster = &world->spec->cluster;
     if (world->nodes % 2 == 0)
         (void)snprintf(cluster->witness_disk, HF_PATH_MAX, "/dev/disk/by-id/witness");
     cluster->quarantine_failures = 0;
-    if (!sim_chance(rng, 350))
+    if (!plan->fence_agent)
         return;
     cluster->fencing_count = 0;
-    if (sim_chance(rng, 500))
+    if (!plan->no_reservations)
         cluster->fencing[cluster->fencing_count++] = HF_FENCING_RESERVATION;
     cluster->fencing[cluster->fencing_count++] = HF_FENCING_AGENT;
     hf_agent_spec_init(&cluster->agents[cluster->agent_count++]);
@@ -223,30 +214,23 @@ static bool run_until(struct sim_world *world, bool (*holds)(struct sim_world *)
     return world->violation[0];
 }
 
-static void make(struct sim_world *world, struct run *run, uint64_t root)
+static void make(struct sim_world *world, struct run *run, const struct sim_family_cluster *plan)
 {
-    static const unsigned sizes[] = {3, 3, 3, 3, 2, 2, 4, 5};
-    struct sim_rng rng = {root * 0xd1342543de82ef95ull + 25};
-    unsigned nodes = root < 2 ? 3 : sizes[sim_between(&rng, 0, 7)];
-    sim_world_reset(world, root + 1, nodes, false);
+    unsigned nodes = plan->nodes;
+    sim_world_reset(world, plan->seed + 1, nodes, false);
     memset(&run->family, 0, sizeof(run->family));
     world->family = &run->family;
-    run->family.count = root > 1 && nodes > 2 && sim_chance(&rng, 350) ? 3 : 2;
-    bool watchdog = sim_chance(&rng, 500);
+    run->family.count = plan->members;
     for (uint8_t n = 0; n < SIM_NODES; n++) {
-        world->node[n].config.speaks = root < 2 || root % 4 == 0 ? HF_FORMAT_SECOND
-                                       : root % 8 == 3           ? HF_FORMAT_THIRD
-                                                                 : HF_FORMAT_FOURTH;
-        world->node[n].watchdog = watchdog;
+        world->node[n].config.speaks = plan->format;
+        world->node[n].watchdog = plan->watchdog;
     }
     world->first = sim_bit(nodes) - 1;
     world->aimed = world->slots = (uint16_t)run->family.count;
     bool made = sim_bootstrap(world, nodes);
     *world->spec = hf_core_state(world->node[0].core)->spec;
-    state_cluster(world, &rng);
-    state_family(world, &rng, root < 2);
-    if (root < 2)
-        world->spec->instances[0].copies.required = (uint8_t)root;
+    state_cluster(world, plan);
+    state_family(world, plan);
     if ((!made || !sim_apply(world, world->spec) || !run_until(world, is_whole, 40 * SIM_S)))
         sim_violation(world, "setup: the family could not be made");
     sim_run(world, world->now + 3 * SIM_S);
@@ -338,32 +322,24 @@ static void finish(struct sim_world *world)
 static void begin(struct sim_world *world, const struct sim_family_plan *plan)
 {
     static struct run run;
-    uint64_t root = plan->seed / ALIKE, key = root + 1;
+    uint64_t key = plan->cluster.seed + 1;
     world->user = &run;
     world->on_fault = on_fault;
     if (!world->trace && sim_saved_back(world, key)) {
         run.family = run.saved;
     } else {
-        make(world, &run, root);
+        make(world, &run, &plan->cluster);
         run.saved = run.family;
         if (!world->violation[0])
             sim_save(world, key);
     }
     run.plan = *plan;
-    world->rng.state = plan->seed * 0x94d049bb133111ebull + 1;
+    world->rng.state = plan->delays;
 }
 
-void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant)
+static void run_plan(struct sim_world *world, const void *any)
 {
-    begin(world, &(struct sim_family_plan){.seed = variant});
-    if (!world->violation[0])
-        story(world, variant);
-    if (!world->violation[0])
-        finish(world);
-}
-
-void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan)
-{
+    const struct sim_family_plan *plan = any;
     uint64_t ends = 0;
     begin(world, plan);
     for (unsigned f = 0; f < plan->faults; f++) {
@@ -377,11 +353,90 @@ void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan)
         finish(world);
 }
 
+/* ---- Saved cases ---- */
+
+static void describe(struct sim_case *c, void *any)
+{
+    static const char *const commands[] = {
+        [PROMOTE] = "promote", [RECOPY] = "recopy", [OFFLINE] = "offline",  [ONLINE] = "online",
+        [MOVE] = "move",       [DEMOTE] = "demote", [FAILOVER] = "failover"};
+    static const struct sim_kind names[EVENT_KINDS] = {
+        [ARRAY] = {.name = "lose-array"},
+        [CUT] = {.name = "cut-replication"},
+        [LAGS] = {.name = "lag"},
+        [LOG_GONE] = {.name = "lose-wal"},
+        [LIES] = {.name = "array-loses-writes"},
+        [ASKS] = {.name = "member-command", SIM_WITH_VARIANTS(commands)},
+        [STRIKES] = {.name = "power-off-all-in-step"},
+        [SITE_LOST] = {.name = "lose-site"},
+    };
+    struct sim_family_plan *plan = any;
+    struct sim_family_cluster *cluster = &plan->cluster;
+    sim_case_required_line(c, "cluster");
+    SIM_CASE_RANGE(c, "nodes", cluster->nodes, 2, SIM_NODES);
+    SIM_CASE_RANGE(c, "members", cluster->members, 2, cluster->nodes < 3 ? 2 : 3);
+    SIM_CASE_RANGE(c, "format", cluster->format, HF_FORMAT_SECOND, HF_FORMAT_NEWEST);
+    SIM_CASE_FIELD(c, "required", cluster->required);
+    SIM_CASE_FIELD(c, "preferred", cluster->preferred);
+    SIM_CASE_FIELD(c, "failover-delay-ms", cluster->patience_ms);
+    SIM_CASE_FIELD(c, "watchdog", cluster->watchdog);
+    SIM_CASE_FIELD(c, "fence-agent", cluster->fence_agent);
+    SIM_CASE_FIELD(c, "no-reservations", cluster->no_reservations);
+    SIM_CASE_FIELD(c, "other-site", cluster->other_site);
+    SIM_CASE_FIELD(c, "dependent-instance", cluster->neighbour);
+    SIM_CASE_FIELD(c, "seed", cluster->seed);
+    plan->faults =
+        sim_case_events(c, plan->fault, plan->faults, SIM_FAMILY_FAULTS, names, EVENT_KINDS);
+}
+
+const struct sim_generator sim_family_generator = {"replicas", sizeof(struct sim_family_plan),
+                                                   offsetof(struct sim_family_plan, delays),
+                                                   describe, run_plan};
+
 /* ---- What is drawn ---- */
+
+static struct sim_family_cluster draw_cluster(uint64_t root)
+{
+    static const uint8_t sizes[] = {3, 3, 3, 3, 2, 2, 4, 5};
+    struct sim_rng rng = {root * 0xd1342543de82ef95ull + 25};
+    struct sim_family_cluster cluster = {.seed = root};
+    cluster.nodes = root < 2 ? 3 : sizes[sim_between(&rng, 0, 7)];
+    cluster.members = root > 1 && cluster.nodes > 2 && sim_chance(&rng, 350) ? 3 : 2;
+    cluster.watchdog = sim_chance(&rng, 500);
+    cluster.format = root < 2 || root % 4 == 0 ? HF_FORMAT_SECOND
+                     : root % 8 == 3           ? HF_FORMAT_THIRD
+                                               : HF_FORMAT_FOURTH;
+    cluster.fence_agent = sim_chance(&rng, 350);
+    cluster.no_reservations = cluster.fence_agent && !sim_chance(&rng, 500);
+    cluster.required = root < 2 ? root == 1 : sim_chance(&rng, 400);
+    if (root < 2)
+        return cluster;
+    cluster.preferred = (uint8_t)sim_between(&rng, 1, cluster.members - 1u);
+    cluster.patience_ms = sim_chance(&rng, 100) ? 4000 : 0;
+    cluster.other_site = sim_chance(&rng, 200);
+    cluster.neighbour = sim_chance(&rng, 200);
+    return cluster;
+}
+
+static struct sim_family_plan without_faults(uint64_t seed)
+{
+    return (struct sim_family_plan){.cluster = draw_cluster(seed / ALIKE),
+                                    .delays = seed * 0x94d049bb133111ebull + 1};
+}
+
+void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant)
+{
+    struct sim_family_plan plan = without_faults(variant);
+    begin(world, &plan);
+    if (!world->violation[0])
+        story(world, variant);
+    if (!world->violation[0])
+        finish(world);
+}
 
 #define HITS(kind_, member)                                                                        \
     {                                                                                              \
-        .kind = OWNER, .a = (member), .b = (kind_)                                                 \
+        .kind = (kind_), .a = (member), .on_owner = true                                           \
     }
 
 /* The first two are what every order has, or is there for. */
@@ -390,15 +445,17 @@ static const struct sim_fault kinds[] = {
     {.kind = ARRAY, .a = 1},   HITS(SIM_F_POWER, 0),     HITS(SIM_F_POWER, 1),
     HITS(SIM_F_FREEZE, 0),     HITS(SIM_F_FREEZE, 1),    HITS(SIM_F_PARTITION, 0),
     HITS(SIM_F_PARTITION, 1),  HITS(SIM_F_DAEMON, 0),    HITS(SIM_F_DAEMON, 1),
-    HITS(SIM_F_DISK, 0),       {.kind = SIM_F_BLACKOUT}, {.kind = ASKS, .a = 1},
+    HITS(SIM_F_DISK, 0),       {.kind = SIM_F_BLACKOUT}, {.kind = ASKS, .a = 1, .variant = PROMOTE},
     {.kind = LOG_GONE, .a = 1}};
 #define KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
-bool sim_family_order(struct sim_family_plan *plan, uint64_t number)
+bool sim_family_order(void *any, uint64_t number)
 {
+    struct sim_family_plan *plan = any;
     static const uint64_t gaps_ms[] = {50, 700, 4000};
     uint64_t orders = KINDS * KINDS * KINDS, rest = number / orders, order = number % orders;
-    *plan = (struct sim_family_plan){.seed = rest / 3 * ALIKE + number % ALIKE, .faults = 3};
+    *plan = without_faults(rest / 3 * ALIKE + number % ALIKE);
+    plan->faults = 3;
     for (unsigned f = 0; f < 3; f++, order /= KINDS) {
         plan->fault[f] = kinds[order % KINDS];
         plan->fault[f].at = f * gaps_ms[rest % 3] * SIM_MS;
@@ -416,25 +473,28 @@ static void draw_fault(struct sim_fault *fault, struct sim_rng *rng)
                                     SIM_F_DAEMON,    SIM_F_COROSYNC, SIM_F_DISK,   SIM_F_PARTITION,
                                     SIM_F_PARTITION, SIM_F_LINK,     SIM_F_ENGINE, SIM_F_MOOD,
                                     SIM_F_BLACKOUT,  SIM_F_RING,     SIM_F_CLOCK,  SIM_F_SLOW};
+    static const uint8_t commands[] = {PROMOTE, PROMOTE, PROMOTE, RECOPY,  OFFLINE,
+                                       ONLINE,  MOVE,    DEMOTE,  FAILOVER};
     fault->a = sim_random(rng) >> 8;
     fault->b = sim_random(rng) >> 16;
     fault->kind = usual[sim_between(rng, 0, sizeof(usual) - 1)];
     if (sim_chance(rng, 550)) {
         fault->kind = own[sim_between(rng, 0, sizeof(own) - 1)];
         fault->a = fault->kind == ARRAY && sim_chance(rng, 750) ? 0 : sim_between(rng, 1, 2);
+        fault->variant = fault->kind == ASKS ? commands[fault->b % sizeof(commands)] : 0;
     } else if (sim_chance(rng, 600)) {
-        fault->b = fault->b << 8 | fault->kind;
-        fault->kind = OWNER;
+        fault->on_owner = true;
         fault->a = sim_between(rng, 0, 1);
     }
     fault->lasts = sim_between(rng, 50, sim_chance(rng, 500) ? 3000 : 16000) * SIM_MS;
 }
 
-void sim_family_draw(struct sim_family_plan *plan, uint64_t seed)
+void sim_family_draw(void *any, uint64_t seed)
 {
+    struct sim_family_plan *plan = any;
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbull + 25};
     uint64_t at = 0;
-    *plan = (struct sim_family_plan){.seed = seed};
+    *plan = without_faults(seed);
     plan->faults = (unsigned)sim_between(&rng, 2, sim_chance(&rng, 800) ? 4 : SIM_FAMILY_FAULTS);
     for (unsigned f = 0; f < plan->faults; f++) {
         draw_fault(&plan->fault[f], &rng);
@@ -449,12 +509,14 @@ unsigned sim_families(struct sim_world *world)
     sim_saved_forget(world);
     unsigned bad = sim_family_stories(world);
     for (uint64_t k = 0; k < (world->hunting ? HUNT_SEEDS : CLEAN_SEEDS) && !bad; k++) {
-        sim_family_draw(&plan, k / 32 * ALIKE + k % 32);
-        sim_family_run(world, &plan);
+        uint64_t seed = k / 32 * ALIKE + k % 32;
+        sim_family_draw(&plan, seed);
+        run_plan(world, &plan);
         bad = world->violation[0] != '\0';
-        if (bad)
-            printf("     copies --seed %llu: %s\n", (unsigned long long)plan.seed,
-                   world->violation);
+        if (!bad)
+            continue;
+        printf("     copies --seed %llu: %s\n", (unsigned long long)seed, world->violation);
+        sim_case_report(world, &sim_family_generator, &plan);
     }
     sim_saved_forget(world);
     return bad;

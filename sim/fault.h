@@ -2,9 +2,10 @@
 #ifndef HF_SIM_FAULT_H
 #define HF_SIM_FAULT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-#define SIM_FAULTS_MAX 60u /* fewer than the bits of a mask */
+#define SIM_FAULTS_MAX 60u
 
 enum sim_fault_kind {
     SIM_F_POWER,
@@ -45,6 +46,26 @@ enum sim_fault_kind {
 struct sim_fault {
     uint8_t kind;
     uint64_t at, lasts, a, b;
+    uint8_t variant;   /* for a kind that has variants; 0 = a or b selects one */
+    bool on_owner;     /* replicas on shared disks: a is a member, and the fault strikes its node */
+    uint32_t decision; /* it begins at this decision of the cluster; 0 = at the time `at` */
 };
+
+/* The variants of SIM_F_COMMAND. */
+enum { SIM_ASK_MOVE = 1, SIM_ASK_ONLINE, SIM_ASK_OFFLINE, SIM_ASK_DRAIN, SIM_ASK_RESUME };
+
+/* The names by which a saved case refers to a kind of fault. Variants count from 1. */
+struct sim_kind {
+    const char *name;
+    const char *const *variants;
+    unsigned variant_count;
+};
+
+#define SIM_WITH_VARIANTS(names)                                                                   \
+    .variants = (names), .variant_count = sizeof(names) / sizeof(*(names))
+
+/* fault_kinds.c */
+extern const struct sim_kind sim_fault_kinds[SIM_F_KINDS];
+uint8_t sim_fault_variant(const struct sim_fault *fault);
 
 #endif

@@ -95,13 +95,15 @@ static bool confirm_fenced(struct sim_world *world, uint8_t n, uint8_t target)
 
 static void command(struct sim_world *world, const struct sim_fault *fault)
 {
-    static const enum hf_verb verbs[] = {HF_VERB_MOVE,    HF_VERB_MOVE,  HF_VERB_ONLINE,
-                                         HF_VERB_OFFLINE, HF_VERB_DRAIN, HF_VERB_RESUME,
-                                         HF_VERB_MOVE,    HF_VERB_ONLINE};
+    static const enum hf_verb verbs[] = {[SIM_ASK_MOVE] = HF_VERB_MOVE,
+                                         [SIM_ASK_ONLINE] = HF_VERB_ONLINE,
+                                         [SIM_ASK_OFFLINE] = HF_VERB_OFFLINE,
+                                         [SIM_ASK_DRAIN] = HF_VERB_DRAIN,
+                                         [SIM_ASK_RESUME] = HF_VERB_RESUME};
     uint8_t n = some_daemon(world, fault->b >> 8);
     if (n == HF_NODE_NONE)
         return;
-    enum hf_verb verb = verbs[fault->a % (sizeof(verbs) / sizeof(verbs[0]))];
+    enum hf_verb verb = verbs[sim_fault_variant(fault)];
     uint16_t i = some_instance(world, n, fault->b);
     uint8_t target = (uint8_t)((fault->b >> 16) % world->nodes);
     if (verb == HF_VERB_MOVE && fault->b >> 24 & 1)
@@ -250,7 +252,7 @@ static void kill_engine(struct sim_world *world, uint64_t which)
 static void broken(struct sim_world *world, const struct sim_fault *fault, bool set)
 {
     uint16_t i = (uint16_t)(fault->b % SIM_INSTANCES);
-    uint8_t how = (uint8_t)(1 + (fault->b >> 8) % (SIM_BROKEN_KINDS - 1));
+    uint8_t how = sim_fault_variant(fault);
     for (uint8_t n = 0; n < world->nodes; n++) {
         if (fault->a >> n & 1)
             world->node[n].real[i % world->aimed].broken = set ? how : SIM_BROKEN_NOT;
@@ -275,7 +277,7 @@ static void sick(struct sim_world *world, const struct sim_fault *fault, bool se
 {
     uint16_t i = (uint16_t)(fault->b % world->aimed);
     uint8_t n = (uint8_t)(fault->a % world->nodes);
-    uint8_t how = (uint8_t)(1 + (fault->b >> 8) % (SIM_SICK_KINDS - 1));
+    uint8_t how = sim_fault_variant(fault);
     for (uint8_t k = 0; k < world->nodes && fault->b >> 16 & 1; k++) {
         if (world->node[k].real[i].engine)
             n = k; /* where it runs */
@@ -303,8 +305,7 @@ static void switches(struct sim_world *world, const struct sim_fault *fault, boo
     if (fault->b & 1)
         world->node[fault->a % world->nodes].switch_path = !set;
     else
-        world->switches =
-            set ? (enum sim_switch)(1 + (fault->b >> 8) % SIM_SWITCH_MIXED) : SIM_SWITCH_WORKS;
+        world->switches = set ? (enum sim_switch)sim_fault_variant(fault) : SIM_SWITCH_WORKS;
 }
 
 /* The package is replaced: with a restart of the daemon, or of the computer. */
@@ -406,7 +407,7 @@ void sim_fault_start(struct sim_world *world, const struct sim_fault *fault)
         sim_companions_fault(world, fault, true);
         return;
     case SIM_F_BLIND:
-        world->node[n].blind = (uint8_t)(1 + (fault->b >> 16) % (SIM_BLIND_KINDS - 1));
+        world->node[n].blind = sim_fault_variant(fault);
         if (world->node[n].frozen)
             return;
         sim_daemon_kill(world, n);

@@ -1,25 +1,24 @@
 /*
- * main.c - the command: many seeds, one seed, found seeds, fingerprints.
+ * main.c - the command: many seeds, one seed, fingerprints.
  *
  *   sim --seeds N [--first K] [--jobs J] [--progress FILE] [--brief]
  *                                          last line: sim: N seeds, V violations, R seeds/s
  *   sim --seed N --trace                   one seed, everything printed; wN, aN, N.V: see draw.c
  *   sim --seeds N [--first K] --fingerprint    of each seed: events, a hash of the whole run
- *   sim --regressions FILE                 one seed a line
+ *   sim --seed N --case                    one seed as a saved case (case.h)
  *   --record                               replays each seed's event logs, not only some
  *   --unguided                             runs each seed as it is, not its best variant
  */
 #include <getopt.h>
 #include <stdlib.h>
 
+#include "plan.h"
 #include "swarm.h"
-#include "world.h"
 
 struct options {
     struct sim_swarm swarm;
     uint64_t one;
-    bool trace, fingerprint;
-    const char *regressions;
+    bool trace, fingerprint, print_case;
 };
 
 static int one_seed(const struct options *options, uint64_t seed)
@@ -39,10 +38,13 @@ static int one_seed(const struct options *options, uint64_t seed)
                               : "",
                plan.watchdog ? ", watchdog" : "");
     }
-    sim_plan_run(world, &plan, ~0ull);
+    sim_plan_run(world, &plan);
     bool bad = world->violation[0];
     char text[SIM_SEED_TEXT];
-    printf("seed %s: %s\n", sim_seed_text(&plan, text), bad ? world->violation : "ok");
+    if (options->print_case)
+        sim_case_print(&sim_shared_generator, sim_plan_case(&plan));
+    else
+        printf("seed %s: %s\n", sim_seed_text(&plan, text), bad ? world->violation : "ok");
     sim_world_free(world);
     return bad;
 }
@@ -58,7 +60,7 @@ static int fingerprints(const struct options *options)
     for (uint64_t seed = options->swarm.first; seed < options->swarm.first + options->swarm.seeds;
          seed++) {
         sim_plan_draw(&plan, seed);
-        sim_plan_run(world, &plan, ~0ull);
+        sim_plan_run(world, &plan);
         uint64_t print = sim_fingerprint_end(world);
         printf("%llu %llu %016llx\n", (unsigned long long)seed, (unsigned long long)world->events,
                (unsigned long long)print);
@@ -68,38 +70,15 @@ static int fingerprints(const struct options *options)
     return bad;
 }
 
-static int regressions(const struct options *options)
-{
-    FILE *file = fopen(options->regressions, "r");
-    char line[256];
-    int bad = 0, count = 0;
-    while (file && fgets(line, sizeof(line), file)) {
-        uint64_t seed = sim_seed_read(line);
-        if (!seed)
-            continue;
-        bad += one_seed(options, seed);
-        count++;
-    }
-    if (file)
-        (void)fclose(file);
-    printf("%d passed, %d failed\n", count - bad, bad);
-    return bad || !count ? 1 : 0;
-}
-
 int main(int argc, char **argv)
 {
-    static const struct option longs[] = {{"seeds", required_argument, NULL, 'n'},
-                                          {"first", required_argument, NULL, 'f'},
-                                          {"jobs", required_argument, NULL, 'j'},
-                                          {"seed", required_argument, NULL, 's'},
-                                          {"trace", no_argument, NULL, 't'},
-                                          {"brief", no_argument, NULL, 'b'},
-                                          {"progress", required_argument, NULL, 'o'},
-                                          {"fingerprint", no_argument, NULL, 'p'},
-                                          {"unguided", no_argument, NULL, 'u'},
-                                          {"record", no_argument, NULL, 'R'},
-                                          {"regressions", required_argument, NULL, 'r'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option longs[] = {
+        {"seeds", required_argument, NULL, 'n'},    {"first", required_argument, NULL, 'f'},
+        {"jobs", required_argument, NULL, 'j'},     {"seed", required_argument, NULL, 's'},
+        {"trace", no_argument, NULL, 't'},          {"brief", no_argument, NULL, 'b'},
+        {"progress", required_argument, NULL, 'o'}, {"fingerprint", no_argument, NULL, 'p'},
+        {"unguided", no_argument, NULL, 'u'},       {"record", no_argument, NULL, 'R'},
+        {"case", no_argument, NULL, 'c'},           {NULL, 0, NULL, 0}};
     struct options options = {.swarm = {.first = 1, .seeds = 1000, .jobs = 1}};
     for (int c; (c = getopt_long(argc, argv, "", longs, NULL)) != -1;) {
         if (c == 'n')
@@ -122,8 +101,8 @@ int main(int argc, char **argv)
             options.swarm.progress = optarg;
         else if (c == 'p')
             options.fingerprint = true;
-        else if (c == 'r')
-            options.regressions = optarg;
+        else if (c == 'c')
+            options.print_case = true;
         else
             return 2;
     }
@@ -131,8 +110,6 @@ int main(int argc, char **argv)
         options.swarm.jobs = 1;
     if (options.swarm.jobs > SIM_JOBS_MAX)
         options.swarm.jobs = SIM_JOBS_MAX;
-    if (options.regressions)
-        return regressions(&options);
     if (options.fingerprint)
         return fingerprints(&options);
     return options.one ? one_seed(&options, options.one) : sim_swarm(&options.swarm);

@@ -181,7 +181,8 @@ static void run_on_both(struct sim_world *world, sim_family_story *story, unsign
                                       .required = 1,
                                       .preferred = 2,
                                       .holder = 1,
-                                      .quorum = variant % 3};
+                                      .quorum = variant % 3,
+                                      .watchdog = variant % 3 == 2};
     sim_saved_forget(world);
     sim_replicated_boot(world, &layout, variant);
     sim_replicated_build(world);

@@ -11,6 +11,7 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   'setup.c', 'slips.c', 'specs.c', 'stamps.c', 'trace.c', 'turns.c', 'witness.c', 'witness_host.c', 'witness_state.c', 'whole.c', 'world.c',
   '../src/driver/heartbeat/rules.c', '../src/driver/heartbeat/pace.c',
   '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c',
+  'case_report.c', 'case_text.c', 'draw_instances.c', 'fault_kinds.c', 'plan_case.c',
   'standby.c', 'standby_faults.c', 'standby_stories.c')
 small = ['-DHF_NODES_MAX=12u', '-DHF_INSTANCES_MAX=40u', '-DHF_PLACE_INSTANCES_MAX=40',
   '-DHF_REPLACED_MAX=16384u', '-DHF_SMALL_INSTANCES']
@@ -40,10 +41,12 @@ golden = executable('golden', 'golden.c', include_directories: sim_includes, c_a
 subdir('daemon')
 modules = executable('modules', 'daemon/main.c', include_directories: sim_includes, c_args: small,
   link_with: sim_lib, dependencies: simulated_daemon)
+cases = executable('cases', 'cases.c', 'case_files.c', include_directories: sim_includes, c_args: small,
+  link_with: sim_lib, dependencies: simulated_daemon)
 
 planted_lib = static_library('holdfast-planted', world_sources, core_sources, place_sources, replay_sources,
   core_identity,
   include_directories: sim_includes, c_args: small + ['-DHF_PLANTS'], dependencies: base,
   override_options: fast)
-planted = executable('planted', 'planted.c', 'boots.c', 'fences.c', 'forced.c', 'maintenance.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
+planted = executable('planted', 'planted.c', 'boots.c', 'case_files.c', 'fences.c', 'forced.c', 'maintenance.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
   c_args: small + ['-DHF_PLANTS'], link_with: planted_lib, dependencies: simulated_daemon)

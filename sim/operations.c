@@ -17,7 +17,7 @@ enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, STALL, ABORT, FAILING_JOB, S
 static const struct sim_layout layouts[] = {
     {.nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true, .holder = 1},
     {.nodes = 3, .members = 3, .preferred = 1, .holder = 1},
-    {.nodes = 3, .members = 2, .required = 1, .preferred = 1, .holder = 1},
+    {.nodes = 3, .members = 2, .required = 1, .preferred = 1, .holder = 1, .watchdog = true},
     {.nodes = 3}, /* a shared disk */
     {.nodes = 3,
      .members = 3,
@@ -47,17 +47,8 @@ static const struct variant {
 #define LAYOUTS (sizeof(layouts) / sizeof(layouts[0]))
 #define VARIANTS (sizeof(variants) / sizeof(variants[0]))
 
-struct plan {
-    unsigned layout, variant, count;
-    uint64_t seed;
-    struct blow {
-        uint8_t strike, node;
-        unsigned decision; /* counted from the operation's first, which is 1 */
-    } blow[STRIKES_MAX];
-};
-
 struct run {
-    struct plan plan;
+    struct sim_replicated_plan plan;
     struct sim_operation operation;
     uint64_t index;
     unsigned decisions;
@@ -70,9 +61,9 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
         return;
     run->index = state->index;
     run->decisions++;
-    for (unsigned b = 0; b < run->plan.count; b++) {
+    for (unsigned b = 0; b < run->plan.faults; b++) {
         uint64_t delay = sim_between(&world->rng, 1, sim_chance(&world->rng, 500) ? 500 : 40000);
-        if (run->plan.blow[b].decision == run->decisions)
+        if (run->plan.fault[b].decision == run->decisions)
             sim_at(world, world->now + delay, SIM_EV_FAULT, 0, 0, b, 0);
     }
 }
@@ -88,46 +79,46 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t stage)
 {
     struct run *run = world->user;
     if (index == SIM_STRIKE) {
-        sim_family_strike(world, stage, run->plan.blow[0].node + 1U);
+        sim_family_strike(world, stage, run->plan.fault[0].a + 1);
         return;
     }
-    const struct blow *blow = &run->plan.blow[index];
+    enum strike strike = run->plan.fault[index].kind;
+    uint8_t node = (uint8_t)run->plan.fault[index].a;
     if (world->calm)
         return;
-    sim_trace(world, "FAULT %u on %s %s", blow->strike, sim_node_name(world, blow->node),
+    sim_trace(world, "FAULT %u on %s %s", strike, sim_node_name(world, node),
               stage ? "ends" : "begins");
-    if (blow->strike == BLACKOUT)
+    if (strike == BLACKOUT)
         sim_family_strike(world, 0, 0);
-    else if (blow->strike == ABORT)
-        sim_operation_ask(world, &run->operation, blow->node, HF_INSTANCE_NONE,
+    else if (strike == ABORT)
+        sim_operation_ask(world, &run->operation, node, HF_INSTANCE_NONE,
                           (struct hf_operation_wish){.what = HF_OPERATION_ABORT, .id = 1});
-    else if (blow->strike == FAILING_JOB)
-        run->operation.failing_job = blow->node + 1U;
-    else if (blow->strike == PARTITION)
-        set_links(world, blow->node, stage);
-    else if (blow->strike == STALL)
-        world->family->member[blow->node + 1].hung = !stage;
-    else if (blow->strike == KILL)
-        (stage ? sim_daemon_start : sim_daemon_kill)(world, blow->node);
+    else if (strike == FAILING_JOB)
+        run->operation.failing_job = node + 1U;
+    else if (strike == PARTITION)
+        set_links(world, node, stage);
+    else if (strike == STALL)
+        world->family->member[node + 1].hung = !stage;
+    else if (strike == KILL)
+        (stage ? sim_daemon_start : sim_daemon_kill)(world, node);
     else
-        (stage ? sim_power_on : sim_power_off)(world, blow->node);
-    if (!stage && (blow->strike == CUT || blow->strike == KILL || blow->strike == PARTITION ||
-                   blow->strike == STALL))
+        (stage ? sim_power_on : sim_power_off)(world, node);
+    if (!stage && (strike == CUT || strike == KILL || strike == PARTITION || strike == STALL))
         sim_at(world,
-               world->now + (blow->strike == STALL ? 2 * HF_STALL_MS * SIM_MS : 0) +
+               world->now + (strike == STALL ? 2 * HF_STALL_MS * SIM_MS : 0) +
                    sim_between(&world->rng, SIM_S / 2, 8 * SIM_S),
                SIM_EV_FAULT, 0, 0, index, 1);
 }
 
-static void build(struct sim_world *world, unsigned layout)
+static void build(struct sim_world *world, const struct sim_replicated_plan *plan)
 {
     static struct sim_family saved;
-    if (!world->trace && sim_saved_back(world, layout + 1)) {
+    if (!world->trace && sim_saved_back(world, plan->cluster + 1)) {
         *world->family = saved;
         return;
     }
-    sim_replicated_boot(world, &layouts[layout], layout);
-    if (layouts[layout].members) {
+    sim_replicated_boot(world, &plan->layout, plan->cluster);
+    if (plan->layout.members) {
         sim_replicated_build(world);
     } else {
         world->family->replicated = false;
@@ -137,7 +128,8 @@ static void build(struct sim_world *world, unsigned layout)
         sim_run(world, world->now + 10 * SIM_S);
     }
     saved = *world->family;
-    sim_save(world, layout + 1);
+    if (!world->violation[0])
+        sim_save(world, plan->cluster + 1);
 }
 
 static const struct hf_operation *recorded(const struct sim_world *world)
@@ -162,10 +154,10 @@ static bool has_recovered(struct sim_world *world, struct sim_operation *operati
            (!world->family->replicated || sim_replicated_is_whole(world));
 }
 
-static bool has_strike(const struct plan *plan, enum strike strike)
+static bool has_strike(const struct sim_replicated_plan *plan, enum strike strike)
 {
-    for (unsigned b = 0; b < plan->count; b++) {
-        if (plan->blow[b].strike == strike)
+    for (unsigned b = 0; b < plan->faults; b++) {
+        if (plan->fault[b].kind == strike)
             return true;
     }
     return false;
@@ -189,7 +181,7 @@ static void check_result(struct sim_world *world, const struct run *run)
         sim_violation(world, "I12: the operation is undone, but the data was replaced");
     if (result->state == HF_OPERATION_FAILED && !may_fail)
         sim_violation(world, "I18: the operation neither finished nor was undone");
-    if (!done && !run->plan.count)
+    if (!done && !run->plan.faults)
         sim_violation(world, "I18: the operation did not finish without a fault");
 }
 
@@ -198,8 +190,8 @@ static void check_result(struct sim_world *world, const struct run *run)
 static bool needs_lost_node(const struct sim_world *world, const struct run *run)
 {
     const struct hf_operation *operation = recorded(world);
-    return run->plan.count > 1 || (operation && hf_operation_is_committed(operation) &&
-                                   layouts[run->plan.layout].members == 2);
+    return run->plan.faults > 1 ||
+           (operation && hf_operation_is_committed(operation) && run->plan.layout.members == 2);
 }
 
 static void finish(struct sim_world *world, struct run *run)
@@ -220,7 +212,7 @@ static void finish(struct sim_world *world, struct run *run)
     for (begun = world->now; !world->violation[0] && !has_recovered(world, &run->operation);) {
         if (world->now > begun + OVERDUE_US)
             sim_violation(world, "I4: the instance does not recover after the operation");
-        if (run->plan.count > 1 && world->family->replicated && is_over(world) &&
+        if (run->plan.faults > 1 && world->family->replicated && is_over(world) &&
             world->now > administered + 60 * SIM_S) {
             administered = world->now;
             sim_replicated_administer(world, false); /* two failures can leave a member retained */
@@ -235,41 +227,95 @@ static void finish(struct sim_world *world, struct run *run)
 }
 
 /* Returns the number of decisions that the operation took. */
-static unsigned play(struct sim_world *world, const struct plan *plan)
+static unsigned play(struct sim_world *world, const struct sim_operation_plan *plan)
 {
     static struct run run;
-    const struct variant *variant = &variants[plan->variant];
-    build(world, plan->layout);
-    run = (struct run){.plan = *plan,
-                       .operation = {.kind = variant->kind, .slow = has_strike(plan, STALL)}};
+    build(world, &plan->run);
+    run = (struct run){.plan = plan->run,
+                       .operation = {.kind = plan->kind, .slow = has_strike(&plan->run, STALL)}};
     world->user = &run;
     world->on_fault = on_fault;
     world->family->on_record = on_record;
-    world->rng = (struct sim_rng){plan->seed};
-    if (variant->options & HF_WITH_REQUIRED_LIFTED)
+    world->rng.state = plan->run.delays;
+    if (plan->options & HF_WITH_REQUIRED_LIFTED)
         world->family->required = world->family->must_cross = 0;
-    uint32_t omitted = layouts[plan->layout].members ? 0 : HF_WITH_KEEPER;
-    sim_operation_ask(
-        world, &run.operation, (uint8_t)sim_between(&world->rng, 0, 2), HF_INSTANCE_NONE,
-        (struct hf_operation_wish){.what = HF_OPERATION_START,
-                                   .kind = variant->kind,
-                                   .options = variant->options & ~omitted,
-                                   .count = !hf_operation_types[variant->kind].local});
+    uint32_t omitted = plan->run.layout.members ? 0 : HF_WITH_KEEPER;
+    sim_operation_ask(world, &run.operation, (uint8_t)sim_between(&world->rng, 0, 2),
+                      HF_INSTANCE_NONE,
+                      (struct hf_operation_wish){.what = HF_OPERATION_START,
+                                                 .kind = plan->kind,
+                                                 .options = plan->options & ~omitted,
+                                                 .count = !hf_operation_types[plan->kind].local});
     finish(world, &run);
     return run.decisions;
 }
 
-static bool passes(struct sim_world *world, const struct plan *plan)
+/* ---- Saved cases ---- */
+
+static void describe(struct sim_case *c, void *any)
+{
+    static const struct sim_kind strikes[STRIKES] = {
+        [CUT] = {.name = "power-off"},
+        [LOSS] = {.name = "power-off-until-end"},
+        [KILL] = {.name = "kill-daemon"},
+        [PARTITION] = {.name = "partition"},
+        [BLACKOUT] = {.name = "power-off-all-late-return"},
+        [STALL] = {.name = "write-hangs"},
+        [ABORT] = {.name = "abort"},
+        [FAILING_JOB] = {.name = "job-fails"},
+    };
+    static const struct {
+        const char *key;
+        uint32_t bit;
+    } options[] = {{"stop-first", HF_WITH_STOP_FIRST},
+                   {"keeper", HF_WITH_KEEPER},
+                   {"required-lifted", HF_WITH_REQUIRED_LIFTED},
+                   {"replicas-first", HF_WITH_REPLICAS_FIRST}};
+    struct sim_operation_plan *plan = any;
+    struct sim_replicated_plan *run = &plan->run;
+    const char *kinds[HF_OPERATION_KINDS] = {0};
+    for (unsigned k = 1; k < HF_OPERATION_KINDS; k++)
+        kinds[k] = hf_operation_types[k].word;
+    sim_replicated_describe_cluster(c, run);
+    sim_case_required_line(c, "operation");
+    if (!SIM_CASE_NAME(c, "kind", plan->kind, kinds))
+        sim_case_error(c, "an operation needs a kind");
+    for (size_t k = 0; k < SIM_COUNT(options); k++) {
+        if (sim_case_number(c, options[k].key, (plan->options & options[k].bit) != 0, 0, 1))
+            plan->options |= options[k].bit;
+    }
+    run->faults = sim_case_events(c, run->fault, run->faults, STRIKES_MAX, strikes, STRIKES);
+    for (unsigned f = 0; f < run->faults; f++) {
+        if (!run->fault[f].decision || run->fault[f].a >= run->layout.nodes)
+            sim_case_error(c, "each event needs 'at-decision', and a node as its target");
+    }
+}
+
+static void run_case(struct sim_world *world, const void *plan)
 {
     (void)play(world, plan);
+}
+
+const struct sim_generator sim_operation_generator = {
+    "operations", sizeof(struct sim_operation_plan),
+    offsetof(struct sim_operation_plan, run.delays), describe, run_case};
+
+/* ---- Drawing ---- */
+
+static struct sim_operation_plan without_strikes(uint64_t layout, uint64_t variant)
+{
+    return (struct sim_operation_plan){.run = {.layout = layouts[layout], .cluster = layout},
+                                       .kind = variants[variant].kind,
+                                       .options = variants[variant].options};
+}
+
+static bool fails(struct sim_world *world, struct sim_operation_plan *plan)
+{
     if (!world->violation[0])
-        return true;
-    printf("     copies --operations --plan %u %u %llu", plan->layout, plan->variant,
-           (unsigned long long)plan->seed);
-    for (unsigned b = 0; b < plan->count; b++)
-        printf(" %u %u %u", plan->blow[b].strike, plan->blow[b].node, plan->blow[b].decision);
-    printf(": %s\n", world->violation);
-    return false;
+        return false;
+    printf("     copies --operations: %s\n", world->violation);
+    sim_case_report(world, &sim_operation_generator, plan);
+    return true;
 }
 
 unsigned sim_operations(struct sim_world *world)
@@ -277,15 +323,17 @@ unsigned sim_operations(struct sim_world *world)
     unsigned bad = 0, runs = 0;
     sim_saved_forget(world);
     for (unsigned k = 0; k < LAYOUTS * VARIANTS && !(bad && world->hunting); k++) {
-        struct plan plan = {.layout = k / VARIANTS, .variant = k % VARIANTS};
+        struct sim_operation_plan plan = without_strikes(k / VARIANTS, k % VARIANTS);
         unsigned decisions = play(world, &plan);
-        bad += !passes(world, &plan);
-        plan.count = 1;
+        bad += fails(world, &plan);
+        plan.run.faults = 1;
         for (unsigned n = 0; n < decisions * STRIKES * 3 && !world->violation[0]; n++, runs++) {
-            plan.seed = runs;
-            plan.blow[0] = (struct blow){(uint8_t)(n % STRIKES), (uint8_t)(n / STRIKES % 3),
-                                         n / STRIKES / 3 + 1};
-            bad += !passes(world, &plan);
+            plan.run.delays = runs;
+            plan.run.fault[0] = (struct sim_fault){.kind = (uint8_t)(n % STRIKES),
+                                                   .a = n / STRIKES % 3,
+                                                   .decision = n / STRIKES / 3 + 1};
+            (void)play(world, &plan);
+            bad += fails(world, &plan);
         }
     }
     sim_saved_forget(world);
@@ -294,34 +342,17 @@ unsigned sim_operations(struct sim_world *world)
     return bad;
 }
 
-unsigned sim_operation_seeds(struct sim_world *world, uint64_t first, uint64_t count)
+void sim_operation_draw(void *any, uint64_t seed)
 {
-    unsigned bad = 0;
-    for (uint64_t seed = first; seed < first + count && bad < 10; seed++) {
-        struct sim_rng rng = {seed};
-        struct plan plan = {.layout = (unsigned)(seed / SIM_FAMILY_ALIKE % LAYOUTS),
-                            .variant = (unsigned)sim_between(&rng, 0, 4),
-                            .count = (unsigned)sim_between(&rng, 2, STRIKES_MAX),
-                            .seed = seed};
-        for (unsigned b = 0; b < plan.count; b++)
-            plan.blow[b] =
-                (struct blow){(uint8_t)sim_between(&rng, 0, STRIKES - 1),
-                              (uint8_t)sim_between(&rng, 0, 2), (unsigned)sim_between(&rng, 1, 40)};
-        bad += !passes(world, &plan);
+    struct sim_operation_plan *plan = any;
+    struct sim_rng rng = {seed};
+    *plan = without_strikes(seed / SIM_FAMILY_ALIKE % LAYOUTS, sim_between(&rng, 0, 4));
+    plan->run.delays = seed;
+    plan->run.faults = (unsigned)sim_between(&rng, 2, STRIKES_MAX);
+    for (unsigned f = 0; f < plan->run.faults; f++) {
+        struct sim_fault *fault = &plan->run.fault[f];
+        fault->kind = (uint8_t)sim_between(&rng, 0, STRIKES - 1);
+        fault->a = sim_between(&rng, 0, 2);
+        fault->decision = (uint32_t)sim_between(&rng, 1, 40);
     }
-    return bad;
-}
-
-bool sim_operation_replay(struct sim_world *world, const uint64_t *numbers, unsigned count)
-{
-    if (count < 3 || count > 3 + 3 * STRIKES_MAX || numbers[0] >= LAYOUTS || numbers[1] >= VARIANTS)
-        return false;
-    struct plan plan = {
-        (unsigned)numbers[0], (unsigned)numbers[1], count / 3 - 1, numbers[2], {{0}}};
-    for (unsigned b = 0; b < plan.count; b++) {
-        const uint64_t *blow = numbers + 3 * (b + 1UL);
-        plan.blow[b] =
-            (struct blow){(uint8_t)(blow[0] % STRIKES), (uint8_t)(blow[1] % 3), (unsigned)blow[2]};
-    }
-    return passes(world, &plan);
 }

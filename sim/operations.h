@@ -39,11 +39,16 @@ void sim_operation_ask(struct sim_world *world, struct sim_operation *operation,
                        uint16_t instance, struct hf_operation_wish wish);
 void sim_operation_pass(struct sim_world *world, struct sim_operation *operation, uint64_t us);
 
-/* operations.c: every run, or from `first` on so many seeds with several faults each. Both return
- * how many runs went wrong. */
+/* The events of `run` strike a node at a decision; the operation's first decision is 1. */
+struct sim_operation_plan {
+    struct sim_replicated_plan run;
+    uint8_t kind;
+    uint32_t options;
+};
+
+/* operations.c. Runs every single strike, and returns how many runs went wrong. */
 unsigned sim_operations(struct sim_world *world);
-unsigned sim_operation_seeds(struct sim_world *world, uint64_t first, uint64_t count);
-/* Repeats the run whose numbers a failure has printed. */
-bool sim_operation_replay(struct sim_world *world, const uint64_t *numbers, unsigned count);
+/* Draws several strikes. */
+void sim_operation_draw(void *plan, uint64_t seed);
 
 #endif

@@ -376,7 +376,9 @@ static const struct sim_story shared[] = {
 
 static void tell_replicated(struct sim_world *world, const struct sim_story *story, unsigned k)
 {
-    sim_replicated_boot(world, &story->layout, k);
+    struct sim_layout layout = story->layout;
+    layout.watchdog = k % 3 == 2;
+    sim_replicated_boot(world, &layout, k);
     sim_replicated_build(world);
     if (!world->violation[0])
         story->tell(world, k % VARIANTS);
@@ -419,14 +421,7 @@ unsigned sim_placement_stories(struct sim_world *world)
         bad += report(world, telling->name, k % VARIANTS);
     }
     sim_saved_forget(world);
-    for (unsigned k = 0; k < SEEDS && !bad; k++) {
-        uint64_t seed = SIM_PLACEMENT_SEEDS + k / 16 * SIM_FAMILY_ALIKE + k % 16;
-        (void)sim_replicated_run(world, seed, 0);
-        bad = world->violation[0] != '\0';
-        if (bad)
-            printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,
-                   world->violation);
-    }
+    bad += !bad && sim_replicated_hunt(world, SIM_PLACEMENT_SEEDS, SEEDS);
     sim_saved_forget(world);
     return bad;
 }

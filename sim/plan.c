@@ -2,32 +2,25 @@
  * plan.c - the run of what a seed drew: a cluster is made, mistreated, healed, and must then be
  * whole again within a stated time.
  */
-#include "patience.h"
+#include "plan.h"
 
 #include <string.h>
+
+#include "patience.h"
 
 #define WHOLE_AGAIN_US (100 * SIM_S)
 #define BACK_AGAIN_US (1200 * SIM_S)
 #define LOG_BYTES 24000u
-/* Recording and replaying a seed doubles its time, and it makes its cluster itself: of those that
- * share one, so many times less are. */
-#define RECORD_EVERY 64u
-#define RECORD_SELDOM 8u
 
-struct run {
-    const struct sim_plan *plan;
-    uint64_t mask;
-};
+/* What the latest setup of a drawn plan has drawn, and the state of the delays after it. */
+static struct sim_configuration drawn;
+static uint64_t delays_after_setup;
 
 static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
 {
-    const struct run *run = world->user;
+    const struct sim_plan *plan = world->user;
     static const struct sim_fault blackout = {.kind = SIM_F_BLACKOUT};
-    const struct sim_fault *fault = &run->plan->fault[index];
-    if (index == SIM_FAULTS_MAX)
-        fault = &blackout;
-    else if (!(run->mask >> index & 1))
-        return;
+    const struct sim_fault *fault = index == SIM_FAULTS_MAX ? &blackout : &plan->fault[index];
     if (world->calm)
         return;
     sim_check_left_out(world);
@@ -35,53 +28,6 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
         sim_fault_end(world, fault);
     else
         sim_fault_start(world, fault);
-}
-
-/* At once; in every third world in a window that opens and closes while it lasts. */
-static void draw_failback(const struct sim_world *world, struct hf_instance_spec *instance,
-                          uint16_t i)
-{
-    instance->failback = HF_FAILBACK_IMMEDIATE;
-    if (!world->windows)
-        return;
-    uint64_t local = sim_wall_ms(world, 0) + (uint64_t)world->utc_offset_s * 1000;
-    uint64_t from = local / 60000 + i % 3u;
-    instance->failback = HF_FAILBACK_WINDOW;
-    instance->failback_from_min = (uint16_t)(from % 1440);
-    instance->failback_to_min = (uint16_t)((from + 1 + i % 2u) % 1440);
-}
-
-static void draw_instance(struct sim_world *world, struct hf_spec *spec, uint16_t i)
-{
-    char name[16];
-    (void)snprintf(name, sizeof(name), "pg%u", i);
-    sim_spec_instance(spec, i, name);
-    struct hf_instance_spec *instance = &spec->instances[i];
-    unsigned preferred = (unsigned)sim_between(&world->rng, 0, world->nodes);
-    uint8_t first = (uint8_t)sim_between(&world->rng, 0, world->nodes - 1);
-    for (unsigned p = 0; p < preferred; p++)
-        instance->preferred[instance->preferred_count++] = (uint8_t)((first + p) % world->nodes);
-    instance->priority = (int32_t)sim_between(&world->rng, 0, 20);
-    instance->priority_stated = sim_chance(&world->rng, 700);
-    if (sim_chance(&world->rng, 150))
-        draw_failback(world, instance, i);
-    if (sim_chance(&world->rng, 100))
-        instance->address[0] = '\0';
-    if (sim_chance(&world->rng, 150) && i > 0)
-        instance->after[instance->after_count++] = (uint16_t)(i - 1);
-    if (sim_chance(&world->rng, 80) && i > 0)
-        instance->apart_from[instance->apart_count++] = (uint16_t)(i - 1);
-    if (sim_chance(&world->rng, 100))
-        instance->possible = sim_bit(first) | sim_bit((first + 1u) % world->nodes);
-    if (sim_chance(&world->rng, 200))
-        instance->demand[HF_MEMORY] = sim_between(&world->rng, 100, 400);
-    if (sim_chance(&world->rng, 50))
-        instance->disk_count = 0;
-    /* In some seeds, and without a draw: the others run as they would without it. */
-    if (world->seed % 4 == 3 && i % 2 == 0)
-        (void)snprintf(instance->degraded_settings, HF_DEGRADED_MAX, "work_mem = %uMB\n", i + 1u);
-    if (world->seed % 4 == 1 && i % 3 != 2)
-        sim_spec_companions(instance, 1 + i % 2u);
 }
 
 /* Each agent of its own, one patient and one not. */
@@ -106,16 +52,17 @@ static bool configure(struct sim_world *world, const struct sim_plan *plan)
     struct hf_spec *spec = world->spec;
     *spec = hf_core_state(world->node[0].core)->spec;
     fence_by(&spec->cluster, plan);
-    for (uint16_t i = 0; i < plan->instances; i++)
-        draw_instance(world, spec, i);
-    for (uint16_t i = 0; plan->sick && i < plan->instances; i++)
-        spec->instances[i].health.level = (uint8_t)(2 + (world->seed + i) % 4);
-    bool sized = sim_chance(&world->rng, 200);
-    for (uint8_t n = 0; sized && n < plan->nodes; n++)
-        spec->nodes[n].capacity[HF_MEMORY] = 1000;
-    if (plan->tight)
-        sim_spec_tighten(world, spec, plan->nodes, plan->instances);
-    if (plan->tight && world->seed / 5 % 2)
+    if (!plan->configuration)
+        sim_configuration_draw(world, plan, &drawn);
+    const struct sim_configuration *wanted = plan->configuration ? plan->configuration : &drawn;
+    world->rng.state = wanted->seed;
+    memcpy(spec->instances, wanted->spec.instances, plan->instances * sizeof(spec->instances[0]));
+    for (unsigned n = 0; n < plan->nodes; n++) {
+        memcpy(spec->nodes[n].capacity, wanted->spec.nodes[n].capacity,
+               sizeof(spec->nodes[n].capacity));
+        spec->nodes[n].role = wanted->spec.nodes[n].role;
+    }
+    if (wanted->measured)
         sim_measure_begin(world, spec);
     if (plan->hosted)
         (void)snprintf(spec->cluster.witness_host, HF_PATH_MAX, "qnetd");
@@ -286,7 +233,7 @@ static void finish(struct sim_world *world, const struct sim_plan *plan)
         sim_check_conf(world);
     if (!world->violation[0])
         sim_check_removed(world);
-    if (world->seed % 2 && !(plan->alone && plan->whole) && clocks_agree(world))
+    if (plan->awaits_retries && clocks_agree(world))
         await_failed(world);
     else
         online_failed(world);
@@ -304,17 +251,11 @@ static void finish(struct sim_world *world, const struct sim_plan *plan)
         sim_check_answered(world);
 }
 
-static bool is_recorded(const struct sim_plan *plan)
-{
-    uint64_t every = plan->alone ? RECORD_EVERY : RECORD_EVERY * RECORD_SELDOM;
-    return plan->seed % every == 3;
-}
-
 /* The cluster as it was made for the seed before, or a new one. */
 static void begin(struct sim_world *world, const struct sim_plan *plan)
 {
     uint64_t key = 2 * plan->root + plan->whole + 1;
-    bool records = world->record_all || is_recorded(plan);
+    bool records = world->record_all || plan->recorded;
     bool shared = !plan->alone && !records && !world->trace;
     sim_record_free(world);
     if (!shared || !sim_saved_back(world, key)) {
@@ -322,28 +263,37 @@ static void begin(struct sim_world *world, const struct sim_plan *plan)
         if (records)
             sim_record_begin(world, LOG_BYTES);
         setup(world, plan);
+        delays_after_setup = world->rng.state;
         if (shared && !world->violation[0])
             sim_save(world, key);
     }
     world->seed = plan->seed;
     world->patient = plan->patient;
-    world->brisk = !plan->alone;
-    world->cut_on_ack = plan->seed % 4 == 0;
-    if (plan->alone)
-        return;
-    world->rng.state = plan->chance * 0x94d049bb133111ebull + 1;
-    if (!plan->whole) { /* of its few faults none is to hit what is not there */
+    world->brisk = plan->brisk;
+    world->cut_on_ack = plan->cut_on_ack;
+    if (!plan->alone)
+        world->rng.state = plan->delays;
+    if (plan->aimed) {
         world->aimed = (uint16_t)plan->instances;
         world->slots = (uint16_t)(plan->instances + 2);
     }
 }
 
-void sim_plan_run(struct sim_world *world, const struct sim_plan *plan, uint64_t mask)
+struct sim_shared_case *sim_plan_case(const struct sim_plan *plan)
 {
-    struct run run = {plan, mask};
-    world->user = &run;
-    world->on_fault = on_fault;
+    static struct sim_shared_case shared;
+    shared.plan = *plan;
+    shared.configuration = drawn;
+    if (plan->alone)
+        shared.plan.delays = delays_after_setup;
+    return &shared;
+}
+
+void sim_plan_run(struct sim_world *world, const struct sim_plan *plan)
+{
     begin(world, plan);
+    world->user = (void *)plan; /* a saved world has the pointer of an earlier run */
+    world->on_fault = on_fault;
     uint64_t from = world->now;
     for (unsigned f = 0; f < plan->faults && !world->violation[0]; f++) {
         const struct sim_fault *fault = &plan->fault[f];

@@ -3,10 +3,15 @@
  * so many seeds.
  *
  * Usage: planted [NAME ...]    without a name: all, and the worlds made for some without a fault
+ *        planted part K N      every Nth fault, beginning with number K from 1
  *        planted clean [NAME]  only these worlds, or that of one fault
  *        planted update        all; writes down which seed finds each
+ *        planted case NAME     prints the run that detects the fault, as a saved case
+ *        planted cases FILE... all saved cases: each detects the fault that it names
+ *        planted trace FILE    the trace of a saved case with its fault
  *
- * What was written down, KNOWN, is tried first: looking through all seeds before it takes minutes.
+ * The seeds in sim/planted.txt are tried first, because a search takes minutes. `--known FILE`
+ * before the other arguments names another file.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +19,14 @@
 #include "base/planted.h"
 #include "operations.h"
 #include "placement.h"
+#include "plan.h"
 #include "prefixes.h"
 #include "standby.h"
 
-#define KNOWN "sim/planted.txt"
 #define WHOLE_EVERY 5u /* some faults need more of a world than most seeds keep */
 
 enum hf_plant hf_planted;
+static const char *known_seeds = "sim/planted.txt";
 
 #define ROW(name, within, what) {HF_PLANT_##name, #name, within, what},
 static const struct plant {
@@ -192,7 +198,6 @@ static const struct directed {
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_OUTAGE_NOT_DOUBTED, sim_standby_stories},
-    {HF_PLANT_OLD_REPORT_SERVES, sim_standby_stories},
     {HF_PLANT_CHOICE_DOUBTED, sim_standby_stories},
     {HF_PLANT_OFFER_BEFORE_DURABLE, sim_standby_stories},
     {HF_PLANT_DEMOTED_NOT_LEADER, sim_standby_stories},
@@ -268,22 +273,32 @@ static bool find_directed(struct sim_world *world, const struct plant *plant)
         printf("%s %-24s its world: %s\n", bad ? "ok  " : "FAIL", plant->name, plant->what);
         return bad;
     }
-    printf("FAIL %-24s no world is made for it\n", plant->name);
+    printf("FAIL %-24s only a saved case detects it; see `planted cases`\n", plant->name);
     return false;
+}
+
+static bool needs_saved_case(const struct plant *plant)
+{
+    bool needs = !plant->within;
+    for (unsigned d = 0; d < DIRECTED; d++)
+        needs &= directed[d].fault != plant->fault;
+    return needs;
 }
 
 static bool finds(struct sim_world *world, uint64_t k)
 {
     struct sim_plan plan;
     sim_plan_draw(&plan, SIM_ALONE | (k % WHOLE_EVERY ? k : SIM_WHOLE | k / WHOLE_EVERY));
-    sim_plan_run(world, &plan, ~0ull);
+    sim_plan_run(world, &plan);
+    if (world->violation[0] && sim_case_wanted_for)
+        sim_case_report(world, &sim_shared_generator, sim_plan_case(&plan));
     return world->violation[0];
 }
 
 /* 0 = none was written down. */
 static uint64_t known(const char *name)
 {
-    FILE *file = fopen(KNOWN, "r");
+    FILE *file = fopen(known_seeds, "r");
     char line[128], found[64];
     unsigned long long seed = 0;
     while (file && !seed && fgets(line, sizeof(line), file)) {
@@ -365,35 +380,112 @@ static bool all_named(int argc, char **argv)
     return true;
 }
 
+/* A case that has stopped detecting its fault no longer tests the fix. */
+static bool case_detects(struct sim_world *world, const char *path,
+                         const struct sim_saved_case *saved)
+{
+    char failure[SIM_TEXT] = "";
+    hf_planted = named(saved->planted)->fault;
+    unsigned run = sim_case_find(world, saved, saved->violation);
+    hf_planted = HF_PLANT_NONE;
+    if (run)
+        sim_case_run(world, saved, run);
+    if (!run)
+        (void)snprintf(failure, sizeof(failure),
+                       "no run detects %s; raise `runs`, or find another case", saved->planted);
+    else if (world->violation[0])
+        (void)snprintf(failure, sizeof(failure), "run %u also fails without %s", run,
+                       saved->planted);
+    return sim_case_verdict(path, failure);
+}
+
+static int check_cases(struct sim_world *world, int count, char **paths)
+{
+    bool has_case[PLANTS] = {false};
+    unsigned results[2] = {0};
+    for (int k = 0; k < count; k++) {
+        struct sim_saved_case saved;
+        if (!sim_case_load(paths[k], &saved)) {
+            results[false]++;
+            continue;
+        }
+        if (saved.planted[0]) {
+            has_case[named(saved.planted) - plants] = true;
+            results[case_detects(world, paths[k], &saved)]++;
+        }
+        free(saved.plan);
+    }
+    for (unsigned p = 0; p < PLANTS; p++) {
+        if (needs_saved_case(&plants[p]) && !has_case[p])
+            results[sim_case_verdict(plants[p].name, "no world or saved case detects it")]++;
+    }
+    printf("%u passed, %u failed\n", results[true], results[false]);
+    return results[false] ? 1 : 0;
+}
+
+static int trace_case(struct sim_world *world, const char *path)
+{
+    struct sim_saved_case saved;
+    if (!sim_case_load(path, &saved))
+        return 2;
+    hf_planted = saved.planted[0] ? named(saved.planted)->fault : HF_PLANT_NONE;
+    bool passed = sim_case_trace(world, &saved);
+    free(saved.plan);
+    return passed ? 0 : 1;
+}
+
+static int check_plants(struct sim_world *world, int argc, char **argv)
+{
+    const struct plant *only = argc == 3 && !strcmp(argv[1], "clean") ? named(argv[2]) : NULL;
+    bool clean = only || is(argc, argv, "clean"), update = is(argc, argv, "update");
+    bool part = argc == 4 && !strcmp(argv[1], "part"), all = argc == 1 || update || part;
+    size_t first = part ? strtoul(argv[2], NULL, 10) : 1,
+           step = part ? strtoul(argv[3], NULL, 10) : 1;
+    if (!first || first > step || (!clean && !all && !all_named(argc, argv)))
+        return 2;
+    FILE *file = update ? fopen(known_seeds, "w") : NULL;
+    if (update && !file) {
+        perror(known_seeds);
+        return 2;
+    }
+    unsigned results[2] = {0};
+    for (size_t p = first - 1; !clean && p < (all ? PLANTS : (size_t)argc - 1); p += step) {
+        if (!all || !needs_saved_case(&plants[p]))
+            results[find(world, all ? &plants[p] : named(argv[p + 1]), file)]++;
+        (void)fflush(stdout);
+    }
+    if ((all && !part) || clean)
+        results[clean_worlds(world, only ? only->fault : HF_PLANT_NONE) == 0]++;
+    if (file && fclose(file) != 0)
+        results[false]++;
+    printf("%u passed, %u failed\n", results[true], results[false]);
+    return results[false] ? 1 : 0;
+}
+
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
+    if (argc >= 3 && !strcmp(argv[1], "--known")) {
+        known_seeds = argv[2];
+        argc -= 2;
+        argv += 2;
+    }
     if (argc == 3 && !strcmp(argv[1], "measure"))
         return measure(&coverage, (unsigned)strtoul(argv[2], NULL, 10));
-    const struct plant *only = argc == 3 && !strcmp(argv[1], "clean") ? named(argv[2]) : NULL;
-    bool clean = only || is(argc, argv, "clean"), update = is(argc, argv, "update");
-    bool all = argc == 1 || update;
-    if (!clean && !update && !all_named(argc, argv))
-        return 2;
-    FILE *file = update ? fopen(KNOWN, "w") : NULL;
-    if (update && !file) {
-        perror(KNOWN);
-        return 2;
+    if (argc == 3 && !strcmp(argv[1], "case")) {
+        sim_case_wanted_for = argv[2];
+        argc--;
+        argv++;
     }
     struct sim_world *world = sim_world_new();
-    unsigned count = clean ? 0 : all ? PLANTS : (unsigned)argc - 1, passed = 0;
     world->coverage = &coverage;
-    for (unsigned p = 0; p < count; p++) {
-        passed += find(world, all ? &plants[p] : named(argv[p + 1]), file);
-        (void)fflush(stdout);
-    }
-    if (all || clean) {
-        passed += clean_worlds(world, only ? only->fault : HF_PLANT_NONE) == 0;
-        count++;
-    }
-    if (file && fclose(file) != 0)
-        passed = 0;
+    int status = 0;
+    if (argc >= 3 && !strcmp(argv[1], "cases"))
+        status = check_cases(world, argc - 2, argv + 2);
+    else if (argc == 3 && !strcmp(argv[1], "trace"))
+        status = trace_case(world, argv[2]);
+    else
+        status = check_plants(world, argc, argv);
     sim_world_free(world);
-    printf("%u passed, %u failed\n", passed, count - passed);
-    return passed == count ? 0 : 1;
+    return status;
 }

@@ -7,6 +7,39 @@
 #include "core/replication/rule.h"
 #include "placement.h"
 
+void sim_replicated_describe_cluster(struct sim_case *c, struct sim_replicated_plan *plan)
+{
+    static const char *const rules[] = {NULL, "apart", "together"};
+    static const char *const modes[] = {
+        [HF_CROSS_SITE_PREFERRED] = "preferred", [HF_CROSS_SITE_REQUIRED] = "required"};
+    struct sim_layout *layout = &plan->layout;
+    sim_case_required_line(c, "cluster");
+    SIM_CASE_RANGE(c, "nodes", layout->nodes, 2, HF_MEMBERS_MAX - 1);
+    SIM_CASE_RANGE(c, "members", layout->members, 0, layout->nodes);
+    SIM_CASE_FIELD(c, "required", layout->required);
+    SIM_CASE_FIELD(c, "preferred", layout->preferred);
+    SIM_CASE_FIELD(c, "quorum", layout->quorum);
+    SIM_CASE_FIELD(c, "single-ack", layout->single_ack);
+    SIM_CASE_RANGE(c, "member-with-data", layout->holder, 0, layout->members);
+    SIM_CASE_RANGE(c, "asynchronous", layout->asynchronous, 0, layout->members);
+    SIM_CASE_RANGE(c, "never-promoted", layout->never_promoted, 0, layout->members);
+    if (layout->sites && layout->sites != plan->sites)
+        (void)snprintf(plan->sites, sizeof(plan->sites), "%s", layout->sites);
+    sim_case_text(c, "sites", plan->sites, sizeof(plan->sites));
+    layout->sites = plan->sites[0] ? plan->sites : NULL;
+    if (layout->sites &&
+        (strlen(plan->sites) != layout->nodes || strspn(plan->sites, "abcdefg") != layout->nodes))
+        sim_case_error(c, "'sites' needs one letter from a to g for each node");
+    SIM_CASE_NAME(c, "cross-site", layout->cross_site, modes);
+    SIM_CASE_FIELD(c, "witness-host", layout->witness_host);
+    SIM_CASE_FIELD(c, "watchdog", layout->watchdog);
+    SIM_CASE_FIELD(c, "failback", layout->failback);
+    SIM_CASE_FIELD(c, "dependent-instance", layout->neighbour);
+    SIM_CASE_NAME(c, "placement-rule", layout->rule, rules);
+    SIM_CASE_FIELD(c, "format-3", layout->old_format);
+    SIM_CASE_FIELD(c, "seed", plan->cluster);
+}
+
 void sim_replicated_member(struct hf_spec *spec, uint16_t i)
 {
     struct hf_instance_spec *one = &spec->instances[i];
@@ -67,7 +100,7 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
     }
     for (uint8_t n = 0; n < SIM_NODES; n++) {
         world->node[n].config.speaks = layout->old_format ? HF_FORMAT_THIRD : HF_FORMAT_FOURTH;
-        world->node[n].watchdog = seed % 3 == 2;
+        world->node[n].watchdog = layout->watchdog;
     }
     world->first = sim_bit(layout->nodes) - 1;
     world->aimed = world->slots = (uint16_t)family.count;

@@ -10,7 +10,8 @@
 struct sim_layout {
     uint8_t nodes, members, required, preferred;
     uint8_t holder; /* the member that has a database at first; 0 = none */
-    bool witness_host, failback, neighbour, quorum, single_ack;
+    bool witness_host, failback, neighbour, quorum, single_ack, watchdog;
+    bool standby;    /* with a second site: this one begins as its standby */
     uint8_t rule;    /* of `app` with the primary (placement.h): 1 = apart, 2 = together */
     bool old_format; /* the nodes begin with format 3 */
     uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */
@@ -35,6 +36,39 @@ enum sim_command {
     SIM_COMMANDS
 };
 
+/* The entries for the commands in a table of struct sim_kind, from index `first` on. */
+#define SIM_COMMAND_KINDS(first)                                                                   \
+    [(first) + SIM_MOVE] = {.name = "move"}, [(first) + SIM_DRAIN] = {.name = "drain"},            \
+               [(first) + SIM_RECOPY] = {.name = "recopy"},                                        \
+               [(first) + SIM_OFFLINE] = {.name = "offline"},                                      \
+               [(first) + SIM_ONLINE] = {.name = "online"},                                        \
+               [(first) + SIM_RESTART] = {.name = "restart"},                                      \
+               [(first) + SIM_PROMOTE] = {.name = "promote"},                                      \
+               [(first) + SIM_FAILOVER] = {.name = "failover"},                                    \
+               [(first) + SIM_MAINTENANCE] = {.name = "maintenance"},                              \
+               [(first) + SIM_PATCH] = {.name = "patch"},                                          \
+               [(first) + SIM_REMOVE_MEMBER] = {.name = "remove-member"},                          \
+               [(first) + SIM_CHANGE_RULE] = {.name = "change-rule"},                              \
+               [(first) + SIM_CHANGE_ROLE] = {.name = "change-role"}
+
+#define SIM_REPLICATED_FAULTS 9U
+
+/* A run with or without a second site. A member of 0 means that the step is left out. */
+struct sim_replicated_plan {
+    struct sim_layout layout;
+    char sites[SIM_NODES + 1]; /* in a saved case, layout.sites points here */
+    uint64_t cluster, delays;  /* the seeds of the delays while the cluster is built, and later */
+    bool own_network, rescues; /* see family.h */
+    unsigned faults;
+    struct sim_fault fault[SIM_REPLICATED_FAULTS];
+    uint64_t after_us; /* between the end of the last fault and the following steps */
+    uint8_t survivor;  /* only this member survives, and quorum is forced */
+    bool site_cut;     /* the second site is unreachable meanwhile */
+    uint8_t cut_off;   /* after recovery, this member can never replicate again */
+    uint8_t lost_site; /* after recovery, the site of this node fails; nodes count from 1 */
+    bool isolated;     /* that site is isolated instead of powered off */
+};
+
 struct sim_story {
     const char *name;
     sim_family_story *tell;
@@ -42,6 +76,8 @@ struct sim_story {
 };
 
 /* replicated.c */
+/* The `cluster` line of a saved case. */
+void sim_replicated_describe_cluster(struct sim_case *c, struct sim_replicated_plan *plan);
 void sim_replicated_member(struct hf_spec *spec, uint16_t i);
 void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layout, uint64_t seed);
 /* Applies the configuration that the boot has prepared, and waits for the replicas. */
@@ -72,12 +108,13 @@ void sim_replicated_lose_majority(struct sim_world *world, uint16_t i);
 /* As many seeds from this one on have servers that wait for only one acknowledgement. */
 #define SIM_SINGLE_SEEDS (2 * SIM_ZONE_SEEDS)
 void sim_replicated_trace_rule(struct sim_world *world, const struct hf_state *state);
-/* A branch repeats the seed up to one decision, and continues with other faults; 0 = none. If the
- * run reached a new combination of states, returns the first of SIM_BRANCHES branches from there.
- */
-uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch);
+/* A branch repeats the seed up to one decision, and continues with other faults; 0 = none. */
+void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64_t branch);
+/* If the run reached a new combination of states, returns the first of SIM_BRANCHES branches from
+ * there. */
+uint64_t sim_replicated_run(struct sim_world *world, const struct sim_replicated_plan *plan);
 /* One fault, and a second at one of the decisions that it causes. False beyond the last number. */
-bool sim_replicated_pair(struct sim_world *world, uint64_t number);
+bool sim_replicated_pair(void *plan, uint64_t number);
 /* Runs seeds in many clusters. Returns how many it took to find a violation, or 0. */
 unsigned sim_replicated_hunt(struct sim_world *world, uint64_t first, unsigned seeds);
 

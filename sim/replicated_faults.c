@@ -20,7 +20,8 @@ enum {
 };
 
 #define BRANCH_FAULTS 2U
-#define FAULTS_MAX (SIM_FAMILY_FAULTS + BRANCH_FAULTS)
+_Static_assert(SIM_FAMILY_FAULTS + BRANCH_FAULTS <= SIM_REPLICATED_FAULTS,
+               "a branch fits in a plan");
 #define PAIR_DECISIONS 6U
 #define COMBINATIONS (1U << 20)
 
@@ -34,43 +35,11 @@ static const uint8_t kinds[] = {SIM_F_POWER, SIM_F_FREEZE,   SIM_F_PARTITION, CU
 #define KINDS (sizeof(kinds) + SIM_COMMANDS)
 
 struct run {
-    struct sim_layout layout;
-    struct sim_fault fault[FAULTS_MAX];
-    uint32_t trigger[FAULTS_MAX]; /* the fault begins at this decision of the group; 0 = by time */
+    struct sim_replicated_plan plan;
     uint32_t decisions, novel; /* so far; and the first that led to a new combination of states */
     uint64_t order, ends;
     uint8_t late; /* the node that returns last after a strike */
 };
-
-static struct sim_layout draw_layout(uint64_t cluster)
-{
-    static const uint8_t shapes[][2] = {{3, 3}, {3, 3}, {3, 3}, {3, 3}, {3, 2},
-                                        {2, 2}, {2, 2}, {4, 3}, {5, 5}};
-    struct sim_rng rng = {cluster * 0xd1342543de82ef95ULL + 7};
-    const uint8_t *shape = shapes[sim_between(&rng, 0, sizeof(shapes) / sizeof(shapes[0]) - 1)];
-    struct sim_layout layout = {.nodes = shape[0], .members = shape[1]};
-    layout.preferred = (uint8_t)sim_between(&rng, 1, layout.members - 1U);
-    layout.required = (uint8_t)sim_between(&rng, 0, layout.preferred);
-    if (sim_chance(&rng, 500)) {
-        layout.required = layout.members > 2;
-        layout.preferred = layout.required + 1U;
-    }
-    layout.holder = (uint8_t)sim_between(&rng, 0, layout.members);
-    layout.witness_host = layout.nodes == 2 && sim_chance(&rng, 750);
-    layout.failback = sim_chance(&rng, 200);
-    layout.neighbour = sim_chance(&rng, 150);
-    layout.old_format = sim_chance(&rng, 100);
-    if (cluster >= SIM_PLACEMENT_SEEDS / SIM_FAMILY_ALIKE && !layout.old_format)
-        layout.rule = (uint8_t)(1 + cluster % 2);
-    if (layout.old_format || layout.members < 3)
-        return layout;
-    layout.quorum = sim_chance(&rng, 750);
-    if (sim_chance(&rng, 100))
-        layout.never_promoted = (uint8_t)sim_between(&rng, 1, layout.members);
-    else if (sim_chance(&rng, 100) && layout.required + 1 < layout.members)
-        layout.asynchronous = (uint8_t)sim_between(&rng, 1, layout.members);
-    return layout;
-}
 
 /* The guarantees cover one damaged member, while another member is durably synchronized. */
 static void damage(struct sim_world *world, const struct sim_fault *fault)
@@ -99,13 +68,13 @@ static void aim(struct sim_world *world, struct sim_fault *fault)
 {
     struct run *run = world->user;
     const struct hf_state *state = sim_state_of(world);
-    unsigned among = fault->kind < DISK ? world->nodes : run->layout.members;
+    unsigned among = fault->kind < DISK ? world->nodes : run->plan.layout.members;
     fault->a = (fault->a + (state ? hf_copy_leader(state, 0) - 1U : 0)) % among;
     if (fault->kind == SIM_F_PARTITION && fault->b >> 12 & 3 &&
-        !(run->layout.sites && strikes_site(fault)))
+        !(run->plan.layout.sites && strikes_site(fault)))
         fault->b = sim_bit((unsigned)fault->a);
     /* The tiebreak cannot notice a pause during which the node's clock stops. */
-    if (fault->kind == SIM_F_FREEZE && run->layout.witness_host)
+    if (fault->kind == SIM_F_FREEZE && run->plan.layout.witness_host)
         fault->b = 0;
     if (fault->kind == RESTORED || fault->kind == BY_HAND) {
         damage(world, fault);
@@ -134,7 +103,7 @@ static void inject(struct sim_world *world, const struct sim_fault *fault, bool 
     struct run *run = world->user;
     uint16_t i = (uint16_t)(fault->a + 1);
     struct sim_member *member = &world->family->member[i];
-    if (run->layout.sites && strikes_site(fault)) {
+    if (run->plan.layout.sites && strikes_site(fault)) {
         sim_zones_fault(world, *fault, begins);
         return;
     }
@@ -180,13 +149,13 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
         return;
     }
     if (!end)
-        aim(world, &run->fault[index]);
-    inject(world, &run->fault[index], !end);
+        aim(world, &run->plan.fault[index]);
+    inject(world, &run->plan.fault[index], !end);
 }
 
 static void schedule(struct sim_world *world, struct run *run, unsigned f, uint64_t at)
 {
-    struct sim_fault *fault = &run->fault[f];
+    struct sim_fault *fault = &run->plan.fault[f];
     if (fault->kind == RESTORED || fault->kind == BY_HAND) /* this outlasts failure detection */
         fault->lasts += 2 * SIM_S;
     sim_at(world, at, SIM_EV_FAULT, 0, 0, f, 0);
@@ -232,7 +201,7 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
     struct run *run = world->user;
     if (state->instances[0].copy.order <= run->order)
         return;
-    if (run->layout.single_ack)
+    if (run->plan.layout.single_ack)
         sim_single_check_decision(world, state);
     run->order = state->instances[0].copy.order;
     run->decisions++;
@@ -244,41 +213,24 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
         return;
     if (is_new_combination(world, state) && !run->novel)
         run->novel = run->decisions;
-    for (unsigned f = 0; f < FAULTS_MAX; f++) {
-        if (run->trigger[f] == run->decisions)
+    for (unsigned f = 0; f < run->plan.faults; f++) {
+        if (run->plan.fault[f].decision == run->decisions)
             schedule(world, run, f, world->now + (UINT64_C(1) << sim_between(&world->rng, 5, 18)));
     }
 }
 
-static uint8_t kind_of(uint64_t number)
-{
-    return number < sizeof(kinds) ? kinds[number] : (uint8_t)(COMMAND + number - sizeof(kinds));
-}
-
-static struct sim_fault draw_fault(struct sim_rng *rng, uint64_t enabled)
-{
-    uint64_t number = 0;
-    do
-        number = sim_between(rng, 0, (sim_chance(rng, 250) ? COMMON_KINDS : KINDS) - 1);
-    while (!(enabled >> number & 1));
-    struct sim_fault fault = {.kind = kind_of(number)};
-    fault.a = sim_chance(rng, 400) ? 0 : sim_between(rng, 1, 4);
-    fault.b = sim_random(rng) >> 16;
-    fault.lasts = sim_between(rng, 50, sim_chance(rng, 500) ? 3000 : 16000) * SIM_MS;
-    return fault;
-}
-
-static struct run *begin(struct sim_world *world, struct sim_layout layout, uint64_t cluster)
+static struct run *begin(struct sim_world *world, const struct sim_replicated_plan *plan)
 {
     static struct run run;
     static struct sim_family saved;
-    run = (struct run){.layout = layout};
+    uint64_t cluster = plan->cluster;
+    run = (struct run){.plan = *plan};
     world->user = &run;
     world->on_fault = on_fault;
     if (!world->trace && sim_saved_back(world, cluster + 1)) {
         *world->family = saved;
     } else {
-        sim_replicated_boot(world, &run.layout, cluster);
+        sim_replicated_boot(world, &plan->layout, cluster);
         sim_replicated_build(world);
         saved = *world->family;
         if (!world->violation[0])
@@ -286,13 +238,9 @@ static struct run *begin(struct sim_world *world, struct sim_layout layout, uint
     }
     run.order = hf_core_state(world->node[0].core)->instances[0].copy.order;
     world->family->on_record = on_record;
+    world->family->own_network = plan->own_network;
+    world->rng.state = plan->delays;
     return &run;
-}
-
-static void play(struct sim_world *world, const struct run *run, uint64_t after_us)
-{
-    while (world->now < run->ends + after_us && !world->violation[0])
-        sim_replicated_pass(world, 100 * SIM_MS);
 }
 
 /* Tests the rule and the roles that the run has ended with. */
@@ -317,13 +265,125 @@ static void cut_off_permanently(struct sim_world *world, uint16_t i)
 }
 
 /* A fault that is noticed late can unsettle the cluster once more. */
-static void lose_site(struct sim_world *world, struct sim_rng *rng)
+static void lose_site(struct sim_world *world, const struct sim_replicated_plan *plan)
 {
     sim_replicated_pass(world, 10 * SIM_S);
     sim_replicated_finish(world);
-    uint8_t node = (uint8_t)sim_between(rng, 0, world->nodes - 1);
     if (!world->violation[0])
-        sim_zones_lose_site(world, node, sim_chance(rng, 500) ? SIM_F_POWER : SIM_F_PARTITION);
+        sim_zones_lose_site(world, plan->lost_site - 1,
+                            plan->isolated ? SIM_F_PARTITION : SIM_F_POWER);
+}
+
+uint64_t sim_replicated_run(struct sim_world *world, const struct sim_replicated_plan *plan)
+{
+    struct run *run = begin(world, plan);
+    for (unsigned f = 0; f < plan->faults; f++) {
+        if (!plan->fault[f].decision)
+            schedule(world, run, f, world->now + plan->fault[f].at);
+    }
+    while (world->now < run->ends + plan->after_us && !world->violation[0])
+        sim_replicated_pass(world, 100 * SIM_MS);
+    if (!world->violation[0] && plan->survivor)
+        sim_replicated_lose_majority(world, plan->survivor);
+    if (!world->violation[0])
+        sim_replicated_finish(world);
+    if (!world->violation[0] && plan->lost_site)
+        lose_site(world, plan);
+    if (!world->violation[0] && plan->cut_off)
+        cut_off_permanently(world, plan->cut_off);
+    return (uint64_t)run->novel * SIM_BRANCHES;
+}
+
+/* ---- Saved cases ---- */
+
+static void describe(struct sim_case *c, void *any)
+{
+    static const struct sim_kind names[COMMAND + SIM_COMMANDS] = {
+        [DISK] = {.name = "lose-disk"},
+        [CUT] = {.name = "cut-replication"},
+        [LAGS] = {.name = "lag"},
+        [LOG_GONE] = {.name = "lose-wal"},
+        [SERVER] = {.name = "kill-server"},
+        [RESTORED] = {.name = "restore-snapshot"},
+        [BY_HAND] = {.name = "promote-by-hand"},
+        [JOURNALS] = {.name = "stall-journals"},
+        [UPGRADE] = {.name = "upgrade-cluster"},
+        [STRIKE] = {.name = "power-off-all-in-step"},
+        SIM_COMMAND_KINDS(COMMAND),
+    };
+    struct sim_replicated_plan *plan = any;
+    sim_replicated_describe_cluster(c, plan);
+    if (plan->layout.members < 2)
+        sim_case_error(c, "'members' must be at least 2");
+    SIM_CASE_FIELD(c, "replication-network", plan->own_network);
+    plan->faults = sim_case_events(c, plan->fault, plan->faults, SIM_REPLICATED_FAULTS, names,
+                                   SIM_COUNT(names));
+    sim_case_required_line(c, "end");
+    SIM_CASE_FIELD(c, "after-us", plan->after_us);
+    SIM_CASE_RANGE(c, "only-survivor", plan->survivor, 0, plan->layout.members);
+    SIM_CASE_RANGE(c, "lose-site-of", plan->lost_site, 0,
+                   plan->layout.sites ? plan->layout.nodes : 0);
+    SIM_CASE_FIELD(c, "by-isolation", plan->isolated);
+    SIM_CASE_RANGE(c, "cut-off", plan->cut_off, 0, plan->layout.members);
+}
+
+static void run_case(struct sim_world *world, const void *plan)
+{
+    (void)sim_replicated_run(world, plan);
+}
+
+const struct sim_generator sim_replicated_generator = {
+    "replicated", sizeof(struct sim_replicated_plan), offsetof(struct sim_replicated_plan, delays),
+    describe, run_case};
+
+/* ---- Drawing ---- */
+
+static struct sim_layout draw_layout(uint64_t cluster)
+{
+    static const uint8_t shapes[][2] = {{3, 3}, {3, 3}, {3, 3}, {3, 3}, {3, 2},
+                                        {2, 2}, {2, 2}, {4, 3}, {5, 5}};
+    struct sim_rng rng = {cluster * 0xd1342543de82ef95ULL + 7};
+    const uint8_t *shape = shapes[sim_between(&rng, 0, sizeof(shapes) / sizeof(shapes[0]) - 1)];
+    struct sim_layout layout = {.nodes = shape[0], .members = shape[1]};
+    layout.preferred = (uint8_t)sim_between(&rng, 1, layout.members - 1U);
+    layout.required = (uint8_t)sim_between(&rng, 0, layout.preferred);
+    if (sim_chance(&rng, 500)) {
+        layout.required = layout.members > 2;
+        layout.preferred = layout.required + 1U;
+    }
+    layout.holder = (uint8_t)sim_between(&rng, 0, layout.members);
+    layout.witness_host = layout.nodes == 2 && sim_chance(&rng, 750);
+    layout.failback = sim_chance(&rng, 200);
+    layout.neighbour = sim_chance(&rng, 150);
+    layout.old_format = sim_chance(&rng, 100);
+    if (cluster >= SIM_PLACEMENT_SEEDS / SIM_FAMILY_ALIKE && !layout.old_format)
+        layout.rule = (uint8_t)(1 + cluster % 2);
+    if (layout.old_format || layout.members < 3)
+        return layout;
+    layout.quorum = sim_chance(&rng, 750);
+    if (sim_chance(&rng, 100))
+        layout.never_promoted = (uint8_t)sim_between(&rng, 1, layout.members);
+    else if (sim_chance(&rng, 100) && layout.required + 1 < layout.members)
+        layout.asynchronous = (uint8_t)sim_between(&rng, 1, layout.members);
+    return layout;
+}
+
+static uint8_t kind_of(uint64_t number)
+{
+    return number < sizeof(kinds) ? kinds[number] : (uint8_t)(COMMAND + number - sizeof(kinds));
+}
+
+static struct sim_fault draw_fault(struct sim_rng *rng, uint64_t enabled)
+{
+    uint64_t number = 0;
+    do
+        number = sim_between(rng, 0, (sim_chance(rng, 250) ? COMMON_KINDS : KINDS) - 1);
+    while (!(enabled >> number & 1));
+    struct sim_fault fault = {.kind = kind_of(number)};
+    fault.a = sim_chance(rng, 400) ? 0 : sim_between(rng, 1, 4);
+    fault.b = sim_random(rng) >> 16;
+    fault.lasts = sim_between(rng, 50, sim_chance(rng, 500) ? 3000 : 16000) * SIM_MS;
+    return fault;
 }
 
 static struct sim_layout layout_of(uint64_t seed)
@@ -334,70 +394,71 @@ static struct sim_layout layout_of(uint64_t seed)
     return seed >= SIM_ZONE_SEEDS ? sim_zones_layout(cluster) : draw_layout(cluster);
 }
 
-uint64_t sim_replicated_run(struct sim_world *world, uint64_t seed, uint64_t branch)
+static void draw_faults(struct sim_replicated_plan *plan, struct sim_rng *rng)
 {
-    struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
-    uint64_t cluster = seed / SIM_FAMILY_ALIKE;
-    struct run *run = begin(world, layout_of(seed), cluster);
-    bool zones = run->layout.sites;
-    world->rng.state = seed * 0x94d049bb133111ebULL + 1;
-    uint64_t at = world->now, enabled = UINT64_MAX;
-    uint64_t count = sim_between(&rng, 2, sim_chance(&rng, 600) ? 4 : SIM_FAMILY_FAULTS);
-    uint64_t gap_ms = run->layout.witness_host ? 12000 : 5000; /* a tiebreak takes 7 s */
-    for (uint64_t halvings = sim_between(&rng, 0, 3); halvings; halvings--)
-        enabled &= sim_random(&rng) | 1;
-    for (unsigned f = 0; f < count; f++) {
-        run->fault[f] = draw_fault(&rng, enabled);
-        if (zones && sim_chance(&rng, 300)) {
-            run->fault[f].kind = sim_chance(&rng, 500) ? SIM_F_POWER : SIM_F_PARTITION;
-            run->fault[f].b |= 1U << 24;
+    uint64_t at = 0, enabled = UINT64_MAX;
+    uint64_t gap_ms = plan->layout.witness_host ? 12000 : 5000; /* a tiebreak takes 7 s */
+    plan->faults = (unsigned)sim_between(rng, 2, sim_chance(rng, 600) ? 4 : SIM_FAMILY_FAULTS);
+    for (uint64_t halvings = sim_between(rng, 0, 3); halvings; halvings--)
+        enabled &= sim_random(rng) | 1;
+    for (unsigned f = 0; f < plan->faults; f++) {
+        struct sim_fault *fault = &plan->fault[f];
+        *fault = draw_fault(rng, enabled);
+        if (plan->layout.sites && sim_chance(rng, 300)) {
+            fault->kind = sim_chance(rng, 500) ? SIM_F_POWER : SIM_F_PARTITION;
+            fault->b |= 1U << 24;
         }
-        if (f && sim_chance(&rng, 350)) {
-            run->trigger[f] = (uint32_t)sim_between(&rng, 1, UINT64_C(4) * f);
-            continue;
-        }
-        at += sim_between(&rng, 0, sim_chance(&rng, 600) ? 1500 : gap_ms) * SIM_MS;
-        schedule(world, run, f, at);
+        if (f && sim_chance(rng, 350))
+            fault->decision = (uint32_t)sim_between(rng, 1, UINT64_C(4) * f);
+        else
+            fault->at = at += sim_between(rng, 0, sim_chance(rng, 600) ? 1500 : gap_ms) * SIM_MS;
     }
-    bool forced = sim_chance(&rng, 40) && run->layout.nodes > 2;
-    world->family->own_network = seed % 5 == 1 && !forced;
-    rng.state += branch * 0x9fb21c651e98df25ULL;
-    for (unsigned f = 0; branch && f < BRANCH_FAULTS; f++) {
-        run->fault[SIM_FAMILY_FAULTS + f] = draw_fault(&rng, UINT64_MAX);
-        run->trigger[SIM_FAMILY_FAULTS + f] = (uint32_t)(branch / SIM_BRANCHES + f);
-    }
-    play(world, run, seed % 2 * 3 * SIM_S);
-    if (!world->violation[0] && forced && world->family->has_history)
-        sim_replicated_lose_majority(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
-    if (!world->violation[0])
-        sim_replicated_finish(world);
-    if (!world->violation[0] && zones && !forced && sim_chance(&rng, 300))
-        lose_site(world, &rng);
-    if (!world->violation[0] && !zones && sim_chance(&rng, run->layout.single_ack ? 400 : 100))
-        cut_off_permanently(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
-    return (uint64_t)run->novel * SIM_BRANCHES;
 }
 
-bool sim_replicated_pair(struct sim_world *world, uint64_t number)
+void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64_t branch)
 {
-    static const struct sim_layout layout = {
-        .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true};
-    if (number >= PAIR_DECISIONS * (3 * KINDS) * (2 * KINDS))
-        return false;
-    struct run *run = begin(world, layout, 0);
-    world->rng.state = number * 0x94d049bb133111ebULL + 1;
-    run->trigger[1] = (uint32_t)(1 + number % PAIR_DECISIONS);
-    number /= PAIR_DECISIONS;
-    for (unsigned f = 2; f-- > 0; number /= 3 * KINDS)
-        run->fault[f] = (struct sim_fault){.kind = kind_of(number % KINDS),
-                                           .a = number / KINDS % 3,
-                                           .b = sim_random(&world->rng) >> 16,
-                                           .lasts = 7 * SIM_S};
-    schedule(world, run, 0, world->now);
-    play(world, run, 5 * SIM_S);
-    if (!world->violation[0])
-        sim_replicated_finish(world);
-    return true;
+    struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
+    struct sim_layout *layout = &plan->layout;
+    *plan = (struct sim_replicated_plan){.layout = layout_of(seed),
+                                         .cluster = seed / SIM_FAMILY_ALIKE,
+                                         .delays = seed * 0x94d049bb133111ebULL + 1,
+                                         .after_us = seed % 2 * 3 * SIM_S};
+    layout->watchdog = plan->cluster % 3 == 2;
+    draw_faults(plan, &rng);
+    bool forced = sim_chance(&rng, 40) && layout->nodes > 2;
+    plan->own_network = seed % 5 == 1 && !forced;
+    rng.state += branch * 0x9fb21c651e98df25ULL;
+    for (unsigned f = 0; branch && f < BRANCH_FAULTS; f++) {
+        plan->fault[plan->faults] = draw_fault(&rng, UINT64_MAX);
+        plan->fault[plan->faults++].decision = (uint32_t)(branch / SIM_BRANCHES + f);
+    }
+    if (forced && !layout->old_format)
+        plan->survivor = (uint8_t)sim_between(&rng, 1, layout->members);
+    if (layout->sites && !forced && sim_chance(&rng, 300)) {
+        plan->lost_site = (uint8_t)sim_between(&rng, 1, layout->nodes);
+        plan->isolated = !sim_chance(&rng, 500);
+    }
+    if (!layout->sites && sim_chance(&rng, layout->single_ack ? 400 : 100))
+        plan->cut_off = (uint8_t)sim_between(&rng, 1, layout->members);
+}
+
+bool sim_replicated_pair(void *any, uint64_t number)
+{
+    struct sim_replicated_plan *plan = any;
+    struct sim_rng rng = {number * 0x94d049bb133111ebULL + 1};
+    uint64_t rest = number / PAIR_DECISIONS;
+    *plan = (struct sim_replicated_plan){
+        .layout = {.nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true},
+        .faults = 2,
+        .after_us = 5 * SIM_S};
+    for (unsigned f = 2; f-- > 0; rest /= 3 * KINDS)
+        plan->fault[f] = (struct sim_fault){.kind = kind_of(rest % KINDS),
+                                            .a = rest / KINDS % 3,
+                                            .b = sim_random(&rng) >> 16,
+                                            .lasts = 7 * SIM_S};
+    plan->fault[1].decision = (uint32_t)(1 + number % PAIR_DECISIONS);
+    plan->delays = rng.state;
+    return number < PAIR_DECISIONS * (3 * KINDS) * (2 * KINDS);
 }
 
 unsigned sim_replicated_hunt(struct sim_world *world, uint64_t first, unsigned seeds)
@@ -405,10 +466,13 @@ unsigned sim_replicated_hunt(struct sim_world *world, uint64_t first, unsigned s
     sim_saved_forget(world);
     for (unsigned k = 0; k < seeds; k++) {
         uint64_t seed = first + (uint64_t)k / 16 * SIM_FAMILY_ALIKE + k % 16;
-        (void)sim_replicated_run(world, seed, 0);
+        struct sim_replicated_plan plan;
+        sim_replicated_draw(&plan, seed, 0);
+        (void)sim_replicated_run(world, &plan);
         if (world->violation[0]) {
             printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,
                    world->violation);
+            sim_case_report(world, &sim_replicated_generator, &plan);
             return k + 1;
         }
     }

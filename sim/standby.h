@@ -31,15 +31,14 @@ void sim_site_choose(struct sim_world *world);
 
 /* standby_faults.c */
 /* Builds a replicated instance that is the primary site, or a standby of the other one. */
-void sim_standby_build(struct sim_world *world, const struct sim_layout *layout, bool standby,
-                       uint64_t seed);
+void sim_standby_build(struct sim_world *world, const struct sim_layout *layout, uint64_t seed);
 /* Whether exactly one site serves, and the other has caught up with it. */
 bool sim_standby_is_settled(struct sim_world *world);
 /* Ends all faults. The sites must then settle. */
 void sim_standby_finish(struct sim_world *world);
-void sim_standby_run(struct sim_world *world, uint64_t seed);
+void sim_standby_draw(void *plan, uint64_t seed);
 /* A switchover in either direction, and a fault at one of its decisions. False beyond the last. */
-bool sim_standby_interrupt(struct sim_world *world, uint64_t number);
+bool sim_standby_interrupt(void *plan, uint64_t number);
 
 /* standby_stories.c */
 /* Returns how many went wrong. */

@@ -34,9 +34,7 @@ static const uint8_t site_commands[] = {
     HAND_OVER, HAND_OVER, SITE + SIM_SITE_OFFERS, SITE + SIM_SITE_OFFERS, DEMOTE, REJOIN};
 
 struct run {
-    struct sim_layout layout;
-    struct sim_fault fault[FAULTS_MAX];
-    uint32_t trigger[FAULTS_MAX]; /* the fault begins at this decision; 0 = by time */
+    struct sim_replicated_plan plan;
     uint32_t decisions;
     uint64_t index, ends;
     uint8_t late; /* the node that returns last after a strike */
@@ -139,9 +137,9 @@ void sim_standby_finish(struct sim_world *world)
 }
 
 /* The first primary is created before the other site exists. */
-void sim_standby_build(struct sim_world *world, const struct sim_layout *layout, bool standby,
-                       uint64_t seed)
+void sim_standby_build(struct sim_world *world, const struct sim_layout *layout, uint64_t seed)
 {
+    bool standby = layout->standby;
     sim_replicated_boot(world, layout, seed);
     struct sim_family *family = world->family;
     struct hf_copies_spec *spec = &world->spec->instances[0].copies;
@@ -224,11 +222,11 @@ static void aim(const struct sim_world *world, const struct run *run, struct sim
     const struct hf_state *state = sim_state_of(world);
     uint16_t leader = state ? hf_copy_leader(state, 0) : 0;
     fault->a = (fault->a + (leader ? leader - 1U : 0)) %
-               (fault->kind < CUT ? world->nodes : run->layout.members);
+               (fault->kind < CUT ? world->nodes : run->plan.layout.members);
     if (fault->kind == SIM_F_PARTITION)
         fault->b = sim_bit((unsigned)fault->a);
     /* The tiebreak cannot notice a pause during which the node's clock stops. */
-    if (fault->kind == SIM_F_FREEZE && run->layout.witness_host)
+    if (fault->kind == SIM_F_FREEZE && run->plan.layout.witness_host)
         fault->b = 0;
 }
 
@@ -242,13 +240,13 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
         return;
     }
     if (!end)
-        aim(world, run, &run->fault[index]);
-    inject(world, &run->fault[index], !end);
+        aim(world, run, &run->plan.fault[index]);
+    inject(world, &run->plan.fault[index], !end);
 }
 
 static void schedule(struct sim_world *world, struct run *run, unsigned f, uint64_t at)
 {
-    uint64_t end = at + (run->fault[f].kind == STRIKE ? 15 * SIM_S : run->fault[f].lasts);
+    uint64_t end = at + (run->plan.fault[f].kind == STRIKE ? 15 * SIM_S : run->plan.fault[f].lasts);
     sim_at(world, at, SIM_EV_FAULT, 0, 0, f, 0);
     sim_at(world, end, SIM_EV_FAULT, 0, 0, f, 1);
     run->ends = run->ends > end ? run->ends : end;
@@ -268,13 +266,101 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
         return;
     run->index = state->index;
     run->decisions++;
-    for (unsigned f = 0; f < FAULTS_MAX; f++) {
-        if (run->trigger[f] == run->decisions)
+    for (unsigned f = 0; f < run->plan.faults; f++) {
+        if (run->plan.fault[f].decision == run->decisions)
             schedule(world, run, f, world->now + (UINT64_C(1) << sim_between(&world->rng, 5, 18)));
     }
 }
 
 /* ---- Runs ---- */
+
+static struct run *begin(struct sim_world *world, const struct sim_replicated_plan *plan)
+{
+    static struct run run;
+    static struct sim_family saved;
+    uint64_t cluster = plan->cluster;
+    run = (struct run){.plan = *plan};
+    world->user = &run;
+    world->on_fault = on_fault;
+    if (!world->trace && sim_saved_back(world, cluster + 1)) {
+        *world->family = saved;
+    } else {
+        sim_standby_build(world, &plan->layout, cluster);
+        saved = *world->family;
+        if (!world->violation[0])
+            sim_save(world, cluster + 1);
+    }
+    run.index = hf_core_state(world->node[0].core)->index;
+    world->family->on_record = on_record;
+    world->family->site.rescues = plan->rescues;
+    world->rng.state = plan->delays;
+    return &run;
+}
+
+static void run_plan(struct sim_world *world, const void *any)
+{
+    const struct sim_replicated_plan *plan = any;
+    struct run *run = begin(world, plan);
+    for (unsigned f = 0; f < plan->faults; f++) {
+        if (!plan->fault[f].decision)
+            schedule(world, run, f, world->now + plan->fault[f].at);
+    }
+    while (world->now < run->ends + plan->after_us && !world->violation[0])
+        sim_replicated_pass(world, 100 * SIM_MS);
+    if (!world->violation[0] && plan->survivor) {
+        world->family->site_cut = plan->site_cut;
+        sim_site_choose(world);
+        sim_replicated_lose_majority(world, plan->survivor);
+    }
+    if (!world->violation[0])
+        sim_standby_finish(world);
+}
+
+/* ---- Saved cases ---- */
+
+static void describe(struct sim_case *c, void *any)
+{
+    static const struct sim_kind names[SITE + SIM_SITE_EVENTS] = {
+        [CUT] = {.name = "cut-replication"},
+        [LAGS] = {.name = "lag"},
+        [SERVER] = {.name = "kill-server"},
+        [DISKS] = {.name = "lose-all-disks"},
+        [MAJORITY] = {.name = "power-off-others"},
+        [JOURNALS] = {.name = "stall-journals"},
+        [STRIKE] = {.name = "power-off-all-late-return"},
+        [SITE_CUT] = {.name = "cut-other-site"},
+        [HAND_OVER] = {.name = "demote-switchover"},
+        [DEMOTE] = {.name = "demote"},
+        [REJOIN] = {.name = "recopy-instance"},
+        SIM_COMMAND_KINDS(COMMAND),
+        [SITE + SIM_SITE_FAILS_OVER] = {.name = "other-site-fails-over"},
+        [SITE + SIM_SITE_LOSES_ROWS] = {.name = "other-site-loses-rows"},
+        [SITE + SIM_SITE_LOSES_LOG] = {.name = "other-site-loses-wal"},
+        [SITE + SIM_SITE_OFFERS] = {.name = "other-site-offers"},
+        [SITE + SIM_SITE_DEMOTED] = {.name = "other-site-demoted"},
+        [SITE + SIM_SITE_PROMOTED] = {.name = "other-site-promoted"},
+        [SITE + SIM_SITE_SPLITS_BRAIN] = {.name = "other-site-splits-brain"},
+    };
+    struct sim_replicated_plan *plan = any;
+    sim_replicated_describe_cluster(c, plan);
+    if (plan->layout.members < 2)
+        sim_case_error(c, "'members' must be at least 2");
+    sim_case_required_line(c, "other-site");
+    SIM_CASE_FIELD(c, "is-primary", plan->layout.standby);
+    SIM_CASE_FIELD(c, "promoted-in-outage", plan->rescues);
+    plan->faults = sim_case_events(c, plan->fault, plan->faults, SIM_REPLICATED_FAULTS, names,
+                                   SIM_COUNT(names));
+    sim_case_required_line(c, "end");
+    SIM_CASE_FIELD(c, "after-us", plan->after_us);
+    SIM_CASE_RANGE(c, "only-survivor", plan->survivor, 0, plan->layout.members);
+    SIM_CASE_FIELD(c, "other-site-unreachable", plan->site_cut);
+}
+
+const struct sim_generator sim_standby_generator = {"standby", sizeof(struct sim_replicated_plan),
+                                                    offsetof(struct sim_replicated_plan, delays),
+                                                    describe, run_plan};
+
+/* ---- Drawing ---- */
 
 static struct sim_layout draw_layout(uint64_t cluster)
 {
@@ -316,77 +402,53 @@ static struct sim_fault draw_fault(struct sim_rng *rng)
 }
 
 /* Clusters with odd numbers begin as a standby. */
-static struct run *begin(struct sim_world *world, struct sim_layout layout, uint64_t cluster)
+static struct sim_replicated_plan without_faults(struct sim_layout layout, uint64_t cluster,
+                                                 uint64_t seed)
 {
-    static struct run run;
-    static struct sim_family saved;
-    run = (struct run){.layout = layout};
-    world->user = &run;
-    world->on_fault = on_fault;
-    if (!world->trace && sim_saved_back(world, cluster + 1)) {
-        *world->family = saved;
-    } else {
-        sim_standby_build(world, &run.layout, cluster & 1, cluster);
-        saved = *world->family;
-        if (!world->violation[0])
-            sim_save(world, cluster + 1);
-    }
-    run.index = hf_core_state(world->node[0].core)->index;
-    world->family->on_record = on_record;
-    return &run;
+    layout.standby = cluster & 1;
+    layout.watchdog = cluster % 3 == 2;
+    return (struct sim_replicated_plan){
+        .layout = layout, .cluster = cluster, .delays = seed * 0x94d049bb133111ebULL + 1};
 }
 
-static void play(struct sim_world *world, const struct run *run, uint64_t after_us)
+void sim_standby_draw(void *any, uint64_t seed)
 {
-    while (world->now < run->ends + after_us && !world->violation[0])
-        sim_replicated_pass(world, 100 * SIM_MS);
-}
-
-void sim_standby_run(struct sim_world *world, uint64_t seed)
-{
+    struct sim_replicated_plan *plan = any;
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 11};
-    struct run *run = begin(world, draw_layout(seed / SIM_STANDBY_ALIKE), seed / SIM_STANDBY_ALIKE);
-    world->rng.state = seed * 0x94d049bb133111ebULL + 1;
-    world->family->site.rescues = sim_chance(&rng, 700);
-    uint64_t at = world->now;
-    for (unsigned f = 0, count = (unsigned)sim_between(&rng, 2, FAULTS_MAX); f < count; f++) {
-        run->fault[f] = draw_fault(&rng);
-        if (f && sim_chance(&rng, 350)) {
-            run->trigger[f] = (uint32_t)sim_between(&rng, 1, UINT64_C(8) * f);
-            continue;
-        }
-        at += sim_between(&rng, 0, sim_chance(&rng, 500) ? 1500 : 10000) * SIM_MS;
-        schedule(world, run, f, at);
+    uint64_t at = 0, cluster = seed / SIM_STANDBY_ALIKE;
+    *plan = without_faults(draw_layout(cluster), cluster, seed);
+    plan->rescues = sim_chance(&rng, 700);
+    plan->faults = (unsigned)sim_between(&rng, 2, FAULTS_MAX);
+    for (unsigned f = 0; f < plan->faults; f++) {
+        struct sim_fault *fault = &plan->fault[f];
+        *fault = draw_fault(&rng);
+        if (f && sim_chance(&rng, 350))
+            fault->decision = (uint32_t)sim_between(&rng, 1, UINT64_C(8) * f);
+        else
+            fault->at = at += sim_between(&rng, 0, sim_chance(&rng, 500) ? 1500 : 10000) * SIM_MS;
     }
-    play(world, run, seed % 2 * 3 * SIM_S);
-    if (!world->violation[0] && run->layout.nodes > 2 && sim_chance(&rng, 40)) {
-        world->family->site_cut = sim_chance(&rng, 500);
-        sim_site_choose(world);
-        sim_replicated_lose_majority(world, (uint16_t)sim_between(&rng, 1, run->layout.members));
+    plan->after_us = seed % 2 * 3 * SIM_S;
+    if (plan->layout.nodes > 2 && sim_chance(&rng, 40)) {
+        plan->site_cut = sim_chance(&rng, 500);
+        plan->survivor = (uint8_t)sim_between(&rng, 1, plan->layout.members);
     }
-    if (!world->violation[0])
-        sim_standby_finish(world);
 }
 
-bool sim_standby_interrupt(struct sim_world *world, uint64_t number)
+bool sim_standby_interrupt(void *any, uint64_t number)
 {
     static const struct sim_layout layout = {
         .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true};
+    struct sim_replicated_plan *plan = any;
     const uint64_t each = sizeof(node_faults) * 3 * INTERRUPTED_DECISIONS;
-    if (number >= 2 * each)
-        return false;
-    struct run *run = begin(world, layout, number / each);
-    world->rng.state = number * 0x94d049bb133111ebULL + 1;
-    run->fault[0] = (struct sim_fault){.kind = number < each ? HAND_OVER : SITE + SIM_SITE_OFFERS};
-    run->fault[1] =
+    *plan = without_faults(layout, number / each, number);
+    plan->faults = 2;
+    plan->fault[0] = (struct sim_fault){.kind = number < each ? HAND_OVER : SITE + SIM_SITE_OFFERS};
+    plan->fault[1] =
         (struct sim_fault){.kind = node_faults[number % each / 3 / INTERRUPTED_DECISIONS],
                            .a = number % 3,
                            .b = number % 3 + 1,
-                           .lasts = 7 * SIM_S};
-    run->trigger[1] = (uint32_t)(1 + number / 3 % INTERRUPTED_DECISIONS);
-    schedule(world, run, 0, world->now);
-    play(world, run, 8 * SIM_S);
-    if (!world->violation[0])
-        sim_standby_finish(world);
-    return true;
+                           .lasts = 7 * SIM_S,
+                           .decision = (uint32_t)(1 + number / 3 % INTERRUPTED_DECISIONS)};
+    plan->after_us = 8 * SIM_S;
+    return number < 2 * each;
 }

@@ -362,18 +362,6 @@ static unsigned tell_shared(struct sim_world *world)
     return bad;
 }
 
-static unsigned run_regressions(struct sim_world *world)
-{
-    static const unsigned seeds[] = {745057443, 2099542104, 2099549789, 2099558929};
-    unsigned bad = 0;
-    for (size_t s = 0; s < sizeof(seeds) / sizeof(seeds[0]) && !(bad && world->hunting); s++) {
-        sim_saved_forget(world);
-        sim_standby_run(world, seeds[s]);
-        bad += report(world, "regression", seeds[s]);
-    }
-    return bad;
-}
-
 unsigned sim_standby_stories(struct sim_world *world)
 {
     static const struct {
@@ -403,7 +391,10 @@ unsigned sim_standby_stories(struct sim_world *world)
     for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
         for (unsigned v = 0; v < VARIANTS && !(bad && world->hunting); v++) {
             sim_trace(world, "STORY %s, variant %u", stories[s].name, v);
-            sim_standby_build(world, stories[s].layout, stories[s].standby, v);
+            struct sim_layout layout = *stories[s].layout;
+            layout.standby = stories[s].standby;
+            layout.watchdog = v % 3 == 2;
+            sim_standby_build(world, &layout, v);
             if (!world->violation[0])
                 stories[s].tell(world, v);
             if (!world->violation[0])
@@ -412,7 +403,6 @@ unsigned sim_standby_stories(struct sim_world *world)
         }
     }
     bad += bad && world->hunting ? 0 : tell_shared(world);
-    bad += bad && world->hunting ? 0 : run_regressions(world);
     sim_saved_forget(world);
     return bad;
 }
@@ -422,8 +412,10 @@ unsigned sim_standby_stories(struct sim_world *world)
 static void build_quietly(struct sim_world *world, bool standby)
 {
     FILE *trace = world->trace;
+    struct sim_layout layout = three;
+    layout.standby = standby;
     world->trace = NULL;
-    sim_standby_build(world, &three, standby, 0);
+    sim_standby_build(world, &layout, 0);
     world->trace = trace;
 }
 

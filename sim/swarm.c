@@ -3,7 +3,7 @@
  *
  * Workers are processes that live for the whole run. They take the clusters in turn, each with a
  * world and a guide of its own: so the same command runs the same variants. They add to counters in
- * shared memory. A violation is shrunk and printed by the worker that found it.
+ * shared memory. A violation is printed as a case by the worker that found it.
  */
 #include "swarm.h"
 #include "commit.h"
@@ -17,8 +17,9 @@
 #include <unistd.h>
 
 #include "guide.h"
+#include "plan.h"
 
-#define TRACED_MAX 20u
+#define CASES_MAX 20u
 #define NAMED_MAX 500u
 #define EXPECTED_SEEDS 200000u /* reach everything but what has its explanation */
 #define PROGRESS_S 5
@@ -55,53 +56,13 @@ static uint64_t rate(const struct shared *shared)
     return (uint64_t)((double)shared->done / (seconds > 0 ? seconds : 1));
 }
 
-/* Violations are the same when the text before the colon is. */
-static bool same_kind(const char *a, const char *b)
-{
-    size_t length = strcspn(a, ":");
-    return length == strcspn(b, ":") && !strncmp(a, b, length);
-}
-
-/* Leaves out one fault after the other as long as the violation stays. */
-static uint64_t shrink(struct sim_world *world, const struct sim_plan *plan)
-{
-    char wanted[SIM_TEXT];
-    uint64_t mask = (1ull << plan->faults) - 1;
-    (void)snprintf(wanted, sizeof(wanted), "%s", world->violation);
-    for (bool again = true; again;) {
-        again = false;
-        for (unsigned f = 0; f < plan->faults; f++) {
-            uint64_t less = mask & ~(1ull << f);
-            if (less == mask)
-                continue;
-            sim_plan_run(world, plan, less);
-            if (!world->violation[0] || !same_kind(world->violation, wanted))
-                continue;
-            mask = less;
-            again = true;
-        }
-    }
-    return mask;
-}
-
 static void report(struct sim_world *world, const struct sim_plan *plan, bool brief)
 {
     char seed[SIM_SEED_TEXT];
     printf("seed %s (commit %s, %u nodes, %u instances): %s\n", sim_seed_text(plan, seed),
            HF_COMMIT, plan->nodes, plan->instances, world->violation);
-    if (brief)
-        return;
-    uint64_t mask = shrink(world, plan);
-    char *text = NULL;
-    size_t length = 0;
-    world->trace = open_memstream(&text, &length);
-    sim_plan_run(world, plan, mask);
-    if (world->trace)
-        (void)fclose(world->trace);
-    world->trace = NULL;
-    const char *from = text && length > 6000 ? text + length - 6000 : text;
-    printf("  shortest: faults %llx\n%s\n", (unsigned long long)mask, from ? from : "");
-    free(text);
+    if (!brief)
+        sim_case_report(world, &sim_shared_generator, sim_plan_case(plan));
 }
 
 /* From here on it can be continued: all seeds before were run. */
@@ -139,16 +100,14 @@ static void run_seed(const struct sim_swarm *swarm, struct shared *shared, struc
         sim_plan_draw(&plan, seed);
     else
         sim_guide_choose(guide, seed, &plan);
-    sim_plan_run(world, &plan, ~0ull);
+    sim_plan_run(world, &plan);
     sim_guide_learn(guide, &plan, world->coverage);
     __atomic_add_fetch(&shared->done, 1, __ATOMIC_RELAXED);
     if (!world->violation[0])
         return;
     uint64_t found = __atomic_add_fetch(&shared->violations, 1, __ATOMIC_RELAXED);
-    struct sim_coverage so_far = *world->coverage;
     if (found <= NAMED_MAX)
-        report(world, &plan, swarm->brief || found > TRACED_MAX);
-    *world->coverage = so_far; /* what shrinks it is no run of the swarm */
+        report(world, &plan, swarm->brief || found > CASES_MAX);
     (void)fflush(stdout);
 }
 

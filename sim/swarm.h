@@ -10,7 +10,7 @@
 struct sim_swarm {
     uint64_t first, seeds;
     unsigned jobs;        /* processes, 1..SIM_JOBS_MAX; 1 = none but this */
-    bool brief;           /* violations are named, not shrunk and traced */
+    bool brief;           /* a violation prints no case */
     bool record;          /* every seed's event logs are replayed, not only some */
     bool unguided;        /* each seed is run as it is: guide.h */
     const char *progress; /* a file that gets a line every few seconds, "-" = stderr, NULL = none */

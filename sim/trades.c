@@ -188,7 +188,7 @@ unsigned sim_swarm_pauses(struct sim_world *world)
         if (!plan.pauses || plan.whole)
             continue;
         runs++;
-        sim_plan_run(world, &plan, ~0ull);
+        sim_plan_run(world, &plan);
         if (world->violation[0] && !bad++)
             printf("seed %llu: %s\n", (unsigned long long)seed, world->violation);
     }

@@ -544,8 +544,8 @@ const struct hf_state *sim_state_of(const struct sim_world *world);
 uint8_t sim_member(const struct sim_world *world);
 
 /* plan.c */
-/* Runs it with those faults of the plan whose bit is set. The violation stands in world. */
-void sim_plan_run(struct sim_world *world, const struct sim_plan *plan, uint64_t mask);
+/* Runs the plan. A violation is left in world->violation. */
+void sim_plan_run(struct sim_world *world, const struct sim_plan *plan);
 
 /* faults.c: a fault, and its end. */
 const char *sim_fault_word(uint8_t kind);

@@ -2,14 +2,14 @@
  * host.h - runs real daemon modules on the nodes of a simulated world.
  *
  * host.c and tasks.c implement daemon/module/host.h. Each simulated module has a file with a model
- * of what it controls, and its checker. run.c draws the operations and faults of a seed.
+ * of what it controls, and its checker. run.c runs the commands and faults that draw.c draws.
  */
 #ifndef HF_SIM_DAEMON_HOST_H
 #define HF_SIM_DAEMON_HOST_H
 
+#include "case.h"
 #include "daemon/modules/key_renewal/rules.h"
 #include "daemon/modules/requests/requests.h"
-#include "world.h"
 
 #define SIM_HOSTS 5U
 #define SIM_DATABASES 3U
@@ -150,8 +150,38 @@ void sim_keys_interrupt(struct hf_task *task);
 void sim_keys_check_renewed(uint64_t old_key);
 void sim_keys_check(bool final);
 
-/* run.c. Prints the seeds with a violation and returns their number. */
+/* Events beside those of fault.h. The target is a node, or else a pooler. */
+enum sim_module_event {
+    SIM_M_MOVE = SIM_F_KINDS, /* b: twice the instance, plus 1 for --anyway */
+    SIM_M_DRAIN,              /* b: 1 for --anyway */
+    SIM_M_RESTORE_POINT,
+    SIM_M_RENEW_KEY,
+    SIM_M_RESTART,
+    SIM_M_STOP,
+    SIM_M_REBOOT,
+    SIM_M_REBOOT_ALL,
+    SIM_M_CHILDREN_FAIL,
+    SIM_M_WRITES_FAIL,
+    SIM_M_POOLER_DOWN,
+    SIM_M_POOLER_BUSY,
+    SIM_M_KINDS
+};
+
+struct sim_modules_plan {
+    uint64_t delays; /* their seed */
+    unsigned nodes, events;
+    uint16_t stop_timeout_ms[SIM_DATABASES];
+    uint32_t mark_ms;
+    uint64_t ends_us; /* the faults are repaired then at the earliest */
+    struct sim_fault event[24];
+};
+
+/* draw.c */
+void sim_modules_draw(struct sim_modules_plan *plan, uint64_t seed);
+/* Prints the seeds with a violation and returns their number. */
 unsigned sim_modules_seeds(struct sim_world *world, uint64_t first, uint64_t count);
+
+/* run.c */
 void sim_modules_fault(struct sim_fault fault); /* fault.at is relative to now */
 
 #endif

@@ -1,5 +1,5 @@
 # The daemon's sources are compiled again, with the simulator's smaller limits. keys.c replaces key_renewal/files.c.
-simulated_sources = files('backups.c', 'host.c', 'keys.c', 'neighbours.c', 'poolers.c', 'run.c', 'shutdown.c', 'tasks.c')
+simulated_sources = files('backups.c', 'draw.c', 'host.c', 'keys.c', 'neighbours.c', 'poolers.c', 'run.c', 'shutdown.c', 'tasks.c')
 foreach directory, names : {
   'config': ['engine.c'],
   'daemon/control': ['parse.c', 'verbs.c'],

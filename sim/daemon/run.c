@@ -1,4 +1,4 @@
-/* run.c - draws the cluster, the administrator's operations and the faults of one seed. */
+/* run.c - runs one plan: builds the cluster, then injects the commands and the faults. */
 #include <ftw.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,12 +10,23 @@
 #include "host.h"
 #include "prefixes.h"
 
-#define OPERATIONS_MAX 6U
 #define CALM_S 100U        /* exceeds the modules' timeouts */
 #define RENEWAL_MAX_S 900U /* isolated nodes find a common key by chance */
-#define PLANTED_SEEDS 1500U
 
-enum operation { MOVE, SHUTDOWN, RESTORE_POINT, RENEW_KEY, OPERATIONS };
+static const struct sim_kind kinds[SIM_M_KINDS] = {
+    [SIM_M_MOVE] = {.name = "move"},
+    [SIM_M_DRAIN] = {.name = "drain"},
+    [SIM_M_RESTORE_POINT] = {.name = "restore-point"},
+    [SIM_M_RENEW_KEY] = {.name = "renew-key"},
+    [SIM_M_RESTART] = {.name = "restart"},
+    [SIM_M_STOP] = {.name = "stop"},
+    [SIM_M_REBOOT] = {.name = "reboot"},
+    [SIM_M_REBOOT_ALL] = {.name = "reboot-all"},
+    [SIM_M_CHILDREN_FAIL] = {.name = "children-fail"},
+    [SIM_M_WRITES_FAIL] = {.name = "writes-fail"},
+    [SIM_M_POOLER_DOWN] = {.name = "pooler-down"},
+    [SIM_M_POOLER_BUSY] = {.name = "pooler-busy"},
+};
 
 static struct sim_fault faults[128];
 static unsigned fault_count;
@@ -70,13 +81,13 @@ static void answered(struct hf_host *host, const struct hf_command *command,
 }
 
 static void move_or_drain(struct hf_host *host, uint64_t connection,
-                          struct hf_control_request *request)
+                          struct hf_control_request *request, uint64_t detail)
 {
     struct hf_event_request event = {
         .verb = HF_VERB_MOVE, .instance = HF_INSTANCE_NONE, .node = HF_NODE_NONE};
     struct hf_command *command = hf_command_new(host, connection);
     if (request->verb == HF_CONTROL_MOVE) {
-        event.instance = (uint16_t)sim_draw(0, SIM_DATABASES - 1);
+        event.instance = (uint16_t)(detail / 2 % SIM_DATABASES);
         memcpy(request->instance, sim.world->spec->instances[event.instance].name, HF_NAME_MAX);
     } else { /* always the first node, so that the others can run the instances */
         event.verb = HF_VERB_DRAIN;
@@ -85,12 +96,12 @@ static void move_or_drain(struct hf_host *host, uint64_t connection,
         if (sim.hosts[0].admin_drain == SIM_DRAIN_NEVER)
             sim.hosts[0].admin_drain = SIM_DRAIN_POSSIBLE;
     }
-    request->anyway = sim_one_in(5);
+    request->anyway = detail % 2;
     command->answered = answered;
     hf_poolers_submit(host, command, request, &event);
 }
 
-static void send_command(struct sim_daemon *host, enum hf_control_verb verb)
+static void send_command(struct sim_daemon *host, enum hf_control_verb verb, uint64_t detail)
 {
     const struct sim_node *node = &sim.world->node[host->n];
     struct hf_control_request request = {.verb = verb, .mark = "point"};
@@ -107,37 +118,66 @@ static void send_command(struct sim_daemon *host, enum hf_control_verb verb)
     else if (verb == HF_CONTROL_RENEW_KEY)
         hf_key_renewal_module.command(&host->host, connection, &request);
     else
-        move_or_drain(&host->host, connection, &request);
+        move_or_drain(&host->host, connection, &request, detail);
 }
 
-static struct sim_daemon *draw_host(void)
-{
-    /* The instances start on the first node, so it is the most interesting one. */
-    return &sim.hosts[sim_one_in(4) ? 0 : sim_draw(0, sim.world->nodes - 1)];
-}
+/* ---- Events ---- */
 
-static void operate(struct sim_daemon *host, enum operation operation)
+static void begin_event(const struct sim_fault *event)
 {
-    if (operation == RESTORE_POINT)
-        send_command(host, HF_CONTROL_MARK);
-    else if (operation == RENEW_KEY)
-        send_command(host, HF_CONTROL_RENEW_KEY);
-    else if (sim_one_in(5))
-        send_command(host, HF_CONTROL_DRAIN);
-    else if (operation == MOVE)
-        send_command(host, HF_CONTROL_MOVE);
-    else if (!sim_one_in(5))
-        sim_shutdown_signal(host, (enum sim_signal)sim_draw(SIM_RESTART, SIM_REBOOT));
-    else
+    struct sim_daemon *host = &sim.hosts[event->a % sim.world->nodes];
+    struct sim_pooler *pooler = &sim.poolers[event->a % SIM_POOLERS];
+    uint64_t end_us = sim.world->now + event->lasts;
+    sim_trace(sim.world, "EVENT %s %u", kinds[event->kind].name, (unsigned)event->a);
+    switch ((enum sim_module_event)event->kind) {
+    case SIM_M_MOVE:
+        send_command(host, HF_CONTROL_MOVE, event->b);
+        break;
+    case SIM_M_DRAIN:
+        send_command(host, HF_CONTROL_DRAIN, event->b);
+        break;
+    case SIM_M_RESTORE_POINT:
+        send_command(host, HF_CONTROL_MARK, 0);
+        break;
+    case SIM_M_RENEW_KEY:
+        send_command(host, HF_CONTROL_RENEW_KEY, 0);
+        break;
+    case SIM_M_RESTART:
+        sim_shutdown_signal(host, SIM_RESTART);
+        break;
+    case SIM_M_STOP:
+        sim_shutdown_signal(host, SIM_STOP);
+        break;
+    case SIM_M_REBOOT:
+        sim_shutdown_signal(host, SIM_REBOOT);
+        break;
+    case SIM_M_REBOOT_ALL:
         for (unsigned n = 0; n < sim.world->nodes; n++)
             sim_shutdown_signal(&sim.hosts[n], SIM_REBOOT);
+        break;
+    case SIM_M_CHILDREN_FAIL:
+        host->bad_children_us = end_us;
+        break;
+    case SIM_M_WRITES_FAIL:
+        host->bad_disk_us = end_us;
+        break;
+    case SIM_M_POOLER_DOWN:
+        pooler->down_us = end_us;
+        break;
+    case SIM_M_POOLER_BUSY:
+        pooler->busy_us = end_us;
+        break;
+    case SIM_M_KINDS:
+        break;
+    }
 }
-
-/* ---- Faults ---- */
 
 static void on_fault(struct sim_world *world, uint64_t index, uint64_t ends)
 {
-    (ends ? sim_fault_end : sim_fault_start)(world, &faults[index]);
+    if (faults[index].kind < SIM_F_KINDS)
+        (ends ? sim_fault_end : sim_fault_start)(world, &faults[index]);
+    else if (!ends)
+        begin_event(&faults[index]);
 }
 
 void sim_modules_fault(struct sim_fault fault)
@@ -148,34 +188,6 @@ void sim_modules_fault(struct sim_fault fault)
     sim_at(sim.world, end_us, SIM_EV_FAULT, 0, 0, fault_count, true);
     faults[fault_count++] = fault;
     faults_end_us = end_us > faults_end_us ? end_us : faults_end_us;
-}
-
-/* From 1 ms to 16 s on a logarithmic scale, to hit both message exchanges and timeouts. */
-static uint64_t draw_delay(void)
-{
-    uint64_t most_us = SIM_MS << sim_draw(1, 14);
-    return sim_draw(most_us / 2, most_us);
-}
-
-static void draw_fault(struct sim_daemon *host)
-{
-    static const uint8_t kinds[] = {SIM_F_POWER,  SIM_F_DAEMON,   SIM_F_COROSYNC, SIM_F_PARTITION,
-                                    SIM_F_FREEZE, SIM_F_BLACKOUT, SIM_F_RING,     SIM_F_ENGINE};
-    static const char *const names[] = {"children", "writes", "pooler down", "pooler busy"};
-    struct sim_pooler *pooler = &sim.poolers[sim_draw(0, SIM_POOLERS - 1)];
-    uint64_t *ends_us[] = {&host->bad_children_us, &host->bad_disk_us, &pooler->down_us,
-                           &pooler->busy_us};
-    struct sim_fault fault = {.a = host->n, .lasts = sim_draw(100, 25000) * SIM_MS};
-    if (sim_one_in(3)) {
-        uint64_t k = sim_draw(0, 3);
-        sim_trace(sim.world, "FAULT %s %s", names[k], host->host.node.name);
-        *ends_us[k] = sim.world->now + fault.lasts;
-        return;
-    }
-    fault.kind = kinds[sim_draw(0, sizeof(kinds) - 1)];
-    fault.at = draw_delay();
-    fault.b = sim_draw(1, sim_bit(sim.world->nodes) - 2);
-    sim_modules_fault(fault);
 }
 
 /* ---- A run ---- */
@@ -220,7 +232,7 @@ static bool is_renewing(void)
     return false;
 }
 
-static bool create_cluster(struct sim_world *world)
+static bool create_cluster(struct sim_world *world, const struct sim_modules_plan *plan)
 {
     struct hf_spec *spec = world->spec;
     world->first = sim_bit(world->nodes) - 1;
@@ -232,29 +244,22 @@ static bool create_cluster(struct sim_world *world)
     for (uint16_t i = 0; i < SIM_DATABASES; i++) {
         sim_spec_instance(spec, i, (const char[]){'p', 'g', (char)('0' + i), '\0'});
         spec->instances[i].ship = HF_SHIP_FOLDER;
-        spec->instances[i].stop_timeout_ms = sim_one_in(2) ? 10000 : 40000;
+        spec->instances[i].stop_timeout_ms = plan->stop_timeout_ms[i];
     }
     spec->cluster.pooler_count = SIM_POOLERS;
     for (unsigned p = 0; p < SIM_POOLERS; p++)
         spec->cluster.poolers[p] =
             (struct hf_pooler_spec){.host = {(char)('a' + p)}, .user = "admin"};
     spec->cluster.shipping =
-        (struct hf_shipping_spec){.folder = "/archive", .mark_ms = sim_one_in(4) ? 60000 : 0};
+        (struct hf_shipping_spec){.folder = "/archive", .mark_ms = plan->mark_ms};
     return sim_apply(world, spec) && pass(6 * SIM_S);
 }
 
-/* Each seed favours one operation, so that it often overlaps with itself. */
-static void exercise(struct sim_world *world)
+static void exercise(struct sim_world *world, const struct sim_modules_plan *plan)
 {
-    for (uint64_t left = sim_draw(1, OPERATIONS_MAX); left > 0; left--) {
-        struct sim_daemon *host = draw_host();
-        for (uint64_t count = sim_draw(0, 2); count > 0; count--)
-            draw_fault(sim_one_in(2) ? host : draw_host());
-        operate(host, (enum operation)(sim_one_in(4) ? sim_draw(0, OPERATIONS - 1)
-                                                     : world->seed % OPERATIONS));
-        if (!pass(sim_one_in(2) ? draw_delay() : sim_draw(1, 40) * SIM_S))
-            return;
-    }
+    faults_end_us = world->now + plan->ends_us;
+    for (unsigned e = 0; e < plan->events; e++)
+        sim_modules_fault(plan->event[e]);
     while (is_disturbed())
         if (!pass(SIM_S))
             return;
@@ -286,11 +291,12 @@ static bool create_host(struct sim_daemon *host, const char *directory)
     return mkdir(host->state_dir, 0700) == 0 && mkdir(paused, 0700) == 0;
 }
 
-static void run_seed(struct sim_world *world, uint64_t seed)
+static void run_plan(struct sim_world *world, const void *any)
 {
+    const struct sim_modules_plan *plan = any;
     char directory[] = "/dev/shm/holdfast-sim-XXXXXX";
-    unsigned nodes = 2 + (unsigned)(seed / OPERATIONS % (SIM_HOSTS - 1));
-    sim_world_reset(world, seed, nodes, false);
+    unsigned nodes = plan->nodes;
+    sim_world_reset(world, plan->delays, nodes, false);
     sim = (struct sim_cluster){.world = world, .counts = sim.counts};
     faults_end_us = fault_count = 0;
     world->hooks = &sim_host_hooks;
@@ -299,8 +305,8 @@ static void run_seed(struct sim_world *world, uint64_t seed)
     bool ready = mkdtemp(directory) != NULL;
     for (unsigned n = 0; ready && n < nodes; n++)
         ready = create_host(&sim.hosts[n], directory);
-    if (ready && create_cluster(world))
-        exercise(world);
+    if (ready && create_cluster(world, plan))
+        exercise(world, plan);
     else
         sim_violation(world, "cannot create the cluster");
     for (unsigned n = 0; n < nodes; n++) {
@@ -312,21 +318,21 @@ static void run_seed(struct sim_world *world, uint64_t seed)
     (void)nftw(directory, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
-unsigned sim_modules_seeds(struct sim_world *world, uint64_t first, uint64_t count)
+static void describe(struct sim_case *c, void *any)
 {
-    unsigned bad = 0;
-    for (uint64_t seed = first; seed - first < count && !(bad && world->hunting); seed++) {
-        run_seed(world, seed);
-        if (!world->violation[0])
-            continue;
-        printf("modules --seed %llu: %s\n", (unsigned long long)seed, world->violation);
-        (void)fflush(stdout);
-        bad++;
-    }
-    return bad;
+    struct sim_modules_plan *plan = any;
+    sim_case_required_line(c, "cluster");
+    SIM_CASE_RANGE(c, "nodes", plan->nodes, 2, SIM_HOSTS);
+    if (sim_case_list(c, "stop-timeouts-ms", plan->stop_timeout_ms, SIM_DATABASES, SIM_DATABASES,
+                      UINT16_MAX) != SIM_DATABASES)
+        sim_case_error(c, "'stop-timeouts-ms' needs %u numbers", SIM_DATABASES);
+    SIM_CASE_FIELD(c, "restore-points-every-ms", plan->mark_ms);
+    plan->events =
+        sim_case_events(c, plan->event, plan->events, SIM_COUNT(plan->event), kinds, SIM_M_KINDS);
+    sim_case_required_line(c, "end");
+    SIM_CASE_FIELD(c, "at-us", plan->ends_us);
 }
 
-unsigned sim_modules(struct sim_world *world)
-{
-    return sim_modules_seeds(world, 1, PLANTED_SEEDS);
-}
+const struct sim_generator sim_modules_generator = {"modules", sizeof(struct sim_modules_plan),
+                                                    offsetof(struct sim_modules_plan, delays),
+                                                    describe, run_plan};

@@ -9,7 +9,7 @@
 #define HF_BASE_PLANTED_H
 
 /* X(NAME, within, "what goes wrong"): the checkers find it within so many seeds; 0 = a world that
- * is made for it does (sim/planted.c). */
+ * is made for it does (sim/planted.c), or a saved case (sim/cases). */
 #define HF_PLANTS_LIST(X)                                                                          \
     X(KEY_LOSS_IGNORED, 500, "a node whose key was taken does not clear up")                       \
     X(MOUNT_WITHOUT_KEY, 50, "the file system is mounted without the reservation")                 \
@@ -254,6 +254,11 @@
     X(OPERATION_JOB_EARLY, 0, "a job runs before its step is durable")                             \
     X(COMPANIONS_ON_REPLICA, 0, "companions also run beside a replica")                            \
     X(COMPANIONS_BEFORE_PROMOTION, 0, "companions start before the promotion has finished")        \
+    X(RECOPY_IGNORES_OFFER, 0, "recopy rebuilds the demoted primary during a switchover")          \
+    X(NEVER_PROMOTED_VOTES, 0, "a never-promoted member keeps its vote at an election")            \
+    X(FAILED_INSPECTION_STAYS, 0, "a failed inspection in maintenance blocks a restart")           \
+    X(ADDED_NOT_PROMOTABLE, 0, "a member added without a primary cannot be promoted")              \
+    X(RETAINED_STARTS, 0, "a member that was just retained starts as a primary")                   \
     X(COMPANIONS_OVERLAP, 0, "companions start while the former primary stops its own")            \
     X(COMPANION_SWITCHES_FOR_EVER, 0, "a failing companion causes switchovers without limit")      \
     X(PRIMARY_RULES_IGNORED, 0, "an instance starts regardless of a replicated primary")           \

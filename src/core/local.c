@@ -183,7 +183,9 @@ static enum want want_of(struct hf_core *core, uint16_t i)
     /* Ours, but not to be begun or gone on with here: what is left of it is removed, then it starts
      * anew. */
     bool left = local->phase == HF_ACQUIRING || (local->phase == HF_OFFLINE && !idle) ||
-                local->inherited || (local->phase == HF_FAILED && local->attempt != state->attempt);
+                local->inherited ||
+                (local->phase == HF_FAILED && local->attempt != state->attempt &&
+                 !HF_PLANTED(FAILED_INSPECTION_STAYS));
     return left ? WANT_CLEAR : WANT_HOLD;
 }
 

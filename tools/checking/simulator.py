@@ -40,7 +40,7 @@ def jobs(full: bool) -> Iterator[Job]:
     yield job("single-ack", "copies", "--single-ack")
     yield job("placement-stories", "copies", "--placement")
     yield job("fixed-module-seeds", "modules", "--seeds", 300)
-    yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
+    yield job("cases", "cases", *sorted(path.relative_to(SOURCE) for path in SOURCE.glob("sim/cases/*.case")))
     yield Job("sim/published-result", ["tools/verified", "check"])
     yield Job("sim/core-purity", ["sh", "-c", 'test/core_purity.sh "$0"/src/core/libholdfast-core.a.p/*.o', str(BUILD)],
               targets={BUILD: ["src/core/libholdfast-core.a"]})

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/planted.h"
 #include "core/hash.h"
 #include "core/replication/history.h"
 #include "core/state.h"
@@ -127,7 +128,10 @@ static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
     /* A node that returns, for example after a forced quorum, can have the only copy of a commit.
      * Without a running primary, an administrator may promote that copy. */
     one->copy.data = HF_DATA_COMPARE;
-    one->copy.history.had_data = state->instances[hf_copy_leader(state, i)].phase != HF_ONLINE;
+    one->copy.history.had_data =
+        HF_PLANTED(ADDED_NOT_PROMOTABLE)
+            ? hf_copy_leader(state, i) == hf_copy_root(state, i)
+            : state->instances[hf_copy_leader(state, i)].phase != HF_ONLINE;
     hf_history_doubt(state, &one->copy);
     one->wanted |= hf_copy_leader(state, i) == hf_copy_root(state, i);
 }

@@ -223,7 +223,8 @@ static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
          places--) {
         unsigned k = best_of(ballot, rest & remote ? rest & remote : rest);
         rest &= ~(1U << k);
-        if (has_every_commit(ballot, k) && hf_copy_may_vote(&g->core->state, g->members[k]))
+        if (has_every_commit(ballot, k) &&
+            (hf_copy_may_vote(&g->core->state, g->members[k]) || HF_PLANTED(NEVER_PROMOTED_VOTES)))
             sets |= UINT64_C(1) << k;
         else if (g->root->slack)
             sets |= UINT64_C(1) << (HF_MEMBERS_MAX + k);

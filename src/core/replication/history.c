@@ -77,5 +77,6 @@ void hf_history_record(struct hf_state *state, const struct hf_change *promotion
 bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i)
 {
     return state->instances[i].wanted && !state->spec.instances[i].copies.delay_ms &&
-           !state->instances[hf_copy_root(state, i)].copy.offered;
+           (!state->instances[hf_copy_root(state, i)].copy.offered ||
+            HF_PLANTED(RECOPY_IGNORES_OFFER));
 }

@@ -84,7 +84,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     struct hf_local *local = &core->local[i];
     struct hf_copy_step ret = {.role = (uint8_t)hf_copy_acts_as(&core->state, i)};
     /* A member can be retained just before its server starts, and is stopped only afterwards. */
-    if (ret.role == HF_COPY_KEPT && step == HF_STEP_ENGINE_START)
+    if (ret.role == HF_COPY_KEPT && step == HF_STEP_ENGINE_START && !HF_PLANTED(RETAINED_STARTS))
         ret.role = HF_COPY_FOLLOWS;
     if (step == HF_STEP_ADDRESS_UP)
         local->copy.addressed = ret.role;

@@ -82,7 +82,7 @@ static struct sim_world *new_world(void)
 
 static uint64_t fingerprint(struct sim_world *world, const struct sim_plan *plan)
 {
-    sim_plan_run(world, plan, ~0ull);
+    sim_plan_run(world, plan);
     return sim_fingerprint_end(world);
 }
 
