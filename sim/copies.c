@@ -9,6 +9,7 @@
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
  *   copies --single-ack [--trace]  the same for servers that wait for only one acknowledgement
  *   copies --placement             companions and placement rules (placement.h)
+ *   copies --stories N [--first K] the stories of all these, with N seed offsets from K
  *   copies --operations            long operations (operations.h); also --seeds and --seed
  */
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 #include "operations.h"
 #include "placement.h"
 #include "standby.h"
+#include "story.h"
 
 #define TOLD_MAX 10u
 
@@ -40,6 +42,7 @@ static int usage(void)
         "       copies --zones [--trace]\n"
         "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
+        "       copies --stories N [--first K]\n"
         "       copies --operations [--seeds N [--first K] | --seed S]\n",
         stderr);
     return 2;
@@ -173,11 +176,26 @@ static unsigned run_operations(struct sim_world *world)
     return bad;
 }
 
+static int run_offsets(struct sim_coverage *coverage, uint64_t first, uint64_t count)
+{
+    struct sim_world *world = sim_world_new();
+    uint64_t runs = 0, bad = 0;
+    world->coverage = coverage;
+    for (; runs < count && bad < TOLD_MAX; runs++)
+        bad += sim_all_stories(world, first + runs);
+    printf("copies: all stories with %llu offsets, %llu violations\n", (unsigned long long)runs,
+           (unsigned long long)bad);
+    sim_world_free(world);
+    return bad ? 1 : 0;
+}
+
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
     if (argc == 2 && is(argc, argv, 1, "--operations"))
         return tell_stories(&coverage, run_operations, false);
+    if (is(argc, argv, 1, "--stories") && number(argc, argv, 2))
+        return run_offsets(&coverage, number(argc, argv, 4), number(argc, argv, 2));
     if (is(argc, argv, 1, "--placement"))
         return tell_stories(&coverage, sim_placement_stories, is(argc, argv, 2, "--trace"));
     if (is(argc, argv, 1, "--zones"))

@@ -209,6 +209,9 @@ bool sim_family_order(void *plan, uint64_t number);
  * variant SIM_FAMILY_ALIKE on in the cluster of that seed. */
 typedef void sim_family_story(struct sim_world *world, unsigned variant);
 void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant);
+/* The same with a seed for the delays. */
+void sim_family_tell_with(struct sim_world *world, sim_family_story *story, unsigned variant,
+                          uint64_t delays);
 /* For planted faults: the stories, then seeds, until one goes wrong; returns how many did. */
 unsigned sim_families(struct sim_world *world);
 

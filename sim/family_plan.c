@@ -426,7 +426,14 @@ static struct sim_family_plan without_faults(uint64_t seed)
 
 void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant)
 {
+    sim_family_tell_with(world, story, variant, without_faults(variant).delays);
+}
+
+void sim_family_tell_with(struct sim_world *world, sim_family_story *story, unsigned variant,
+                          uint64_t delays)
+{
     struct sim_family_plan plan = without_faults(variant);
+    plan.delays = delays;
     begin(world, &plan);
     if (!world->violation[0])
         story(world, variant);

@@ -11,7 +11,7 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   'setup.c', 'slips.c', 'specs.c', 'stamps.c', 'trace.c', 'turns.c', 'witness.c', 'witness_host.c', 'witness_state.c', 'whole.c', 'world.c',
   '../src/driver/heartbeat/rules.c', '../src/driver/heartbeat/pace.c',
   '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c',
-  'case_report.c', 'case_text.c', 'draw_instances.c', 'fault_kinds.c', 'plan_case.c',
+  'case_report.c', 'case_text.c', 'draw_instances.c', 'fault_kinds.c', 'plan_case.c', 'story.c',
   'standby.c', 'standby_faults.c', 'standby_stories.c')
 small = ['-DHF_NODES_MAX=12u', '-DHF_INSTANCES_MAX=40u', '-DHF_PLACE_INSTANCES_MAX=40',
   '-DHF_REPLACED_MAX=16384u', '-DHF_SMALL_INSTANCES']

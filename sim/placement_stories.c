@@ -374,18 +374,6 @@ static const struct sim_story shared[] = {
     {0},
 };
 
-static void tell_replicated(struct sim_world *world, const struct sim_story *story, unsigned k)
-{
-    struct sim_layout layout = story->layout;
-    layout.watchdog = k % 3 == 2;
-    sim_replicated_boot(world, &layout, k);
-    sim_replicated_build(world);
-    if (!world->violation[0])
-        story->tell(world, k % VARIANTS);
-    if (!world->violation[0])
-        sim_replicated_finish(world);
-}
-
 /* The first cluster of family.h has three nodes and one replica, but an older format. */
 static const struct sim_story *telling;
 
@@ -400,27 +388,22 @@ static void upgrade_and_tell(struct sim_world *world, unsigned variant)
     telling->tell(world, variant);
 }
 
-static unsigned report(const struct sim_world *world, const char *name, unsigned variant)
+static void play_shared(struct sim_world *world, const struct sim_story *story, unsigned variant,
+                        uint64_t seed)
 {
-    if (world->violation[0])
-        printf("     %s (%u): %s\n", name, variant, world->violation);
-    return world->violation[0] != '\0';
+    telling = story;
+    sim_family_tell_with(world, upgrade_and_tell, variant, seed);
 }
+
+const struct sim_story_set sim_placement_set = {
+    .name = "placement", .lists = {replicated}, .variants = VARIANTS, .play = sim_replicated_play};
+const struct sim_story_set sim_placement_shared_set = {
+    .name = "placement-shared", .lists = {shared}, .variants = VARIANTS, .play = play_shared};
 
 unsigned sim_placement_stories(struct sim_world *world)
 {
-    unsigned bad = 0;
-    sim_saved_forget(world);
-    for (unsigned k = 0; replicated[k / VARIANTS].name && !(bad && world->hunting); k++) {
-        tell_replicated(world, &replicated[k / VARIANTS], k);
-        bad += report(world, replicated[k / VARIANTS].name, k % VARIANTS);
-    }
-    for (unsigned k = 0; shared[k / VARIANTS].name && !(bad && world->hunting); k++) {
-        telling = &shared[k / VARIANTS];
-        sim_family_tell(world, upgrade_and_tell, k % VARIANTS);
-        bad += report(world, telling->name, k % VARIANTS);
-    }
-    sim_saved_forget(world);
+    unsigned bad = sim_stories(world, &sim_placement_set, 0);
+    bad += bad && world->hunting ? 0 : sim_stories(world, &sim_placement_shared_set, 0);
     bad += !bad && sim_replicated_hunt(world, SIM_PLACEMENT_SEEDS, SEEDS);
     sim_saved_forget(world);
     return bad;

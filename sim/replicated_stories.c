@@ -324,56 +324,62 @@ static bool suits_single_ack(const struct sim_layout *layout)
            (layout->quorum || layout->preferred <= 1);
 }
 
-static bool all_pass(struct sim_world *world, const struct sim_story *list, bool single_ack)
+void sim_replicated_play(struct sim_world *world, const struct sim_story *story, unsigned variant,
+                         uint64_t seed)
 {
-    for (unsigned k = 0; list[k / VARIANTS].name; k++) {
-        const struct sim_story *story = &list[k / VARIANTS];
-        struct sim_layout layout = story->layout;
-        if (single_ack && !suits_single_ack(&layout))
-            continue;
-        layout.single_ack = single_ack;
-        layout.watchdog = k % 3 == 2;
-        sim_replicated_boot(world, &layout, k);
-        sim_replicated_build(world);
-        if (!world->violation[0])
-            story->tell(world, k % VARIANTS);
-        if (!world->violation[0])
-            sim_replicated_finish(world);
-        if (world->violation[0]) {
-            printf("     %s (%u): %s\n", story->name, k % VARIANTS, world->violation);
-            return false;
-        }
-    }
-    return true;
+    sim_replicated_boot(world, &story->layout, seed);
+    sim_replicated_build(world);
+    if (!world->violation[0])
+        story->tell(world, variant);
+    if (!world->violation[0])
+        sim_replicated_finish(world);
+}
+
+static void play_single_ack(struct sim_world *world, const struct sim_story *story,
+                            unsigned variant, uint64_t seed)
+{
+    struct sim_story single = *story;
+    single.layout.single_ack = true;
+    sim_replicated_play(world, &single, variant, seed);
+}
+
+const struct sim_story_set sim_replicated_set = {
+    .name = "replicated",
+    .lists = {sim_partial_stories, stories, sim_quorum_stories},
+    .variants = VARIANTS,
+    .play = sim_replicated_play};
+const struct sim_story_set sim_zone_set = {.name = "zones",
+                                           .lists = {sim_zone_stories},
+                                           .variants = VARIANTS,
+                                           .play = sim_replicated_play};
+const struct sim_story_set sim_single_set = {.name = "single-ack",
+                                             .lists = {sim_single_stories, sim_zone_stories,
+                                                       sim_quorum_stories, stories,
+                                                       sim_partial_stories},
+                                             .variants = VARIANTS,
+                                             .applies = suits_single_ack,
+                                             .play = play_single_ack};
+
+static unsigned stories_then_seeds(struct sim_world *world, const struct sim_story_set *set,
+                                   uint64_t first, unsigned seeds)
+{
+    bool failed = sim_stories(world, set, 0) || sim_replicated_hunt(world, first, seeds);
+    sim_saved_forget(world);
+    return failed;
 }
 
 unsigned sim_zones(struct sim_world *world)
 {
-    sim_saved_forget(world);
-    bool passed = all_pass(world, sim_zone_stories, false) &&
-                  !sim_replicated_hunt(world, SIM_ZONE_SEEDS, world->hunting ? 20000 : 512);
-    sim_saved_forget(world);
-    return !passed;
+    return stories_then_seeds(world, &sim_zone_set, SIM_ZONE_SEEDS, world->hunting ? 20000 : 512);
 }
 
 unsigned sim_single_ack(struct sim_world *world)
 {
-    sim_saved_forget(world);
-    bool passed = all_pass(world, sim_single_stories, true) &&
-                  all_pass(world, sim_zone_stories, true) &&
-                  all_pass(world, sim_quorum_stories, true) && all_pass(world, stories, true) &&
-                  all_pass(world, sim_partial_stories, true) &&
-                  !sim_replicated_hunt(world, SIM_SINGLE_SEEDS, world->hunting ? 2000 : 512);
-    sim_saved_forget(world);
-    return !passed;
+    return stories_then_seeds(world, &sim_single_set, SIM_SINGLE_SEEDS,
+                              world->hunting ? 2000 : 512);
 }
 
 unsigned sim_replicated_stories(struct sim_world *world)
 {
-    sim_saved_forget(world);
-    bool passed = all_pass(world, sim_partial_stories, false) && all_pass(world, stories, false) &&
-                  all_pass(world, sim_quorum_stories, false) &&
-                  !sim_replicated_hunt(world, 0, world->hunting ? 20000 : 1024);
-    sim_saved_forget(world);
-    return !passed;
+    return stories_then_seeds(world, &sim_replicated_set, 0, world->hunting ? 20000 : 1024);
 }

@@ -2,7 +2,7 @@
 #ifndef HF_SIM_REPLICATED_STORY_H
 #define HF_SIM_REPLICATED_STORY_H
 
-#include "replicated.h"
+#include "story.h"
 
 static inline void pass(struct sim_world *world, uint64_t ms)
 {

@@ -7,10 +7,9 @@
 
 #define VARIANTS 6U
 
-static const struct sim_layout three = {
-    .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true};
-static const struct sim_layout pair = {
-    .nodes = 2, .members = 2, .preferred = 1, .witness_host = true};
+#define THREE .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true
+#define PAIR .nodes = 2, .members = 2, .preferred = 1, .witness_host = true
+#define STANDBY THREE, .standby = true
 
 static const struct hf_copy_state *root(const struct sim_world *world)
 {
@@ -333,77 +332,67 @@ static void shared_demotion_is_lost(struct sim_world *world, unsigned variant)
     demotion_is_lost(world, variant);
 }
 
-static unsigned report(const struct sim_world *world, const char *name, unsigned variant)
+static const struct sim_story stories[] = {
+    {"a failover without the other site", failover_without_other_site, {THREE}},
+    {"the same with two nodes", failover_without_other_site, {PAIR}},
+    {"the site returns after an outage", returns_after_outage, {THREE}},
+    {"the other site stays silent", promoted_while_other_site_is_silent, {THREE}},
+    {"a retained site is promoted", retained_site_is_promoted, {THREE}},
+    {"a lagging member is promoted", lagging_member_is_promoted, {THREE}},
+    {"there and back", there_and_back, {THREE}},
+    {"the demotion is lost", demotion_is_lost, {THREE}},
+    {"the leader is moved during the demotion", moved_during_demotion, {THREE}},
+    {"the demoted primary is lost", demoted_primary_is_lost, {THREE}},
+    {"the leader fails", leader_fails, {STANDBY}},
+    {"the other site fails over", other_site_fails_over, {STANDBY}},
+    {"the standby is patched", standby_is_patched, {STANDBY}},
+    {"no member can start", no_member_can_start, {STANDBY}},
+    {"rebuilds fail", rebuilds_fail, {STANDBY}},
+    {"the other site has a new address", other_site_has_new_address, {STANDBY}},
+    {0},
+};
+static const struct sim_story shared[] = {
+    {"there and back", shared_there_and_back, {0}},
+    {"the demotion is lost", shared_demotion_is_lost, {0}},
+    {0},
+};
+static const struct sim_story power_cuts[] = {{"a power cut", shared_power_cut, {0}}, {0}};
+
+static void play(struct sim_world *world, const struct sim_story *story, unsigned variant,
+                 uint64_t seed)
 {
-    if (world->violation[0])
-        printf("     %s, variant %u: %s\n", name, variant, world->violation);
-    return world->violation[0] != '\0';
+    sim_standby_build(world, &story->layout, seed);
+    if (!world->violation[0])
+        story->tell(world, variant);
+    if (!world->violation[0])
+        sim_standby_finish(world);
 }
 
-static unsigned tell_shared(struct sim_world *world)
+#define CLUSTERS 4U
+
+static void play_shared(struct sim_world *world, const struct sim_story *story, unsigned variant,
+                        uint64_t seed)
 {
-    static const unsigned clusters[] = {2, 5, 6, 7}; /* these use format 4 */
-    static const struct {
-        const char *name;
-        sim_family_story *tell;
-        unsigned variants;
-    } stories[] = {{"shared disks: there and back", shared_there_and_back, 2},
-                   {"shared disks: a power cut", shared_power_cut, 22},
-                   {"shared disks: the demotion is lost", shared_demotion_is_lost, 2}};
-    unsigned bad = 0;
-    for (unsigned c = 0; c < sizeof(clusters) / sizeof(clusters[0]); c++) {
-        for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
-            for (unsigned v = 0; v < stories[s].variants && !(bad && world->hunting); v++) {
-                sim_family_tell(world, stories[s].tell, clusters[c] * SIM_FAMILY_ALIKE + v);
-                bad += report(world, stories[s].name, clusters[c] * SIM_FAMILY_ALIKE + v);
-            }
-        }
-    }
-    return bad;
+    static const unsigned clusters[CLUSTERS] = {2, 5, 6, 7}; /* these use format 4 */
+    sim_family_tell_with(world, story->tell,
+                         clusters[variant % CLUSTERS] * SIM_FAMILY_ALIKE + variant / CLUSTERS,
+                         seed);
 }
+
+const struct sim_story_set sim_standby_set = {
+    .name = "standby", .lists = {stories}, .variants = VARIANTS, .play = play};
+const struct sim_story_set sim_site_shared_set = {
+    .name = "sites-shared", .lists = {shared}, .variants = 2 * CLUSTERS, .play = play_shared};
+const struct sim_story_set sim_site_power_set = {.name = "sites-shared-power",
+                                                 .lists = {power_cuts},
+                                                 .variants = 22 * CLUSTERS,
+                                                 .play = play_shared};
 
 unsigned sim_standby_stories(struct sim_world *world)
 {
-    static const struct {
-        const char *name;
-        sim_family_story *tell;
-        const struct sim_layout *layout;
-        bool standby;
-    } stories[] = {
-        {"a failover without the other site", failover_without_other_site, &three, false},
-        {"the same with two nodes", failover_without_other_site, &pair, false},
-        {"the site returns after an outage", returns_after_outage, &three, false},
-        {"the other site stays silent", promoted_while_other_site_is_silent, &three, false},
-        {"a retained site is promoted", retained_site_is_promoted, &three, false},
-        {"a lagging member is promoted", lagging_member_is_promoted, &three, false},
-        {"there and back", there_and_back, &three, false},
-        {"the demotion is lost", demotion_is_lost, &three, false},
-        {"the leader is moved during the demotion", moved_during_demotion, &three, false},
-        {"the demoted primary is lost", demoted_primary_is_lost, &three, false},
-        {"the leader fails", leader_fails, &three, true},
-        {"the other site fails over", other_site_fails_over, &three, true},
-        {"the standby is patched", standby_is_patched, &three, true},
-        {"no member can start", no_member_can_start, &three, true},
-        {"rebuilds fail", rebuilds_fail, &three, true},
-        {"the other site has a new address", other_site_has_new_address, &three, true}};
-    unsigned bad = 0;
-    sim_saved_forget(world);
-    for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
-        for (unsigned v = 0; v < VARIANTS && !(bad && world->hunting); v++) {
-            sim_trace(world, "STORY %s, variant %u", stories[s].name, v);
-            struct sim_layout layout = *stories[s].layout;
-            layout.standby = stories[s].standby;
-            layout.watchdog = v % 3 == 2;
-            sim_standby_build(world, &layout, v);
-            if (!world->violation[0])
-                stories[s].tell(world, v);
-            if (!world->violation[0])
-                sim_standby_finish(world);
-            bad += report(world, stories[s].name, v);
-        }
-    }
-    bad += bad && world->hunting ? 0 : tell_shared(world);
-    sim_saved_forget(world);
+    unsigned bad = sim_stories(world, &sim_standby_set, 0);
+    bad += bad && world->hunting ? 0 : sim_stories(world, &sim_site_shared_set, 0);
+    bad += bad && world->hunting ? 0 : sim_stories(world, &sim_site_power_set, 0);
     return bad;
 }
 
@@ -412,8 +401,7 @@ unsigned sim_standby_stories(struct sim_world *world)
 static void build_quietly(struct sim_world *world, bool standby)
 {
     FILE *trace = world->trace;
-    struct sim_layout layout = three;
-    layout.standby = standby;
+    struct sim_layout layout = {THREE, .standby = standby};
     world->trace = NULL;
     sim_standby_build(world, &layout, 0);
     world->trace = trace;
