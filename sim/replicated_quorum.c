@@ -204,19 +204,41 @@ static void journals_are_slow(struct sim_world *world, unsigned variant)
     expect(world, !sim_server_runs(world, 0, 1), "the rollback of the switchover waits");
 }
 
-static void promoted_while_offline(struct sim_world *world, unsigned variant)
+static void promote_offline(struct sim_world *world, uint16_t i)
 {
-    uint16_t i = variant % 2 ? 2 : 3;
     ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
     pass(world, 5000);
     world->family->member[i].accepted = true;
     ask(world, HF_VERB_PROMOTE, i, HF_NODE_NONE);
+}
+
+/* The other replica is not ahead, so it can follow. */
+static void promoted_while_offline(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = variant % 2 ? 2 : 3;
+    world->family->member[5 - i].cut = true;
+    pass(world, 1000);
+    promote_offline(world, i);
+    world->family->member[5 - i].cut = false;
+    expect(world, serves_after(world, 15000) == i, "the member serves with its required replica");
+}
+
+/* The other replica is ahead, so both it and the former primary are retained. */
+static void promote_lagging(struct sim_world *world, unsigned variant)
+{
+    lag_behind(world, variant);
+    promote_offline(world, 3);
+    world->family->member[3].cut = false;
     pass(world, 15000);
     expect(world,
-           member(world, i)->phase == HF_ONLINE &&
-               (member(world, 5 - i)->phase == HF_ONLINE ||
-                member(world, 5 - i)->copy.role == HF_COPY_KEPT),
-           "the other replica starts too");
+           member(world, 3)->phase == HF_ONLINE && member(world, 2)->copy.role == HF_COPY_KEPT,
+           "the member starts, and the replica that is ahead is retained");
+}
+
+static void promoted_beside_retained(struct sim_world *world, unsigned variant)
+{
+    promote_lagging(world, variant);
+    expect(world, serves_after(world, 0) == 3, "the promoted member serves");
 }
 
 static void removed_while_frozen(struct sim_world *world, unsigned variant)
@@ -271,6 +293,14 @@ const struct sim_story sim_quorum_stories[] = {
     {"the preferred replica returns", priority_returns, {TRIO, .nodes = 3, .preferred = 1}},
     {"journals are slow", journals_are_slow, {QUORUM, .nodes = 3}},
     {"an offline member is promoted", promoted_while_offline, {QUORUM, .nodes = 3}},
+    {"a lagging offline member is promoted", promote_lagging, {QUORUM, .nodes = 3}},
     {"a frozen member is removed", removed_while_frozen, {QUORUM, .nodes = 3}},
+    {0},
+};
+
+const struct sim_story sim_quorum_separate_stories[] = {
+    {"a promoted member serves beside retained ones",
+     promoted_beside_retained,
+     {QUORUM, .nodes = 3}},
     {0},
 };

@@ -322,6 +322,8 @@ static bool elect(const struct hf_group_update *g)
     }
     if (offline && g->state->format >= HF_FORMAT_FOURTH)
         want_replicas(g);
+    if (offline && HF_PLANTED(RETAINED_AWAITED))
+        old->stand = HF_STAND_NAMED;
     hf_update_stand(g, &g->one->copy, HF_STAND_OUT);
     g->one->copy.proof = HF_PROOF_LAPSED;
     serve(g, former, vacancy->noticed_ms);

@@ -82,6 +82,8 @@ static bool yields_to_others(const struct set *set, unsigned k)
 
 static bool has_failed(const struct set *set, unsigned k)
 {
+    if (HF_PLANTED(RETAINED_AWAITED) && member(set, k)->copy.role == HF_COPY_KEPT)
+        return false;
     if (set->g->replicated && set->said && member(set, k)->owner == HF_NODE_NONE)
         return true;
     return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k) ||
