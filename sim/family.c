@@ -246,6 +246,7 @@ void sim_family_tick(struct sim_world *world)
     sim_family_work(world);
     sim_site_tick(world);
     check_safe_set(world);
+    sim_retention_tick(world);
     if (world->family->single.enabled)
         sim_single_tick(world);
     sim_family_streams(world);

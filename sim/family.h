@@ -103,8 +103,9 @@ struct sim_family {
     bool replicated, taken_offline, reconfigured, patching;
     bool own_network; /* replication does not use the links of the cluster */
     bool has_history; /* the cluster began with format 4 */
-    bool unproved;    /* a promotion or a new member had no proof, so data may be retained */
     bool damaged;     /* data was restored or changed by hand, so an election may lack votes */
+    uint8_t doubted;  /* set of the members whose data may be retained (check_retention.c) */
+    uint64_t apart_us[HF_MEMBERS_MAX];     /* when each was last not in step with the primary */
     uint32_t acknowledged_of[SIM_WRITERS]; /* each writer's last acknowledged row, even if lost */
     void (*on_record)(struct sim_world *world, const struct hf_state *state); /* of any journal */
     uint8_t required;      /* replicated: every commit must wait for so many */
@@ -154,6 +155,13 @@ void sim_check_stored_rules(struct sim_world *world);
 void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log);
 /* The member is about to be rewound or rebuilt without an administrator's command. */
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
+
+/* check_retention.c */
+/* Something has happened after which the cluster cannot prove that a rewind is safe. */
+void sim_doubt_members(struct sim_world *world);
+void sim_retention_tick(struct sim_world *world);
+/* The set of the members that are retained although the run gave no reason. */
+unsigned sim_wrongly_retained(const struct sim_world *world, const struct hf_state *state);
 
 /* replicated_zones.c: checks the rule with which member i acknowledges a commit. */
 void sim_zones_check_commit(struct sim_world *world, uint16_t i, const struct sim_server *server);

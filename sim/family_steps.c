@@ -201,7 +201,8 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     if (!family->replicated)
         check_source_stopped(world, i);
     uint16_t why = promotion_reason(hf_core_state(world->node[n].core), i);
-    family->unproved |= why != HF_REASON_PROMOTED;
+    if (why != HF_REASON_PROMOTED)
+        sim_doubt_members(world);
     if (why == HF_REASON_PROMOTED_UNPROVED ? family->damaged
                                            : member->accepted && why != HF_REASON_PROMOTED) {
         family->acknowledged = member->log;

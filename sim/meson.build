@@ -3,7 +3,7 @@
 
 world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions.c', 'check_end.c', 'check_fence.c', 'check_health.c',
   'check_placement.c', 'placement_stories.c',
-  'check_relations.c', 'check_replication.c', 'check_room.c', 'check_state.c', 'check_versions.c', 'client.c', 'clocks.c',
+  'check_relations.c', 'check_replication.c', 'check_retention.c', 'check_room.c', 'check_state.c', 'check_versions.c', 'client.c', 'clocks.c',
   'companion.c', 'conf.c', 'coverage.c', 'disk.c', 'doubts.c', 'draw.c', 'driver.c', 'driver_network.c',
   'driver_streams.c', 'family.c', 'family_plan.c', 'family_steps.c', 'family_stories.c', 'faults.c', 'fingerprint.c', 'force.c',
   'group.c', 'group_process.c', 'group_quorum.c', 'group_ring.c', 'halves.c', 'heartbeat.c', 'heirs.c', 'inspect.c', 'journal.c', 'measure.c', 'node.c', 'operation_jobs.c', 'operations.c', 'patch_work.c', 'patches.c', 'path.c', 'patience.c', 'plan.c', 'power.c', 'prefixes.c', 'record.c', 'replaced.c', 'replicated.c', 'replicated_admin.c', 'replicated_partial.c', 'replicated_quorum.c', 'replicated_faults.c', 'replicated_single.c', 'replicated_stories.c',

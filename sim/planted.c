@@ -163,6 +163,7 @@ static const struct directed {
     {HF_PLANT_ASYNCHRONOUS_AWAITED, sim_replicated_stories},
     {HF_PLANT_REWOUND_WITHOUT_PROOF, sim_replicated_stories},
     {HF_PLANT_RETAINED_AWAITED, sim_replicated_stories},
+    {HF_PLANT_WINNER_STAYS_UNPROVED, sim_replicated_stories},
     {HF_PLANT_NO_FAILSAFE, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_UNPROVED, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_IN_MINORITY, sim_replicated_stories},

@@ -139,6 +139,21 @@ bool sim_replicated_is_whole(struct sim_world *world)
            hf_rule_for_commits(state, 0).needed == (needed > required ? needed : required);
 }
 
+void sim_replicated_give_up(struct sim_world *world, const char *what)
+{
+    const struct hf_state *state = sim_state_of(world);
+    for (uint16_t i = 1; state && i < (uint16_t)world->family->count; i++) {
+        const struct hf_instance_state *one = &state->instances[i];
+        if (sim_wrongly_retained(world, state) >> i & 1)
+            sim_violation(world, "%s: no cause to retain member %u (%s)", what, i,
+                          hf_reason_word(one->reason.code));
+        else if (one->phase != HF_ONLINE && !sim_wrongly_retained(world, state))
+            sim_violation(world, "%s: no server on member %u (%s)", what, i,
+                          hf_reason_word(one->reason.code));
+    }
+    sim_violation(world, "%s", what);
+}
+
 static void expect_whole(struct sim_world *world)
 {
     for (unsigned second = 0; second < 300 && !world->violation[0]; second++) {
@@ -149,7 +164,7 @@ static void expect_whole(struct sim_world *world)
         if (sim_replicated_is_whole(world) && world->family->commits > commits)
             return;
     }
-    sim_violation(world, "I4: the replicated instance does not recover by itself");
+    sim_replicated_give_up(world, "I4: the replicated instance does not recover by itself");
 }
 
 void sim_replicated_build(struct sim_world *world)
@@ -187,6 +202,7 @@ void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old)
     sim_log_cut(&member->log, sim_log_rows(&member->log) / 2);
     member->writer = ++world->family->writers;
     member->restored = world->family->damaged = true;
+    sim_doubt_members(world);
     world->disk[i].stamp = old ? 1 : world->disk[i].stamp;
 }
 
@@ -198,6 +214,7 @@ void sim_replicated_promote_by_hand(struct sim_world *world, uint16_t i)
     member->writer = ++world->family->writers;
     member->edition = 0;
     member->unmanaged = world->family->damaged = true;
+    sim_doubt_members(world);
     sim_add_row(member);
     world->family->acknowledged_of[member->writer % SIM_WRITERS] = sim_log_rows(&member->log);
 }

@@ -84,6 +84,8 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
 void sim_replicated_build(struct sim_world *world);
 bool sim_replicated_is_whole(struct sim_world *world);
 void sim_replicated_heal(struct sim_world *world);
+/* Reports the violation `what`, with the first member that is not running. */
+void sim_replicated_give_up(struct sim_world *world, const char *what);
 /* Ends all faults. The instance must then recover. */
 void sim_replicated_finish(struct sim_world *world);
 /* Powers the member's node off and takes rows away. The data stamp reveals only an old snapshot. */

@@ -52,7 +52,7 @@ static void reconfigure(struct sim_world *world, enum sim_command command, uint1
         *member = (struct hf_instance_spec){0};
         family->required = 0;
         family->must_cross &= (uint8_t)~sim_bit(i);
-        family->unproved = true;
+        sim_doubt_members(world);
     }
     sim_single_limit(rule);
     family->reconfigured = true;
@@ -185,7 +185,7 @@ void sim_replicated_administer(struct sim_world *world, bool overdue)
     for (uint16_t i = 1; i < (uint16_t)family->count; i++) {
         if (state->instances[i].copy.role != HF_COPY_KEPT)
             offline |= !state->instances[i].wanted;
-        else if (serves && (family->unproved || family->damaged))
+        else if (serves && family->doubted >> i & 1)
             ask(world, HF_VERB_RECOPY, i, HF_NODE_NONE);
     }
     if (offline && (family->taken_offline || family->reconfigured))
@@ -244,7 +244,8 @@ void sim_replicated_lose_majority(struct sim_world *world, uint16_t i)
     family->acknowledged.count = 0;
     family->term = family->excused = family->required = family->must_cross = 0;
     family->member[i].writer = ++family->writers;
-    family->unproved = family->taken_offline = true;
+    family->taken_offline = true;
+    sim_doubt_members(world);
     family->reconfigured = false;
     serve_alone(world, i);
     for (; lost && !world->violation[0]; lost &= lost - 1) {

@@ -90,7 +90,7 @@ static void upgrade(struct sim_world *world, uint8_t first, bool begins)
         if (node->config.speaks == HF_FORMAT_FOURTH || (n == first) != begins)
             continue;
         sim_version(world, n, HF_FORMAT_FOURTH);
-        world->family->unproved = true; /* format 3 has not recorded its promotions */
+        sim_doubt_members(world); /* format 3 has not recorded its promotions */
         if (node->daemon && !node->frozen) {
             sim_daemon_kill(world, n);
             sim_daemon_start(world, n);
@@ -206,9 +206,11 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
     run->order = state->instances[0].copy.order;
     run->decisions++;
     sim_replicated_trace_rule(world, state);
-    for (unsigned i = 1; i < world->family->count; i++) /* the promoted server may never start */
-        world->family->unproved |= state->instances[i].reason.code == HF_REASON_PROMOTED_UNPROVED ||
-                                   state->instances[i].reason.code == HF_REASON_PROMOTED_UNSAFE;
+    for (unsigned i = 1; i < world->family->count; i++) { /* the promoted server may never start */
+        uint16_t code = state->instances[i].reason.code;
+        if (code == HF_REASON_PROMOTED_UNPROVED || code == HF_REASON_PROMOTED_UNSAFE)
+            sim_doubt_members(world);
+    }
     if (world->calm)
         return;
     if (is_new_combination(world, state) && !run->novel)

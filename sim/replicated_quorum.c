@@ -104,6 +104,24 @@ static void snapshot_wins(struct sim_world *world, unsigned variant)
     expect(world, member(world, 1)->copy.role == HF_COPY_KEPT, "the complete member is retained");
 }
 
+/* The second failover is proved, so the rows that only its primary has are rewound. */
+static void proved_after_unproved(struct sim_world *world, unsigned variant)
+{
+    power_cycle(world, world->first & ~sim_bit(0));
+    uint16_t primary = serves_after(world, 45000);
+    expect(world, member(world, 0)->copy.term > 1 && primary != 1, "a replica is elected");
+    sim_power_on(world, 0);
+    sim_replicated_finish(world);
+    pass(world, 10000 + 100 * variant);
+    for (uint16_t i = 1; i <= 3; i++)
+        world->family->member[i].cut = true;
+    pass(world, 200);
+    sim_power_off(world, (uint8_t)(primary - 1));
+    for (uint16_t i = 1; i <= 3; i++)
+        world->family->member[i].cut = false;
+    expect(world, serves_after(world, 5000) != primary, "another replica is elected");
+}
+
 static void promoted_by_hand(struct sim_world *world, unsigned variant)
 {
     power_cycle(world, 0);
@@ -284,6 +302,7 @@ const struct sim_story sim_quorum_stories[] = {
     {"two nodes fail in turn", nodes_fail_one_after_the_other, {QUORUM, .nodes = 5}},
     {"the majority is lost", majority_is_lost, {QUORUM, .nodes = 3}},
     {"a snapshot wins", snapshot_wins, {QUORUM, .nodes = 3}},
+    {"a proved election follows an unproved one", proved_after_unproved, {QUORUM, .nodes = 3}},
     {"a member is promoted by hand", promoted_by_hand, {QUORUM, .nodes = 3}},
     {"a failover is forced", failover_is_forced, {QUORUM, .nodes = 3}},
     {"the rule changes", rule_changes, {QUORUM, .nodes = 3}},

@@ -47,7 +47,8 @@ static void promote_other(struct sim_world *world, bool proved, const char *why)
     family->site.accepts_us = 0;
     family->site.promoted_ms = sim_wall_ms(world, 0);
     set_serving(family, true);
-    family->unproved |= !proved;
+    if (!proved)
+        sim_doubt_members(world);
     begin_timeline(family, proved);
 }
 
@@ -58,14 +59,16 @@ void sim_site_choose(struct sim_world *world)
 
 /* ---- Events at the other site ---- */
 
-static void fail_over(struct sim_family *family, bool proved)
+static void fail_over(struct sim_world *world, bool proved)
 {
+    struct sim_family *family = world->family;
     struct sim_log *log = &sim_other_site(family)->log;
     uint32_t rows = sim_log_rows(log), lost = proved ? UNACKNOWLEDGED : UNACKNOWLEDGED + 3;
     if (rows <= lost + (log->count > 1 ? log->part[log->count - 2].end : 0))
         return;
     sim_log_cut(log, rows - lost);
-    family->unproved |= !proved;
+    if (!proved)
+        sim_doubt_members(world);
     begin_timeline(family, proved);
 }
 
@@ -125,7 +128,7 @@ void sim_site_happens(struct sim_world *world, enum sim_site_event event)
     if (!site->serves)
         return;
     if (event == SIM_SITE_FAILS_OVER || event == SIM_SITE_LOSES_ROWS)
-        fail_over(family, event == SIM_SITE_FAILS_OVER);
+        fail_over(world, event == SIM_SITE_FAILS_OVER);
     for (i = 1; event == SIM_SITE_LOSES_LOG && i < (uint16_t)family->count; i++)
         family->member[i].log_gone |= family->member[i].edition != 0;
     if (event == SIM_SITE_DEMOTED ||
@@ -335,10 +338,12 @@ static void take_from_other(struct sim_world *world, uint16_t i)
     family->acknowledged = *log;
     /* From now on, nothing proves that a standby's extra rows were not acknowledged. A former
      * leader that still runs can get more of them. */
-    for (unsigned k = 1; k < family->count; k++)
-        family->unproved |= !sim_log_within(&family->member[k].log, log) ||
-                            (family->replicated && family->server[k - 1][k].site.leads &&
-                             world->node[k - 1].real[k].engine);
+    for (unsigned k = 1; k < family->count; k++) {
+        if (!sim_log_within(&family->member[k].log, log) ||
+            (family->replicated && family->server[k - 1][k].site.leads &&
+             world->node[k - 1].real[k].engine))
+            sim_doubt_members(world);
+    }
 }
 
 void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i)

@@ -104,7 +104,7 @@ static void administer(struct sim_world *world, bool overdue)
     if (overdue && family->damaged)
         sim_site_choose(world);
     sim_replicated_administer(world, overdue);
-    if (root->standby && family->unproved)
+    if (root->standby && family->doubted && !sim_wrongly_retained(world, state))
         ask(world, HF_VERB_RECOPY);
     bool abandoned = !root->offered || (overdue && family->reconfigured);
     if (!family->site.serves && !family->site.offers && !family->site.newest && root->standby &&
@@ -126,7 +126,7 @@ static void settle(struct sim_world *world)
         if (sim_standby_is_settled(world) && (family->site.serves || family->commits > commits))
             return;
     }
-    sim_violation(world, "I4: the sites do not settle");
+    sim_replicated_give_up(world, "I4: the sites do not settle");
 }
 
 void sim_standby_finish(struct sim_world *world)
@@ -155,7 +155,7 @@ void sim_standby_build(struct sim_world *world, const struct sim_layout *layout,
     family->site_cut = false;
     sim_run(world, world->now + 3 * SIM_S);
     family->required = layout->required;
-    family->unproved = false;
+    family->doubted = 0;
     sim_zones_note(world);
 }
 
@@ -258,9 +258,9 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
     struct run *run = world->user;
     for (unsigned i = 1; i < world->family->count; i++) { /* the promoted server may never start */
         uint16_t code = state->instances[i].reason.code;
-        world->family->unproved |= code == HF_REASON_PROMOTED_UNPROVED ||
-                                   code == HF_REASON_PROMOTED_UNSAFE ||
-                                   code == HF_REASON_SITE_PROMOTED;
+        if (code == HF_REASON_PROMOTED_UNPROVED || code == HF_REASON_PROMOTED_UNSAFE ||
+            code == HF_REASON_SITE_PROMOTED)
+            sim_doubt_members(world);
     }
     if (state->index <= run->index || world->calm)
         return;

@@ -69,6 +69,8 @@ void hf_history_record(struct hf_state *state, const struct hf_change *promotion
             copy->forked = !copy->history.unproved || HF_PLANTED(LATER_PROOF_COUNTS);
         else
             hf_history_doubt(state, copy);
+        if (!proved && HF_PLANTED(WINNER_STAYS_UNPROVED))
+            copy->history.unproved = true;
     }
 }
 
