@@ -245,24 +245,41 @@ static struct run *begin(struct sim_world *world, const struct sim_replicated_pl
     return &run;
 }
 
-/* Tests the rule and the roles that the run has ended with. */
-static void cut_off_permanently(struct sim_world *world, uint16_t i)
+/* Whether the commit rule can be met without member i. */
+static bool others_can_confirm(const struct hf_state *state, unsigned members, uint16_t i)
 {
-    const struct hf_state *state = sim_state_of(world);
     unsigned others = 0;
-    uint32_t term = state->instances[0].copy.term;
-    for (uint16_t other = 1; other < (uint16_t)world->family->count; other++)
-        others += other != i && state->instances[other].copy.role == HF_COPY_FOLLOWS &&
+    for (uint16_t other = 1; other <= (uint16_t)members; other++)
+        others += other != i && other != hf_copy_leader(state, 0) &&
+                  state->instances[other].copy.role == HF_COPY_FOLLOWS &&
                   hf_copy_may_be_awaited(state, other);
-    if (i == hf_copy_leader(state, 0) || others < state->spec.instances[0].copies.required)
+    return others >= state->spec.instances[0].copies.required;
+}
+
+/* Tests the rule and the roles that the run has ended with. If the primary changes meanwhile, its
+ * successor has the same time, and the administrator rebuilds members that had to be retained. */
+static void cut_off_permanently(struct sim_world *world, const struct sim_replicated_plan *plan)
+{
+    struct sim_family *family = world->family;
+    uint16_t i = plan->cut_off, primary = hf_copy_leader(sim_state_of(world), 0);
+    if (i == primary || !others_can_confirm(sim_state_of(world), plan->layout.members, i))
         return;
-    world->family->member[i].cut = true;
+    family->member[i].cut = true;
+    if (plan->fails_over)
+        sim_engine_exit(world, (uint8_t)(primary - 1), primary);
     sim_replicated_pass(world, 8 * SIM_S);
-    uint64_t commits = world->family->commits;
-    for (unsigned second = 0; second < 60 && world->family->commits < commits + 10; second++)
+    uint64_t commits = family->commits;
+    uint32_t term = sim_state_of(world)->instances[0].copy.term;
+    for (unsigned second = 0, left = 60; left && second < 300 && family->commits < commits + 10;
+         second++) {
+        if (second % 5 == 4)
+            sim_replicated_administer(world, false);
         sim_replicated_pass(world, SIM_S);
-    /* A fault that is noticed late can still depose the primary. */
-    if (world->family->commits < commits + 10 && state->instances[0].copy.term == term)
+        const struct hf_state *state = sim_state_of(world);
+        left = state && state->instances[0].copy.term != term ? 60 : left - 1;
+        term = state ? state->instances[0].copy.term : term;
+    }
+    if (family->commits < commits + 10)
         sim_violation(world, "I15: commits wait for member %u although others could confirm", i);
 }
 
@@ -292,7 +309,7 @@ uint64_t sim_replicated_run(struct sim_world *world, const struct sim_replicated
     if (!world->violation[0] && plan->lost_site)
         lose_site(world, plan);
     if (!world->violation[0] && plan->cut_off)
-        cut_off_permanently(world, plan->cut_off);
+        cut_off_permanently(world, plan);
     return (uint64_t)run->novel * SIM_BRANCHES;
 }
 
@@ -327,6 +344,7 @@ static void describe(struct sim_case *c, void *any)
                    plan->layout.sites ? plan->layout.nodes : 0);
     SIM_CASE_FIELD(c, "by-isolation", plan->isolated);
     SIM_CASE_RANGE(c, "cut-off", plan->cut_off, 0, plan->layout.members);
+    SIM_CASE_FIELD(c, "then-kill-primary", plan->fails_over);
 }
 
 static void run_case(struct sim_world *world, const void *plan)
@@ -442,6 +460,7 @@ void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64
     }
     if (!layout->sites && sim_chance(&rng, layout->single_ack ? 400 : 100))
         plan->cut_off = (uint8_t)sim_between(&rng, 1, layout->members);
+    plan->fails_over = plan->cut_off && sim_chance(&rng, 500);
 }
 
 bool sim_replicated_pair(void *any, uint64_t number)

@@ -260,6 +260,7 @@
     X(ADDED_NOT_PROMOTABLE, 0, "a member added without a primary cannot be promoted")              \
     X(RETAINED_STARTS, 0, "a member that was just retained starts as a primary")                   \
     X(RETAINED_AWAITED, 0, "a promoted member waits for the retained former primary")              \
+    X(SILENT_AFTER_ELECTION, 0, "a replica that is silent since an election is awaited")           \
     X(WINNER_STAYS_UNPROVED, 0, "the winner of an unproved election is retained later")            \
     X(COMPANIONS_OVERLAP, 0, "companions start while the former primary stops its own")            \
     X(COMPANION_SWITCHES_FOR_EVER, 0, "a failing companion causes switchovers without limit")      \

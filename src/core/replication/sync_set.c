@@ -86,6 +86,9 @@ static bool has_failed(const struct set *set, unsigned k)
         return false;
     if (set->g->replicated && set->said && member(set, k)->owner == HF_NODE_NONE)
         return true;
+    if (HF_PLANTED(SILENT_AFTER_ELECTION) && member(set, k)->copy.history.term &&
+        member(set, k)->phase == HF_ONLINE)
+        return false;
     return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k) ||
            (set->said && yields_to_others(set, k));
 }
