@@ -5,6 +5,7 @@
  * What runs against a relation that came later is no violation until one of them gets an owner
  * again. A start anew where it is already (its generation was behind) chooses no node.
  */
+#include "base/assert.h"
 #include "placement.h"
 
 static bool names(const uint16_t *list, unsigned count, uint16_t which)
@@ -57,10 +58,11 @@ static bool settled(const struct hf_state *state, uint16_t i)
 
 /* Of its group: is anybody somewhere, and nobody here? A group that is torn may be joined at any
  * of its places. */
-static bool left_its_group(const struct hf_state *state, uint16_t i, uint16_t *ret_other)
+static bool left_its_group(const struct hf_state *state, const struct hf_spec *rules, uint16_t i,
+                           uint16_t *ret_other)
 {
     bool elsewhere = false;
-    uint64_t group = sim_group_of(&state->spec, i);
+    uint64_t group = sim_group_of(rules, i);
     for (uint16_t j = 0; j < SIM_INSTANCES; j++) {
         if (j == i || !settled(state, j) || !(group >> j & 1))
             continue;
@@ -90,6 +92,42 @@ static void check_after(struct sim_world *world, const struct hf_state *state, u
     }
 }
 
+/* With `rules_follow`, the name of an instance means its current primary, except in rules with its
+ * own replicas. */
+static uint16_t meant(const struct hf_state *state, uint16_t i, uint16_t other)
+{
+    bool follows = state->spec.instances[i].copies.rules_follow && hf_copy_root(state, other) != i;
+    return follows ? hf_copy_leader(state, i) : i;
+}
+
+/* The specification with each rule between the instances that it now applies to. */
+static const struct hf_spec *rules_in_force(const struct hf_state *state)
+{
+    static struct hf_spec rules;
+    bool passed = false;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        passed |= state->spec.instances[i].copies.rules_follow && state->instances[i].copy.lead;
+    if (!passed)
+        return &state->spec;
+    rules = state->spec;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        rules.instances[i].apart_count = rules.instances[i].together_count = 0;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *one = &state->spec.instances[i];
+        for (unsigned k = 0; k < one->apart_count; k++) {
+            struct hf_instance_spec *to = &rules.instances[meant(state, i, one->apart_from[k])];
+            HF_ASSERT(to->apart_count < HF_RELATIONS_MAX);
+            to->apart_from[to->apart_count++] = meant(state, one->apart_from[k], i);
+        }
+        for (unsigned k = 0; k < one->together_count; k++) {
+            struct hf_instance_spec *to = &rules.instances[meant(state, i, one->together_with[k])];
+            HF_ASSERT(to->together_count < HF_RELATIONS_MAX);
+            to->together_with[to->together_count++] = meant(state, one->together_with[k], i);
+        }
+    }
+    return &rules;
+}
+
 void sim_check_relations(struct sim_world *world, uint8_t n, const struct hf_history_record *record)
 {
     const struct hf_state *state = hf_core_state(world->node[n].core);
@@ -100,17 +138,16 @@ void sim_check_relations(struct sim_world *world, uint8_t n, const struct hf_his
         state->instances[i].owner != record->node)
         return;
     sim_check_primary_rules(world, state, i);
-    if (state->spec.instances[0].copies.rules_follow && state->instances[0].copy.lead)
-        return; /* the rules of the first instance have passed to a replica */
+    const struct hf_spec *rules = rules_in_force(state);
     for (uint16_t j = 0; j < SIM_INSTANCES; j++) {
         if (j != i && state->spec.instances[j].name[0] &&
-            state->instances[j].owner == record->node && sim_apart(&state->spec, i, j))
+            state->instances[j].owner == record->node && sim_apart(rules, i, j))
             sim_violation(world, "apart: %s is given to %s, where %s is, which it is kept from",
                           state->spec.instances[i].name, sim_node_name(world, record->node),
                           state->spec.instances[j].name);
     }
     check_after(world, state, i, record->reason.code);
-    if (left_its_group(state, i, &other))
+    if (left_its_group(state, rules, i, &other))
         sim_violation(world, "together: %s is given to %s, away from %s, which it is kept with",
                       state->spec.instances[i].name, sim_node_name(world, record->node),
                       state->spec.instances[other].name);

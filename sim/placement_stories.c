@@ -330,6 +330,28 @@ static void follows_shared_promotion(struct sim_world *world, unsigned variant)
     expect_rest(world);
 }
 
+/* A new instance may run only on the node of `app`, from which it has to stay apart. */
+static void other_rules_outlast_promotion(struct sim_world *world, unsigned variant)
+{
+    add_app(world, variant % 2, 0);
+    settle(world);
+    ask(world, HF_VERB_PROMOTE, 1, HF_NODE_NONE);
+    pass(world, 30000);
+    settle(world);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == 1, "the replica is promoted");
+    if (world->violation[0])
+        return;
+    struct hf_instance_spec *other = &edit(world)[SHARED_APP + 1];
+    sim_spec_instance(world->spec, SHARED_APP + 1, "other");
+    other->possible = sim_bit(node_of(world, SHARED_APP));
+    other->apart_from[other->apart_count++] = SHARED_APP;
+    apply(world);
+    pass(world, 20000);
+    other = &edit(world)[SHARED_APP + 1];
+    other->apart_count = 0;
+    apply(world);
+}
+
 static void released_rule_stays(struct sim_world *world, unsigned variant)
 {
     (void)variant;
@@ -369,6 +391,7 @@ static const struct sim_story replicated[] = {
 };
 static const struct sim_story shared[] = {
     STORY(follows_shared_promotion),
+    STORY(other_rules_outlast_promotion),
     STORY(released_rule_stays),
     STORY(companion_keeps_failing),
     {0},

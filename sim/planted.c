@@ -218,6 +218,7 @@ static const struct directed {
     {HF_PLANT_EVERY_PRIMARY_FAILS_BACK, sim_placement_stories},
     {HF_PLANT_SWITCHOVER_BREAKS_RULE, sim_placement_stories},
     {HF_PLANT_ELECTION_IGNORES_RULES, sim_placement_stories},
+    {HF_PLANT_RULES_END_AT_PROMOTION, sim_placement_stories},
     {HF_PLANT_RULES_STAY_WITH_NAME, sim_placement_stories},
     {HF_PLANT_OPERATION_JOB_EARLY, sim_operations},
     {HF_PLANT_OPERATION_UNDONE_EARLY, sim_operations},

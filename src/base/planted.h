@@ -262,6 +262,7 @@
     X(RETAINED_AWAITED, 0, "a promoted member waits for the retained former primary")              \
     X(SILENT_AFTER_ELECTION, 0, "a replica that is silent since an election is awaited")           \
     X(WINNER_STAYS_UNPROVED, 0, "the winner of an unproved election is retained later")            \
+    X(RULES_END_AT_PROMOTION, 0, "after a promotion, rules between other instances lapse")         \
     X(COMPANIONS_OVERLAP, 0, "companions start while the former primary stops its own")            \
     X(COMPANION_SWITCHES_FOR_EVER, 0, "a failing companion causes switchovers without limit")      \
     X(PRIMARY_RULES_IGNORED, 0, "an instance starts regardless of a replicated primary")           \

@@ -81,6 +81,9 @@ static void each_rival(struct hf_relations *relations, const struct hf_state *st
             if ((relations->primary[x] || relations->primary[y]) &&
                 relations->leader[x] == relations->leader[y] && !are_related(spec, x, y))
                 continue;
+            if (HF_PLANTED(RULES_END_AT_PROMOTION) && spec->instances[0].copies.rules_follow &&
+                state->instances[0].copy.lead && hf_copy_root(state, x) && hf_copy_root(state, y))
+                continue;
             use(relations, x, y);
             if (!HF_PLANTED(APART_ONE_WAY))
                 use(relations, y, x);
