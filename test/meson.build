@@ -552,3 +552,6 @@ test('module', python, args: [files('module/test_module.py'), meson.project_buil
 # What runs all tests counts them, and leaves nothing behind.
 test('check', python, args: files('check/test_check.py'), timeout: 120)
 test('check_servers', python, args: files('check/test_servers.py'), timeout: 120)
+
+# The published results of the simulator are checked.
+test('verified', python, args: files('check/test_verified.py'), timeout: 120)
