@@ -11,6 +11,9 @@
 #include "core/membership.h"
 #include "core/replication/rule.h"
 
+#define SKIPPED_MAX                                                                                \
+    4u /* rounds of 100 ms; half a second without a commit counts as a pause (I15) */
+
 uint32_t sim_log_rows(const struct sim_log *log)
 {
     return log->count ? log->part[log->count - 1].end : 0;
@@ -132,8 +135,15 @@ static void follow(struct sim_world *world, uint8_t n, uint16_t i)
     if (m == HF_NODE_NONE || copy->log_gone || !sim_log_within(&copy->log, &family->member[of].log))
         return;
     family->server[m][of].connected |= (uint8_t)(1u << i);
-    if (sim_disk_works(world, m, of) && sim_chance(&world->rng, copy->slow ? 100 : 900))
+    if (!sim_disk_works(world, m, of))
+        return;
+    bool overdue = !copy->slow && copy->skipped >= SKIPPED_MAX;
+    if (sim_chance(&world->rng, copy->slow ? 100 : 900) || overdue) {
         copy->log = family->member[of].log;
+        copy->skipped = 0;
+    } else if (!copy->slow) {
+        copy->skipped++;
+    }
 }
 
 bool sim_admits_none(const struct sim_family *family, const struct sim_server *server)

@@ -31,6 +31,7 @@ struct sim_member {
     bool blocked;       /* no other server reaches its port */
     bool hung;          /* its log writes hang, and no local check notices */
     bool slow;          /* it gets rows seldom */
+    uint8_t skipped;    /* rounds in a row in which it received nothing by chance */
     bool slow_to_detach;
     bool log_gone;  /* its source has thrown away what it needs */
     bool no_replay; /* it receives rows, and cannot apply them */
