@@ -22,6 +22,19 @@ static void expect_blocked(struct sim_world *world, uint64_t ms)
     expect(world, world->family->commits == commits, "commits block");
 }
 
+/* The instance can recover before the nodes without a member are back. */
+static void await_all_nodes(struct sim_world *world)
+{
+    unsigned up = 0;
+    for (unsigned second = 0; second < 30 && up < world->nodes; second++) {
+        pass(world, 1000);
+        up = 0;
+        for (unsigned n = 0; n < world->nodes; n++)
+            up += sim_state_of(world)->nodes[n].up;
+    }
+    expect(world, up == world->nodes, "all nodes return");
+}
+
 static void sites_fail_in_turn(struct sim_world *world, unsigned variant)
 {
     static const uint8_t kinds[] = {SIM_F_POWER, SIM_F_PARTITION, SIM_F_FREEZE};
@@ -30,6 +43,7 @@ static void sites_fail_in_turn(struct sim_world *world, unsigned variant)
                             kinds[variant % 3]);
         if (!world->violation[0])
             sim_replicated_finish(world);
+        await_all_nodes(world);
         world->calm = false;
     }
 }
