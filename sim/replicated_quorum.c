@@ -182,6 +182,13 @@ static void never_promoted_member(struct sim_world *world, unsigned variant)
     uint16_t primary = serves_after(world, 1000 + 100 * variant);
     expect(world, primary != 1, "the database is created on another member");
     sim_power_off(world, (uint8_t)(primary - 1));
+    const struct sim_member *members = world->family->member;
+    if (!sim_log_within(&members[1].log, &members[5 - primary].log)) {
+        pass(world, 3000);
+        expect(world, member(world, 5 - primary)->copy.role == HF_COPY_PRIMARY,
+               "the election does not wait for the rewind");
+        pass(world, 5000); /* the only replica is ahead, and `required` needs it rewound */
+    }
     expect(world, serves_after(world, 3000) == 5 - primary, "the third member takes over");
 }
 

@@ -256,6 +256,7 @@
     X(COMPANIONS_BEFORE_PROMOTION, 0, "companions start before the promotion has finished")        \
     X(RECOPY_IGNORES_OFFER, 0, "recopy rebuilds the demoted primary during a switchover")          \
     X(NEVER_PROMOTED_VOTES, 0, "a never-promoted member keeps its vote at an election")            \
+    X(NEVER_PROMOTED_RETAINED, 0, "a never-promoted member that is ahead is not rewound")          \
     X(FAILED_INSPECTION_STAYS, 0, "a failed inspection in maintenance blocks a restart")           \
     X(ADDED_NOT_PROMOTABLE, 0, "a member added without a primary cannot be promoted")              \
     X(RETAINED_STARTS, 0, "a member that was just retained starts as a primary")                   \

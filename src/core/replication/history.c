@@ -21,7 +21,8 @@ enum hf_rejoin hf_history_judge(const struct hf_state *state, uint16_t i, uint64
         return HF_REJOIN_KEEP;
     if (!(said & HF_SAID_FORKED))
         return said & HF_SAID_LOG_GONE ? HF_REJOIN_REBUILD : HF_REJOIN_FOLLOW;
-    if (hf_history_predates_restore(state, i))
+    if (hf_history_predates_restore(state, i) ||
+        (HF_PLANTED(NEVER_PROMOTED_RETAINED) && state->spec.instances[i].copies.never_promoted))
         return HF_REJOIN_KEEP;
     if (said & HF_SAID_FORK_PROVED && state->format >= HF_FORMAT_FOURTH)
         return HF_REJOIN_REWIND;
