@@ -72,13 +72,13 @@ static void last_replica_cannot_replay(struct sim_world *world, unsigned variant
     }
 }
 
-static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
+static void check_outage(struct sim_world *world, unsigned variant, bool late_quorum)
 {
     uint64_t silent_ms = 4000 + 100 * variant;
     stall(world, 1, false, true);
     pass(world, silent_ms);
     /* Quorum arrives late, so the replicas' reports are due when the loss is recorded. */
-    for (uint8_t n = 1; variant % 2 && n < (uint8_t)world->nodes; n++)
+    for (uint8_t n = 1; late_quorum && n < (uint8_t)world->nodes; n++)
         world->node[n].quorum_free = world->now + 1500 * SIM_MS;
     sim_power_off(world, 0);
     const struct hf_takeover *takeover = &member(world, serves_after(world, 8000))->takeover;
@@ -87,6 +87,16 @@ static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
            "the outage counts from the primary's last answer");
     stall(world, 1, false, false);
     sim_power_on(world, 0);
+}
+
+static void outage_precedes_node_loss(struct sim_world *world, unsigned variant)
+{
+    check_outage(world, variant, true);
+}
+
+static void outage_precedes_prompt_quorum(struct sim_world *world, unsigned variant)
+{
+    check_outage(world, variant, false);
 }
 
 /* I11: a short stall, one that all members share, and one that only one replica sees. */
@@ -311,5 +321,10 @@ const struct sim_story sim_partial_stories[] = {
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
     {"the last replica cannot replay", last_replica_cannot_replay, {QUORUM}},
     {"the last replica cannot replay: all", last_replica_cannot_replay, {TRIO, .required = 1}},
+    {0},
+};
+
+const struct sim_story sim_partial_separate_stories[] = {
+    {"an outage precedes the node loss: prompt quorum", outage_precedes_prompt_quorum, {QUORUM}},
     {0},
 };

@@ -345,7 +345,7 @@ static void play_single_ack(struct sim_world *world, const struct sim_story *sto
 
 const struct sim_story_set sim_replicated_set = {
     .name = "replicated",
-    .separate = sim_quorum_separate_stories,
+    .separate = {sim_partial_separate_stories, sim_quorum_separate_stories},
     .lists = {sim_partial_stories, stories, sim_quorum_stories},
     .variants = VARIANTS,
     .play = sim_replicated_play};

@@ -64,7 +64,9 @@ static void describe(struct sim_case *c, void *any)
     const struct sim_story_set *set = sets[SIM_CASE_NAME(c, "set", plan->set, names)];
     (void)snprintf(name, sizeof(name), "%s", plan->story ? plan->story->name : "");
     sim_case_text(c, "name", name, sizeof(name));
-    unsigned count = find(set->separate, name, &plan->story);
+    unsigned count = 0;
+    for (size_t l = 0; l < SIM_COUNT(set->separate); l++)
+        count += find(set->separate[l], name, &plan->story);
     for (size_t l = 0; l < SIM_COUNT(set->lists); l++)
         count += find(set->lists[l], name, &plan->story);
     if (count != 1 || !applies(set, plan->story))

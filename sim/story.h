@@ -10,7 +10,7 @@ struct sim_story_set {
     const struct sim_story *lists[5];
     /* These show a fault of the product, so only a saved case runs them. In the lists, they would
      * appear to detect every planted fault. */
-    const struct sim_story *separate;
+    const struct sim_story *separate[2];
     unsigned variants;
     bool (*applies)(const struct sim_layout *layout); /* NULL = every story does */
     void (*play)(struct sim_world *world, const struct sim_story *story, unsigned variant,
