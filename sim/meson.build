@@ -28,8 +28,7 @@ sim_includes = [includes, include_directories('.')]
 
 sim_lib = static_library('holdfast-sim', world_sources, core_sources, place_sources, replay_sources, core_identity,
   include_directories: sim_includes, c_args: small, dependencies: base, override_options: fast)
-commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty'], input: 'commit.h.in', output: 'commit.h')
-sim = executable('sim', 'main.c', 'swarm.c', 'guide.c', commit, include_directories: sim_includes, c_args: small,
+sim = executable('sim', 'main.c', 'swarm.c', 'guide.c', include_directories: sim_includes, c_args: small,
   link_with: sim_lib, dependencies: base, override_options: fast)
 worlds = executable('worlds', 'worlds.c', include_directories: sim_includes, c_args: small,
   link_with: sim_lib, dependencies: base, override_options: fast)

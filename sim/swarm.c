@@ -6,7 +6,6 @@
  * shared memory. A violation is printed as a case by the worker that found it.
  */
 #include "swarm.h"
-#include "commit.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -59,8 +58,8 @@ static uint64_t rate(const struct shared *shared)
 static void report(struct sim_world *world, const struct sim_plan *plan, bool brief)
 {
     char seed[SIM_SEED_TEXT];
-    printf("seed %s (commit %s, %u nodes, %u instances): %s\n", sim_seed_text(plan, seed),
-           HF_COMMIT, plan->nodes, plan->instances, world->violation);
+    printf("seed %s (%u nodes, %u instances): %s\n", sim_seed_text(plan, seed), plan->nodes,
+           plan->instances, world->violation);
     if (!brief)
         sim_case_report(world, &sim_shared_generator, sim_plan_case(plan));
 }
