@@ -53,7 +53,7 @@ class Lint(unittest.TestCase):
         install = f"#!/bin/sh\ntouch asked; ln -sfn '{MODULES}' node_modules\n"
         self.write("tools/install-javascript", install).chmod(0o755)
         shutil.copy(LINT, self.tree / "tools")
-        shutil.copytree(LINT.parent / "checking", self.tree / "tools/checking")
+        self.write("tools/checking/passes.py", (LINT.parent / "checking/passes.py").read_text())
         self.write(".gitignore", "/tools/checking\n")
         self.cache = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.cache)))

@@ -6,7 +6,6 @@ that it names.
 """
 
 import ast
-import functools
 import hashlib
 import os
 import re
@@ -17,6 +16,7 @@ from fnmatch import filter as matching
 from pathlib import Path
 
 from .job import SOURCE, Job
+from .passes import file_hash
 
 # The built programs stand for src. Jobs declare what a tool reads, and which of the runner's imports they use.
 NOT_FOLLOWED = ("src/", "tools/", "test/lab/run")
@@ -24,15 +24,6 @@ PATH_FUNCTIONS = ("join", "joinpath", "Path", "glob", "rglob")
 SETTING = re.compile(r"HF_\w+|HOLDFAST_\w+|SEED|ROUNDS|OPERATIONS|PARTITIONS")       # variables that tests read
 WORD = re.compile(r"[\w.*/-]+")
 COMMENT = re.compile(r"/\* .*?\*/|^\s*(?:# |// )[^\n]*", re.S | re.M)
-
-
-@functools.cache
-def _hash(path: Path, _changed_ns: int) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()
-
-
-def file_hash(path: Path) -> str:
-    return _hash(path, path.stat().st_ctime_ns) if path.is_file() else ""
 
 
 def _is_path(node: ast.AST) -> bool:

@@ -13,9 +13,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from .inputs import file_hash
-from .job import SOURCE
-
+SOURCE = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "holdfast-lint")
 BATCH = 200
 
@@ -27,6 +25,15 @@ def version(program: str) -> str:
     except FileNotFoundError:
         return "not installed"
     return re.sub(r"Host CPU.*", "", text)
+
+
+@functools.cache
+def _hash(path: Path, _changed_ns: int) -> str:
+    return hashlib.sha256(path.read_bytes()).hexdigest()
+
+
+def file_hash(path: Path) -> str:
+    return _hash(path, path.stat().st_ctime_ns) if path.is_file() else ""
 
 
 def _entry(argv: list[str], name: str, inputs: Iterable[str | Path]) -> Path:

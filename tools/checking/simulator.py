@@ -55,7 +55,7 @@ def slow_jobs() -> Iterator[Job]:
     yield job("interrupted-prefixes", "worlds", "prefixes")
     yield job("small-worlds", "worlds", "small", 2)
     yield Job("sim/model", ["sim/model/check", "--model", *files("sim/model/*.pml")], counted=True)
-    yield Job("sim/current-result", ["tools/verified", "current", PAGE], counted=True)
+    yield Job("sim/current-result", ["tools/verified", "current", PAGE], counted=True, reads=["src/core"])
 
 
 def jobs(full: bool) -> Iterator[Job]:
