@@ -158,6 +158,20 @@ class Node:
             raise CommandFailed(result.rc, argv, result.out, result.err)
         return result
 
+    def request(self, path: str, line: str, timeout: float = 15) -> str:
+        """Send one line to a Unix socket in the node, and return the one-line reply. Starts no program."""
+        channel, reply = Channel(self, timeout), b""
+        try:
+            channel.send("U", path)
+            channel.send("I", line + "\n")
+            while (frame := channel.receive([path]))[0] == "O":
+                reply += frame[1]
+        finally:
+            channel.close()
+        if frame[0] != "X":
+            raise OSError(f"{self.name}: {path}: {frame[1].decode()}")
+        return reply.decode(errors="replace")
+
     def put(self, data, path, mode=0o644):
         """Write a file in the node: whole or not at all."""
         channel = Channel(self, 60)

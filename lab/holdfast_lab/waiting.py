@@ -9,7 +9,7 @@ Failure: DeadlineMissed says what was waited for, how long, and what the last lo
 import time
 
 FIRST_PAUSE_S = 0.005
-LONGEST_PAUSE_S = 0.1
+LONGEST_PAUSE_S = 0.05
 REST = 4            # times as long as the look took
 LONGEST_REST_S = 1.0
 

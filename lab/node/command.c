@@ -143,6 +143,8 @@ static int collect(struct command *c)
             c->window = window_of(frame.data);
         } else if (frame.type == 'P')
             return put_file(c->client, frame.data);
+        else if (frame.type == 'U')
+            return relay_serve(c->client, frame.data);
         else
             return -EBADMSG;
     }

@@ -1,9 +1,9 @@
 /* The agent's protocol: frames of a type (1 byte), a length (4 bytes, big-endian) and data.
  *
- * to the agent    A argument   E environment KEY=VALUE   C folder   T terminal "rows cols"
- *                 S start      I standard input (empty: end)   W window "rows cols"   P put "mode
- * path" from the agent  O standard output   R standard error   X exit code (decimal)   F failure
- * (text)
+ * To the agent: A argument, E environment KEY=VALUE, C directory, T terminal "rows cols", S start,
+ * I standard input (empty: end), W window "rows cols", P put "mode path", U path of a Unix socket.
+ *
+ * From the agent: O standard output, R standard error, X exit code (decimal), F failure (text).
  *
  * Failure: a closed connection or a frame that is too long ends the conversation (negative errno).
  */

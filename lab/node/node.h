@@ -76,9 +76,10 @@ int storage_main(void);
 void storage_configure(const struct identity *self);
 void devlinks_update(void);
 
-/* agent.c, command.c, frame.c */
+/* agent.c, command.c, frame.c, relay.c */
 int agent_main(void);
 int command_serve(int client);
+int relay_serve(int client, const char *path);
 
 struct frame {
     char type;

@@ -22,6 +22,7 @@ INSTANCES = {
     "main": {"lun": 2, "mount": "/srv/main", "data": "/srv/main/data", "address": "10.77.0.102"},
 }
 YAML = "/root/cluster.yaml"
+CONTROL = "/run/holdfast/control.sock"
 COMMAND_S = 90
 JOIN_S = 60
 # Survives a host that stalls a node for seconds. A scenario that sets its own timings replaces this line.
@@ -115,14 +116,17 @@ class Cluster:
                 if state[n.name]["power"] == "on" and not state[n.name]["frozen"]]
 
     def status(self, node=None):
-        """Status as this node has it, or any that is a member; None if none is."""
+        """Status as this node has it, or any that is a member; None if none is.
+
+        This is the data that `holdfast status --json` prints. Tests poll it, so it comes from the control socket.
+        """
         for name in [node] if node else self.members():
             try:
-                status = self.ask(name, "status")
-            except (CommandFailed, NodeGone, ValueError, OSError, subprocess.TimeoutExpired):
+                reply = json.loads(self.lab[name].request(CONTROL, '{"verb": "status"}'))
+            except (NodeGone, ValueError, OSError, subprocess.TimeoutExpired):
                 continue
-            if node or status["cluster"]["current"]:
-                return status
+            if reply["ok"] and (node or reply["data"]["cluster"]["current"]):
+                return reply["data"]
         return None
 
     def instance(self, name, node=None):
