@@ -17,7 +17,7 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from . import disks, guard, kernel, loops, native, network, places, processes, systemd, wire
+from . import disks, guard, kernel, loops, memory, native, network, places, processes, systemd, wire
 from . import sites as routing
 from .node import Node, NodeGone
 from .waiting import DeadlineMissed, wait_until
@@ -38,6 +38,7 @@ class Lab:
         self.name = places.check_name(name or places.lab_name())
         self.folder = places.run_folder(self.name)
         self.clients = []
+        self.in_memory = False      # whether up() keeps the disks in memory, if the host can; see memory.py
         self._config = None
 
     # -- what there is
@@ -169,6 +170,8 @@ class Lab:
         network.create(self.name, machines, paths)
         if sites:
             routing.create(self._config)
+        if self.in_memory:
+            memory.mount(places.disk_folder(self.name))
         for name in places.node_names(nodes) if root else []:
             systemd.write_layer(places.disk_folder(self.name) / f"{name}.files/root", self._config, name)
         disks.create(places.disk_folder(self.name), machines, luns, lun_size)
@@ -219,6 +222,7 @@ class Lab:
         network.delete(self.name)
         shutil.rmtree(self.folder, ignore_errors=True)
         shutil.rmtree(places.disk_folder(self.name), ignore_errors=True)
+        memory.unmount(places.disk_folder(self.name))
 
     def __enter__(self):
         guard.leave_on_sigterm()
