@@ -10,12 +10,13 @@ from pathlib import Path
 
 from support import REPOSITORY
 from support.answers import mentions, wait_no_warning, wait_warning
-from support.cluster import YAML
+from support.cluster import TOLERANT, YAML
 from support.world import PATIENT, DeadlineMissed, expect, wait_until
 
 from . import phrases
 
 CLUSTER = "quick"
+# With a fence agent, the alert lists other steps.
 ON_KERNELS = ("alerts_tell_a_power_cut_once",)
 MACHINE = "10.77.9.1"
 NODES = ("db1", "db2", "db3")
@@ -111,7 +112,8 @@ def _alerts(world, timings=""):
                 node.put(KEEP.replace("WAY", "command"), COMMAND, 0o755)
                 node.run(f"rm -rf {KEPT} && mkdir -p -m 1777 {KEPT} && sync -f / {KEPT}")
             wait_until((folder / "port").exists, SOON_S, "the receiver listens")
-            _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + timings + world.yaml)
+            cluster = timings + world.yaml.replace(TOLERANT, "") if timings else world.yaml
+            _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + cluster)
             told = Told(world, folder)
             _leave_aside(world, told)
             yield told
