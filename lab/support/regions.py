@@ -6,6 +6,7 @@ The instances are set up as in docs/how-to/disaster-recovery.md: TLS is verified
 import json
 import tempfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -125,6 +126,7 @@ class Region(Cluster):
 class RegionsWorld(ReplicatedWorld):
     sites = {name: list(nodes) for name, nodes in REGIONS.items()}  # noqa: RUF012
     rtt_ms = 60
+    single_use = True
 
     def form_cluster(self) -> None:
         self.east, self.west = (Region(self.lab, name, TOLERANT in self.yaml) for name in REGIONS)
@@ -132,11 +134,8 @@ class RegionsWorld(ReplicatedWorld):
         self.repository.chmod(0o755)
         for node in self.lab.nodes:
             node.put(f"replicator\n{PASSWORD}\n", LOGIN_FILE, 0o600)
-        self.east.form()
-        self.west.form()
-
-    def restore(self) -> None:
-        raise RuntimeError("each scenario has its own")
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(Region.form, (self.east, self.west)))
 
     def mount_repository(self, *nodes: str) -> None:
         for node in nodes:

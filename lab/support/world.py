@@ -38,6 +38,8 @@ BAD_SIGNS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "HF_ASSERT",
 class World:
     """A lab with a cluster in it, and what a scenario needs to use both."""
 
+    single_use = False      # True if restore() cannot undo a scenario, so that the next one needs a new lab
+
     def __init__(self, lab_name, folder, install=None, nodes=3, yaml=YAML, paths=1):
         self.lab = Lab(lab_name)
         self.folder, self.install, self.size = folder, install, nodes

@@ -19,6 +19,8 @@ instances:
 
 
 class SitesWorld(World):
+    single_use = True
+
     def bring_up(self, bare=False):
         self.lab.up(self.size, luns=2, lun_size="512M", install=self.install, on_host=True)
         try:
@@ -34,6 +36,3 @@ class SitesWorld(World):
         node = self.lab[name]
         return HEAD.format(site=f"site-{name}", node=name, public=node.address("public"),
                            private=node.address("private"))
-
-    def restore(self):
-        raise RuntimeError("each scenario has its own")
