@@ -16,6 +16,8 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -26,6 +28,7 @@ TRIAL_BOOT_S = 60
 MIRROR = "http://deb.debian.org/debian"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 LOADER = "lib/x86_64-linux-gnu/ld-linux-x86-64.so.2"
+KEEP_S = 7 * 24 * 3600
 SUITES = {"fast": "forky", "stock": "trixie"}
 # Debian 13's libuv maps an io_uring. User-Mode Linux reports "Bad page map" and panics when such a process forks.
 NO_IO_URING = "sysctl.kernel.io_uring_disabled=2"
@@ -160,7 +163,7 @@ def initramfs():
     path = _built("cpio")
     if not path.exists():
         _build(path, lambda program, result: write_initramfs(result, program.read_bytes()))
-        _forget_all_but(path)
+        _remove_old_builds(path)
     return path
 
 
@@ -169,7 +172,7 @@ def node_program():
     path = _built("program")
     if not path.exists():
         _build(path, lambda program, result: program.rename(result))
-        _forget_all_but(path)
+        _remove_old_builds(path)
     return path
 
 
@@ -178,14 +181,12 @@ def native():
     return Kernel("native", os.uname().release, [], "/", [], "")
 
 
-def _forget_all_but(current):
-    """Remove what was built from older sources. A running lab has a copy of its own."""
-    for old in places.cache().glob("node-*.*"):
-        if old.stem != current.stem:
-            old.unlink(missing_ok=True)
-    for mark in places.cache().glob("proved-*"):
-        if not mark.name.endswith(current.stem):
-            mark.unlink(missing_ok=True)
+def _remove_old_builds(current):
+    """Remove what was built from other sources over a week ago. Another checkout may still use a newer build."""
+    for old in (*places.cache().glob("node-*.*"), *places.cache().glob("proved-*")):
+        with suppress(FileNotFoundError):
+            if current.stem not in old.name and old.stat().st_mtime < time.time() - KEEP_S:
+                old.unlink()
 
 
 def _proved(kernel):
