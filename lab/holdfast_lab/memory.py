@@ -8,7 +8,8 @@ import os
 import subprocess
 from pathlib import Path
 
-SIZE = 6 << 30          # an upper limit; only written blocks use memory
+SIZE = 8 << 30          # an upper limit; only written blocks use memory
+REQUIRED = 12 << 30
 
 
 def _available() -> int:
@@ -18,8 +19,8 @@ def _available() -> int:
 
 
 def mount(directory: Path) -> None:
-    """Does nothing unless two such labs fit in memory and tmpfs supports direct I/O (Linux 6.6 or later)."""
-    if _available() < 2 * SIZE:
+    """Does nothing unless the host has enough free memory and tmpfs supports direct I/O (Linux 6.6 or later)."""
+    if _available() < REQUIRED:
         return
     directory.mkdir(parents=True, exist_ok=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={SIZE},mode=755", "holdfast-lab", directory], check=True)

@@ -101,6 +101,8 @@ class ReplicatedWorld(World):
         self._resume_nodes()        # If the scenario had quarantine off, its failures count from now on.
         for node in self.lab.nodes:
             node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders && sync -f {HOME}")
+            if self.own_disks and self.lab.in_memory:
+                node.run(["fstrim", DISK])      # Deleted files would otherwise keep their memory.
 
 
 class ReplicatedPairWorld(ReplicatedWorld):
