@@ -2,6 +2,7 @@
 
 import json
 
+from support.cluster import TOLERANT
 from support.world import expect, wait_until
 
 from . import phrases
@@ -101,6 +102,8 @@ def test_validate_finds_nothing_wrong(world):
         del failed["system.clock-agree"]
     expect(not failed, f"nothing fails: {json.dumps(failed, indent=1)}")
     strange = {k: v for k, v in warned.items() if k not in TRUE_HERE}
+    if TOLERANT in world.yaml:      # Its failover delay is too long for the default recovery time target.
+        strange.pop("quorum.patience", None)
     expect(not strange, f"every warning has its reason: {json.dumps(strange, indent=1)}")
     for check in ("network.reach", "network.mtu", "storage.present", "storage.identity",
                   "storage.reservations", "storage.mounted", "network.virtual-address",
