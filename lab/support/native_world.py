@@ -8,6 +8,7 @@ from .world import RESTORE_S, World, wait_until
 
 YAML = REPOSITORY / "test/lab/native.yaml"
 SWITCH = "/etc/holdfast/switch.conf"
+FENCING = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n"
 DISKS = 6
 
 
@@ -21,7 +22,7 @@ class QuickWorld(World):
     """The usual one, with its two instances, for a fraction of the processors' time."""
 
     def _lab_up(self) -> None:
-        self.yaml = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{self.yaml}"
+        self.yaml = FENCING + self.yaml
         self.lab.up(self.size, install=self.install, on_host=True)
         connect_switch(self)
 

@@ -7,7 +7,8 @@ from support.answers import expect_refusal, has_line, mentions
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-ON_KERNELS = ("planned_move", "change_survives_power_cut")
+# A native node keeps unsynced cluster state through a power cut.
+ON_KERNELS = ("change_survives_power_cut",)
 FILE_ERROR = 7
 NOT_PERMITTED = 4
 DIFFERENT = 13

@@ -7,7 +7,6 @@ from support.world import expect, wait_until, wall_ms
 
 CLUSTER = "quick"
 ON_KERNELS = ("corosync_hangs",)
-ALONE = ("corosync_hangs",)   # what they measure depends on who else runs; see test/lab/run
 TAKEOVER_S = 60
 HANGS_S = 20             # longer than the watchdog waits for a daemon that hangs with it
 ANSWERS_MS = 3000

@@ -9,8 +9,6 @@ from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
 ON_KERNELS = ("demand_measured",)
-# What they measure depends on who else runs; see test/lab/run.
-ALONE = ("pair_that_cannot_carry_both",)
 RESOURCES = ("cpu", "memory", "network", "io", "disk_bytes")       # numbers of enum hf_measure
 BIN = "/usr/lib/postgresql/15/bin"
 RATE = 60                  # transactions a second: a load that is the same all the time

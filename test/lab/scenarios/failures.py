@@ -6,6 +6,10 @@ from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .early import wait_watched
 
+CLUSTER = "quick"
+# These need reservations or a storage path.
+ON_KERNELS = ("power_cut_of_the_owner", "frozen_owner_that_thaws", "disk_path_lost_hangs_nothing",
+              "unseen_instance_has_to_stop")
 ALONE = ("disk_path_lost_hangs_nothing",)   # what they measure depends on who else runs; see test/lab/run
 LATE_WRITER = str(REPOSITORY / "lab/support/late_writer.py")
 TAKEOVER_S = 60

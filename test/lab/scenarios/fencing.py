@@ -4,10 +4,14 @@ from contextlib import contextmanager
 
 from support import REPOSITORY
 from support.answers import history_end, wait_record
+from support.native_world import FENCING
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .early import PHYSICAL, PHYSICAL_SLOW_RING, membership_changed, wait_slow_ring, wait_watched
 
+CLUSTER = "quick"
+# One needs a watchdog. The other covers a fence agent with disks on a real array.
+ON_KERNELS = ("power_switch_then_watchdog", "power_switch_fences")
 ALONE = ("power_switch_early", "power_switch_early_frozen")   # without patience, a starved owner is switched off
 AGENT = "/root/fence_holdfast_lab"
 OPTIONS = "/etc/holdfast/power.conf"
@@ -42,7 +46,7 @@ def _fencing(world, levels, more=""):
         both("online")
     _options(world)
     world.lab["db2"].sync()
-    change(world.yaml + f"fencing: [{levels}]\n{more}")
+    change(world.yaml.replace(FENCING, "") + f"fencing: [{levels}]\n{more}")
     try:
         world.wait_home()
         yield

@@ -6,6 +6,9 @@ from pathlib import Path
 from support.answers import expect_refusal, wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
+# It clears a reservation.
+ON_KERNELS = ("disk_of_what_is_offline",)
 PLACE, REAL = "/srv/msgbox", "/srv/databases"
 TO_LINK = f"mkdir -p {REAL}; until ln -sT {REAL} {PLACE}; do rmdir {PLACE} || exit; done"    # a look makes it anew
 TO_FOLDER = f"rm -f {PLACE}; mkdir -p {PLACE}"

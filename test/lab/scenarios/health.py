@@ -11,8 +11,8 @@ from support.world import INSTANCES, expect, wait_until, wall_ms
 from . import phrases
 
 CLUSTER = "quick"
-ON_KERNELS = ("assumption_16_recovery_in_place", "busy_engine_is_left_alone", "read_only_file_system",
-              "public_link_down", "waiting_client_is_told")
+# One must overload a node's only processor. The other injects an ext4 error through /sys.
+ON_KERNELS = ("busy_engine_is_left_alone", "read_only_file_system")
 ALONE = ("busy_engine_is_left_alone",)   # what they measure depends on who else runs; see test/lab/run
 TIMEOUT_S = 3
 BUSY_S = 20

@@ -6,6 +6,7 @@ from scenarios.removal import _join, _reloads, _two_are_left, _votes
 from support.world import expect, wait_until
 
 CLUSTER = "quick"
+# Only with reservations can a dead failover target be removed at once. The power cut must lose unsynced files.
 ON_KERNELS = ("removed_nodes_key_is_worth_nothing", "key_renewal_outlives_a_power_cut")
 KEY = "/etc/corosync/authkey"
 NODES = ("db1", "db2", "db3")

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from support.client import MariadbClient
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
 INSTANCE = "orders"
 MOUNT = "/srv/orders"
 DATA = f"{MOUNT}/mariadb"

@@ -6,6 +6,9 @@ from support.world import INSTANCES, expect, wait_until, wall_ms
 from .failures import last_failure
 from .fencing import AGENT, OPTIONS, _options
 
+CLUSTER = "quick"
+# These need SCSI devices or a storage path.
+ON_KERNELS = ("next_in_line_lost_its_disk", "array_away_for_a_moment")
 TAKEOVER_S = 60
 AWAY_S = 12                     # as long as a switch of the storage network takes to start anew
 BACK_S = 45                     # less than the minute after which anything is tried again

@@ -5,8 +5,8 @@ from support.answers import history_end, wait_record
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-ON_KERNELS = ("stop_hands_over", "reboot_hands_over", "restart_touches_nothing", "all_switched_off",
-              "daemons_stopped_everywhere", "stop_without_quorum", "package_removed")
+# These check that the watchdog is disarmed.
+ON_KERNELS = ("stop_hands_over", "daemons_stopped_everywhere", "stop_without_quorum", "package_removed")
 ENDED_S = 90
 BACK_S = 90
 CLEANLY = "database system was shut down"

@@ -8,6 +8,10 @@ from support.world import PATIENT, expect, wait_until
 
 from .early import SOON_S, membership_changed, wait_slow_ring, wait_watched
 
+CLUSTER = "quick"
+# These need reservations, a slow recovery, or a whole kernel that pauses or waits for a processor.
+ON_KERNELS = ("pause_is_no_death", "patience_follows_the_recovery", "dead_physical_owner_is_not_waited_for",
+              "overloaded_host_moves_nothing")
 # A busy machine makes pauses longer, and the last one makes it busy; see test/lab/run.
 ALONE = ("pause_is_no_death", "dead_physical_owner_is_not_waited_for", "overloaded_host_moves_nothing")
 PAUSE_MS = 500

@@ -2,8 +2,11 @@
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
-# What they measure depends on who else runs; see test/lab/run.
-ALONE = ("daemon_killed", "daemons_killed_everywhere", "daemon_restarted", "corosync_killed", "links_process_hangs")
+CLUSTER = "quick"
+# One fills the node's root file system. The other checks a scheduler setting.
+ON_KERNELS = ("daemon_restarted", "corosync_killed")
+# These check for client pauses on kernel nodes, which a second lab can cause.
+ALONE = ("daemon_restarted", "corosync_killed")
 NOTICED_MS = 1500          # a longer gap would mean that clients were disturbed
 BACK_S = 30
 TICK_MS = 10

@@ -4,8 +4,8 @@ from support.answers import history_end, records, wait_warning
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 CLUSTER = "quick"
-ON_KERNELS = ("full_power_cut", "two_of_three_lost", "node_isolated")
-ALONE = ("private_network_cut", "public_network_cut")   # what they measure depends on who else runs; see test/lab/run
+# One needs unsynced cluster state to be lost. In the other, a fence agent would power the isolated node off.
+ON_KERNELS = ("full_power_cut", "node_isolated")
 NO_QUORUM = 5
 STOP_S = 20                # a node without quorum serves nothing after this
 BACK_S = 90

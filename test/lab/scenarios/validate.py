@@ -7,6 +7,10 @@ from support.world import expect, wait_until
 
 from . import phrases
 
+CLUSTER = "quick"
+# These need reservations, the SCSI identities of the disks, or a watchdog that lets a daemon hang for a while.
+ON_KERNELS = ("validate_finds_nothing_wrong", "disks_are_those_of_the_file",
+              "validate_does_not_wait_for_a_daemon_that_hangs")
 FAILED = 9
 ANSWER_S = 120
 

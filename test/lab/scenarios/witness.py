@@ -4,8 +4,8 @@ from support import pair
 from support.answers import plan
 from support.world import INSTANCES, expect, wait_until
 
-# What they measure depends on who else runs; see test/lab/run.
-ALONE = ("pair_private_network_cut", "pair_witness_pauses", "pair_vote_comes_late")
+# These depend on timeouts of a few seconds, or measure processor time.
+ALONE = ("pair_witness_pauses", "pair_vote_comes_late")
 CLUSTER = "pair"           # of these scenarios; see test/lab/run
 WITNESS = "readlink -f /dev/disk/by-id/wwn-0x6001405a11ce00000000000000000000 | xargs basename"
 
