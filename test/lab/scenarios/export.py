@@ -1,7 +1,9 @@
 """An exported configuration is the cluster: on nodes that know nothing it makes the same one again."""
 
+from support.native_world import connect_switch
 from support.world import INSTANCES, expect
 
+CLUSTER = "quick"
 FORGOTTEN = ("/var/lib/holdfast", "/etc/holdfast", "/etc/corosync/corosync.conf",
              "/etc/corosync/authkey")
 
@@ -30,6 +32,7 @@ def test_export_makes_the_same_cluster(world):
         world.cluster.wait_phase(name, "offline")
     _forget(world)
     world.cluster.init()
+    connect_switch(world)
     empty = world.cluster.run("db1", "export")
     expect("msgbox" not in empty, f"the new cluster knows nothing of the old one: {empty}")
     world.cluster.apply(before, "db2")
