@@ -347,7 +347,7 @@ class Scenarios(unittest.TestCase):
                                   names.split())
 
     def test_declarations_take_effect(self):
-        self.assertIn("planned_move", self.named("ON_KERNELS"))
+        self.assertIn("change_survives_power_cut", self.named("ON_KERNELS"))
         self.assertLess(self.named("ON_KERNELS"), {t for job in self.full if job.needs == "kernels" for t in job.tests})
         self.assertLessEqual(self.named("ALONE"), {t for job in self.full if job.slots == SLOTS for t in job.tests})
 
