@@ -10,6 +10,7 @@ import errno
 import fcntl
 import itertools
 import os
+import random
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -131,7 +132,9 @@ def udp_blocked(lab: Lab, node: str) -> Fault:
 
 
 def packet_loss(lab: Lab, node: str, percent: int) -> Fault:
-    return filtered(lab, node, f"numgen random mod 100 lt {percent} drop")
+    """Drops the same irregular selection from every hundred packets, so that the loss does not vary between runs."""
+    dropped = ", ".join(map(str, random.Random(0).sample(range(100), percent)))
+    return filtered(lab, node, f"numgen inc mod 100 {{ {dropped} }} drop")
 
 
 def one_way(lab: Lab, senders: Sequence[str], receivers: Sequence[str]) -> Fault:
