@@ -3,7 +3,7 @@
 import itertools
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 from .sessions import Engine, ReadOnly, Session, SqlError
@@ -15,10 +15,11 @@ class Clients:
     """The `timeline` of a commit numbers the server processes, in the order of their first commits.
 
     In zones there is no virtual IP address. A client of ADDRESS then tries `hosts` in turn, as with a list of hosts.
+    A client of a node's name connects to the address that `locate` returns for that node.
     """
 
-    def __init__(self, lab: str, engine: Engine) -> None:
-        self.lab, self.engine, self.hosts = lab, engine, [ADDRESS]
+    def __init__(self, lab: str, engine: Engine, locate: Callable[[str], str]) -> None:
+        self.lab, self.engine, self.locate, self.hosts = lab, engine, locate, [ADDRESS]
         self.commits: list[Commit] = []
         self.served: list[Commit] = []      # those through the virtual IP address
         self.error = ""                     # the latest there
@@ -39,10 +40,11 @@ class Clients:
     def _write(self, address: str, pause_s: float, timeout_s: float | None, stop: threading.Event) -> None:
         # A session with a node outlives a short freeze, so that a late acknowledgement by an old primary is seen.
         silence_s = 2 if address == ADDRESS else 10
-        hosts = itertools.cycle(self.hosts if address == ADDRESS else [address])
+        hosts = itertools.cycle(self.hosts)
         while not stop.wait(pause_s):
             try:
-                with Session(self.lab, self.engine, next(hosts), "app", silence_s) as session:
+                host = next(hosts) if address == ADDRESS else self.locate(address)
+                with Session(self.lab, self.engine, host, "app", silence_s) as session:
                     server = session.sql(self.engine.identity, timeout_s)[0]
                     while not stop.is_set():
                         with suppress(*(() if address == ADDRESS else (ReadOnly,))):

@@ -5,6 +5,7 @@ unsynced writes, the file system can fill up or hang, and a copy of the device i
 """
 
 import json
+import re
 import subprocess
 import sys
 import time
@@ -14,12 +15,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from . import judge
 from .clients import Clients
-from .expectation import NODES, Layout
+from .commits import checksums
+from .expectation import NODES, usual_layout
 from .sessions import POSTGRESQL, Engine, Session, SqlError
+from .timings import Cause, Timings
 from support import REPOSITORY, database
-from support.cluster import TOLERANT
 from support.evidence import kept
 from support.marks import ID
 from support.mysqld import CACHE
@@ -30,16 +31,16 @@ from holdfast_lab import NodeGone, places, wait_until
 
 RECEIVER = "10.77.9.1"
 SHARED = "/srv/orders"
-# The default limits stop a node or server that fails several times an hour. Here one fails every few seconds.
-CONFIGURATION = """quarantine: {{failures: 0}}
-alerts: {{webhook: "http://{receiver}/"}}
+CONFIGURATION = """alerts: {{webhook: "http://{receiver}/"}}
 instances:
   orders:
     engine: {{type: {engine}, data: {data}{settings}}}
     address: {address}
     owners: {{possible: [{members}]}}
-    failure: {{restarts: unlimited, failovers: unlimited, retry: 2s}}
 """
+# The default limits stop a node or server that fails several times an hour. Here one fails every few seconds.
+NO_QUARANTINE = "quarantine: {failures: 0}\n"
+NO_LIMITS = "    failure: {restarts: unlimited, failovers: unlimited, retry: 2s}\n"
 POSTGRESQL_SETTINGS = "shared_buffers = 16MB\nmax_connections = 40\nmin_wal_size = 32MB\nmax_wal_size = 64MB\n"
 MYSQL_PREFIX = CACHE / "mysql-8.4"
 MYSQLD_SETTINGS = "innodb_buffer_pool_size: 32M, skip_name_resolve: on, max_connections: 40"
@@ -56,9 +57,9 @@ Status = dict[str, Any]
 
 class SoakCluster:
     def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool,
-                 pair: bool = False) -> None:
-        self.layout = (Layout(shared=True) if shared else Layout(NODES[:2]) if pair
-                       else Layout(required=1, quorum_commit=True))
+                 pair: bool, timings: Timings) -> None:
+        self.timings = timings
+        self.layout = usual_layout(shared, pair)
         sites = places.split_sites("2+2+1" if engine is POSTGRESQL and not pair else "1+1+1") if zones else {}
         self.layout = replace(self.layout, sites=tuple(map(tuple, sites.values())))
         if not pair:
@@ -66,25 +67,47 @@ class SoakCluster:
         self.world = ReplicatedWorld(name, folder, install, len(self.layout.nodes), YAML)
         self.world.disk_size, self.world.sites, self.world.rtt_ms = "2G", sites, RTT_MS * zones
         self.lab, self.engine, self.folder = self.world.lab, engine, Path(folder)
-        self.clients = Clients(name, engine)
+        self.clients = Clients(name, engine, self._locate)
         self.mount, self.data = (SHARED, f"{SHARED}/data") if shared else (DISK, DATA)
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
         self.last_fault = dict.fromkeys(self.layout.nodes, 0.0)
-        self.remedies: list[judge.Remedy] = []
+        self.compared_row = 0       # all members had the same rows up to this one
 
     @contextmanager
-    def running(self, tolerant: bool) -> Iterator[None]:
+    def running(self, pause_s: float) -> Iterator[None]:
+        """`pause_s` is the time between two commits through the virtual IP address."""
         self.world.bring_up()
         with self.lab, kept(self.lab, "soak"):
             self._create_database()
-            self.world.yaml += (TOLERANT if tolerant else "") + self._configuration(self._start_receiver())
+            self.world.yaml += self.timings.yaml + self._configuration(self._start_receiver())
             self.apply()
             self._create_schema()
-            direct = [] if self.layout.shared else [self.lab[node].address() for node in self.layout.members]
-            self.clients.hosts = direct if self.layout.sites else [ADDRESS]
-            with self.clients.writing([ADDRESS]), self.clients.writing(direct, 0.2):
+            self.clients.hosts = list(map(self._locate, self.layout.members)) if self.layout.sites else [ADDRESS]
+            with self.clients.writing([ADDRESS], pause_s), self.clients.writing(list(self.layout.members), 0.2):
                 self.wait_whole()
                 yield
+
+    def _process(self, node: str) -> Path:
+        """A process of the node. Its directory in /proc is readable even while the node is frozen."""
+        if not (kernel := self.lab[node].state().get("kernel")):
+            raise NodeGone(f"{node} is powered off")
+        return Path(f"/proc/{kernel['pid']}")
+
+    def _locate(self, node: str) -> str:
+        """On shared disks, a server listens only on the virtual IP address and on a Unix socket."""
+        if not self.layout.shared:
+            return str(self.lab[node].address())
+        with suppress(NodeGone, OSError):
+            process, name = self._process(node), rf"\.s\.PGSQL\.{self.engine.port}|{self.engine.name}\.sock"
+            if path := re.search(rf" (/run/\S+/(?:{name}))$", (process / "net/unix").read_text(), re.M):
+                return f"{process}/root{path[1]}"
+        raise SqlError(f"no server listens on {node}")
+
+    def has_address(self, node: str) -> bool:
+        with suppress(NodeGone, OSError):
+            routes = (self._process(node) / "net/fib_trie").read_text()
+            return bool(re.search(rf"-- {ADDRESS}\n +/32 host LOCAL", routes))
+        return False
 
     def _start_receiver(self) -> str:
         (self.folder / "taken").touch()
@@ -98,9 +121,13 @@ class SoakCluster:
                                     address="none" if self.layout.sites else ADDRESS,
                                     settings=ENGINE_KEYS[self.engine.name],
                                     members=", ".join(self.layout.members))
+        if not self.timings.default_limits:
+            text = NO_QUARANTINE + text + NO_LIMITS
         if not self.layout.shared:
             return f"{text}    storage: replicated\n"
-        return (f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{text}    health: {{timeout: 10s}}\n"
+        return (f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{text}"
+                f"    health: {{timeout: {self.timings.health_timeout_s}s}}\n"
+                f"    stop_timeout: {self.timings.stop_timeout_s}s\n"
                 f"    disks: [{{device: {self.lab.device(len(NODES) + 1)}, mount: {SHARED}, type: ext4}}]\n")
 
     def _create_database(self) -> None:
@@ -150,7 +177,10 @@ class SoakCluster:
     def servers(self) -> tuple[str, ...]:
         return (self.primary(),) if self.layout.shared else self.layout.members
 
-    def alerts(self) -> list[judge.Alert]:
+    def rows(self, node: str | None = None) -> frozenset[int]:
+        return frozenset(map(int, (self.sql(self.engine.ids, node=node)[0][0] or "0").split(",")))
+
+    def alerts(self) -> list[dict[str, Any]]:
         return [json.loads(line)["body"] for line in (self.folder / "taken").read_text().split("\n")[:-1]]
 
     def status(self, node: str) -> Status | None:
@@ -202,14 +232,18 @@ class SoakCluster:
         if found := next(filter(None, map(self._status_defect, self.layout.nodes)), None):
             return found
         try:
-            holders = [node.name for node in self.lab.nodes if node.run(f"ip -o address show to {ADDRESS}").out]
+            holders = list(filter(self.has_address, self.layout.nodes))
             if holders != ([] if self.layout.sites else [last.node]):
                 return f"wrong-address: {last.node} is the primary, but the virtual IP address is on {holders}"
-            return next(judge.checksums({node: self._checksum(node, last.row) for node in self.servers()}), None)
+            if found := next(checksums({node: self._checksum(node, last.row) for node in self.servers()}), None):
+                return found
         except (SqlError, NodeGone) as error:
             return f"no-redundancy: a member cannot be read: {error}"
+        self.compared_row = last.row
+        return None
 
     def wait_whole(self) -> None:
+        """For the preparation of a fault, which has no time limit of its own."""
         since = time.time()
         while defect := self.defect(since):
             if time.time() > since + DEADLINE_S:
@@ -217,8 +251,12 @@ class SoakCluster:
             time.sleep(0.4)
 
     def wait_served(self, but: str) -> str:
-        since = time.time()
-        wait_until(lambda: self.clients.serving(since) not in (None, but), DEADLINE_S, f"commits without {but}")
+        """For a step within a fault. The judge applies the fault's own limit afterwards."""
+        since, limit_s = time.time(), self.timings.outage_s(Cause.REBUILD, self.layout.shared)
+        while self.clients.serving(since) in (None, but):
+            if time.time() > since + limit_s:
+                raise Finding(f"no-service: no commits without {but} for {limit_s:.0f} s")
+            time.sleep(0.1)
         return self.primary()
 
 

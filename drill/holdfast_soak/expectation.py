@@ -44,6 +44,11 @@ class Layout:
         return [other for other in self.nodes if other != node]
 
 
+def usual_layout(shared: bool, pair: bool) -> Layout:
+    """Three nodes at one site, with the default commit rule."""
+    return Layout(shared=True) if shared else Layout(NODES[:2]) if pair else Layout(required=1, quorum_commit=True)
+
+
 def harmed(harms: Mapping[str, Harm], kind: Harm) -> set[str]:
     return {node for node, harm in harms.items() if harm & kind}
 
@@ -55,7 +60,7 @@ def harm_to(layout: Layout, node: str, harm: Harm, earlier: Mapping[str, Harm]) 
     return harm | Harm.PROOF if harm == Harm.VOTE and alone else harm
 
 
-def _has_majority(layout: Layout, harms: Mapping[str, Harm]) -> bool:
+def has_majority(layout: Layout, harms: Mapping[str, Harm]) -> bool:
     return 2 * len(harmed(harms, Harm.CLUSTER)) < len(layout.nodes)
 
 
@@ -65,7 +70,7 @@ def _zones_must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -
     if len(set(map(layout.site_of, victims))) < 2:
         return True
     remote = set(layout.members) - set(layout.site_of(primary)) - victims
-    return primary not in victims and bool(remote) and _has_majority(layout, harms)
+    return primary not in victims and bool(remote) and has_majority(layout, harms)
 
 
 def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
@@ -73,7 +78,7 @@ def must_serve(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
         return _zones_must_serve(layout, primary, harms)
     broken, absent = harmed(harms, Harm.DATA) & set(layout.members), harmed(harms, Harm.CLUSTER)
     spare = set(layout.members) - broken - harmed(harms, Harm.STANDBY) - {primary}
-    majority = _has_majority(layout, harms)
+    majority = has_majority(layout, harms)
     if layout.shared:
         return majority and bool(set(layout.members) - broken - absent)
     if primary in broken:
@@ -92,15 +97,27 @@ def must_keep_primary(layout: Layout, primary: str, harms: Mapping[str, Harm]) -
     replicas = set(layout.members) - {primary}
     if len(replicas) > 1 and replicas <= {node for node, harm in harms.items() if harm == Harm.REPLICATION}:
         return False            # To the replicas, this looks like a blocked port on the primary.
-    tolerated = Harm.NONE if layout.shared else Harm.VOTE
+    tolerated = Harm.MANAGER if layout.shared else Harm.CLUSTER
     return harms.get(primary, Harm.NONE) in tolerated and must_serve(layout, primary, harms)
 
 
 def can_record(layout: Layout, harms: Mapping[str, Harm]) -> bool:
     """False if the disk under the cluster state hangs on a node that the majority needs. No command returns then."""
-    return HUNG_DISK not in harms.values() or _has_majority(layout, harms)
+    return HUNG_DISK not in harms.values() or has_majority(layout, harms)
 
 
-def may_lack_proof(harms: Mapping[str, Harm]) -> bool:
-    """Whether a replica can have restarted too, after a fault of its own or a loss of quorum."""
-    return bool(harmed(harms, Harm.SERVER)) and len(harmed(harms, Harm.SERVER | Harm.VOTE)) > 1
+def intact(layout: Layout, harms: Mapping[str, Harm]) -> set[str]:
+    """The members that a command could make the primary."""
+    return set(layout.members) - harmed(harms, Harm.SERVER | Harm.CLUSTER)
+
+
+def must_advise(layout: Layout, harms: Mapping[str, Harm]) -> bool:
+    """Whether status must name a command that restores service (I17). It never recommends forcing quorum."""
+    return bool(intact(layout, harms)) and has_majority(layout, harms)
+
+
+def commits_wait(layout: Layout, primary: str, harms: Mapping[str, Harm]) -> bool:
+    """Whether a healthy primary must wait until the cluster has dropped a replica from the commit rule."""
+    replicas = set() if layout.shared else set(layout.members) - {primary}
+    lost = replicas & harmed(harms, Harm.DATA | Harm.STANDBY)
+    return bool(lost) and (lost == replicas or not layout.quorum_commit or bool(layout.sites))

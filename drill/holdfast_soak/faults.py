@@ -10,6 +10,7 @@ from . import sequences
 from .cluster import SoakCluster
 from .expectation import HUNG_DISK, Harm
 from .sessions import POSTGRESQL, SqlError
+from .timings import Cause
 from support import faults
 from support.replicated import DISK
 
@@ -21,10 +22,12 @@ REACTION_S = 8          # longer than timings.quorum_loss_stop and timings.daemo
 class Kind:
     inject: Callable[[SoakCluster, str], faults.Fault | None]       # None: the fault is already over
     harm: Harm
+    cause: Cause                # how the cluster detects it, which determines the time limits
     roles: str = "primary replica"
     hold_s: float = 2           # at least so long, unless the primary changes
     needs: str = ""             # any of an engine, a kind of storage, and "zones" or "one-site"
-    untimed: bool = False       # some commits still succeed, or status calls the outage's length unknown
+    gradual: bool = False       # some commits still succeed, so a reported outage can begin before the last one
+    dark: bool = False          # no client reaches the node while the fault lasts
     planned: bool = False       # a change of primary needs no alert
     alone: bool = False         # never combined with anything
 
@@ -71,52 +74,60 @@ def end_senders(cluster: SoakCluster, _: str) -> None:
 ANY = "primary replica others"
 EACH = "primary replica third"
 FAULTS = {
-    "none": Kind(lambda c, n: None, Harm.NONE, "", 10),
-    "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, f"{ANY} third"),
-    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, "primary replica all", untimed=True),
-    "freeze": Kind(lambda c, n: faults.node_frozen(c.lab, n), Harm.ALL),
+    "none": Kind(lambda c, n: None, Harm.NONE, Cause.NONE, "", 10),
+    "power-cut": Kind(lambda c, n: faults.powered_off(c.lab, n), Harm.ALL, Cause.NODE, f"{ANY} third", dark=True),
+    "reset": Kind(lambda c, n: c.lab.reset(n), Harm.ALL, Cause.REBOOT, "primary replica all"),
+    "freeze": Kind(lambda c, n: faults.node_frozen(c.lab, n), Harm.ALL, Cause.NODE, dark=True),
 
-    "unplug": Kind(lambda c, n: faults.unplugged(c.lab, n), Harm.ALL),
-    "cut-1s": Kind(partial(short_cut, 1), Harm.ALL),
-    "cut-5s": Kind(partial(short_cut, 5), Harm.ALL, "replica", 0),
-    "partition": Kind(lambda c, n: faults.partitioned(c.lab, n), Harm.ALL),
-    "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, c.layout.others(n), [n]), Harm.ALL),
-    "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)), Harm.ALL),
-    "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)[:1]), Harm.ALL, "primary",
-                          REACTION_S, untimed=True, alone=True),
-    "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, hold_s=REACTION_S, untimed=True),
-    "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, needs="replicated"),
-    "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, "replica others", needs="replicated"),
-    "end-senders": Kind(end_senders, Harm.REPLICATION, "primary", needs="replicated"),
+    "unplug": Kind(lambda c, n: faults.unplugged(c.lab, n), Harm.ALL, Cause.NODE, dark=True),
+    "cut-1s": Kind(partial(short_cut, 1), Harm.ALL, Cause.NODE),
+    "cut-5s": Kind(partial(short_cut, 5), Harm.ALL, Cause.NODE, "replica", 0),
+    "partition": Kind(lambda c, n: faults.partitioned(c.lab, n), Harm.ALL, Cause.NODE),
+    "drop-inbound": Kind(lambda c, n: faults.one_way(c.lab, c.layout.others(n), [n]), Harm.ALL, Cause.LINK),
+    "drop-outbound": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)), Harm.ALL, Cause.LINK),
+    "drop-one-link": Kind(lambda c, n: faults.one_way(c.lab, [n], c.layout.others(n)[:1]), Harm.ALL, Cause.LINK,
+                          "primary", REACTION_S, gradual=True, alone=True),
+    "packet-loss": Kind(lambda c, n: faults.packet_loss(c.lab, n, 30), Harm.ALL, Cause.LINK, hold_s=REACTION_S,
+                        gradual=True),
+    "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, Cause.STALL,
+                         needs="replicated"),
+    "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, Cause.STALL, "replica others",
+                                needs="replicated"),
+    "end-senders": Kind(end_senders, Harm.REPLICATION, Cause.RECONNECT, "primary", needs="replicated"),
 
-    "site-loss": Kind(lambda c, n: faults.site_lost(c.lab, c.lab.site_of(n)), Harm.ALL, EACH, needs="zones"),
-    "site-isolation": Kind(lambda c, n: faults.site_isolated(c.lab, c.lab.site_of(n)), Harm.ALL, EACH, needs="zones"),
-    "site-reset": Kind(site_reset, Harm.ALL, EACH, needs="zones", untimed=True),
-    "site-cut-1s": Kind(short_isolation, Harm.ALL, EACH, needs="zones"),
+    "site-loss": Kind(lambda c, n: faults.site_lost(c.lab, c.lab.site_of(n)), Harm.ALL, Cause.NODE, EACH,
+                      needs="zones", dark=True),
+    "site-isolation": Kind(lambda c, n: faults.site_isolated(c.lab, c.lab.site_of(n)), Harm.ALL, Cause.NODE, EACH,
+                           needs="zones"),
+    "site-reset": Kind(site_reset, Harm.ALL, Cause.REBOOT, EACH, needs="zones"),
+    "site-cut-1s": Kind(short_isolation, Harm.ALL, Cause.NODE, EACH, needs="zones"),
 
-    "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), HUNG_DISK),
-    "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, hold_s=4,
-                            untimed=True),
-    "full-disk": Kind(full_disk, Harm.SERVER, hold_s=4, needs="replicated", untimed=True),
-    "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, "primary", 4, "replicated", untimed=True),
+    "hung-disk": Kind(lambda c, n: faults.disk_hung(c.lab, n, c.mount), HUNG_DISK, Cause.STALL),
+    "stuttering-disk": Kind(lambda c, n: faults.disk_stuttering(c.lab, n, 0.4, c.mount), Harm.SERVER, Cause.STALL,
+                            hold_s=4, gradual=True),
+    "full-disk": Kind(full_disk, Harm.SERVER, Cause.STALL, hold_s=4, needs="replicated", gradual=True),
+    "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, Cause.STALL, "primary", 4, "replicated",
+                           gradual=True),
 
-    "kill-server": Kind(lambda c, n: faults.kill(c.lab, n, c.engine.program), Harm.SERVER),
-    "hung-server": Kind(lambda c, n: faults.hung(c.lab, n, c.engine.program), Harm.SERVER),
-    "kill-holdfastd": Kind(lambda c, n: faults.kill(c.lab, n, "holdfastd"), Harm.MANAGER, ANY),
-    "hung-holdfastd": Kind(lambda c, n: faults.hung(c.lab, n, "holdfastd"), Harm.MANAGER, hold_s=REACTION_S),
+    "kill-server": Kind(lambda c, n: faults.kill(c.lab, n, c.engine.program), Harm.SERVER, Cause.EXIT),
+    "hung-server": Kind(lambda c, n: faults.hung(c.lab, n, c.engine.program), Harm.SERVER, Cause.STALL),
+    "kill-holdfastd": Kind(lambda c, n: faults.kill(c.lab, n, "holdfastd"), Harm.MANAGER, Cause.DAEMON, ANY),
+    "hung-holdfastd": Kind(lambda c, n: faults.hung(c.lab, n, "holdfastd"), Harm.MANAGER, Cause.DAEMON,
+                           hold_s=REACTION_S),
     "stop-holdfastd": Kind(lambda c, n: faults.service_stopped(c.lab, n, "holdfastd"), Harm.MANAGER | Harm.STANDBY,
-                           ANY, REACTION_S, planned=True),
-    "kill-corosync": Kind(lambda c, n: faults.kill(c.lab, n, "corosync"), Harm.VOTE, ANY),
-    "stop-corosync": Kind(lambda c, n: faults.service_stopped(c.lab, n, "corosync"), Harm.VOTE, ANY, REACTION_S),
-    "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, ANY, REACTION_S),
+                           Cause.DAEMON, ANY, REACTION_S, planned=True),
+    "kill-corosync": Kind(lambda c, n: faults.kill(c.lab, n, "corosync"), Harm.VOTE, Cause.NODE, ANY),
+    "stop-corosync": Kind(lambda c, n: faults.service_stopped(c.lab, n, "corosync"), Harm.VOTE, Cause.NODE, ANY,
+                          REACTION_S),
+    "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, Cause.NODE, ANY, REACTION_S),
 
-    "switchover": Kind(sequences.switchover, Harm.SERVER, "primary", planned=True, alone=True),
-    "cold-start": Kind(sequences.cold_start, Harm.ALL, hold_s=0, untimed=True, alone=True),
-    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, needs="replicated", untimed=True, alone=True),
-    "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, "primary",
+    "switchover": Kind(sequences.switchover, Harm.SERVER, Cause.NONE, "primary", planned=True, alone=True),
+    "cold-start": Kind(sequences.cold_start, Harm.ALL, Cause.REBOOT, hold_s=0, alone=True),
+    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True),
+    "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, Cause.REBOOT, "primary",
                               needs="replicated", planned=True, alone=True),
-    "rewind-loses-target": Kind(sequences.rewind_loses_target, Harm.ALL, "primary", needs="postgresql replicated",
-                                alone=True),
-    "rewind-loses-source": Kind(sequences.rewind_loses_source, Harm.ALL, "primary", needs="postgresql replicated",
-                                alone=True),
+    "rewind-loses-target": Kind(sequences.rewind_loses_target, Harm.ALL, Cause.LINK, "primary",
+                                needs="postgresql replicated", alone=True),
+    "rewind-loses-source": Kind(sequences.rewind_loses_source, Harm.ALL, Cause.REBUILD, "primary",
+                                needs="postgresql replicated", alone=True),
 }

@@ -1,146 +1,124 @@
-"""Compares what the clients saw with the data and with Holdfast's reports. Each function yields its findings.
+"""Judges the history of a round: the data, the service and the repairs. Each function yields its findings.
 
-Nothing here touches the lab. Commits are in the order of their acknowledgement, and times are Unix seconds.
+Nothing here, in judge_reports.py or in judge_limits.py touches the lab or reads the clock.
 """
 
-import itertools
 import math
 import re
-import time
-from collections.abc import Iterator, Mapping, Sequence, Set
+from collections.abc import Iterator
 from datetime import datetime
-from typing import Any, NamedTuple
 
-from support.writers import Commit, find_second_writer
+from . import judge_limits, judge_reports
+from .commits import between, changes, clock, longest_gap
+from .expectation import Harm, harmed, must_advise, must_keep_primary
+from .history import History, Remedy, reason_of
+from .timings import QUORUM_LOSS_STOP_S, REPORT_S
+from support.writers import find_second_writer
 
-NOTICE_S = 20           # for status to follow a change
-WRONG_SAMPLES = 3       # in a row
-ALERT_S = 60
-PAUSE_S = 15            # a longer gap is a lasting outage
-OUTAGE_ERROR_S = 2.5
-PROMOTION = re.compile(r"was promoted|[Hh]oldfast promoted|failed over")
-UNAVAILABLE = ("not-served", "commits-wait", "commits-blocked", "no-primary")
-
-Alert = Mapping[str, Any]
+ADDRESS_S = 1.5         # for the former primary's node to drop the virtual IP address
+# After the second, the administrator has accepted a loss, and I16 forbids discarding the former primary's data.
+RETAINING = ("promoted-unproved", "promoted-unsafe")
 
 
-class Sample(NamedTuple):
-    """What status said on a member of the cluster."""
-    at: float
-    node: str
-    available: bool
-    code: str | None
-    observed: bool = True       # Holdfast had the means to notice an outage
-
-
-class Remedy(NamedTuple):
-    at: float
-    command: str
-
-
-class Failover(NamedTuple):
-    last: Commit
-    first: Commit
-
-
-def clock(at: float) -> str:
-    return time.strftime("%T", time.localtime(at))
-
-
-def longest_gap(commits: Sequence[Commit], start: float, end: float) -> float:
-    times = [start, *(commit.acknowledged for commit in commits if start < commit.acknowledged < end), end]
-    return max(later - earlier for earlier, later in itertools.pairwise(times))
-
-
-def failovers(commits: Sequence[Commit]) -> list[Failover]:
-    """A late acknowledgement by a former primary is not a change of primary."""
-    newest = itertools.accumulate((commit.timeline for commit in commits), max)
-    ordered = [commit for commit, timeline in zip(commits, newest) if commit.timeline == timeline]
-    return [Failover(last, first) for last, first in itertools.pairwise(ordered) if last.node != first.node]
-
-
-def _announced_from(remedy: Remedy, commits: Sequence[Commit]) -> float:
+def _announced_from(remedy: Remedy, history: History) -> float:
     """The time from which the command said that commits may be lost."""
     if seconds := re.search(r"--lose 'up to (\d+) s", remedy.command):
-        return max(commit.sent for commit in commits if commit.acknowledged < remedy.at) - int(seconds[1])
+        return max(commit.sent for commit in history.commits if commit.acknowledged < remedy.at) - int(seconds[1])
     if after := re.search(r"--lose 'all after (.*) UTC", remedy.command):
         return datetime.fromisoformat(f"{after[1]}+00:00").timestamp()
     return 0 if "--lose" in remedy.command else math.inf
 
 
-def rows(commits: Sequence[Commit], present: Set[int], remedies: Sequence[Remedy]) -> Iterator[str]:
-    accepted = [(_announced_from(remedy, commits), remedy.at) for remedy in remedies]
-    lost = [commit for commit in commits if commit.row not in present
-            and not any(start <= commit.acknowledged and commit.sent <= end for start, end in accepted)]
+def rows(history: History) -> Iterator[str]:
+    """--lose excuses a row only if it is from the announced period and the promoted member did not have it."""
+    accepted = [(_announced_from(remedy, history), remedy) for remedy in history.remedies if not remedy.error]
+    lost = [commit for commit in history.commits
+            if history.present is not None and commit.row not in history.present
+            and commit.row not in history.lost_earlier
+            and not any(start <= commit.acknowledged and commit.sent <= remedy.at and commit.row not in remedy.had
+                        and commit.row > history.compared_row for start, remedy in accepted)]
     if lost:
         yield (f"lost-commits: {len(lost)} acknowledged rows are missing without an announcement; the first is "
                f"{lost[0].row}, from {lost[0].node} at {clock(lost[0].acknowledged)}")
-    if both := find_second_writer(commits):
+    if both := find_second_writer(history.commits):
         yield f"two-primaries: {both[0].node} acknowledged row {both[0].row} after {both[1].node} had taken over"
 
 
-def checksums(by_node: Mapping[str, object]) -> Iterator[str]:
-    if len(set(map(str, by_node.values()))) > 1:
-        yield f"checksums-differ: {by_node}"
+def undisturbed(history: History) -> Iterator[str]:
+    """For the servers that would have survived the round without a cluster manager."""
+    if must_keep_primary(history.layout, history.primary, history.harms):
+        if changes(history.own):
+            yield "own-outage: the healthy primary was stopped or replaced"
+        elif (gap := longest_gap(history.served, history.start, history.end)) > history.pause_s:
+            yield f"own-outage: the healthy primary committed nothing for {gap:.1f} s (limit: {history.pause_s:.1f} s)"
+    if [step.name for step in history.steps] == ["drop-one-link"]:
+        third = history.layout.others(history.steps[0].victims[0])[1]
+        if len({servers.get(third) for servers in history.servers}) > 1:
+            yield f"own-outage: the server on {third} was restarted, although that node reached both others"
 
 
-def undisturbed(commits: Sequence[Commit], start: float, end: float) -> Iterator[str]:
-    """For a round that an unmanaged primary would have survived."""
-    if len({commit.timeline for commit in commits}) > 1:
-        yield "own-outage: the healthy primary was stopped or replaced"
-    elif (gap := longest_gap(commits, start, end)) > PAUSE_S:
-        yield f"own-outage: the healthy primary committed nothing for {gap:.0f} s"
+def service(history: History) -> Iterator[str]:
+    rebuild = bool(changes(history.own))
+    for stage, start, end in history.stages():
+        last, when = len(stage.steps) == len(history.steps), f"after {stage.steps[-1].name}"
+        end, limit_s = history.end if last else end, stage.outage_s
+        if not stage.safe and not stage.lasting:
+            limit_s = stage.return_s(rebuild and stage.layout.required >= len(stage.layout.members) - 1)
+        elif not stage.safe:
+            start, limit_s, when = history.repaired, stage.return_s(rebuild), "after all faults had ended"
+        if start < end and (gap := longest_gap(history.served, start, end)) > limit_s:
+            yield f"no-service: no commits for {gap:.1f} s {when} (limit: {limit_s:.1f} s)"
 
 
-def status(commits: Sequence[Commit], samples: Sequence[Sample]) -> Iterator[str]:
-    """A node that has just resumed, or a primary that has just started, may briefly be called available."""
-    wrong = 0
-    for sample in samples:
-        gap = longest_gap(commits, sample.at - NOTICE_S, sample.at + (5 if sample.available else 2))
-        wrong = wrong + 1 if sample.available and sample.observed and gap > NOTICE_S + 4 else 0
-        if wrong == WRONG_SAMPLES:
-            yield f"wrong-status: available on {sample.node} at {clock(sample.at)}, after {NOTICE_S} s without a commit"
-            return
-        # A failover can take less than a second, and connected clients still commit when no connection is free.
-        replaced = len({commit.timeline for commit in commits if abs(commit.acknowledged - sample.at) < 2}) > 1
-        if not sample.available and gap < 1 and not replaced and sample.code != "connections-full":
-            yield f"wrong-status: {sample.code} on {sample.node} at {clock(sample.at)}, after {NOTICE_S} s of commits"
-            return
+def advice(history: History) -> Iterator[str]:
+    """While service is unsafe, status must name a command, and the commands must restore service (I17)."""
+    for remedy in history.remedies:
+        if remedy.error:
+            yield f"bad-advice: `{remedy.command}` {remedy.error}"
+    for stage, start, end in history.stages():
+        if stage.safe or not stage.lasting:
+            continue
+        if ran := [remedy for remedy in history.remedies if start < remedy.at < end]:
+            if not ran[-1].error and not any(ran[-1].at < commit.sent < end for commit in history.served):
+                yield f"bad-advice: no commits and no further advice after `{ran[-1].command}`"
+        elif (must_advise(stage.layout, stage.harms) and longest_gap(history.served, start, end) > stage.outage_s
+              and not any(sample.commands for sample in history.samples if start < sample.at < end)):
+            yield f"no-advice: status named no command for {end - start:.0f} s, although an intact member exists"
 
 
-def outage(failover: Failover, reported: Mapping[str, Any] | None, unobserved_s: float = 0) -> Iterator[str]:
-    """`reported` is the field `last` of status. It may include the time for which the server committed unobserved."""
-    seen = failover.first.acknowledged - failover.last.acknowledged
-    error = max(OUTAGE_ERROR_S, seen / 2)
-    if not reported or reported["time_ms"] / 1000 < failover.last.sent or reported["planned"]:
-        yield f"wrong-outage: status does not show the failover to {failover.first.node}: {reported}"
-    elif not -error <= (said := (reported["outage_ms"] or 0) / 1000) - seen <= error + unobserved_s:
-        yield f"wrong-outage: status reports {said:.1f} s, but the clients waited {seen:.1f} s"
+def repairs(history: History) -> Iterator[str]:
+    for remedy in history.remedies:
+        if remedy.command.startswith("holdfast recopy") and not any(
+                history.start < record["time_ms"] / 1000 < remedy.at
+                and reason_of(record) in RETAINING for record in history.records):
+            yield f"manual-repair: `{remedy.command}` was needed, although no promotion lacked proof"
 
 
-def _text(alert: Alert) -> str:
-    return "\n".join([alert["title"], *alert["what"], *alert["done"]])
+def address(history: History) -> Iterator[str]:
+    """At all times, the node that commits has the virtual IP address, and no other that clients can reach."""
+    since: dict[str, float] = {}
+    # A node that has lost its peers or its daemon cannot learn of the failover, and must notice that itself.
+    isolated = harmed(history.harms, Harm.MANAGER)
+    patient_s = history.timings.membership_s + QUORUM_LOSS_STOP_S + REPORT_S
+    for at, holders in history.holders if not history.layout.sites else ():
+        dark = {node for step in history.steps if step.kind.dark and step.began <= at < history.repaired
+                for node in step.victims}
+        recent = between(history.commits, at - 1, at)
+        wrong = set(holders) - dark
+        if recent:
+            wrong ^= {max(recent, key=lambda commit: commit.timeline).node} - dark
+        elif len(wrong) == 1:
+            wrong = set()
+        since = {node: since.get(node, at) for node in wrong}
+        for node, first in sorted(since.items()):
+            if at - first > (patient_s if isolated & (wrong if not recent else {node}) else ADDRESS_S):
+                state = "still had it" if node in holders else "committed without it"
+                yield (f"wrong-address: the virtual IP address was misplaced for {at - first:.1f} s at {clock(at)}: "
+                       f"{node} {state}")
+                return
 
 
-def is_alerted(failover: Failover, alerts: Sequence[Alert]) -> bool:
-    return any(failover.last.sent < alert["time_ms"] / 1000 < failover.first.acknowledged + ALERT_S
-               and (alert["code"] in ("failover", "cold-start") or PROMOTION.search(_text(alert)))
-               and failover.first.node in _text(alert) for alert in alerts)
-
-
-def alert(message: Alert, commits: Sequence[Commit]) -> Iterator[str]:
-    since, sent = message["since_ms"] / 1000, message["time_ms"] / 1000
-    about = f"false-alert: \"{message['title']}\" at {clock(sent)}"
-    # The commits during the incident, with the last one before it and the first one after the message.
-    around = [*[commit for commit in commits if commit.acknowledged <= since - NOTICE_S][-1:],
-              *(commit for commit in commits if since - NOTICE_S < commit.acknowledged <= sent),
-              *[commit for commit in commits if commit.sent > sent][:1]]
-    one_server = len({commit.timeline for commit in around}) == 1
-    if one_server and PROMOTION.search(_text(message)):
-        yield f"{about}, but the primary did not change"
-    if one_server and message["code"] in UNAVAILABLE and longest_gap(around, since - NOTICE_S, sent) < 1:
-        yield f"{about}, but commits never paused"
-    if message["code"] == "node-down" and "took no action" in _text(message) and any(
-            last.node in message["nodes"] and last.sent < since < first.acknowledged < sent
-            for last, first in failovers(around)):
-        yield f"{about} says that Holdfast took no action, but there was a failover"
+def findings(history: History) -> list[str]:
+    checks = (rows, undisturbed, service, advice, repairs, address, judge_reports.status, judge_reports.outages,
+              judge_reports.missing_alerts, judge_reports.false_alerts, judge_limits.quarantine, judge_limits.failures)
+    return [finding for check in checks for finding in check(history)]

@@ -4,7 +4,7 @@ A draw is written as words with plus signs between them: `power-cut/replica+stor
 """
 
 import random
-from collections.abc import Iterator, Set
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 
 from .conditions import HISTORIES, WORKLOADS
@@ -14,8 +14,9 @@ from .faults import FAULTS
 ROLES = ("primary", "replica", "third", "others", "all")
 AT_ONCE = "at-once"         # the second fault does not wait for the cluster's reaction to the first
 LONG = "long"               # the faults outlast the cluster's timeouts, even if no client notices them
+VERY_LONG = "very-long"     # the faults last until an alert is due
 UNATTENDED = "unattended"   # nobody follows the advice of status, so service must return when the faults end
-MODIFIERS = (AT_ONCE, LONG, UNATTENDED)
+MODIFIERS = (AT_ONCE, LONG, VERY_LONG, UNATTENDED)
 # Combinations that chance would rarely produce.
 INCIDENTS = (
     "hung-holdfastd/primary+kill-server/primary+at-once", "replication-blocked/others+power-cut/primary+required-0",
@@ -23,6 +24,7 @@ INCIDENTS = (
     "cut-5s/replica+storm+required-1", "partition/primary+reset/primary+float+required-1+unattended",
     "partition/primary+stray-files", "end-senders/primary+expired-login", "kill-server/primary+role-settings",
     "replication-blocked/others+report+unattended", "none/primary+lock+bulk",
+    "udp-blocked/primary+very-long", "power-cut/others+very-long",
 )
 
 
@@ -42,6 +44,11 @@ class Draw:
     def fits(self, setup: Set[str]) -> bool:
         """Whether all words are known and apply to this engine, kind of storage and layout."""
         return bool(self.faults) and all(_fits(word, setup) for word in self.words)
+
+
+def round_names(texts: Sequence[str]) -> list[str]:
+    """A round is named by its draw. A repetition gets a number, as in `reset/primary#2`."""
+    return [f"{text}#{count + 1}" if (count := texts[:at].count(text)) else text for at, text in enumerate(texts)]
 
 
 def setup_of(engine: str, storage: str, zones: bool = False) -> set[str]:

@@ -1,27 +1,32 @@
-"""Plays rounds on one cluster. Alerts arrive seconds after their cause, so they are judged during later rounds."""
+"""Plays rounds on one cluster, and prints their verdicts in the format of tools/checking/output.py."""
 
 import json
+import math
 import time
 import traceback
-from collections.abc import Iterable
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from . import judge
+from . import benchmark, judge
 from .cluster import Finding, SoakCluster
+from .commits import longest_gap
+from .history import History
 from .plan import Draw
 from .round import Round
 from support import evidence
 
-REPORTING = ("wrong-status", "wrong-outage", "false-alert", "no-alert", "own-outage")      # the cluster stays usable
+DAMAGE = ("lost-commits", "two-primaries")      # the next round would find these again
 
 
 @dataclass
 class Result:
     number: int
+    name: str
     draw: str
     began: float
     seconds: float = 0
     outage_s: float = 0
+    target_s: float | None = None       # only in a benchmark
     commits: int = 0
     commands: list[str] = field(default_factory=list)
     findings: list[str] = field(default_factory=list)
@@ -29,76 +34,58 @@ class Result:
     timeline: list[str] = field(default_factory=list)
 
 
+def summary(findings: list[str]) -> str:
+    """One line that begins with all the codes, so that an expected failure does not excuse a further finding."""
+    codes = sorted({finding.partition(":")[0] for finding in findings})
+    return " ".join(f"[{', '.join(codes)}] {'; '.join(findings)}".split())
+
+
 class Run:
-    def __init__(self, cluster: SoakCluster, seed: int, deadline_s: float, command: str) -> None:
-        self.cluster, self.seed, self.deadline_s, self.command = cluster, seed, deadline_s, command
+    def __init__(self, cluster: SoakCluster, timed: bool, replay: Callable[[list[str]], list[str]]) -> None:
+        """`replay` returns the lines that say how to repeat the last of these draws."""
+        self.cluster, self.timed, self.replay = cluster, timed, replay
         self.usable = True
         self._results: list[Result] = []
-        self._unalerted: list[tuple[Result, judge.Failover]] = []
-        self._alerts_judged = 0
+        self._previous: History | None = None
 
-    def play(self, number: int, draw: Draw) -> Result:
-        clients, findings = self.cluster.clients, []
-        result, known = Result(number, draw.text, time.time()), len(clients.commits)
-        played = Round(self.cluster, draw, self.deadline_s)
+    def play(self, number: int, name: str, draw: Draw) -> Result:
+        result, played = Result(number, name, draw.text, time.time()), Round(self.cluster, draw, self._previous)
         self._results.append(result)
-        print(f"{number:>4}  {judge.clock(result.began)}  {draw.text:<60} ", end="", flush=True)
+        print(f"{name} ...", flush=True)
+        details: list[str] = []
         try:
-            for finding in played.play():
-                findings.append(finding)
+            played.play()
             self.cluster.world.check_logs()
-            self.usable = all(finding.startswith(REPORTING) for finding in findings)
         except Exception as error:
-            findings.append(str(error) if isinstance(error, Finding) else f"error: {type(error).__name__}: {error}")
-            played.log += [traceback.format_exc(), f"the clients' last error: {clients.error}",
-                           *map(json.dumps, played.status["warnings"] if played.status else ())]
-            self.usable = False
-            findings[-1] += "".join(f"\n        {line}" for line in self.cluster.latest_history())
-        findings += judge.status(clients.commits[max(0, known - 2000):], played.samples)
-        result.seconds, result.commands = round(time.time() - result.began, 1), played.commands
-        result.outage_s = round(judge.longest_gap(clients.commits[known:], result.began, time.time()), 1)
-        result.commits = len(clients.commits) - known
-        print(f"outage {result.outage_s:>4} s, round {result.seconds:>4} s, primary {self.cluster.primary()}",
-              *played.commands, sep="\n      ran: ", flush=True)
-        result.timeline = [f"round {number}: {draw.text}", *played.log]
-        self._unalerted += [(result, failover) for failover in played.unplanned]
-        self._fail(result, findings)
-        if self.usable:
-            self._judge_alerts()
+            result.findings = [str(error) if isinstance(error, Finding) else f"error: {type(error).__name__}: {error}"]
+            played.log += [traceback.format_exc(), f"the clients' last error: {self.cluster.clients.error}",
+                           *map(json.dumps, (played.observer.status or {}).get("warnings", ()))]
+            self.usable, details = False, self.cluster.latest_history()
+        self._previous = history = played.history
+        if history.end < math.inf:
+            result.findings[:0] = judge.findings(history)
+            result.outage_s = round(longest_gap(history.served, history.start, history.end), 2)
+            result.commits, result.commands = len(history.own), [remedy.command for remedy in history.remedies]
+            if self.timed:
+                result.target_s = benchmark.target_s(history.layout, draw)
+                result.findings += benchmark.compare(history, draw)
+        # A benchmark uses a new cluster for each round, because Holdfast delays its reaction to repeated faults.
+        self.usable &= not self.timed and not any(finding.startswith(DAMAGE) for finding in result.findings)
+        result.seconds, result.timeline = round(time.time() - result.began, 1), [f"round {number}: {name}", *played.log]
+        self._report(result, details)
         return result
 
-    def finish(self) -> None:
-        """Waits for the alerts that are still due."""
-        while self.usable and self._unalerted:
-            time.sleep(0.5)
-            self._judge_alerts()
-
-    def _judge_alerts(self) -> None:
-        now, alerts = time.time(), self.cluster.alerts()
-        for alert in alerts[self._alerts_judged:]:
-            earlier = [result for result in self._results if result.began < alert["time_ms"] / 1000]
-            self._fail((earlier or self._results)[-1], judge.alert(alert, self.cluster.clients.commits[:]))
-        self._alerts_judged = len(alerts)
-        waiting, self._unalerted = self._unalerted, []
-        for result, failover in waiting:
-            if judge.is_alerted(failover, alerts):
-                continue
-            if now < failover.first.acknowledged + judge.ALERT_S:
-                self._unalerted.append((result, failover))
-            else:
-                self._fail(result, [f"no-alert: no alert reports the failover from {failover.last.node} to "
-                                    f"{failover.first.node} at {judge.clock(failover.first.acknowledged)}"])
-
-    def _fail(self, result: Result, found: Iterable[str]) -> None:
-        if not (findings := list(found)):
-            return
-        result.findings += findings
-        result.logs = evidence.folder_for(f"soak-{self.cluster.engine.name}-{self.seed}-{result.number}")
-        report = "\n      ".join([f"FAILED seed {self.seed}, round {result.number}: {result.draw}", *findings,
-                                  f"logs: {result.logs}", f"replay: {self.command} --draw {result.draw}"])
-        print(report, flush=True)
-        evidence.collect(self.cluster.lab, result.logs)
-        timeline = [line for one in self._results for line in one.timeline]
-        for name, lines in (("rounds", [*timeline, report]), ("alerts", map(json.dumps, self.cluster.alerts())),
-                            ("commits", map(str, self.cluster.clients.commits[:]))):
-            evidence.write(result.logs, name, "".join(f"{line}\n" for line in lines))
+    def _report(self, result: Result, details: list[str]) -> None:
+        figures = f"round {result.number}, outage {result.outage_s:.1f} s, {result.seconds:.0f} s in all"
+        lines = [f"  passed ({figures})", *(f"ran: {command}" for command in result.commands)]
+        if result.findings:
+            result.logs = evidence.folder_for(f"soak-{self.cluster.engine.name}-{result.number}")
+            lines[0] = f"  FAILED: {summary(result.findings)}"
+            lines += [figures, *details, f"logs: {result.logs}", *self.replay([one.draw for one in self._results])]
+        print(*lines, sep="\n      ", flush=True)
+        if result.logs:
+            evidence.collect(self.cluster.lab, result.logs)
+            timeline = [line for one in self._results for line in one.timeline]
+            for name, text in (("rounds", [*timeline, *lines]), ("alerts", map(json.dumps, self.cluster.alerts())),
+                               ("commits", map(str, self.cluster.clients.commits[:]))):
+                evidence.write(result.logs, name, "".join(f"{line}\n" for line in text))

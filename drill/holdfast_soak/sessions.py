@@ -64,19 +64,26 @@ class ReadOnly(SqlError):
 
 
 def _connect(engine: Engine, address: str, user: str) -> tuple[Any, socket.socket]:
+    local = os.path.isabs(address)
     if engine is POSTGRESQL:
-        connection = psycopg2.connect(hostaddr=address, user=user, dbname="postgres", connect_timeout=CONNECT_S,
-                                      sslmode="disable", gssencmode="disable")
+        connection = psycopg2.connect(host=os.path.dirname(address) if local else address, user=user,
+                                      dbname="postgres", connect_timeout=CONNECT_S, sslmode="disable",
+                                      gssencmode="disable")
         connection.autocommit = True
         return connection, socket.socket(fileno=os.dup(connection.fileno()))
     connection = pymysql.connect(user=user, database="hf", autocommit=True, defer_connect=True)
-    link = socket.create_connection((address, engine.port), CONNECT_S)
-    link.recv(1, socket.MSG_PEEK)       # the driver would wait forever for the greeting of a hung server
-    return connection, link
+    with socket.socket(socket.AF_UNIX if local else socket.AF_INET) as link:
+        link.settimeout(CONNECT_S)
+        link.connect(address if local else (address, engine.port))
+        link.recv(1, socket.MSG_PEEK)       # the driver would wait forever for the greeting of a hung server
+        return connection, link.dup()
 
 
 class Session:
-    """Breaks when the server's host has been silent for `silence_s`. It never cancels a statement."""
+    """Breaks when the server's host has been silent for `silence_s`. It never cancels a statement.
+
+    `address` is an IP address in the lab, or the path of a node's Unix socket.
+    """
 
     def __init__(self, lab: str, engine: Engine, address: str, user: str, silence_s: int = 10) -> None:
         try:
@@ -85,7 +92,8 @@ class Session:
             self._link.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_NODELAY, 1),
                                   (TCP_USER_TIMEOUT, 1000 * silence_s)):
-                self._link.setsockopt(socket.IPPROTO_TCP, option, value)
+                if self._link.family != socket.AF_UNIX:
+                    self._link.setsockopt(socket.IPPROTO_TCP, option, value)
             if engine is not POSTGRESQL:
                 self._connection.connect(self._link.dup())
         except (psycopg2.Error, pymysql.Error, OSError) as error:

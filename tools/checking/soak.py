@@ -1,6 +1,6 @@
-"""The soak test's jobs."""
+"""The soak test's jobs: fixed rounds for the verdict, and fresh rounds for the search. See drill/README.md."""
 
-import secrets
+import random
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -8,22 +8,64 @@ from .builds import in_lab
 from .job import Job
 from .servers import install
 
+ENGINES = ("postgresql", "mariadb", "mysql")
+FRESH_MINUTES = 2.5     # The round in progress then still ends.
+
+# A job is named ENGINE/STORAGE, followed by further options of drill/soak. Its draws are played in order on one
+# cluster. Each must give the same verdict every time; a draw that fails only sometimes belongs to the search.
+QUICK = ("port-blocked/primary+storm", "stop-corosync/others+lock", "power-cut/replica+bulk+role-settings")
+FIXED = {
+    "postgresql/replicated": (
+        *QUICK, "hung-holdfastd/primary", "drop-one-link/primary", "packet-loss/replica", "rewind-loses-target/primary",
+        "rewind-loses-source/primary"),
+    "mariadb/replicated": (
+        "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
+        "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary"),
+    "mysql/replicated": (
+        "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
+        "snapshot-old-role/primary", "hung-server/replica+hung-disk/primary+long"),
+    "postgresql/replicated/pair/default-limits": (
+        "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
+        "power-cut/replica+port-blocked/primary", "full-root-disk/primary"),
+    "mariadb/replicated/pair": (
+        "udp-blocked/primary+kill-server/primary+long", "replication-blocked/replica+power-cut/primary+required-0",
+        "power-cut/replica+storm+required-1+unattended", "hung-holdfastd/primary+kill-server/primary+at-once",
+        "stop-holdfastd/replica+udp-blocked/primary+required-1+long"),
+    "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
+    "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
+    "postgresql/shared/default-limits": (
+        "kill-server/primary", "kill-server/primary+bulk", "kill-server/primary+lock", "kill-server/primary+float",
+        "power-cut/primary", "hung-disk/primary", "partition/primary"),
+    "mariadb/shared": ("none/primary+lock+bulk", "kill-holdfastd/primary", "drop-outbound/replica", "reset/primary"),
+    "mysql/shared": ("switchover/primary", "stuttering-disk/primary", "cut-1s/primary", "kill-corosync/replica"),
+}
+
+
+def _job(name: str, setup: str, *arguments: str) -> Job:
+    engine, storage, *flags = setup.split("/")
+    job = in_lab(f"soak/{name}", "native", "drill/soak", "--engine", engine, "--storage", storage,
+                 *(f"--{flag}" for flag in flags), "--tolerant", "--keep-going", *arguments)
+    return replace(job, prepare=install("mysql-8.4") if engine == "mysql" else ())
+
+
+def _fixed(name: str, setup: str, draws: tuple[str, ...]) -> Job:
+    return replace(_job(name, setup, "--draw", *draws), tests=list(draws))
+
 
 def jobs(full: bool) -> Iterator[Job]:
-    def job(name: str, *arguments: str) -> Job:
-        return replace(in_lab(f"soak/{name}", "native", "drill/soak", *arguments, alone=full), counted=False,
-                       prepare=install("mysql-8.4") if "mysql" in arguments else ())
-
     if not full:
-        yield job("fixed", "--tolerant", "--draw", "port-blocked/primary+storm", "stop-corosync/others+lock",
-                  "power-cut/replica+bulk+role-settings")
+        yield _fixed("fixed", "postgresql/replicated", QUICK)
         return
-    yield job("pair/mariadb", "--engine", "mariadb", "--pair", "--rounds", "15",
-              "--seed", str(secrets.randbelow(10 ** 6)))
-    for engine in ("postgresql", "mariadb", "mysql"):
-        yield job(f"unobserved/{engine}", "--engine", engine, "--draw", "hung-server/replica+hung-disk/primary+long")
-        yield job(f"zones/{engine}", "--engine", engine, "--zones", "--rounds", "12",
-                  "--seed", str(secrets.randbelow(10 ** 6)))
-        for storage, rounds in (("replicated", "25"), ("shared", "10")):
-            yield job(f"{storage}/{engine}", "--engine", engine, "--storage", storage, "--rounds", rounds,
-                      "--seed", str(secrets.randbelow(10 ** 6)))
+    for setup, draws in FIXED.items():
+        yield _fixed(setup, setup, draws)
+
+
+def fresh(seed: int) -> Iterator[Job]:
+    """A job of about three minutes for each engine and kind of storage. The seed also chooses layouts and limits."""
+    dice = random.Random(seed)
+    for engine in ENGINES:
+        for storage in ("replicated", "shared"):
+            layout = dice.choice(("", "", "/pair", "/zones")) if storage == "replicated" else ""
+            setup = f"{engine}/{storage}{layout}{dice.choice(('', '', '/default-limits'))}"
+            yield _job(f"fresh/{engine}/{storage}", setup, "--seed", str(dice.randrange(1, 10**9)),
+                       "--minutes", str(FRESH_MINUTES))
