@@ -91,6 +91,8 @@ class SoakCluster:
             self.clients.hosts = list(map(self._locate, self.layout.members)) if self.layout.sites else [ADDRESS]
             with self.clients.writing([ADDRESS], pause_s), self.clients.writing(list(self.layout.members), 0.2):
                 self.wait_whole()
+                wait_until(lambda: set(self.clients.commits) - set(self.clients.served), DEADLINE_S,
+                           "a commit of a direct client, without which no second writer would be seen")
                 yield
 
     def _process(self, node: str) -> Path:

@@ -38,7 +38,7 @@ class Step(NamedTuple):
 
 class Reached(NamedTuple):
     """A limit that status reports as reached."""
-    limit: str                  # "quarantine" or "failures"
+    limit: str                  # "quarantine" or "failed state"
     subject: str                # a node, or the instance
     command: str | None
 

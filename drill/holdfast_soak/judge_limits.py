@@ -25,9 +25,11 @@ def _counted_since(history: History, command: str, period_s: float) -> float:
                                             if remedy.command.split()[1:3] == command.split())])
 
 
-def _advised(reached: Reached) -> Iterator[str]:
+def _advised(history: History, reached: Reached) -> Iterator[str]:
     if not reached.command:
-        yield f"no-advice: {reached.subject} has reached its limit of {reached.limit}, and status names no command"
+        yield f"no-advice: status names no command that ends the {reached.limit} of {reached.subject}"
+    elif history.present is not None and reached in history.samples[-1].reached:
+        yield f"bad-advice: `{reached.command}` did not end the {reached.limit} of {reached.subject}"
 
 
 def quarantine(history: History) -> Iterator[str]:
@@ -41,7 +43,7 @@ def quarantine(history: History) -> Iterator[str]:
                       history.timings.membership_s + FAILOVER_DELAY_S + REPORT_S
                       for step in (*history.earlier_steps, *history.steps))
         if node in reached:
-            yield from _advised(reached[node])
+            yield from _advised(history, reached[node])
             if losses < QUARANTINE_FAILURES or not history.timings.default_limits:
                 yield f"wrong-limit: {node} was quarantined after {losses} losses"
         elif history.timings.default_limits and certain >= QUARANTINE_FAILURES:
@@ -52,8 +54,8 @@ def failures(history: History) -> Iterator[str]:
     limit = len(history.layout.members) - 1
     since = _counted_since(history, "online orders", FAILOVER_PERIOD_S)
     earlier = between(history.commits, since, history.start)
-    for reached in _reached(history, "failures").values():
-        yield from _advised(reached)
+    for reached in _reached(history, "failed state").values():
+        yield from _advised(history, reached)
         # With replicated storage, each member counts its own restarts.
         node = reached.subject.partition("@")[2]
         steps = [step for step in (*history.earlier_steps, *history.steps) if Harm.SERVER in step.kind.harm

@@ -33,7 +33,7 @@ def _reached(status: Status) -> Iterator[Reached]:
     instance = status["instances"][0]
     for one in instance.get("members") or [instance]:
         if one["phase"] == "failed" and (one["reason"] or {}).get("code") in GIVEN_UP:
-            yield Reached("failures", one["name"], _command(status, "instance", one["name"]))
+            yield Reached("failed state", one["name"], _command(status, "instance", one["name"]))
 
 
 def sample_of(node: str, status: Status) -> Sample:

@@ -107,7 +107,7 @@ class Round:
     def _lift_limits(self) -> None:
         """Runs the command that status names for a quarantined node or a failed instance."""
         for reached in self._sample().reached:
-            urgent = reached.limit == "failures" and not self._sample().available and self.history.safe
+            urgent = reached.limit == "failed state" and not self._sample().available and self.history.safe
             if reached.command and self._is_new(reached.command) and (urgent or not self._is_broken()):
                 self._run(reached.command)
 

@@ -409,7 +409,7 @@ class Alerts(Case):
 
 class Limits(Case):
     QUARANTINED = Reached("quarantine", "db2", "holdfast resume db2")
-    FAILED = Reached("failures", "orders", "holdfast online orders")
+    FAILED = Reached("failed state", "orders", "holdfast online orders")
 
     def lost(self, count, *reached, timings=LIMITED):
         """db2 has been lost `count` times, the last time in this round."""
@@ -455,6 +455,7 @@ class Limits(Case):
         self.rejects(self.lost(3, self.QUARANTINED._replace(command=None)), "no-advice")
         refused = Remedy(171, "holdfast resume db2", "exits with 1")
         self.rejects(replace(self.lost(3, self.QUARANTINED), remedies=[refused]), "bad-advice")
+        self.rejects(saying(self.lost(3), REPAIRED, END, reached=(self.QUARANTINED,)), "bad-advice")
 
 
 class Benchmark(unittest.TestCase):
