@@ -140,9 +140,7 @@ class History:
 
     @property
     def notice_s(self) -> float:
-        """For status to report an outage. Nodes that have all just booted have nothing to detect."""
-        if any(step.name == "cold-start" for step in self.steps):
-            return timings.REPORT_S
+        """For status to report an outage."""
         return max(self.timings.detection_s(cause, self.layout.shared) for cause in self._causes) + timings.REPORT_S
 
     @property

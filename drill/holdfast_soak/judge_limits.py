@@ -1,11 +1,12 @@
 """Judges quarantine and the limits on restarts and failovers. With their defaults, a limit applies when the manual
 says so and no earlier, and status then names the command that lifts it. Otherwise no limit may apply."""
 
-from collections.abc import Iterator
+import itertools
+from collections.abc import Iterator, Sequence
 
-from .commits import between, changes, failovers
+from .commits import Change, between, changes, failovers
 from .expectation import Harm
-from .history import History, Reached
+from .history import History, Reached, Step
 from .timings import FAILOVER_DELAY_S, REPORT_S
 
 QUARANTINE_FAILURES, QUARANTINE_PERIOD_S = 3, 3600
@@ -51,7 +52,7 @@ def quarantine(history: History) -> Iterator[str]:
 
 
 def failures(history: History) -> Iterator[str]:
-    limit = len(history.layout.members) - 1
+    limit = len(history.layout.members) - 1       # of failovers
     since = _counted_since(history, "online orders", FAILOVER_PERIOD_S)
     earlier = between(history.commits, since, history.start)
     for reached in _reached(history, "failed state").values():
@@ -63,20 +64,26 @@ def failures(history: History) -> Iterator[str]:
         due = len(failovers(earlier)) + len(history.steps) > limit if history.layout.shared else len(steps) > RESTARTS
         if not due or not history.timings.default_limits:
             yield f"wrong-limit: {reached.subject} was given up before it had reached a limit"
-    if not history.timings.default_limits or not history.layout.shared or history.remedies:
+    if history.timings.default_limits and history.layout.shared and _is_crash(history.steps):
+        yield from _ignored(history, changes(earlier))
+
+
+def _is_crash(steps: Sequence[Step]) -> bool:
+    """Only failures of the server count. A node that is lost or fenced is always replaced."""
+    return bool(steps) and all(step.name in ("kill-server", "hung-server") for step in steps)
+
+
+def _ignored(history: History, earlier: list[Change]) -> Iterator[str]:
+    """On a shared disk, after a crash and the `earlier` restarts and failovers."""
+    crashes = [change for change in earlier if _is_crash(
+        [step for step in history.earlier_steps if step.began < change.first.acknowledged][-1:])]
+    moved = [change for change in crashes if change.last.node != change.first.node]
+    restarts = list(itertools.takewhile(
+        lambda change: change in crashes and change not in moved and change.last.sent > history.end - RESTART_PERIOD_S,
+        reversed(earlier)))
+    if _reached(history, "failed state") or not changes(history.own):
         return
-    # Only a failure of the server or its disk is subject to the limits. A lost node is always replaced.
-    if all(step.kind.harm & Harm.SERVER and not step.kind.harm & Harm.VOTE for step in history.steps):
-        if failovers(history.own) and len(failovers(earlier)) >= limit and not _unlimited(history, since):
-            yield f"wrong-limit: the instance failed over again after {len(failovers(earlier))} failovers"
-    if [step.name for step in history.steps] == ["kill-server"] and not failovers(history.own):
-        restarts = [change for change in changes(earlier) if change.first.node == change.last.node == history.primary
-                    and change.last.sent > max([history.end - RESTART_PERIOD_S,
-                                                *(failover.first.sent for failover in failovers(earlier))])]
-        if changes(history.own) and len(restarts) >= RESTARTS and not _unlimited(history, since):
-            yield f"wrong-limit: the server was restarted on {history.primary} again after {len(restarts)} restarts"
-
-
-def _unlimited(history: History, since: float) -> bool:
-    """Whether clients have seen changes that do not count: a requested one, or a start after a loss of quorum."""
-    return any(step.began > since and (step.kind.planned or len(step.victims) > 1) for step in history.earlier_steps)
+    if failovers(history.own) and len(moved) >= len(history.layout.members) - 1:
+        yield f"wrong-limit: the instance failed over again after {len(moved)} failovers"
+    if not failovers(history.own) and len(restarts) >= RESTARTS:
+        yield f"wrong-limit: the server was restarted on {history.primary} again after {len(restarts)} restarts"

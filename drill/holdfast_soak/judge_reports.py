@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from .commits import Change, Gap, between, changes, clock, failovers, gaps, longest_gap
@@ -53,10 +54,9 @@ def _falsely_unavailable(history: History, commits: Sequence[Commit], sample: Sa
     if isolated and sample.available is None:
         if sample.at - isolated[0] < history.timings.membership_s + QUORUM_LOSS_STOP_S + REPORT_S:
             return False
-    ahead_s = 1 if isolated and sample.awaited else 2
+    steady_s, ahead_s = (1, 1) if isolated and sample.awaited else (STEADY_S, 2)
     # A failover can take less than a second.
     servers = {commit.timeline for commit in commits if -2 < commit.acknowledged - sample.at < ahead_s}
-    steady_s = history.notice_s if isolated and sample.awaited else STEADY_S
     return (len(servers) == 1 and longest_gap(commits, sample.at - steady_s, sample.at + ahead_s) < 1
             and any(sample.at + ahead_s / 2 < commit.sent < sample.at + ahead_s for commit in commits))
 
@@ -85,12 +85,12 @@ def _length(history: History, failover: Change, record: Json) -> Iterator[str]:
         return
     # The clients can need more time to reconnect, which Holdfast does not count.
     least = max(min(seen, (record["time_ms"] + record["blocked_ms"]) / 1000 - last), seen - RECONNECT_S)
-    most = seen + max(1, seen / 4)
+    most = seen + min(max(1, seen / 4), 2)
     if any(step.kind.gradual for step in steps):
         most += max(0, last - steps[0].began)
     elif history.layout.shared and any(step.kind.harm & Harm.CLUSTER for step in steps):
-        most += min(max(0, last - steps[0].began), QUORUM_LOSS_STOP_S)
-    if not said or not least - max(0.7, least / 4) <= said <= most:
+        most += min(max(0, last - steps[0].began), history.timings.membership_s + QUORUM_LOSS_STOP_S)
+    if not said or not least - min(max(0.7, least / 4), 2) <= said <= most:
         yield f"wrong-outage: Holdfast reports {said:.1f} s, but the clients waited {seen:.1f} s"
 
 
@@ -106,7 +106,8 @@ def outages(history: History) -> Iterator[str]:
         yield from _length(history, failover, record)
         last = history.last
         if failover == changes(history.own)[-1] and not (
-                last and abs(last["time_ms"] - record["time_ms"]) < 1000 and last["planned"] == record["planned"]
+                last and 1000 * failover.last.sent < last["time_ms"] < record["time_ms"] + 1000
+                and last["planned"] == record["planned"]
                 and abs(last["outage_ms"] - record["outage_ms"]) < 500 and failover.first.node in last["text"]):
             yield f"wrong-outage: status does not show the failover to {failover.first.node} as recorded: {last}"
 
@@ -130,7 +131,9 @@ def _is_critical(alert: Json) -> bool:
     return bool(alert["severity"] == "critical")
 
 
-def _tells_outage(alert: Json) -> bool:
+def _tells_outage(primary: str, alert: Json) -> bool:
+    if alert["code"] == "restarted" and primary not in _text(alert):        # of a replica
+        return False
     return _is_critical(alert) or (alert["kind"] != "over" and alert["code"] in OUTAGE) or bool(
         PROMOTION.search(_text(alert)))
 
@@ -138,8 +141,8 @@ def _tells_outage(alert: Json) -> bool:
 def _of_change(change: Change) -> Incident:
     last, first = change
     if last.node == first.node:     # Within ten minutes, only the first and the third restart cause a message.
-        return Incident(f"the restart on {first.node}", last.sent, first.acknowledged, _tells_outage,
-                        lambda alert: alert["code"] in ("restarted", "failover"))
+        return Incident(f"the restart on {first.node}", last.sent, first.acknowledged,
+                        partial(_tells_outage, first.node), lambda alert: alert["code"] in ("restarted", "failover"))
     return Incident(f"the failover from {last.node} to {first.node}", last.sent, first.acknowledged,
                     lambda alert: (alert["code"] in ("failover", "cold-start") or PROMOTION.search(_text(alert)))
                     and first.node in _text(alert))
@@ -159,7 +162,8 @@ def incidents(history: History) -> Iterator[Incident]:
     reported_s = history.notice_s + UNREPORTED_S
     for gap in gaps(history.served, history.start, history.end):
         if gap.seconds > reported_s:
-            yield Incident(f"the outage of {gap.seconds:.0f} s", *gap, _tells_outage, _is_critical)
+            primary = between(history.served, 0, gap.start)[-1].node
+            yield Incident(f"the outage of {gap.seconds:.0f} s", *gap, partial(_tells_outage, primary), _is_critical)
     for stage, start, end in history.stages():
         step, quorum = stage.steps[-1], has_majority(history.layout, stage.harms)
         if step.lasting and Harm.VOTE in step.kind.harm and not step.kind.gradual and end - start > ABSENCE_S:

@@ -1,9 +1,11 @@
 """Faults that consist of several steps. Each function returns when it has removed the cause again."""
 
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from .cluster import SoakCluster
+from .timings import POWER_OFF_S
 from support import faults
 from support.replicated import DEADLINE_S
 from holdfast_lab import places
@@ -31,9 +33,8 @@ def switchover(cluster: SoakCluster, node: str) -> None:
 def cold_start(cluster: SoakCluster, node: str) -> None:
     """All nodes lose power, and the victim returns only after the other two have resumed service."""
     with faults.powered_off(cluster.lab, node):
-        for action in (cluster.lab.power_off, cluster.lab.power_on):
-            for other in cluster.layout.others(node):
-                action(other)
+        with faults.together(*(faults.powered_off(cluster.lab, other) for other in cluster.layout.others(node))):
+            time.sleep(POWER_OFF_S)
         cluster.wait_served(but=node)
 
 

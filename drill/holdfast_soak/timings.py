@@ -9,6 +9,8 @@ from dataclasses import dataclass
 
 from support.cluster import TOLERANT
 
+POWER_OFF_S = 3         # the length of the power outage before a cold start
+
 # Allowances for a loaded host
 RECOVERY_S = 10         # a promotion or crash recovery, and the clients' reconnection
 REBUILD_S = 30          # a rewind or a full copy of the small database
@@ -37,6 +39,7 @@ class Cause(enum.Enum):
     DAEMON = enum.auto()        # timings.daemon_grace expires
     STALL = enum.auto()         # the replicas or the health checks find that the server makes no progress
     REBOOT = enum.auto()        # as NODE, but the election can wait for a member that has restarted
+    COLD_START = enum.auto()    # nothing is detected, but the nodes wait for the absent one's daemon and member
     REBUILD = enum.auto()       # as REBOOT, and commits wait until a replica has been rebuilt
 
 
@@ -57,15 +60,17 @@ class Timings:
         return 2.2 * (2 if self.tolerant else 0.5)
 
     def detection_s(self, cause: Cause, shared: bool) -> float:
-        return {Cause.NONE: 0, Cause.EXIT: 0, Cause.RECONNECT: RECONNECT_S, Cause.LINK: 2 * self.membership_s,
-                Cause.DAEMON: DAEMON_GRACE_S, Cause.STALL: self.health_timeout_s * 4 / 3 if shared else STALL_S,
-                }.get(cause, self.membership_s)
+        return {Cause.NONE: 0, Cause.EXIT: 0, Cause.COLD_START: 0, Cause.RECONNECT: RECONNECT_S,
+                Cause.LINK: 2 * self.membership_s, Cause.DAEMON: DAEMON_GRACE_S,
+                Cause.STALL: self.health_timeout_s * 4 / 3 if shared else STALL_S}.get(cause, self.membership_s)
 
     def outage_s(self, cause: Cause, shared: bool) -> float:
         """The longest time without commits after one fault of the primary."""
-        waits = {Cause.REBOOT: ELECTION_WAIT_S, Cause.REBUILD: ELECTION_WAIT_S + REBUILD_S}.get(cause, 0)
+        election_s = 0 if shared else ELECTION_WAIT_S
+        waits = {Cause.REBOOT: election_s, Cause.COLD_START: POWER_OFF_S + DAEMON_GRACE_S + election_s,
+                 Cause.REBUILD: election_s + REBUILD_S}.get(cause, 0)
         delay = 0 if cause in (Cause.NONE, Cause.EXIT, Cause.RECONNECT) else FAILOVER_DELAY_S
-        return self.detection_s(cause, shared) + delay + (0 if shared else waits) + RECOVERY_S
+        return self.detection_s(cause, shared) + delay + waits + RECOVERY_S
 
     def pause_s(self, cause: Cause) -> float:
         """The longest pause of a healthy primary whose commits wait for the failed replica."""

@@ -72,7 +72,7 @@ def played(faults, outage=0.1, then="db1", layout=THREE, timings=DEFAULT, at=FAU
         history.last = record(back, "phase", None, outage_ms=1000 * outage, blocked_ms=0, planned=history.planned,
                               text=f"orders is online on {node}")
         history.records = [history.last]
-        history.alerts.append(alert("restarted", at=back + 5) if node == "db1"
+        history.alerts.append(alert("restarted", "restarted on db1", back + 5) if node == "db1"
                               else alert("failover", f"orders failed over to {node}", back + 5))
     return replace(history, **changed)
 
@@ -324,8 +324,8 @@ class Status(Case):
 
 class Outages(Case):
     def test_length(self):
-        for seen, right, wrong in ((1.4, (1.0, 2.2), (0, 0.2, 3.5)), (0.5, (0.2,), (0,)), (10, (8, 12), (6, 14))):
-            history = played("power-cut/db1", seen, "db2")
+        for seen, right, wrong in ((1.4, (1.0, 2.2), (0, 0.2, 3.5)), (0.5, (0.2,), (0,)), (20, (18, 22), (17, 23))):
+            history = played("reset/db1", seen, "db2")
             for said in right:
                 self.accepts(reporting(history, outage_ms=1000 * said))
             for said in wrong:
@@ -335,6 +335,10 @@ class Outages(Case):
         history = played("power-cut/db1", 2.4, "db2")
         self.accepts(reporting(history, time_ms=100_400, outage_ms=400))
         self.rejects(reporting(played("power-cut/db1", 4, "db2"), time_ms=100_400, outage_ms=400), "wrong-outage")
+
+    def test_the_history_can_record_an_early_takeover_later(self):
+        history = played("power-cut/db1", 2, "db2", SHARED)
+        self.accepts(replace(history, records=[history.last | {"time_ms": 104_000}]))
 
     def test_every_failover_has_a_record(self):
         rounds = [played(f"{name}/db1", 2, "db2") for name, kind in plan.FAULTS.items() if Harm.SERVER in kind.harm]
@@ -372,7 +376,8 @@ class Alerts(Case):
     def test_an_outage_without_a_failover(self):
         history = played("hung-server/db1,db2", REPAIRED - FAULT, layout=PAIR)
         self.accepts(history)
-        for wrong in ([], [alert("copies-few")], [alert("not-served", at=REPAIRED + 61)]):
+        for wrong in ([], [alert("copies-few")], [alert("restarted", "restarted on db2")],
+                      [alert("not-served", at=REPAIRED + 61)]):
             self.rejects(replace(history, alerts=wrong), "no-alert")
         self.accepts(played("hung-server/db2", 4, layout=PAIR, alerts=[]))
 
@@ -430,21 +435,21 @@ class Limits(Case):
         self.accepts(replace(self.lost(3), earlier_remedies=resumed))
         self.rejects(replace(self.lost(3, self.QUARANTINED), earlier_remedies=resumed), "wrong-limit")
 
-    def after(self, earlier, fault, then):
-        """On shared disks, after the earlier server processes on these nodes."""
-        history = played(fault, 2, then, SHARED, LIMITED)
-        nodes = earlier.split()
+    def after(self, earlier, fault, then, cause="kill-server"):
+        """On shared disks, after earlier server processes on these nodes, each of which ended with `cause`."""
+        history, nodes = played(fault, 2, then, SHARED, LIMITED), earlier.split()
         written = [commit._replace(node=nodes[at], timeline=at - len(nodes)) if (at := commit.row // 100) < len(nodes)
                    else commit for commit in history.commits]
-        return replace(history, commits=written, served=written)
+        return replace(history, commits=written, served=written,
+                       earlier_steps=[Step(cause, (node,), 10 * at + 9.95) for at, node in enumerate(nodes)])
 
     def test_the_third_failover_waits_for_the_administrator(self):
-        self.accepts(self.after("db2", "hung-disk/db1", "db2"))
-        third = self.after("db3 db2", "hung-disk/db1", "db2")
+        second, third = (self.after(earlier, "kill-server/db1", "db2") for earlier in ("db2", "db3 db2"))
+        self.accepts(second)
+        self.accepts(self.after("db3 db2", "kill-server/db1", "db2", cause="power-cut"))
         self.rejects(third, "wrong-limit")
-        self.accepts(saying(replace(third, remedies=[Remedy(101, self.FAILED.command)]), 100, 101,
-                            reached=(self.FAILED,)))
-        self.rejects(saying(self.after("db2", "hung-disk/db1", "db2"), 100, 101, reached=(self.FAILED,)), "wrong-limit")
+        self.accepts(saying(third, 100, 101, reached=(self.FAILED,)))
+        self.rejects(saying(second, 100, 101, reached=(self.FAILED,)), "wrong-limit")
 
     def test_the_fourth_crash_causes_a_failover(self):
         self.accepts(self.after("db1 db1", "kill-server/db1", "db1'"))

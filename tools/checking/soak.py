@@ -34,7 +34,7 @@ FIXED = {
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
     "postgresql/shared/default-limits": (
-        "kill-server/primary", "kill-server/primary+bulk", "kill-server/primary+lock", "kill-server/primary+float",
+        *["kill-server/primary"] * 12,      # three restarts on each node, and two failovers
         "power-cut/primary", "hung-disk/primary", "partition/primary"),
     "mariadb/shared": ("none/primary+lock+bulk", "kill-holdfastd/primary", "drop-outbound/replica", "reset/primary"),
     "mysql/shared": ("switchover/primary", "stuttering-disk/primary", "cut-1s/primary", "kill-corosync/replica"),
@@ -49,7 +49,9 @@ def _job(name: str, setup: str, *arguments: str) -> Job:
 
 
 def _fixed(name: str, setup: str, draws: tuple[str, ...]) -> Job:
-    return replace(_job(name, setup, "--draw", *draws), tests=list(draws))
+    """drill/soak numbers the repetitions of a draw, as in `reset/primary#2`."""
+    tests = [f"{draw}#{count + 1}" if (count := draws[:at].count(draw)) else draw for at, draw in enumerate(draws)]
+    return replace(_job(name, setup, "--draw", *draws), tests=tests)
 
 
 def jobs(full: bool) -> Iterator[Job]:
