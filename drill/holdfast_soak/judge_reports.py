@@ -132,10 +132,10 @@ def _is_critical(alert: Json) -> bool:
 
 
 def _tells_outage(primary: str, alert: Json) -> bool:
-    if alert["code"] == "restarted" and primary not in _text(alert):        # of a replica
+    """Neither the end of an earlier incident nor the restart of a replica does."""
+    if alert["kind"] in ("over", "eased") or (alert["code"] == "restarted" and primary not in _text(alert)):
         return False
-    return _is_critical(alert) or (alert["kind"] != "over" and alert["code"] in OUTAGE) or bool(
-        PROMOTION.search(_text(alert)))
+    return _is_critical(alert) or alert["code"] in OUTAGE or bool(PROMOTION.search(_text(alert)))
 
 
 def _of_change(change: Change) -> Incident:
@@ -172,7 +172,7 @@ def incidents(history: History) -> Iterator[Incident]:
 
 def unalerted(history: History) -> Iterator[Incident]:
     for incident in incidents(history):
-        latest = {alert["trouble"]: alert for alert in history.alerts if alert["time_ms"] / 1000 <= incident.start}
+        latest = {alert["trouble"]: alert for alert in history.alerts if alert["time_ms"] / 1000 <= incident.end}
         if not (any(alert["kind"] not in ("over", "past") and incident.still_open(alert) for alert in latest.values())
                 or any(incident.start < alert["time_ms"] / 1000 < incident.end + ALERT_S
                        and incident.reported_by(alert) for alert in history.alerts)):

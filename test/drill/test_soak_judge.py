@@ -377,6 +377,7 @@ class Alerts(Case):
         history = played("hung-server/db1,db2", REPAIRED - FAULT, layout=PAIR)
         self.accepts(history)
         for wrong in ([], [alert("copies-few")], [alert("restarted", "restarted on db2")],
+                      [alert("not-served", kind="eased")],
                       [alert("not-served", at=REPAIRED + 61)]):
             self.rejects(replace(history, alerts=wrong), "no-alert")
         self.accepts(played("hung-server/db2", 4, layout=PAIR, alerts=[]))
@@ -385,7 +386,9 @@ class Alerts(Case):
         history = played("hung-server/db1,db2", REPAIRED - FAULT, layout=PAIR, earlier_alerts=2)
         earlier = alert("not-served", at=50, severity="critical")
         self.accepts(replace(history, alerts=[earlier]))
-        self.rejects(replace(history, alerts=[earlier, earlier | {"kind": "over", "severity": "ok"}]), "no-alert")
+        for at in (60, FAULT + 3):
+            over = earlier | {"kind": "over", "severity": "ok", "time_ms": 1000 * at}
+            self.rejects(replace(history, alerts=[earlier, over]), "no-alert")
 
     def test_a_restart(self):
         history = played("kill-server/db1", 1, "db1'", SHARED)

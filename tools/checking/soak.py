@@ -17,7 +17,7 @@ QUICK = ("port-blocked/primary+storm", "stop-corosync/others+lock", "power-cut/r
 FIXED = {
     "postgresql/replicated": (
         *QUICK, "hung-holdfastd/primary", "drop-one-link/primary", "packet-loss/replica", "rewind-loses-target/primary",
-        "rewind-loses-source/primary"),
+        "rewind-loses-source/primary", "udp-blocked/primary+port-blocked/primary+long"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary"),
@@ -30,11 +30,11 @@ FIXED = {
     "mariadb/replicated/pair": (
         "udp-blocked/primary+kill-server/primary+long", "replication-blocked/replica+power-cut/primary+required-0",
         "power-cut/replica+storm+required-1+unattended", "hung-holdfastd/primary+kill-server/primary+at-once",
-        "stop-holdfastd/replica+udp-blocked/primary+required-1+long"),
+        "stop-holdfastd/replica+udp-blocked/primary+required-1+very-long"),
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
     "postgresql/shared/default-limits": (
-        *["kill-server/primary"] * 12,      # three restarts on each node, and two failovers
+        *["kill-server/primary"] * 6,       # three restarts, two failovers, and the failed state
         "power-cut/primary", "hung-disk/primary", "partition/primary"),
     "mariadb/shared": ("none/primary+lock+bulk", "kill-holdfastd/primary", "drop-outbound/replica", "reset/primary"),
     "mysql/shared": ("switchover/primary", "stuttering-disk/primary", "cut-1s/primary", "kill-corosync/replica"),
