@@ -121,7 +121,7 @@ FAULTS = {
                           REACTION_S),
     "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, Cause.NODE, ANY, REACTION_S),
 
-    "switchover": Kind(sequences.switchover, Harm.SERVER, Cause.NONE, "primary", planned=True, alone=True),
+    "switchover": Kind(sequences.switchover, Harm.SERVER, Cause.REQUEST, "primary", planned=True, alone=True),
     "cold-start": Kind(sequences.cold_start, Harm.ALL, Cause.COLD_START, hold_s=0, alone=True),
     "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, Cause.REBOOT, "primary",

@@ -13,6 +13,7 @@ POWER_OFF_S = 3         # the length of the power outage before a cold start
 
 # Allowances for a loaded host
 RECOVERY_S = 10         # a promotion or crash recovery, and the clients' reconnection
+STOP_S = 6              # a clean stop of the server
 REBUILD_S = 30          # a rewind or a full copy of the small database
 PAUSE_S = 6             # a delay of commits on a server that keeps running
 REPORT_S = 2            # for status to show what a node has detected
@@ -32,6 +33,7 @@ REJOIN_PAUSE_S = 40     # Corosync's longest pause after a partial partition
 class Cause(enum.Enum):
     """How the cluster detects a fault."""
     NONE = enum.auto()          # there is nothing to detect
+    REQUEST = enum.auto()       # an administrator asks for a clean stop
     EXIT = enum.auto()          # the server's process ends
     RECONNECT = enum.auto()     # a replication connection ends
     NODE = enum.auto()          # Corosync drops the node
@@ -60,7 +62,7 @@ class Timings:
         return 2.2 * (2 if self.tolerant else 0.5)
 
     def detection_s(self, cause: Cause, shared: bool) -> float:
-        return {Cause.NONE: 0, Cause.EXIT: 0, Cause.COLD_START: 0, Cause.RECONNECT: RECONNECT_S,
+        return {Cause.NONE: 0, Cause.REQUEST: 0, Cause.EXIT: 0, Cause.COLD_START: 0, Cause.RECONNECT: RECONNECT_S,
                 Cause.LINK: 2 * self.membership_s, Cause.DAEMON: DAEMON_GRACE_S,
                 Cause.STALL: self.health_timeout_s * 4 / 3 if shared else STALL_S}.get(cause, self.membership_s)
 
@@ -68,8 +70,8 @@ class Timings:
         """The longest time without commits after one fault of the primary."""
         election_s = 0 if shared else ELECTION_WAIT_S
         waits = {Cause.REBOOT: election_s, Cause.COLD_START: POWER_OFF_S + DAEMON_GRACE_S + election_s,
-                 Cause.REBUILD: election_s + REBUILD_S}.get(cause, 0)
-        delay = 0 if cause in (Cause.NONE, Cause.EXIT, Cause.RECONNECT) else FAILOVER_DELAY_S
+                 Cause.REBUILD: election_s + REBUILD_S, Cause.REQUEST: STOP_S}.get(cause, 0)
+        delay = 0 if cause in (Cause.NONE, Cause.REQUEST, Cause.EXIT, Cause.RECONNECT) else FAILOVER_DELAY_S
         return self.detection_s(cause, shared) + delay + waits + RECOVERY_S
 
     def pause_s(self, cause: Cause) -> float:

@@ -175,7 +175,7 @@ class Service(Case):
     def test_each_fault_has_its_own_limit(self):
         for fault, timings, right, wrong in (
                 ("kill-server", DEFAULT, 9, 11), ("power-cut", DEFAULT, 12, 14), ("power-cut", TOLERANT, 16, 17),
-                ("port-blocked", DEFAULT, 19, 21), ("reset", DEFAULT, 22, 24), ("switchover", TOLERANT, 9, 17)):
+                ("port-blocked", DEFAULT, 19, 21), ("reset", DEFAULT, 22, 24), ("switchover", TOLERANT, 15, 17)):
             with self.subTest(fault=fault, timings=timings):
                 self.accepts(played(f"{fault}/db1", right, "db2", timings=timings))
                 self.rejects(played(f"{fault}/db1", wrong, "db2", timings=timings), "no-service")
