@@ -24,7 +24,7 @@ INCIDENTS = (
     "cut-5s/replica+storm+required-1", "partition/primary+reset/primary+float+required-1+unattended",
     "partition/primary+stray-files", "end-senders/primary+expired-login", "kill-server/primary+role-settings",
     "replication-blocked/others+report+unattended", "none/primary+lock+bulk",
-    "udp-blocked/primary+very-long", "power-cut/others+very-long",
+    "udp-blocked/primary+very-long", "power-cut/others+very-long", "hung-server/replica+hung-disk/primary+long",
 )
 
 

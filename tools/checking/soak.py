@@ -23,7 +23,7 @@ FIXED = {
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
-        "snapshot-old-role/primary", "hung-server/replica+hung-disk/primary+long"),
+        "snapshot-old-role/primary", "hung-server/primary"),
     "postgresql/replicated/pair/default-limits": (
         "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
         "power-cut/replica+port-blocked/primary", "full-root-disk/primary"),
