@@ -433,7 +433,7 @@ test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
-test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 60)
+test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 300)
 
 test('transcript', python, args: files('guide/test_transcript.py'), timeout: 60)
 

@@ -41,9 +41,6 @@ instances:
 # The default limits stop a node or server that fails several times an hour. Here one fails every few seconds.
 NO_QUARANTINE = "quarantine: {failures: 0}\n"
 NO_LIMITS = "    failure: {restarts: unlimited, failovers: unlimited, retry: 2s}\n"
-# Corosync busy-waits while it forms a membership. With real-time priority, two nodes then occupy both cores of a small
-# host and starve their own network threads, which stops every server and client for seconds.
-COROSYNC = "exec /usr/bin/nice -n -15 /usr/bin/setpriv --bounding-set -sys_nice /usr/sbin/corosync -f\n"
 POSTGRESQL_SETTINGS = "shared_buffers = 16MB\nmax_connections = 40\nmin_wal_size = 32MB\nmax_wal_size = 64MB\n"
 MYSQL_PREFIX = CACHE / "mysql-8.4"
 MYSQLD_SETTINGS = "innodb_buffer_pool_size: 32M, skip_name_resolve: on, max_connections: 40"
@@ -79,11 +76,8 @@ class SoakCluster:
     @contextmanager
     def running(self, pause_s: float) -> Iterator[None]:
         """`pause_s` is the time between two commits through the virtual IP address."""
-        self.world.bring_up(bare=True)
+        self.world.bring_up()
         with self.lab, kept(self.lab, "soak"):
-            for node in self.lab.nodes:
-                node.put(COROSYNC, "/etc/lab/services/corosync")
-            self.world.form_cluster()
             self._create_database()
             self.world.yaml += self.timings.yaml + self._configuration(self._start_receiver())
             self.apply()

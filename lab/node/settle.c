@@ -61,7 +61,14 @@ static void define_services(const struct identity *self)
     }
     if (self->paths > 1)
         define_multipath();
-    define_service("corosync", "exec /usr/sbin/corosync -f\n", false);
+    /* Corosync busy-waits while it forms a membership. With real-time priority, two native nodes
+     * would occupy both cores of a small host, and stop every lab for seconds. */
+    define_service("corosync",
+                   self->native
+                       ? "exec /usr/bin/nice -n -15 /usr/bin/setpriv --bounding-set -sys_nice "
+                         "/usr/sbin/corosync -f\n"
+                       : "exec /usr/sbin/corosync -f\n",
+                   false);
     define_service("corosync-qdevice", "exec /usr/sbin/corosync-qdevice -f\nafter corosync\n",
                    false);
     define_service("holdfastd", "exec /usr/local/sbin/holdfastd\nafter corosync\n", false);
