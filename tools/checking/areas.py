@@ -17,7 +17,7 @@ AREAS = {
     "administration": ("administration diagnostics versions export said words", "config_history_and_rollback"),
     "nodes": ("setup* removal* replacing*", "node_remove_and_back removal_waits_for_held_up_members"),
     "planning": ("demand drill validate", "drill_from_another_node"),
-    "engines": ("engines companions", "ocf_agent"),
+    "engines": ("engine* companions", "ocf_agent"),
     "mariadb": ("mariadb mariadb_apparmor copies_mariadb*", "copy_of_mariadb"),
     "sqlserver": ("sqlserver*", "sqlserver_move_and_drain"),
     "replicas": ("copies* arrays sites", "copy_takes_the_place_of_a_lost_disk"),

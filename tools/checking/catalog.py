@@ -87,7 +87,8 @@ def engine_versions() -> Iterator[Job]:
             engine, *version = scenario["name"].partition("version_")[2].split("_")
             shared = scenario["file"] == "engine_versions"
             server = f"{engine}-{'.'.join(version)}"
-            yield replace(scenarios.job_of([scenario], tolerant=True), name=f"engine-versions/{server}{'' if shared else '/replicated'}")
+            yield replace(scenarios.job_of([scenario], tolerant=True),
+                          name=f"engine-versions/{server}{'' if shared else '/replicated'}")
             if engine == "postgresql" and shared:
                 yield from without_cluster(server)
 
@@ -141,5 +142,5 @@ def jobs(full: bool, selectors: list[str]) -> list[Job]:
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
                          targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},
                          prepare=("tools/install-packages", "test/nvme/packages")))
-    # Host tests run one at a time and labs two at a time, so they start first. The other jobs fill the gaps.
-    return sorted(select(found, selectors), key=lambda job: not job.needs)
+    # Only a few labs and one host test can run at a time, so they start first. The other jobs fill the gaps.
+    return sorted(select(found, selectors), key=lambda job: ("kernels", "host", "native", "").index(job.needs))
