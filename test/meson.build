@@ -281,6 +281,7 @@ slow = ['test_driver_mariadb_access', 'test_driver_mariadb_files', 'test_driver_
 slow += 'test_driver_postgresql_promotion'
 slow += 'test_driver_postgresql_members'
 slow += 'test_driver_postgresql_repair'
+slow += ['test_core_arrange', 'test_place']
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),
@@ -427,7 +428,8 @@ test('postgresql_module', python, args: [files('postgresql/test_module.py'), '/u
 
 foreach repository : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
   test('repository_' + repository.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
-    args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository])
+    args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository],
+    suite: repository == 'RemotePostgres' ? ['full'] : [])
 endforeach
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
@@ -505,7 +507,7 @@ test('wizard', python, args: [files('config/test_wizard.py'), holdfast.full_path
 
 test('man', python, args: [files('pages/test_man.py'), holdfast.full_path(), holdfastd.full_path(),
     tables.full_path(), meson.project_build_root() / 'pages'],
-  depends: [holdfast, holdfastd, tables, man_pages], timeout: 300)
+  depends: [holdfast, holdfastd, tables, man_pages], timeout: 300, suite: 'full')
 
 test('completion', python, args: [files('pages/test_completion.py'), holdfast.full_path(),
     tables.full_path(), meson.project_build_root() / 'pages'],
@@ -514,7 +516,8 @@ test('completion', python, args: [files('pages/test_completion.py'), holdfast.fu
 test('sqlserver_clients', python, args: files('sqlserver/test_clients.py'), timeout: 300)
 
 test('sqlserver_validate', python, depends: [holdfast, driver_tool],
-  args: [files('sqlserver/test_validate.py'), holdfast.full_path(), driver_tool.full_path()], timeout: 600)
+  args: [files('sqlserver/test_validate.py'), holdfast.full_path(), driver_tool.full_path()], timeout: 600,
+  suite: 'full')
 test('validate_bindir', python, args: [files('validate/test_bindir.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 
