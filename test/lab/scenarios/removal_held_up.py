@@ -58,8 +58,8 @@ def _remove(world, removed, remaining, fault, seconds):
     reloads = _reloads(world, "db1")
     with fault:
         world.cluster.run("db1", "node", "remove", removed, "--yes")
-        wait_until(lambda: phrases.EXIT_AFTER_REMOVAL.replace("db3", removed) in _log(world, removed, "holdfastd"), DEADLINE_S,
-                   f"{removed} knows that it was removed")
+        wait_until(lambda: phrases.EXIT_AFTER_REMOVAL.replace("db3", removed) in _log(world, removed, "holdfastd"),
+                   DEADLINE_S, f"{removed} knows that it was removed")
         time.sleep(seconds)         # the duration of the fault
         expect(_reloads(world, "db1") == reloads, f"Corosync does not reload while a member still lists {removed}")
         expect(world.cluster.status("db1")["cluster"]["quorate"], "db1 keeps its quorum")
