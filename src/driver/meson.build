@@ -36,7 +36,7 @@ agent_lib = static_library('holdfast-agent', agent_sources, include_directories:
   implicit_include_directories: false,
   dependencies: [base, jansson, xml.partial_dependency(compile_args: true, includes: true)])
 agent = declare_dependency(link_with: agent_lib, dependencies: [base, jansson])
-driver_dependencies = [pr, agent, uv, engine_dependencies, mnl, blkid, gnutls, tls, zstd, jansson]
+driver_dependencies = [core, pr, agent, uv, engine_dependencies, mnl, blkid, gnutls, tls, zstd, jansson]
 driver_lib = static_library('holdfast-driver', driver_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: driver_dependencies)
 driver = declare_dependency(link_with: driver_lib, dependencies: driver_dependencies)

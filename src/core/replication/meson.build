@@ -7,6 +7,7 @@ core_sources += files(
   'decide.c',
   'election.c',
   'failsafe.c',
+  'gate.c',
   'group.c',
   'history.c',
   'local.c',

@@ -1,0 +1,106 @@
+/* gate.c - decides what happens to a member's data. README.md has the same rules as a table. */
+#include "core/replication/gate.h"
+
+#include "base/planted.h"
+
+static bool has_consent(const struct hf_data_case *data)
+{
+    return data->order == HF_DATA_DISCARD || data->order == HF_DATA_REJOIN;
+}
+
+/* Whether the commits that the source lacks may be lost. */
+static bool is_expendable(const struct hf_data_case *data)
+{
+    return has_consent(data) ||
+           (data->order == HF_DATA_REWIND && !data->unmanaged && !data->source_skipped);
+}
+
+/* The present data may go. It stays until the new copy is complete, if both fit. */
+static enum hf_data_action replace(const struct hf_data_case *data)
+{
+    if (data->space == HF_SPACE_BESIDE)
+        return HF_VERDICT_REBUILD;
+    if (data->space == HF_SPACE_NONE || (data->queued && !HF_PLANTED(LAST_STANDBY_COPY_ERASED)))
+        return HF_VERDICT_WAIT;
+    return data->space == HF_SPACE_INSTEAD ? HF_VERDICT_ERASE : HF_VERDICT_REBUILD;
+}
+
+/* The present data must stay. */
+static enum hf_data_action preserve(const struct hf_data_case *data)
+{
+    bool fits = data->space == HF_SPACE_BESIDE || data->space == HF_SPACE_UNMEASURED;
+    return fits ? HF_VERDICT_SET_ASIDE : HF_VERDICT_RETAIN;
+}
+
+/* An earlier edition without any other order has already failed to follow. */
+static enum hf_data_action judge_contained(const struct hf_data_case *data)
+{
+    bool obsolete = data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_EARLIER;
+    if (!data->unusable && !obsolete)
+        return HF_VERDICT_FOLLOW;
+    return data->source_skipped && !has_consent(data) ? preserve(data) : replace(data);
+}
+
+/* An administrator may prefer contested data to the source, and can promote it only in place. */
+static enum hf_data_action judge_unproved(const struct hf_data_case *data)
+{
+    return data->contested && !data->unmanaged ? HF_VERDICT_RETAIN : preserve(data);
+}
+
+static enum hf_data_action judge_database(const struct hf_data_case *data)
+{
+    enum hf_data_action undo = data->unusable ? replace(data) : HF_VERDICT_REWIND;
+    switch (data->relation) {
+    case HF_RELATION_UNKNOWN:
+        return is_expendable(data) ? undo : HF_VERDICT_COMPARE;
+    case HF_RELATION_CONTAINED:
+        return judge_contained(data);
+    case HF_RELATION_DIVERGED:
+        return is_expendable(data) ? undo : judge_unproved(data);
+    case HF_RELATION_INCOMPARABLE:
+        return has_consent(data) ? replace(data) : judge_unproved(data);
+    case HF_RELATION_AHEAD:
+    case HF_RELATION_UNRELATED:
+    case HF_RELATIONS:
+        break;
+    }
+    bool lost = data->relation == HF_RELATION_AHEAD && HF_PLANTED(AHEAD_MADE_ANEW);
+    return has_consent(data) || lost ? replace(data) : HF_VERDICT_RETAIN;
+}
+
+static enum hf_data_action judge(const struct hf_data_case *data)
+{
+    bool database = data->contents != HF_CONTENTS_NONE && data->contents != HF_CONTENTS_FILES;
+    bool expected = data->contents == HF_CONTENTS_CURRENT || data->order == HF_DATA_ADOPT;
+    if (database && expected && data->relation == HF_RELATION_UNKNOWN && !data->unusable)
+        return HF_VERDICT_FOLLOW;
+    if (data->counted)
+        return HF_VERDICT_RETAIN;
+    if (data->contents == HF_CONTENTS_NONE)
+        return HF_VERDICT_ERASE;
+    if (data->order == HF_DATA_DISCARD || (!database && has_consent(data)))
+        return replace(data);
+    if (!database || (data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_DATABASE))
+        return HF_VERDICT_RETAIN;
+    return judge_database(data);
+}
+
+struct hf_data_verdict hf_data_judge(const struct hf_data_case *data)
+{
+    return (struct hf_data_verdict){judge(data)};
+}
+
+/* A coordinator may answer HF_SAID_FORKED alone with a rewind, so that is reported only for data
+ * which the cluster knows. */
+uint64_t hf_data_said(const struct hf_data_case *data)
+{
+    bool known = data->counted || data->order != HF_DATA_SPARE;
+    if (data->contents == HF_CONTENTS_NONE)
+        return HF_SAID_LOG_GONE;
+    if (data->contents == HF_CONTENTS_FILES || data->relation == HF_RELATION_UNRELATED ||
+        (!known && data->contents == HF_CONTENTS_DATABASE))
+        return HF_SAID_FOREIGN;
+    bool comparable = data->relation != HF_RELATION_INCOMPARABLE || data->order == HF_DATA_COMPARE;
+    return known && comparable && !data->unmanaged && !data->source_skipped ? HF_SAID_FORKED
+                                                                            : HF_SAID_UNMANAGED;
+}
