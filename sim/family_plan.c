@@ -405,7 +405,7 @@ static struct sim_family_cluster draw_cluster(uint64_t root)
     cluster.watchdog = sim_chance(&rng, 500);
     cluster.format = root < 2 || root % 4 == 0 ? HF_FORMAT_SECOND
                      : root % 8 == 3           ? HF_FORMAT_THIRD
-                                               : HF_FORMAT_FOURTH;
+                                               : HF_FORMAT_NEWEST;
     cluster.fence_agent = sim_chance(&rng, 350);
     cluster.no_reservations = cluster.fence_agent && !sim_chance(&rng, 500);
     cluster.required = root < 2 ? root == 1 : sim_chance(&rng, 400);

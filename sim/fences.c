@@ -37,7 +37,7 @@ static bool make(struct sim_world *world, uint64_t seed, fencing_fn *fencing, ui
         world->node[n].watchdog = watchdog_s;
         world->node[n].watchdog_s = watchdog_s;
         if (fencing == unreserved)
-            world->node[n].config.speaks = HF_FORMAT_FOURTH;
+            world->node[n].config.speaks = HF_FORMAT_NEWEST;
         if (fencing == with_nfs)
             world->node[n].config.speaks = HF_FORMAT_THIRD;
     }

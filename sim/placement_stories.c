@@ -403,7 +403,7 @@ static const struct sim_story *telling;
 static void upgrade_and_tell(struct sim_world *world, unsigned variant)
 {
     for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
-        sim_version(world, n, HF_FORMAT_FOURTH);
+        sim_version(world, n, HF_FORMAT_NEWEST);
         sim_daemon_kill(world, n);
         sim_daemon_start(world, n);
         pass(world, 5000);

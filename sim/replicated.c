@@ -99,7 +99,7 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
         family.member[layout->holder].log = family.acknowledged;
     }
     for (uint8_t n = 0; n < SIM_NODES; n++) {
-        world->node[n].config.speaks = layout->old_format ? HF_FORMAT_THIRD : HF_FORMAT_FOURTH;
+        world->node[n].config.speaks = layout->old_format ? HF_FORMAT_THIRD : HF_FORMAT_NEWEST;
         world->node[n].watchdog = layout->watchdog;
     }
     world->first = sim_bit(layout->nodes) - 1;

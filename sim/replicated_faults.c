@@ -87,9 +87,9 @@ static void upgrade(struct sim_world *world, uint8_t first, bool begins)
 {
     for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
         const struct sim_node *node = &world->node[n];
-        if (node->config.speaks == HF_FORMAT_FOURTH || (n == first) != begins)
+        if (node->config.speaks == HF_FORMAT_NEWEST || (n == first) != begins)
             continue;
-        sim_version(world, n, HF_FORMAT_FOURTH);
+        sim_version(world, n, HF_FORMAT_NEWEST);
         sim_doubt_members(world); /* format 3 has not recorded its promotions */
         if (node->daemon && !node->frozen) {
             sim_daemon_kill(world, n);

@@ -20,9 +20,10 @@
 #define HF_FORMAT_SECOND 2u  /* of all that the first release cannot carry */
 #define HF_FORMAT_THIRD 3u   /* adds data stamps */
 #define HF_FORMAT_FOURTH 4u  /* adds quorum commit and the data history */
-#define HF_FORMAT_PLANNED 5u /* the newest one that the tables have fields of */
+#define HF_FORMAT_FIFTH 5u   /* of release 0.4.0 */
+#define HF_FORMAT_PLANNED 6u /* the newest one that the tables have fields of */
 #ifndef HF_FORMAT_NEWEST
-#define HF_FORMAT_NEWEST 4u /* what this build speaks */
+#define HF_FORMAT_NEWEST 5u /* what this build speaks */
 #endif
 
 _Static_assert(HF_FORMAT_NEWEST >= HF_FORMAT_FIRST && HF_FORMAT_NEWEST <= HF_FORMAT_PLANNED,

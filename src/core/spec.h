@@ -206,7 +206,7 @@ struct hf_instance_spec {
     uint16_t together_with[HF_RELATIONS_MAX];
     uint8_t companion_count;
     struct hf_companion_spec companions[HF_COMPANIONS_MAX];
-    char description[HF_DESCRIPTION_MAX]; /* for people; since format 5 */
+    char description[HF_DESCRIPTION_MAX]; /* for people; only in HF_FORMAT_PLANNED */
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

@@ -70,7 +70,7 @@ struct hf_instance_state {
     uint64_t failovers[HF_FAILOVERS_KEPT]; /* wall clock of the latest failovers it caused */
     struct hf_takeover takeover;
     char detail[HF_PATH_MAX];        /* what the driver said of the last failure, "" = nothing */
-    uint32_t owners_had;             /* how often it got an owner; since format 5 */
+    uint32_t owners_had;             /* how often it got an owner; only in HF_FORMAT_PLANNED */
     uint64_t measured[HF_RESOURCES]; /* what it needs, where nothing is stated; 0 = not known */
     uint8_t companions_down;         /* set of its companions that do not run where it is */
     uint8_t heir;   /* may take it over before that is decided, or HF_NODE_NONE (early_power.c) */

@@ -203,7 +203,7 @@ static const struct hf_field instance_rows[] = {
     HF_LIST(I, 25, HF_FIELD_U16, apart_from, apart_count),
     HF_LIST(I, 26, HF_FIELD_U16, together_with, together_count),
     HF_STRUCTS(I, 50, companions, companion_count, &companion_table),
-    HF_TEXT_SINCE(5, I, 27, description),
+    HF_TEXT_SINCE(HF_FORMAT_PLANNED, I, 27, description),
     /* Behind all that the first release knows, and left out unless stated. */
     HF_U32(I, 53, recovery.within_ms),
     HF_ROW(I, 54, HF_FIELD_BOOL, recovery.warm, 1, 1),

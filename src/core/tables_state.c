@@ -52,7 +52,7 @@ static const struct hf_field instance_rows[] = {
     HF_LIST(I, 14, HF_FIELD_U64, failovers, failover_count),
     HF_STRUCT(I, 15, takeover, &takeover_table),
     HF_TEXT(I, 16, detail),
-    HF_U32_SINCE(5, I, 17, owners_had),
+    HF_U32_SINCE(HF_FORMAT_PLANNED, I, 17, owners_had),
     HF_FIXED(I, 45, HF_FIELD_U64, measured),
     HF_U8(I, 50, companions_down),
     HF_NODE(I, 55, heir),
