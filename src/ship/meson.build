@@ -13,7 +13,6 @@ ship_lib_sources = files(
   'look.c',
   'part.c',
   'range.c',
-  'replace.c',
   'replace_build.c',
   'replace_install.c',
   'replace_job.c',

@@ -25,31 +25,6 @@ static struct hf_ship_path kept_suffix(const struct hf_replacement *job)
                    hf_json_uint(job->ship->order, "begun_ms"));
 }
 
-static struct hf_ship_path journal_path(const struct hf_replacement *job)
-{
-    return hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data);
-}
-
-static int move(struct hf_replacement *job, json_t *journal)
-{
-    if (hf_replace_move(job, journal) < 0)
-        return -EIO;
-    if (hf_theirs_unlink(job->ship->user, journal_path(job).text) < 0)
-        return hf_ship_fail(job->ship, "cannot delete %s: %s", journal_path(job).text,
-                            strerror(errno));
-    return hf_replace_sync(job);
-}
-
-int hf_replace_finish_moves(struct hf_replacement *job)
-{
-    json_auto_t *journal = hf_ship_read(job->ship->user, journal_path(job).text);
-    if (journal)
-        return move(job, journal);
-    return errno == ENOENT ? 0
-                           : hf_ship_fail(job->ship, "cannot read %s: %s", journal_path(job).text,
-                                          strerror(errno));
-}
-
 static void report_previous(struct hf_replacement *job, const char *kept)
 {
     json_t *all = json_array();
@@ -108,7 +83,7 @@ static int exchange(struct hf_replacement *job, json_t *locations, const char *k
     json_auto_t *journal = hf_replace_as_user(job, get_ready) < 0
                                ? NULL
                                : hf_replace_plan(job, hf_json_text(job->record, "source"), kept);
-    return journal ? move(job, journal) : -EIO;
+    return journal ? hf_replace_complete(job, journal) : -EIO;
 }
 
 static int set_aside(struct hf_replacement *job, const char *kept)

@@ -45,28 +45,6 @@ int hf_replace_as_user(struct hf_replacement *job, hf_replace_fn *work)
                                          : 0;
 }
 
-/* The engine's user can edit the file from which `other` comes, so root trusts none of its paths.
- */
-int hf_replace_locate(struct hf_replacement *job, const json_t *request, json_t *other)
-{
-    json_t *all = job->described;
-    if (job->layout->locations(job->ship, request, all) < 0)
-        return hf_ship_fail(job->ship, HF_REPLACE_UNSUPPORTED, job->ship->error.text);
-    for (void *at = json_object_iter(other); at; at = json_object_iter_next(other, at))
-        (void)json_object_del(json_object_iter_value(at), "trusted");
-    (void)json_object_update_missing(all, other);
-    for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
-        const char *role = json_object_iter_key(at);
-        json_t *about = json_object_iter_value(at);
-        if (other && (!json_object_get(other, role) ||
-                      hf_json_bool(json_object_get(other, role), "abandoned")))
-            (void)json_object_set(about, "abandoned", json_true());
-        if (strchr(role, '/') || hf_replace_add(job, role, about) < 0)
-            return -EIO;
-    }
-    return 0;
-}
-
 /* A request without "bytes" needs a copy of the current files, unless it links them. */
 static uint64_t bytes_for(const struct hf_replacement *job, const struct hf_location *at)
 {
@@ -106,18 +84,6 @@ static int check_space(const struct hf_replacement *job, const struct hf_locatio
                         "needed. Enlarge the file system, or delete %s.before-*",
                         at->path.text, hf_size((double)room.free).text, hf_size((double)bytes).text,
                         at->stem.text);
-}
-
-void hf_replace_empty(const struct hf_replacement *job, const char *suffix)
-{
-    for (size_t k = 0; k < job->count; k++) {
-        struct hf_ship_path directory = hf_location_sibling(&job->locations[k], suffix);
-        json_auto_t *names = hf_ship_names(NULL, directory.text);
-        for (size_t n = 0; n < json_array_size(names); n++)
-            (void)hf_ship_remove(
-                hf_ship_path("%s/%s", directory.text, json_string_value(json_array_get(names, n)))
-                    .text);
-    }
 }
 
 /* The engine finds each location's work directory at into/ROLE. */

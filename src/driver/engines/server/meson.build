@@ -12,6 +12,7 @@ driver_sources += files(
   'credentials.c',
   'examine.c',
   'home.c',
+  'locations.c',
   'login.c',
   'manual.c',
   'memory.c',

@@ -1,11 +1,11 @@
 /*
- * replace.c - the locations of a database, and the moves that replace their files.
+ * locations.c - the locations of a database, and the moves that replace their files.
  *
  * Root only creates and removes empty directories. The engine's user moves the files in two phases:
  * the current files out, then the new files in. A journal in the data directory lists the phases
  * that remain. Each phase can be repeated, so the job can be killed at any moment.
  */
-#include "ship/replace.h"
+#include "driver/engines/server/locations.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -116,6 +116,28 @@ int hf_replace_add(struct hf_replacement *job, const char *role, const json_t *a
     return r;
 }
 
+/* The engine's user can edit the file from which `other` comes, so root trusts none of its paths.
+ */
+int hf_replace_locate(struct hf_replacement *job, const json_t *request, json_t *other)
+{
+    json_t *all = job->described;
+    if (job->layout->locations(job->ship, request, all) < 0)
+        return hf_ship_fail(job->ship, HF_REPLACE_UNSUPPORTED, job->ship->error.text);
+    for (void *at = json_object_iter(other); at; at = json_object_iter_next(other, at))
+        (void)json_object_del(json_object_iter_value(at), "trusted");
+    (void)json_object_update_missing(all, other);
+    for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
+        const char *role = json_object_iter_key(at);
+        json_t *about = json_object_iter_value(at);
+        if (other && (!json_object_get(other, role) ||
+                      hf_json_bool(json_object_get(other, role), "abandoned")))
+            (void)json_object_set(about, "abandoned", json_true());
+        if (strchr(role, '/') || hf_replace_add(job, role, about) < 0)
+            return -EIO;
+    }
+    return 0;
+}
+
 /* The files of the disk stay, and so does a directory that contains another location. */
 static bool stays(const struct hf_replacement *job, const struct hf_location *at, const char *name)
 {
@@ -175,6 +197,18 @@ void hf_replace_prune(const struct hf_replacement *job, const char *suffix)
 {
     for (size_t n = 0; n < job->count; n++)
         (void)open_sibling(&job->locations[n], suffix, false);
+}
+
+void hf_replace_empty(const struct hf_replacement *job, const char *suffix)
+{
+    for (size_t k = 0; k < job->count; k++) {
+        struct hf_ship_path directory = hf_location_sibling(&job->locations[k], suffix);
+        json_auto_t *names = hf_ship_names(NULL, directory.text);
+        for (size_t n = 0; n < json_array_size(names); n++)
+            (void)hf_ship_remove(
+                hf_ship_path("%s/%s", directory.text, json_string_value(json_array_get(names, n)))
+                    .text);
+    }
 }
 
 /* ---- Moves ---- */
@@ -308,4 +342,29 @@ static int run_phases(void *argument)
 int hf_replace_move(struct hf_replacement *job, json_t *journal)
 {
     return hf_theirs_do(job->ship->user, run_phases, &(struct moves){job, journal});
+}
+
+static struct hf_ship_path journal_path(const struct hf_replacement *job)
+{
+    return hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data);
+}
+
+int hf_replace_complete(struct hf_replacement *job, json_t *journal)
+{
+    if (hf_replace_move(job, journal) < 0)
+        return -EIO;
+    if (hf_theirs_unlink(job->ship->user, journal_path(job).text) < 0)
+        return hf_ship_fail(job->ship, "cannot delete %s: %s", journal_path(job).text,
+                            strerror(errno));
+    return hf_replace_sync(job);
+}
+
+int hf_replace_finish_moves(struct hf_replacement *job)
+{
+    json_auto_t *journal = hf_ship_read(job->ship->user, journal_path(job).text);
+    if (journal)
+        return hf_replace_complete(job, journal);
+    return errno == ENOENT ? 0
+                           : hf_ship_fail(job->ship, "cannot read %s: %s", journal_path(job).text,
+                                          strerror(errno));
 }
