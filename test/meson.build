@@ -46,6 +46,7 @@ unit_tests = {
   'core/test_core_arrange': [core],
   'core/test_core_codec': [core],
   'core/test_core_format': [core],
+  'core/test_core_gate': [core],
   'core/test_core_join': [core],
   'core/test_core_lifecycle': [core],
   'core/test_core_local': [core],

@@ -255,6 +255,10 @@
     X(COMPANIONS_ON_REPLICA, 0, "companions also run beside a replica")                            \
     X(COMPANIONS_BEFORE_PROMOTION, 0, "companions start before the promotion has finished")        \
     X(RECOPY_IGNORES_OFFER, 0, "recopy rebuilds the demoted primary during a switchover")          \
+    X(RECOPY_REWINDS_DEMOTED, 0, "recopy of a standby rewinds the demoted primary")                \
+    X(REBUILDS_TOGETHER, 0, "two running replicas are erased at the same time")                    \
+    X(SET_ASIDE_DELETED, 0, "data that is not proved to be expendable is rebuilt")                 \
+    X(ERASED_BEFORE_BUILT, 0, "data is erased although the new copy fits beside it")               \
     X(NEVER_PROMOTED_VOTES, 0, "a never-promoted member keeps its vote at an election")            \
     X(NEVER_PROMOTED_RETAINED, 0, "a never-promoted member that is ahead is not rewound")          \
     X(FAILED_INSPECTION_STAYS, 0, "a failed inspection in maintenance blocks a restart")           \

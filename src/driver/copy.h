@@ -35,9 +35,10 @@ struct hf_driver_copy {
     uint64_t demoted_at;
     bool may_take_over; /* a leader would accept the primary role from the other site */
     bool leads;
-    bool made;     /* the state takes its disk to hold a copy: it must hear that none is there */
-    bool was_down; /* long enough for the other site to have been promoted meanwhile */
-    bool unsure;   /* a primary starts only once the other site has said that it does not serve */
+    bool made;      /* the state takes its disk to hold a copy: it must hear that none is there */
+    bool contested; /* see hf_data_case */
+    bool was_down;  /* long enough for the other site to have been promoted meanwhile */
+    bool unsure;    /* a primary starts only once the other site has said that it does not serve */
     uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
     char credentials[128]; /* "" = copies log in as the engine's user */
     char listens[2][48];   /* its own address, and the one that it has while it leads */

@@ -22,6 +22,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
+#include "driver/engines/server/copy_previous.h"
 #include "driver/engines/server/manual.h"
 #include "driver/engines/server/replacing.h"
 #include "driver/engines/server/speed.h"
@@ -192,7 +193,12 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
 {
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     struct hf_driver_reply none = {0};
-    if (request->op == HF_OP_ENGINE_START && is_partly_replaced(request)) {
+    struct hf_error error;
+    if (engine && engine->layout && request->op == HF_OP_ENGINE_START &&
+        hf_previous_settle(request, &error) < 0) {
+        hf_reply_fail(&none, HF_DRV_FAILED, 0, "cannot end an interrupted rebuild: %s", error.text);
+        (void)send_stamped(stamp, &none);
+    } else if (request->op == HF_OP_ENGINE_START && is_partly_replaced(request)) {
         hf_reply_fail(&none, HF_DRV_FAILED, 0,
                       "a restore or upgrade was interrupted; repeat the command");
         (void)send_stamped(stamp, &none);

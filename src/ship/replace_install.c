@@ -2,7 +2,6 @@
  */
 #include <fcntl.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -10,19 +9,10 @@
 #include "driver/disk/stamp.h"
 #include "ship/replace.h"
 
-static struct hf_ship_path kept_at(const char *kind, uint64_t time_ms)
-{
-    char text[32];
-    struct tm utc;
-    (void)strftime(text, sizeof(text), "%Y%m%d-%H%M%SZ",
-                   gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &utc));
-    return hf_ship_path("before-%s-%s", kind, text);
-}
-
 static struct hf_ship_path kept_suffix(const struct hf_replacement *job)
 {
-    return kept_at(hf_json_text(job->ship->order, "kind"),
-                   hf_json_uint(job->ship->order, "begun_ms"));
+    return hf_replace_suffix(hf_json_text(job->ship->order, "kind"),
+                             hf_json_uint(job->ship->order, "begun_ms"));
 }
 
 static void report_previous(struct hf_replacement *job, const char *kept)
@@ -168,7 +158,7 @@ int hf_replace_clean(struct hf_replacement *job)
                   "version", (int)hf_json_int(json_object_get(record, "request"), "version"));
     bool has_data = json_array_size(entries) && !hf_json_is(installed, "state", "emptied");
     int r = hf_json_bool(ship->order, "outdated") && hf_json_bool(ship->order, "keeps") && has_data
-                ? set_aside(job, kept_at("rebuild", hf_wall_ms()).text)
+                ? set_aside(job, hf_replace_suffix("rebuild", hf_wall_ms()).text)
                 : hf_replace_locate(job, request, locations);
     (void)json_object_set(job->record, "operation", json_object_get(record, "operation"));
     if (r < 0 || hf_replace_as_user(job, remove_work) < 0)

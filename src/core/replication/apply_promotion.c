@@ -79,6 +79,7 @@ static void supersede(const struct hf_group_update *g, struct hf_instance_state 
 {
     bool follows = old->copy.planned;
     bool rejoins = old->copy.forked && !old->copy.asked && g->state->format >= HF_FORMAT_THIRD;
+    rejoins |= old->copy.was_wanted && g->state->format >= HF_FORMAT_FIFTH;
     hf_update_end_turn(&old->copy);
     if (follows) {
         hf_update_follow(g, old, HF_DATA_ADOPT);
@@ -158,7 +159,7 @@ bool hf_update_vacate(const struct hf_group_update *g)
     return true;
 }
 
-/* After a promotion with accepted loss, the former primary retains its data. */
+/* Before format 5, the former primary stays stopped after a promotion with accepted loss. */
 static void follow_elected(const struct hf_group_update *g, unsigned k, uint16_t former)
 {
     struct hf_instance_state *one = &g->state->instances[g->members[k]];
@@ -177,12 +178,13 @@ static void follow_elected(const struct hf_group_update *g, unsigned k, uint16_t
     struct hf_reason why = hf_reason_make(HF_REASON_SUPERSEDED);
     why.instance = g->change->instance;
     if ((led || (voted && g->state->format < HF_FORMAT_FOURTH)) &&
-        g->change->reason.code == HF_REASON_PROMOTED_UNSAFE) {
+        g->change->reason.code == HF_REASON_PROMOTED_UNSAFE && g->state->format < HF_FORMAT_FIFTH) {
         hf_update_keep(g, one);
         one->reason = why;
     } else if (led && (one->owner == HF_NODE_NONE || one->goal == HF_GOAL_STOP)) {
-        bool rewinds = hf_history_judge(g->state, former, HF_SAID_FORKED) == HF_REJOIN_REWIND ||
-                       g->state->format < HF_FORMAT_FOURTH;
+        bool rewinds =
+            hf_history_judge(g->state, former, HF_SAID_FORKED, false) == HF_VERDICT_REWIND ||
+            g->state->format < HF_FORMAT_FOURTH;
         enum hf_copy_data data = rewinds ? HF_DATA_REWIND : HF_DATA_COMPARE;
         hf_update_follow(g, one, planned ? HF_DATA_ADOPT : data);
         hf_update_want(g, one, wanted);
@@ -294,8 +296,10 @@ static bool elect(const struct hf_group_update *g)
         return false;
     bool offline = !g->state->instances[former].wanted && !old->was_wanted;
     bool standby = g->root->standby; /* its leader is an ordinary replica from now on */
-    if (standby) {
+    /* Data that was retained because of the former primary is compared with the new one. */
+    if (standby || (g->state->format >= HF_FORMAT_FIFTH && code == HF_REASON_PROMOTED_UNSAFE))
         hf_update_resume_retained(g, HF_DATA_COMPARE);
+    if (standby) {
         hf_update_take_from_site(g);
         note_cause(g);
     }

@@ -4,7 +4,7 @@
  * the cluster had a cold start -> ask the other site (other_site.c)
  * a promotion is in progress   -> its next step (promotion.c)
  * the primary has failed       -> an election (vacancy.c), or a promotion on shared disks
- * a replica cannot replicate   -> rewind, rebuild or retain it (history.c)
+ * a replica cannot replicate   -> ask the gate (history.c, gate.c)
  * otherwise                    -> adjust the commit rule (sync_set.c)
  */
 #include "core/replication/decide.h"
@@ -150,10 +150,13 @@ static bool restart(const struct hf_replication *g, uint16_t i, enum hf_copy_cha
 static bool decide_on_former(const struct hf_replication *g)
 {
     uint16_t i = hf_copy_rejoiner(&g->core->state, g->leader);
-    return i != HF_INSTANCE_NONE && hf_member_runs(g->core, g->leader) &&
-           hf_member_report(g->core, g->leader)->copy_said & HF_SAID_FORMER_BACK &&
-           hf_history_judge(&g->core->state, i, HF_SAID_FORKED) == HF_REJOIN_REWIND &&
-           restart(g, i, HF_COPY_REWIND, HF_REASON_COPY_REWIND);
+    if (i == HF_INSTANCE_NONE || !hf_member_runs(g->core, g->leader) ||
+        !(hf_member_report(g->core, g->leader)->copy_said & HF_SAID_FORMER_BACK))
+        return false;
+    enum hf_data_action action = hf_history_judge(&g->core->state, i, HF_SAID_FORKED, false);
+    if (action == HF_VERDICT_COMPARE)
+        return restart(g, i, HF_COPY_COMPARE, HF_REASON_COPY_COMPARE);
+    return action == HF_VERDICT_REWIND && restart(g, i, HF_COPY_REWIND, HF_REASON_COPY_REWIND);
 }
 
 static enum hf_reason_code why_kept(const struct hf_replication *g, uint16_t i, uint64_t said)
@@ -188,6 +191,27 @@ static uint64_t observed_data(const struct hf_replication *g, uint16_t i)
     return superseded ? HF_SAID_FORKED : hf_replica_observed(g, i);
 }
 
+/* A rebuild may have to erase the data first, so running replicas take turns. One that commits or
+ * other members wait for does not queue. */
+static bool is_queued(const struct hf_replication *g, uint16_t i)
+{
+    const struct hf_state *state = &g->core->state;
+    if (i == g->leader)
+        return g->replicated && hf_standby_is_last_copy(g, i);
+    if (!hf_member_runs(g->core, i) || state->instances[i].copy.stand != HF_STAND_OUT)
+        return false;
+    for (unsigned k = 0; k < g->count; k++) {
+        const struct hf_copy_state *copy = &state->instances[g->members[k]].copy;
+        const struct hf_instance_state *one = &state->instances[g->members[k]];
+        bool rebuilds = copy->role == HF_COPY_FOLLOWS && !copy->made && copy->history.had_data &&
+                        (copy->data == HF_DATA_SPARE || copy->data == HF_DATA_DISCARD);
+        if (rebuilds && one->wanted && one->owner != HF_NODE_NONE && one->phase != HF_FAILED &&
+            !HF_PLANTED(REBUILDS_TOGETHER))
+            return true;
+    }
+    return false;
+}
+
 static bool decide_on_data(const struct hf_replication *g, unsigned k)
 {
     uint16_t i = g->members[k];
@@ -197,17 +221,21 @@ static bool decide_on_data(const struct hf_replication *g, unsigned k)
     if (said & HF_SAID_CRASH_UNSAFE && g->spec->required &&
         g->core->state.instances[i].copy.stand != HF_STAND_OUT && !HF_PLANTED(CRASH_RELEASES))
         return false;
-    switch (hf_history_judge(&g->core->state, i, said)) {
-    case HF_REJOIN_FOLLOW:
+    switch (hf_history_judge(&g->core->state, i, said, is_queued(g, i))) {
+    case HF_VERDICT_FOLLOW:
         return record_following(g, k);
-    case HF_REJOIN_COMPARE:
+    case HF_VERDICT_COMPARE:
+    case HF_VERDICT_SET_ASIDE:
         return restart(g, i, HF_COPY_COMPARE, HF_REASON_COPY_COMPARE);
-    case HF_REJOIN_REWIND:
+    case HF_VERDICT_REWIND:
         return restart(g, i, HF_COPY_REWIND, HF_REASON_COPY_REWIND);
-    case HF_REJOIN_REBUILD:
+    case HF_VERDICT_REBUILD:
+    case HF_VERDICT_ERASE:
         return restart(g, i, HF_COPY_ANEW, HF_REASON_COPY_ANEW);
-    case HF_REJOIN_KEEP:
+    case HF_VERDICT_RETAIN:
         return hf_replication_keep(g, i, why_kept(g, i, said));
+    case HF_VERDICT_WAIT:
+        break;
     }
     return false;
 }
@@ -249,9 +277,7 @@ static bool decide_standby(const struct hf_replication *g)
 {
     bool followed = g->root->lead && hf_member_runs(g->core, g->leader);
     for (unsigned k = 1; k < g->count; k++) {
-        uint16_t i = g->members[k];
-        bool judged = i == g->leader ? !hf_standby_spares(g, i) : followed;
-        if (judged && decide_on_data(g, k))
+        if ((followed || g->members[k] == g->leader) && decide_on_data(g, k))
             return true;
     }
     if (hf_decide_standby_leader(g))

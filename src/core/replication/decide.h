@@ -75,8 +75,8 @@ enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t
 /* The member that can best replace the leader, or HF_INSTANCE_NONE. */
 uint16_t hf_standby_successor(const struct hf_replication *g);
 struct hf_change hf_standby_change(const struct hf_replication *g, uint16_t i);
-/* Whether the member needs a rebuild, but has this site's only data. Another is built first. */
-bool hf_standby_spares(const struct hf_replication *g, uint16_t i);
+/* Whether the member has this site's only data, and another member can be built before it. */
+bool hf_standby_is_last_copy(const struct hf_replication *g, uint16_t i);
 
 /* sync_set.c */
 bool hf_decide_sync_set(const struct hf_replication *g);

@@ -19,8 +19,8 @@ static bool is_expendable(const struct hf_data_case *data)
 static enum hf_data_action replace(const struct hf_data_case *data)
 {
     if (data->space == HF_SPACE_BESIDE)
-        return HF_VERDICT_REBUILD;
-    if (data->space == HF_SPACE_NONE || (data->queued && !HF_PLANTED(LAST_STANDBY_COPY_ERASED)))
+        return HF_PLANTED(ERASED_BEFORE_BUILT) ? HF_VERDICT_ERASE : HF_VERDICT_REBUILD;
+    if (data->space == HF_SPACE_NONE || data->queued)
         return HF_VERDICT_WAIT;
     return data->space == HF_SPACE_INSTEAD ? HF_VERDICT_ERASE : HF_VERDICT_REBUILD;
 }
@@ -29,14 +29,20 @@ static enum hf_data_action replace(const struct hf_data_case *data)
 static enum hf_data_action preserve(const struct hf_data_case *data)
 {
     bool fits = data->space == HF_SPACE_BESIDE || data->space == HF_SPACE_UNMEASURED;
+    if (fits && HF_PLANTED(SET_ASIDE_DELETED))
+        return HF_VERDICT_REBUILD;
     return fits ? HF_VERDICT_SET_ASIDE : HF_VERDICT_RETAIN;
 }
 
 /* An earlier edition without any other order has already failed to follow. */
+static bool is_outdated(const struct hf_data_case *data)
+{
+    return data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_EARLIER;
+}
+
 static enum hf_data_action judge_contained(const struct hf_data_case *data)
 {
-    bool obsolete = data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_EARLIER;
-    if (!data->unusable && !obsolete)
+    if (!data->unusable && !is_outdated(data))
         return HF_VERDICT_FOLLOW;
     return data->source_skipped && !has_consent(data) ? preserve(data) : replace(data);
 }
@@ -76,8 +82,12 @@ static enum hf_data_action judge(const struct hf_data_case *data)
         return HF_VERDICT_FOLLOW;
     if (data->counted)
         return HF_VERDICT_RETAIN;
+    /* The other site does not start until a server here says that this site was not promoted. */
+    if (is_outdated(data) && data->source_silent)
+        return HF_VERDICT_FOLLOW;
+    bool foreign = data->relation == HF_RELATION_UNRELATED && !has_consent(data);
     if (data->contents == HF_CONTENTS_NONE)
-        return HF_VERDICT_ERASE;
+        return foreign ? HF_VERDICT_RETAIN : HF_VERDICT_ERASE;
     if (data->order == HF_DATA_DISCARD || (!database && has_consent(data)))
         return replace(data);
     if (!database || (data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_DATABASE))
@@ -95,7 +105,7 @@ struct hf_data_verdict hf_data_judge(const struct hf_data_case *data)
 uint64_t hf_data_said(const struct hf_data_case *data)
 {
     bool known = data->counted || data->order != HF_DATA_SPARE;
-    if (data->contents == HF_CONTENTS_NONE)
+    if (data->contents == HF_CONTENTS_NONE && data->relation != HF_RELATION_UNRELATED)
         return HF_SAID_LOG_GONE;
     if (data->contents == HF_CONTENTS_FILES || data->relation == HF_RELATION_UNRELATED ||
         (!known && data->contents == HF_CONTENTS_DATABASE))

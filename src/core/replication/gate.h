@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 
+#include "base/assert.h"
 #include "base/family.h"
 
 enum hf_data_contents {
@@ -52,6 +53,7 @@ struct hf_data_case {
     bool unmanaged; /* it may have acknowledged commits outside the commit rule */
     bool unusable;  /* it can neither follow nor be rewound, for example without the needed log */
     bool source_skipped; /* the source has skipped changes, so its log proves nothing */
+    bool source_silent;  /* the source is the other site, and does not answer */
     /* What the cluster knows. */
     enum hf_copy_data order; /* HF_DATA_REWIND is a proof; DISCARD and REJOIN are consent */
     bool counted;            /* the cluster relies on this data, and must hear of a change first */
@@ -79,6 +81,11 @@ struct hf_data_verdict hf_data_judge(const struct hf_data_case *data);
 
 /* The HF_SAID_* observations with which a node reports data that it retains. */
 uint64_t hf_data_said(const struct hf_data_case *data);
+
+static inline bool hf_verdict_discards(struct hf_data_verdict verdict)
+{
+    return verdict.action >= HF_VERDICT_REWIND;
+}
 
 static inline bool hf_verdict_builds(struct hf_data_verdict verdict)
 {

@@ -145,7 +145,8 @@ uint16_t hf_copy_rejoiner(const struct hf_state *state, uint16_t i)
     uint16_t members[HF_MEMBERS_MAX];
     for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
         const struct hf_copy_state *copy = &state->instances[members[k]].copy;
-        if (copy->role == HF_COPY_KEPT && copy->data == HF_DATA_REWIND && copy->forked)
+        if (copy->role == HF_COPY_KEPT && copy->data == HF_DATA_REWIND &&
+            (copy->forked || state->format >= HF_FORMAT_FIFTH))
             return members[k];
     }
     return HF_INSTANCE_NONE;

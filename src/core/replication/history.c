@@ -1,4 +1,4 @@
-/* history.c - records promotions, and chooses between following, rewinding and keeping. */
+/* history.c - records promotions, and describes a member to the gate from the cluster state. */
 #include "core/replication/history.h"
 
 #include "base/planted.h"
@@ -11,26 +11,57 @@ bool hf_history_predates_restore(const struct hf_state *state, uint16_t i)
            state->instances[i].copy.edition >> 16;
 }
 
-enum hf_rejoin hf_history_judge(const struct hf_state *state, uint16_t i, uint64_t said)
+/* A standby does not hear of the other site's promotions. */
+bool hf_history_is_contested(const struct hf_state *state, uint16_t i)
 {
-    const struct hf_copy_state *copy = &state->instances[i].copy;
-    bool replicated = hf_copy_is_replicated(state, i);
-    if (said & HF_SAID_AHEAD)
-        return HF_PLANTED(AHEAD_MADE_ANEW) ? HF_REJOIN_REBUILD : HF_REJOIN_KEEP;
-    if (said & HF_SAID_FOREIGN)
-        return HF_REJOIN_KEEP;
-    if (!(said & HF_SAID_FORKED))
-        return said & HF_SAID_LOG_GONE ? HF_REJOIN_REBUILD : HF_REJOIN_FOLLOW;
+    return hf_history_predates_restore(state, i) ||
+           (!state->instances[i].copy.history.term && !hf_copy_is_standby(state, i));
+}
+
+/* Format 3 records no history for a replicated instance. */
+static bool has_proof(const struct hf_state *state, uint16_t i, uint64_t said)
+{
+    if (state->instances[i].copy.forked || HF_PLANTED(REWOUND_WITHOUT_PROOF))
+        return true;
+    return state->format >= HF_FORMAT_FOURTH ? (said & HF_SAID_FORK_PROVED) != 0
+                                             : hf_copy_is_replicated(state, i);
+}
+
+static struct hf_data_case describe_diverged(const struct hf_state *state, uint16_t i,
+                                             uint64_t said)
+{
+    struct hf_data_case data = {.contents = HF_CONTENTS_EARLIER,
+                                .unmanaged = (said & HF_SAID_FOREIGN) != 0,
+                                .unusable = state->format < HF_FORMAT_THIRD,
+                                .order =
+                                    has_proof(state, i, said) ? HF_DATA_REWIND : HF_DATA_COMPARE};
+    /* After a comparison, the node has declined to set the data aside. */
+    if (state->instances[i].copy.data == HF_DATA_COMPARE || state->format < HF_FORMAT_FOURTH) {
+        data.relation = HF_RELATION_DIVERGED;
+        data.space = HF_SPACE_INSTEAD;
+    }
     if (hf_history_predates_restore(state, i) ||
         (HF_PLANTED(NEVER_PROMOTED_RETAINED) && state->spec.instances[i].copies.never_promoted))
-        return HF_REJOIN_KEEP;
-    if (said & HF_SAID_FORK_PROVED && state->format >= HF_FORMAT_FOURTH)
-        return HF_REJOIN_REWIND;
-    /* Format 3 records no history for a replicated instance. */
-    if (copy->forked || (replicated && state->format < HF_FORMAT_FOURTH) ||
-        HF_PLANTED(REWOUND_WITHOUT_PROOF))
-        return state->format >= HF_FORMAT_THIRD ? HF_REJOIN_REWIND : HF_REJOIN_REBUILD;
-    return replicated && copy->data != HF_DATA_COMPARE ? HF_REJOIN_COMPARE : HF_REJOIN_KEEP;
+        data.relation = HF_RELATION_AHEAD;
+    return data;
+}
+
+enum hf_data_action hf_history_judge(const struct hf_state *state, uint16_t i, uint64_t said,
+                                     bool queued)
+{
+    struct hf_data_case data = {.contents = HF_CONTENTS_CURRENT};
+    if (said & HF_SAID_AHEAD) {
+        data.relation = HF_RELATION_AHEAD;
+    } else if (said & HF_SAID_FORKED) {
+        data = describe_diverged(state, i, said);
+    } else if (said & HF_SAID_FOREIGN) {
+        data.relation = HF_RELATION_UNRELATED;
+    } else if (said & HF_SAID_LOG_GONE) {
+        data.relation = HF_RELATION_CONTAINED;
+        data.unusable = true;
+    }
+    data.queued = queued;
+    return hf_data_judge(&data).action;
 }
 
 /* A pending rewind or rebuild was justified only against the previous primary. */
@@ -76,10 +107,13 @@ void hf_history_record(struct hf_state *state, const struct hf_change *promotion
 }
 
 /* A delayed member keeps its data for as long as it can. While this site offers the primary role,
- * any member may have commits that the other site lacks. */
+ * any member may have commits that the other site lacks. After that, the demoted primary may. */
 bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i)
 {
+    const struct hf_instance_state *root = &state->instances[hf_copy_root(state, i)];
+    bool demoted = state->format >= HF_FORMAT_FIFTH && root->copy.demoted_at &&
+                   hf_member_node(&state->spec.instances[i]) == root->takeover.from;
     return state->instances[i].wanted && !state->spec.instances[i].copies.delay_ms &&
-           (!state->instances[hf_copy_root(state, i)].copy.offered ||
-            HF_PLANTED(RECOPY_IGNORES_OFFER));
+           (!root->copy.offered || HF_PLANTED(RECOPY_IGNORES_OFFER)) &&
+           (!demoted || HF_PLANTED(RECOPY_REWINDS_DEMOTED));
 }

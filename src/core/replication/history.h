@@ -1,5 +1,5 @@
 /*
- * history.h - the data history, which decides what happens to a member that cannot replicate.
+ * history.h - the data history, which tells the gate whether a member may be rewound.
  *
  * A promotion is *proved* if the new primary is known to have every acknowledged commit. A member
  * is rewound only if it has missed a promotion, and all that it has missed were proved (I16).
@@ -7,18 +7,14 @@
 #ifndef HF_CORE_REPLICATION_HISTORY_H
 #define HF_CORE_REPLICATION_HISTORY_H
 
+#include "core/replication/gate.h"
 #include "core/replication/group.h"
 
-enum hf_rejoin {
-    HF_REJOIN_FOLLOW,
-    HF_REJOIN_COMPARE, /* restart it without changing its data, to see whether it has diverged */
-    HF_REJOIN_REWIND,
-    HF_REJOIN_REBUILD,
-    HF_REJOIN_KEEP,
-};
-
-/* `said` has the HF_SAID_* observations of the member's driver. */
-enum hf_rejoin hf_history_judge(const struct hf_state *state, uint16_t i, uint64_t said);
+/* Asks the gate about a member whose driver has made the HF_SAID_* observations `said`. */
+enum hf_data_action hf_history_judge(const struct hf_state *state, uint16_t i, uint64_t said,
+                                     bool queued);
+/* hf_data_case.contested */
+bool hf_history_is_contested(const struct hf_state *state, uint16_t i);
 /* Whether the primary was restored to older data after this replica was built. */
 bool hf_history_predates_restore(const struct hf_state *state, uint16_t i);
 

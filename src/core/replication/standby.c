@@ -21,8 +21,7 @@ static uint8_t node_of(const struct hf_replication *g, uint16_t i)
     return hf_member_node(&g->core->state.spec.instances[i]);
 }
 
-/* A rebuild erases the data first, and it can fail on one member after another. */
-static bool is_last_copy(const struct hf_replication *g, uint16_t i)
+bool hf_standby_is_last_copy(const struct hf_replication *g, uint16_t i)
 {
     const struct hf_state *state = &g->core->state;
     bool others = false;
@@ -36,10 +35,10 @@ static bool is_last_copy(const struct hf_replication *g, uint16_t i)
     return others && !HF_PLANTED(LAST_STANDBY_COPY_ERASED);
 }
 
-bool hf_standby_spares(const struct hf_replication *g, uint16_t i)
+static bool must_wait(const struct hf_replication *g, uint16_t i)
 {
-    return hf_history_judge(&g->core->state, i, hf_replica_observed(g, i)) == HF_REJOIN_REBUILD &&
-           is_last_copy(g, i);
+    return hf_history_judge(&g->core->state, i, hf_replica_observed(g, i),
+                            hf_standby_is_last_copy(g, i)) == HF_VERDICT_WAIT;
 }
 
 enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t i)
@@ -57,7 +56,7 @@ enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t
         return HF_REASON_NETWORK_BAD;
     bool failed = one->phase == HF_FAILED || one->phase == HF_STRANDED ||
                   (one->owner == HF_NODE_NONE && one->excluded & hf_bit(node));
-    return one->copy.role != HF_COPY_FOLLOWS || !one->wanted || failed || hf_standby_spares(g, i)
+    return one->copy.role != HF_COPY_FOLLOWS || !one->wanted || failed || must_wait(g, i)
                ? HF_REASON_NO_REPLICA_READY
                : HF_REASON_NONE;
 }

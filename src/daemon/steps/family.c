@@ -1,4 +1,5 @@
 #include "daemon/steps/family.h"
+#include "core/replication/history.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -130,6 +131,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->data = own->data;
     copy->edition = own->edition;
     copy->made = own->made;
+    copy->contested = hf_history_is_contested(state, i);
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
     copy->was_down = action->step == HF_STEP_ENGINE_START && was_down(state, i);

@@ -83,7 +83,8 @@ static bool source_answers(struct hf_mariadb_start *start)
     start->backup.held =
         in && !hf_mariadb_source_check(
                   source, "SELECT IF(@@rpl_semi_sync_master_enabled, 'held', '')", &start->error);
-    in = in && hf_mariadb_copy_fits(request, source, &start->error) && choose_method(start, source);
+    in = in && hf_start_measure(start, source) &&
+         (!hf_verdict_builds(start->verdict) || choose_method(start, source));
     /* A waiting account change blocks even the queries of these checks. */
     if (!in && start->backup.held && mysql_ping(source) != 0)
         hf_error_set(&start->error, "a query timed out; " HF_MARIADB_RELEASE);
@@ -121,21 +122,20 @@ static bool fill(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
     bool filled =
-        hf_start_wait(start, source_answers) && hf_mariadb_config_save(request, &start->error) &&
-        hf_copy_data_begin(request, &start->owner, &start->error) == 0 &&
+        hf_start_wait(start, source_answers) && hf_start_clear(start) &&
         (start->physical ? hf_mariadb_backup_unpack(request, &start->backup, &start->error)
                          : hf_mariadb_install(start));
     hf_mariadb_backup_close(&start->backup);
     return filled && hf_copy_data_end(request, &start->error) == 0 &&
            hf_mariadb_config_write(request, start->config, &start->error) &&
            (!start->physical || !start->backup.held ||
-            hf_mariadb_rewind_backup(request, &start->backup, &start->error));
+            hf_mariadb_rewind_backup(request, start->verdict, &start->backup, &start->error));
 }
 
 bool hf_mariadb_build(struct hf_mariadb_start *start)
 {
     bool filled = fill(start);
-    if (!filled && start->physical) {
+    if (!filled && start->physical && hf_verdict_builds(start->verdict)) {
         start->backup_failed = true;
         start->backup_error = start->error;
         filled = fill(start);
@@ -159,7 +159,7 @@ bool hf_mariadb_compare(struct hf_mariadb_start *start)
         start->history = HF_BINLOG_UNMANAGED;
         start->error = incomplete;
     }
-    if (start->history == HF_BINLOG_DIVERGED && request->copy.data == HF_DATA_REWIND)
+    if (start->history == HF_BINLOG_DIVERGED && start->verdict.action == HF_VERDICT_REWIND)
         (void)hf_mariadb_save_discarded(request, start->state.data);
     return true;
 }
@@ -177,13 +177,12 @@ static bool has_memory_tables(struct hf_mariadb_start *start)
     return json_object_size(answer);
 }
 
-/* Only HF_DATA_REWIND proves that the primary has every acknowledged commit. */
 bool hf_mariadb_rewind_data(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
-    return request->copy.data == HF_DATA_REWIND && hf_mariadb_is_crash_safe(&request->engine) &&
-           !has_memory_tables(start) &&
-           hf_mariadb_rewind(request, start->state.data, start->send, start->user, &start->error) &&
+    return !has_memory_tables(start) &&
+           hf_mariadb_rewind(request, start->verdict, start->state.data, start->send, start->user,
+                             &start->error) &&
            hf_mariadb_compare_history(request, start->state.data, &start->error) ==
                HF_BINLOG_CONTAINED;
 }

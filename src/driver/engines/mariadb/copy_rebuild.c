@@ -7,9 +7,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "base/size.h"
-#include "base/theirs.h"
-#include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_previous.h"
 
 #define QUIET_MS 3000U
 #define LOST_MS 15000U
@@ -66,8 +64,8 @@ bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
 }
 
 /* The estimate is a lower bound, so that it prevents no copy that would fit. */
-bool hf_mariadb_copy_fits(const struct hf_driver_request *request, MYSQL *source,
-                          struct hf_error *error)
+enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request, MYSQL *source,
+                                         struct hf_error *error)
 {
     static const char query[] = HF_SQL(
         "SET STATEMENT lock_wait_timeout = 1, max_statement_time = 10 FOR",
@@ -76,16 +74,13 @@ bool hf_mariadb_copy_fits(const struct hf_driver_request *request, MYSQL *source
             "'%page_compressed%' "
             "AND " HF_MARIADB_OF_USERS;
     const struct hf_driver_engine *engine = &request->engine;
-    struct hf_file_room room;
-    if (!hf_mariadb_has_database(engine) || hf_theirs_room(engine->user, engine->data, &room) < 0)
-        return true;
+    if (!hf_mariadb_has_database(engine))
+        return HF_SPACE_INSTEAD;
     json_auto_t *answer = hf_mariadb_source_pairs(source, query);
-    double missing = strtod(hf_json_text(answer, "bytes"), NULL) - (double)room.free -
-                     (double)hf_copy_data_bytes(engine, "");
-    if (missing > 0)
-        hf_error_set(error, "the file system of %s needs at least %s more free space for a copy",
-                     engine->data, hf_size_up(missing).text);
-    return missing <= 0;
+    const struct hf_copy_share share = {engine->data,
+                                        strtoull(hf_json_text(answer, "bytes"), NULL, 10),
+                                        (uint64_t)hf_copy_data_bytes(engine, "")};
+    return hf_previous_space(request, &share, 1, error);
 }
 
 struct transfer {

@@ -3,6 +3,7 @@
 #define HF_DRIVER_MARIADB_COPY_REBUILD_H
 
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
 
 #define HF_MARIADB_RELEASE "commits are waiting for this replica (take it offline, then online)"
 
@@ -14,9 +15,9 @@ bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *con
 bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
                          struct hf_error *error);
 
-/* Returns false if erasing the existing data would not free enough space for a copy. */
-bool hf_mariadb_copy_fits(const struct hf_driver_request *request, MYSQL *source,
-                          struct hf_error *error);
+/* Where a copy fits. See hf_previous_space for the error. */
+enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request, MYSQL *source,
+                                         struct hf_error *error);
 
 /* Like hf_copy_data_pipe, but also fails if the transfer stalls and the primary is gone. */
 bool hf_mariadb_transfer(const struct hf_driver_request *request,

@@ -53,8 +53,10 @@ static bool add_settings(struct hf_driver_engine *engine, const char *lines, str
            fail(error, "engine.settings is too long");
 }
 
-bool hf_mariadb_truncate_log(const char *user, const char *path, off_t offset)
+bool hf_mariadb_truncate_log(const char *user, struct hf_data_verdict verdict, const char *path,
+                             off_t offset)
 {
+    HF_ASSERT(hf_verdict_discards(verdict));
     const uint8_t flags = IN_USE;
     int fd = hf_theirs_open(user, path, O_WRONLY, 0);
     if (fd < 0)
@@ -128,13 +130,15 @@ static bool recover(struct recovery *recovery, const struct hf_mariadb_tail *tai
     return verified && (stopped.status == HF_DRV_OK || fail(recovery->error, stopped.text));
 }
 
-bool hf_mariadb_rewind(const struct hf_driver_request *request, const char *state,
-                       hf_driver_reply_fn send, void *user, struct hf_error *error)
+bool hf_mariadb_rewind(const struct hf_driver_request *request, struct hf_data_verdict verdict,
+                       const char *state, hf_driver_reply_fn send, void *user,
+                       struct hf_error *error)
 {
     struct recovery recovery = {.request = *request, .send = send, .user = user, .error = error};
     json_auto_t *logs = hf_mariadb_list_logs(request);
     json_auto_t *xids = json_object();
     struct hf_mariadb_tail tail = {.xids = xids};
+    HF_ASSERT(hf_verdict_discards(verdict));
     if (!hf_mariadb_find_tail(request->engine.user, logs, state, &tail))
         return fail(error, "some are already committed");
     if (!add_settings(&recovery.request.engine, "log_warnings = 3", error) ||
@@ -142,7 +146,7 @@ bool hf_mariadb_rewind(const struct hf_driver_request *request, const char *stat
         return false;
     if (tail.offset &&
         !(hf_mariadb_keep_logs(request, tail.file + 1) &&
-          hf_mariadb_truncate_log(request->engine.user,
+          hf_mariadb_truncate_log(request->engine.user, verdict,
                                   json_string_value(json_array_get(logs, tail.file)), tail.offset)))
         return fail(error, "cannot truncate the binary log");
     return recover(&recovery, &tail);
@@ -164,6 +168,7 @@ static bool index_backup(const struct hf_driver_request *request)
 }
 
 bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
+                              struct hf_data_verdict verdict,
                               const struct hf_mariadb_backup *backup, struct hf_error *error)
 {
     static const char settings[] = "log_bin = " BACKUP_LOG "\nlog_bin_index = " BACKUP_LOG ".index";
@@ -171,7 +176,8 @@ bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
     if (!index_backup(request))
         return fail(error, "the backup has no binary log");
     if (!add_settings(&temporary.engine, settings, error) ||
-        !hf_mariadb_rewind(&temporary, backup->state.data, backup->send, backup->user, error))
+        !hf_mariadb_rewind(&temporary, verdict, backup->state.data, backup->send, backup->user,
+                           error))
         return false;
     (void)hf_mariadb_keep_logs(&temporary, 0);
     (void)hf_copy_data_remove(request, BACKUP_LOG ".index");

@@ -3,6 +3,7 @@
 #define HF_DRIVER_MARIADB_COPY_REWIND_H
 
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
 
 /* ---- copy_history.c ---- */
 
@@ -26,11 +27,13 @@ size_t hf_mariadb_checkpoint_log(const char *user, const json_t *logs);
 
 /* Rewinds stopped data to `state` (hf_mariadb_fetch_state); if that fails, the data needs a full
  * copy. Marks the data as incomplete before changing it, and leaves that mark to the caller. */
-bool hf_mariadb_rewind(const struct hf_driver_request *request, const char *state,
-                       hf_driver_reply_fn send, void *user, struct hf_error *error);
+bool hf_mariadb_rewind(const struct hf_driver_request *request, struct hf_data_verdict verdict,
+                       const char *state, hf_driver_reply_fn send, void *user,
+                       struct hf_error *error);
 
 /* Does the same for a held backup in the data directory, and deletes the backup's binary logs. */
 bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
+                              struct hf_data_verdict verdict,
                               const struct hf_mariadb_backup *backup, struct hf_error *error);
 
 /* Before a crashed primary restarts for an election: waits briefly for the result, and returns true
@@ -41,6 +44,7 @@ bool hf_mariadb_has_diverged(const struct hf_driver_request *request, struct hf_
 /* Whether the newest binary log is still marked as in use, so that a start runs crash recovery. */
 bool hf_mariadb_has_crashed(const struct hf_driver_request *request);
 /* Truncates a binary log, and marks it in that way. */
-bool hf_mariadb_truncate_log(const char *user, const char *path, off_t offset);
+bool hf_mariadb_truncate_log(const char *user, struct hf_data_verdict verdict, const char *path,
+                             off_t offset);
 
 #endif

@@ -1,11 +1,11 @@
 /*
  * copy_start.c - what has to be before and after the server of a member is started.
  *
- * The dialect builds a replica without data, and compares other data with the primary. No data is
- * removed before the primary has responded. A primary that was a replica until now is started as a
- * replica and then promoted.
- * Failure modes: data that is nobody's to remove -> HF_SAID_FOREIGN; a source that does not answer,
- * refuses, or cannot be copied as it is -> it waits, and says why.
+ * A replica's data is described to the gate, and the dialect compares, rewinds or rebuilds it as
+ * the verdict says. No data is moved or removed before the primary has responded. A primary that
+ * was a replica until now is started as a replica and then promoted. Failure modes: the gate
+ * retains the data -> hf_data_said; a source that does not answer, refuses, or cannot be copied as
+ * it is -> it waits, and says why.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -17,10 +17,12 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
 #include "driver/engines/mariadb/upgrade.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/copy_previous.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/ship/ship.h"
 
@@ -82,7 +84,9 @@ static bool find_owner(struct hf_mariadb_start *start)
 static bool create(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
-    return find_owner(start) && hf_copy_data_begin(request, &start->owner, &start->error) == 0 &&
+    return find_owner(start) &&
+           hf_copy_data_begin(request, hf_copy_judge_unused(request), &start->owner,
+                              &start->error) == 0 &&
            hf_dialect(request)->install(start) && hf_copy_data_end(request, &start->error) == 0 &&
            (hf_copy_data_promoted(request) == 0 ||
             hf_start_fail(start, 0, "the data directory is not writable"));
@@ -97,40 +101,48 @@ bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_
     return created;
 }
 
-/* Why the data must stay as it is, or 0. A start that is no comparison adds HF_SAID_FOREIGN,
- * because the core could otherwise answer with a rewind. */
-static uint64_t objection(const struct hf_mariadb_start *start)
+/* A failed rewind or copy leaves incomplete data. */
+static enum hf_data_action judge(struct hf_mariadb_start *start)
 {
-    uint8_t data = start->request->copy.data;
-    uint64_t forked = data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FORKED | HF_SAID_FOREIGN;
-    switch (start->history) {
-    case HF_BINLOG_UNRELATED:
-        return HF_SAID_FOREIGN;
-    case HF_BINLOG_UNKNOWN:
-        return data == HF_DATA_COMPARE ? HF_SAID_FORKED : HF_SAID_FOREIGN;
-    case HF_BINLOG_DIVERGED:
-        return data == HF_DATA_REWIND ? 0 : forked;
-    case HF_BINLOG_UNMANAGED:
-        return HF_SAID_UNMANAGED;
-    case HF_BINLOG_CONTAINED:
-        break;
-    }
-    return 0;
+    if (hf_copy_data_look(start->request) == HF_FOUND_HALF)
+        start->data.contents = HF_CONTENTS_NONE;
+    start->verdict = hf_data_judge(&start->data);
+    return start->verdict.action;
 }
 
-static bool can_keep_data(const struct hf_mariadb_start *start)
+static bool retain(struct hf_mariadb_start *start)
 {
-    const struct hf_driver_copy *copy = &start->request->copy;
-    return (copy->data == HF_DATA_COMPARE || start->adopts ||
-            (copy->replicated && copy->data == HF_DATA_REWIND)) &&
-           start->history == HF_BINLOG_CONTAINED &&
-           hf_mariadb_is_crash_safe(&start->request->engine);
+    const struct hf_data_case *data = &start->data;
+    start->said = hf_data_said(data);
+    if (data->contents == HF_CONTENTS_NONE)
+        return hf_start_fail(start, start->said, HF_COPY_NOT_THERE);
+    if (data->relation == HF_RELATION_UNKNOWN)
+        return hf_start_fail(start, start->said,
+                             start->said == HF_SAID_FOREIGN
+                                 ? "the data directory is not empty and does not contain a replica"
+                                 : "the data directory was replaced");
+    hf_previous_explain(data, start->cause.text, &start->error);
+    return false;
+}
+
+bool hf_start_measure(struct hf_mariadb_start *start, MYSQL *source)
+{
+    start->data.space = hf_mariadb_copy_space(start->request, source, &start->error);
+    return judge(start) != HF_VERDICT_WAIT;
+}
+
+bool hf_start_clear(struct hf_mariadb_start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (!hf_verdict_builds(start->verdict))
+        return retain(start);
+    return hf_mariadb_config_save(request, &start->error) &&
+           hf_previous_begin(request, start->verdict, start->cause.text, &start->error) == 0 &&
+           hf_copy_data_begin(request, start->verdict, &start->owner, &start->error) == 0;
 }
 
 static bool rebuild(struct hf_mariadb_start *start)
 {
-    if (start->request->copy.made)
-        return hf_start_fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE);
     start->loads = true;
     if (!find_owner(start) || !is_on_its_disk(start) || !hf_dialect(start->request)->build(start))
         return false;
@@ -138,18 +150,47 @@ static bool rebuild(struct hf_mariadb_start *start)
     return true;
 }
 
-static bool rejoin(struct hf_mariadb_start *start)
+static bool compare(struct hf_mariadb_start *start)
 {
-    const struct hf_mariadb_dialect *dialect = hf_dialect(start->request);
-    if (!hf_start_wait(start, dialect->compare))
+    static const enum hf_data_relation relations[] = {
+        [HF_BINLOG_CONTAINED] = HF_RELATION_CONTAINED,
+        [HF_BINLOG_DIVERGED] = HF_RELATION_DIVERGED,
+        [HF_BINLOG_UNMANAGED] = HF_RELATION_DIVERGED,
+        [HF_BINLOG_UNKNOWN] = HF_RELATION_INCOMPARABLE,
+        [HF_BINLOG_UNRELATED] = HF_RELATION_UNRELATED};
+    if (!hf_start_wait(start, hf_dialect(start->request)->compare))
         return false;
-    start->said = objection(start);
-    if (start->said)
-        return false;
-    hf_unmanaged_clear(start->request);
-    return can_keep_data(start) || dialect->rewind(start)
-               ? hf_copy_data_note(start->request, &start->error) == 0
-               : rebuild(start);
+    start->data.relation = relations[start->history];
+    start->data.unmanaged |= start->history == HF_BINLOG_UNMANAGED;
+    start->data.unusable = !hf_mariadb_is_crash_safe(&start->request->engine);
+    start->cause = start->error;
+    if (start->history == HF_BINLOG_CONTAINED)
+        hf_unmanaged_clear(start->request);
+    return true;
+}
+
+/* A rewind begins with a comparison, which can change the verdict. On shared disks even contained
+ * data is rewound, as a trial of its recovery. */
+static bool obey_gate(struct hf_mariadb_start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    enum hf_data_action action = judge(start);
+    struct hf_data_verdict first = start->verdict;
+    if (action == HF_VERDICT_COMPARE || action == HF_VERDICT_REWIND) {
+        if (!compare(start))
+            return false;
+        action = judge(start);
+    }
+    if (action == HF_VERDICT_REWIND || (action == HF_VERDICT_FOLLOW && !request->copy.replicated &&
+                                        first.action == HF_VERDICT_REWIND)) {
+        start->verdict = first;
+        start->data.unusable = !hf_dialect(request)->rewind(start);
+        action = start->data.unusable ? judge(start) : HF_VERDICT_FOLLOW;
+    }
+    if (action == HF_VERDICT_FOLLOW)
+        return start->data.contents == HF_CONTENTS_CURRENT ||
+               hf_copy_data_note(request, &start->error) == 0;
+    return action == HF_VERDICT_RETAIN ? retain(start) : rebuild(start);
 }
 
 /* They are not synced, and after a crash may name a relay log that is gone. */
@@ -185,6 +226,19 @@ static bool claim_directory(struct hf_mariadb_start *start)
            hf_server_clear(request->instance, &start->error) == 0;
 }
 
+static enum hf_data_contents contents_of(const struct hf_mariadb_start *start,
+                                         enum hf_copy_found found)
+{
+    const struct hf_driver_copy *copy = &start->request->copy;
+    if (found == HF_FOUND_NOTHING || found == HF_FOUND_HALF)
+        return HF_CONTENTS_NONE;
+    if (found != HF_FOUND_OWN)
+        return found == HF_FOUND_COPY ? HF_CONTENTS_CURRENT : HF_CONTENTS_EARLIER;
+    if (!copy->replicated && copy->made && copy->data != HF_DATA_ADOPT)
+        return HF_CONTENTS_FILES; /* someone else has put it on a replica's shared disk */
+    return start->adopts ? HF_CONTENTS_STANDBY : HF_CONTENTS_DATABASE;
+}
+
 static bool prepare(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
@@ -210,29 +264,17 @@ static bool prepare(struct hf_mariadb_start *start)
         start->said = HF_SAID_FOREIGN | HF_SAID_CRASH_UNSAFE;
         return false;
     }
-    if (found == HF_FOUND_COPY)
-        return true;
     /* A start would commit the waiting transactions, which rules out a rewind. */
     if (member && request->copy.data == HF_DATA_ADOPT && found == HF_FOUND_OWN &&
         hf_mariadb_is_superseded(request, &start->error)) {
         start->said = HF_SAID_FORKED;
         return false;
     }
-    if (request->copy.data == HF_DATA_ADOPT && has_data)
-        return hf_copy_data_note(request, &start->error) == 0;
-    if (member && has_data && request->copy.made)
-        return hf_start_fail(start, HF_SAID_FORKED, "the data directory was replaced");
     start->adopts = member && request->copy.data == HF_DATA_SPARE && found == HF_FOUND_OWN &&
                     hf_dialect(request) == &hf_mysql_dialect &&
                     hf_dialect(request)->is_replica(&request->engine);
-    if ((request->copy.data == HF_DATA_REWIND && has_data && !request->copy.made) ||
-        (request->copy.data == HF_DATA_COMPARE && has_data) ||
-        (request->copy.data == HF_DATA_SPARE && is_copy) || start->adopts)
-        return rejoin(start);
-    if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
-        return hf_start_fail(start, HF_SAID_FOREIGN,
-                             "the data directory is not empty and does not contain a replica");
-    return rebuild(start);
+    start->data = hf_copy_data_case(request, contents_of(start, found));
+    return obey_gate(start);
 }
 
 /* The last reply of the server's start is held back. What is left to do is done after that start
@@ -252,7 +294,8 @@ static int pass_on(void *user, const struct hf_driver_reply *reply)
 static void finish(struct hf_mariadb_start *start)
 {
     struct hf_driver_reply promoted = {0};
-    if (!hf_dialect(start->request)->started(start) || !hf_mariadb_upgrade_data(start))
+    if (!hf_dialect(start->request)->started(start) ||
+        hf_previous_settle(start->request, &start->error) < 0 || !hf_mariadb_upgrade_data(start))
         hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", start->error.text);
     else if (start->promotes)
         hf_mariadb_promote(start->request, &promoted);
@@ -284,6 +327,7 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
     } else {
         hf_reply_fail(&refused, HF_DRV_FAILED, 0, "%s", start.error.text);
         refused.copies.said = start.said;
+        (void)hf_previous_settle(request, &start.error);
         (void)send(user, &refused);
     }
     json_decref(start.config);

@@ -3,6 +3,7 @@
 #define HF_DRIVER_MARIADB_COPY_START_H
 
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
 
 struct hf_mariadb_start {
     const struct hf_driver_request *request;
@@ -16,6 +17,9 @@ struct hf_mariadb_start {
     bool physical, backup_failed;
     enum hf_mariadb_history history;
     struct hf_strbuf state; /* the primary's GTID state at that comparison */
+    struct hf_data_case data;
+    struct hf_data_verdict verdict; /* the latest one about `data` */
+    struct hf_error cause;          /* the result of the comparison */
     uint64_t said;
     bool adopts;          /* the data is a replica that Holdfast has not managed yet */
     bool loads, promotes; /* once its server answers */
@@ -28,6 +32,11 @@ bool hf_start_fail(struct hf_mariadb_start *start, uint64_t said, const char *te
 /* Repeats the attempt, and shows its error, until it succeeds or the start is cancelled. */
 bool hf_start_wait(struct hf_mariadb_start *start, bool (*attempt)(struct hf_mariadb_start *start));
 bool hf_start_fetch_config(struct hf_mariadb_start *start, MYSQL *source);
+/* Measures the space for a copy, and renews the verdict. False: the start has to wait. */
+bool hf_start_measure(struct hf_mariadb_start *start, MYSQL *source);
+/* Empties the data directory for a copy as that verdict says. False if it says to retain the data.
+ */
+bool hf_start_clear(struct hf_mariadb_start *start);
 
 /* copy_build.c: MariaDB's part of the dialect. */
 bool hf_mariadb_install(struct hf_mariadb_start *start);

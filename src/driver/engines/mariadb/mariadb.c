@@ -1,5 +1,6 @@
 /* What MariaDB and MySQL can be asked. */
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/server/copy_previous.h"
 
 #include <errno.h>
 
@@ -26,6 +27,8 @@ static void copies(const struct hf_driver_request *request, hf_driver_reply_fn s
 
 static const char *promotion_obstacle(const struct hf_driver_request *request)
 {
+    if (hf_previous_is_pending(request))
+        return NULL;
     if (hf_copy_data_look(request) == HF_FOUND_HALF)
         return "its rebuild is incomplete";
     if (!hf_mariadb_has_database(&request->engine) && errno == ENOENT)

@@ -1,11 +1,11 @@
 /*
  * clone.c - creates a MySQL database, and builds a replica with the clone plugin.
  *
- * Normal sequence: the primary is checked, and the old data is removed. An empty helper server then
- * clones the primary into HF_COPY_MAKING, and is deleted. The replica's first start recovers the
- * files. A named lock tells the primary that the clone runs (primary.c).
- * Failure modes: the primary has something that a clone would omit -> the start waits, and says
- * what. The primary is lost -> the start fails, and the next one begins again.
+ * Normal sequence: the primary is checked, and the old data is moved out or erased. An empty helper
+ * server then clones the primary into HF_COPY_MAKING, and is deleted. The replica's first start
+ * recovers the files. A named lock tells the primary that the clone runs (primary.c). Failure
+ * modes: the primary has something that a clone would omit -> the start waits, and says what. The
+ * primary is lost -> the start fails, and the next one begins again.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -152,6 +152,18 @@ static bool fetch_options(struct hf_mariadb_start *start, MYSQL *source)
             hf_start_fail(start, 0, mysql_error(source)));
 }
 
+/* A donor serves one clone at a time, so replicas take turns with the lock. */
+static bool wait_for_turn(struct hf_mariadb_start *start, MYSQL *source)
+{
+    static const char lock[] = "SELECT IF(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 1), '', 'busy')";
+    while (!hf_mariadb_source_check(source, lock, &start->error)) {
+        if (mysql_errno(source) ||
+            hf_copy_tell(start->send, start->user, "waiting for the clone of another replica") < 0)
+            return false;
+    }
+    return true;
+}
+
 static bool source_answers(struct hf_mariadb_start *start)
 {
     MYSQL *source = NULL;
@@ -159,7 +171,10 @@ static bool source_answers(struct hf_mariadb_start *start)
                                         &start->error) == HF_SOURCE_ADMITS &&
                  hf_mariadb_source_check(source, obstacles, &start->error) &&
                  has_same_version(start, source) && fetch_options(start, source) &&
-                 hf_mariadb_copy_fits(start->request, source, &start->error);
+                 hf_start_measure(start, source);
+    bool erases =
+        start->verdict.action == HF_VERDICT_ERASE && start->data.contents != HF_CONTENTS_NONE;
+    ready = ready && (!erases || wait_for_turn(start, source));
     mysql_close(source);
     return ready;
 }
@@ -226,18 +241,6 @@ static void remove_directory(const struct hf_driver_engine *engine, const char *
                                 sizeof(text));
 }
 
-/* A donor serves one clone at a time, so replicas take turns with the lock. */
-static bool wait_for_turn(struct hf_mariadb_start *start, MYSQL *source)
-{
-    static const char lock[] = "SELECT IF(GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 1), '', 'busy')";
-    while (!hf_mariadb_source_check(source, lock, &start->error)) {
-        if (mysql_errno(source) ||
-            hf_copy_tell(start->send, start->user, "waiting for the clone of another replica") < 0)
-            return false;
-    }
-    return true;
-}
-
 /* The plugin would wait for a lost primary for minutes. */
 static bool watch(struct hf_mariadb_start *start, struct hf_mariadb *own, const char *statement,
                   MYSQL *source)
@@ -291,8 +294,7 @@ bool hf_mysql_build(struct hf_mariadb_start *start)
     const struct hf_driver_request *request = start->request;
     struct hf_driver_request helper;
     if (!hf_start_wait(start, source_answers) || !describe_helper(start, &helper) ||
-        !hf_mariadb_config_save(request, &start->error) ||
-        hf_copy_data_begin(request, &start->owner, &start->error) < 0)
+        !hf_start_clear(start))
         return false;
     bool cloned = initialize(start, HELPER) &&
                   hf_mysql_start_briefly(start, &helper, "cloning the primary: starting") &&

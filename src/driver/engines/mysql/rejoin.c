@@ -146,13 +146,14 @@ static struct hf_mysql_gtid truncate_tail(const struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
     struct hf_ship_path path;
-    if (request->copy.data != HF_DATA_REWIND || hf_copy_data_look(request) != HF_FOUND_OWN ||
+    if (start->verdict.action != HF_VERDICT_REWIND || hf_copy_data_look(request) != HF_FOUND_OWN ||
         !hf_mariadb_is_crash_safe(&request->engine))
         return (struct hf_mysql_gtid){"", 0};
     struct tail tail = find_tail(request, start->state.data, &path);
-    bool truncated = tail.offset && !tail.irreversible &&
-                     hf_mariadb_save_discarded(request, start->state.data) &&
-                     hf_mariadb_truncate_log(request->engine.user, path.text, tail.offset);
+    bool truncated =
+        tail.offset && !tail.irreversible &&
+        hf_mariadb_save_discarded(request, start->state.data) &&
+        hf_mariadb_truncate_log(request->engine.user, start->verdict, path.text, tail.offset);
     return truncated ? tail.first : (struct hf_mysql_gtid){"", 0};
 }
 
@@ -226,14 +227,13 @@ bool hf_mysql_compare(struct hf_mariadb_start *start)
     if (compared && start->history == HF_BINLOG_CONTAINED)
         return renew_uuid(start);
     hf_mariadb_watch_starts(&request);
-    if (compared && start->history == HF_BINLOG_DIVERGED && request.copy.data == HF_DATA_REWIND &&
-        !found.lacked.number)
+    if (compared && start->history == HF_BINLOG_DIVERGED &&
+        start->verdict.action == HF_VERDICT_REWIND && !found.lacked.number)
         (void)hf_mariadb_save_discarded(&request, start->state.data);
     return compared;
 }
 
 bool hf_mysql_is_rewound(struct hf_mariadb_start *start)
 {
-    return start->request->copy.data == HF_DATA_REWIND && start->history == HF_BINLOG_CONTAINED &&
-           hf_mariadb_is_crash_safe(&start->request->engine);
+    return start->history == HF_BINLOG_CONTAINED;
 }

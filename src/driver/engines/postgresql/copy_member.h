@@ -114,7 +114,8 @@ const char *hf_postgresql_unmanaged_cause(const struct hf_driver_request *reques
 
 /* Whether the stopped server is a delayed standby that has applied nothing after the fork. */
 bool hf_postgresql_can_truncate(const struct hf_driver_request *request, uint64_t fork);
-int hf_postgresql_truncate_wal(const struct hf_driver_request *request, uint64_t fork,
+int hf_postgresql_truncate_wal(const struct hf_driver_request *request,
+                               struct hf_data_verdict verdict, uint64_t fork,
                                uint64_t segment_bytes, struct hf_error *error);
 
 /* ---- copy_attach.c ---- */
@@ -128,8 +129,8 @@ bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_d
 
 /* Makes the stopped data fit to follow the source, whose connection must be open. After -EAGAIN the
  * data is unchanged and the source did not answer. Any other error calls for a full copy. */
-int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void *user,
-                         struct hf_error *error);
+int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdict,
+                         hf_driver_reply_fn send, void *user, struct hf_error *error);
 
 /* ---- copy_rewind_files.c: the directory DATA.rewind, which pg_rewind does not touch ---- */
 
@@ -153,8 +154,9 @@ int hf_postgresql_make_directory(const struct hf_driver_request *request, const 
                                  struct hf_error *error);
 /* Empties a member for a full copy, including its directories outside the data directory.
  * tablespaces: locations by OID. wal: may be "". Fails if any of them holds other files. */
-int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *tablespaces,
-                               const char *wal, struct hf_error *error);
+int hf_postgresql_clear_member(const struct hf_driver_request *request,
+                               struct hf_data_verdict verdict, json_t *tablespaces, const char *wal,
+                               struct hf_error *error);
 #define HF_CLAIMED_FILE ".holdfast.directories" /* remove it when the copy is complete */
 
 /* Returns a non-empty HF_REPLACE_INSIDE in the WAL directory, a tablespace or (if with_data) the

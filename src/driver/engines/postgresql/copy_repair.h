@@ -23,9 +23,10 @@ int hf_postgresql_set_unreadable(const struct hf_driver_request *request, const 
 
 /* ---- copy_space.c ---- */
 
-/* Whether a full copy fits once the present data is erased. See hf_source_tablespaces. */
-bool hf_postgresql_copy_fits(const struct hf_driver_request *request, const json_t *locations,
-                             json_t *sizes, struct hf_error *error);
+/* Where a full copy fits. See hf_source_tablespaces, and hf_previous_space for the error. */
+enum hf_data_space hf_postgresql_copy_space(const struct hf_driver_request *request,
+                                            const json_t *locations, json_t *sizes,
+                                            struct hf_error *error);
 /* If a replica's disk is full, removes WAL that its recovery does not need. The server may run. */
 void hf_postgresql_free_wal(const struct hf_driver_request *request);
 /* Whether the disk has no space for another segment, and a rebuild would change that. */
@@ -34,6 +35,7 @@ bool hf_postgresql_is_full_of_wal(const struct hf_driver_request *request);
 /* Whether there is no space even for the small files of a start. */
 bool hf_postgresql_has_no_space(const struct hf_driver_engine *engine);
 /* Call just before erasing a replica, which begins by writing a note. Deletes WAL if necessary. */
-void hf_postgresql_make_space_to_erase(const struct hf_driver_engine *engine);
+void hf_postgresql_make_space_to_erase(const struct hf_driver_engine *engine,
+                                       struct hf_data_verdict verdict);
 
 #endif

@@ -165,13 +165,14 @@ static int check_wal(const struct rewind *r, uint64_t end, uint64_t segment_byte
     return 0;
 }
 
-int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void *user,
-                         struct hf_error *error)
+int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdict,
+                         hf_driver_reply_fn send, void *user, struct hf_error *error)
 {
     const struct hf_driver_request *request = source->request;
     const struct hf_driver_engine *engine = &request->engine;
     const struct rewind r = {request, send, user, error};
     json_auto_t *tablespaces = json_object();
+    HF_ASSERT(verdict.action == HF_VERDICT_REWIND);
     hf_postgresql_drop_partial_switch(request);
     uint64_t segment_bytes = 0, fork = 0, end = hf_postgresql_wal_end(request, &segment_bytes);
     if (!end || hf_postgresql_has_file(engine, HF_WAL_DAMAGED_FILE) ||
@@ -191,7 +192,7 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
         return refuse(error, "the timeline history does not show where the servers diverged");
     if (lineage == HF_LINEAGE_ANCESTOR && hf_postgresql_can_truncate(request, fork)) {
         hf_postgresql_restore_files(request);
-        return hf_postgresql_truncate_wal(request, fork, segment_bytes, error);
+        return hf_postgresql_truncate_wal(request, verdict, fork, segment_bytes, error);
     }
     struct hf_ship_path kept = hf_postgresql_find_kept(engine, true);
     if (kept.text[0])

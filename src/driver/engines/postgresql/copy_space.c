@@ -6,54 +6,60 @@
  * first. Failure modes: there are none -> copy_follow.c asks for a rebuild; pg_rewind needed them
  * -> a full copy replaces the rewind.
  */
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/size.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/wal.h"
+#include "driver/engines/server/copy_previous.h"
 
 #define LOW_SEGMENTS 3U
 #define SMALL_FILES_BYTES (1U << 20)
 #define SEGMENT_MAX (UINT64_C(1) << 30)
 
-bool hf_postgresql_copy_fits(const struct hf_driver_request *request, const json_t *locations,
-                             json_t *sizes, struct hf_error *error)
+/* The share of the file system that has the directory; a new one if necessary. */
+static struct hf_copy_share *share_of(const char *user, const char *path,
+                                      struct hf_copy_share *shares, size_t *count)
+{
+    struct stat directory;
+    struct stat other;
+    if (hf_theirs_stat(user, path, &directory) < 0)
+        return NULL;
+    for (size_t n = 0; n < *count; n++) {
+        if (hf_theirs_stat(user, shares[n].path, &other) == 0 && other.st_dev == directory.st_dev)
+            return &shares[n];
+    }
+    shares[*count].path = path;
+    return &shares[(*count)++];
+}
+
+enum hf_data_space hf_postgresql_copy_space(const struct hf_driver_request *request,
+                                            const json_t *locations, json_t *sizes,
+                                            struct hf_error *error)
 {
     const struct hf_driver_engine *engine = &request->engine;
-    json_auto_t *missing = json_object(); /* by file system: [bytes, a directory on it] */
-    const char *key = NULL;
-    json_t *value = NULL;
-    json_object_foreach(sizes, key, value)
-    {
+    struct hf_copy_share *shares = calloc(json_object_size(sizes) + 1, sizeof(*shares));
+    size_t count = 0;
+    hf_error_set(error, "out of memory");
+    if (!shares)
+        return HF_SPACE_NONE;
+    for (void *at = json_object_iter(sizes); at; at = json_object_iter_next(sizes, at)) {
+        const char *oid = json_object_iter_key(at);
         const char *path =
-            key[0] && request->copy.replicated ? hf_json_text(locations, key) : engine->data;
-        struct hf_file_room room;
-        struct stat directory;
-        if (hf_theirs_stat(engine->user, path, &directory) < 0 ||
-            hf_theirs_room(engine->user, path, &room) < 0)
+            oid[0] && request->copy.replicated ? hf_json_text(locations, oid) : engine->data;
+        struct hf_copy_share *share = share_of(engine->user, path, shares, &count);
+        if (!share)
             continue;
-        struct hf_ship_path device = hf_ship_path("%llu", (unsigned long long)directory.st_dev);
-        const json_t *before = json_array_get(json_object_get(missing, device.text), 0);
-        json_int_t bytes =
-            (before ? json_integer_value(before) : -(json_int_t)room.free) +
-            json_integer_value(value) -
-            hf_copy_data_bytes(engine, hf_ship_path("%s%s", key[0] ? "pg_tblspc/" : "", key).text);
-        (void)json_object_set_new(missing, device.text, json_pack("[I, s]", bytes, path));
+        share->new_bytes += (uint64_t)json_integer_value(json_object_iter_value(at));
+        share->present_bytes += (uint64_t)hf_copy_data_bytes(
+            engine, hf_ship_path("%s%s", oid[0] ? "pg_tblspc/" : "", oid).text);
     }
-    json_object_foreach(missing, key, value)
-    {
-        double bytes = json_number_value(json_array_get(value, 0));
-        if (bytes <= 0)
-            continue;
-        hf_error_set(error,
-                     "cannot rebuild the replica: the file system of %s needs %s more free space",
-                     json_string_value(json_array_get(value, 1)), hf_size_up(bytes).text);
-        return false;
-    }
-    return true;
+    enum hf_data_space space = hf_previous_space(request, shares, count, error);
+    free(shares);
+    return space;
 }
 
 struct wal_disk {
@@ -140,9 +146,10 @@ bool hf_postgresql_has_no_space(const struct hf_driver_engine *engine)
 }
 
 /* Newest first, so that the rest can still be compared with the primary after an interruption. */
-void hf_postgresql_make_space_to_erase(const struct hf_driver_engine *engine)
+void hf_postgresql_make_space_to_erase(const struct hf_driver_engine *engine,
+                                       struct hf_data_verdict verdict)
 {
-    if (hf_postgresql_wal_directory(engine).text[0])
+    if (verdict.action != HF_VERDICT_ERASE || hf_postgresql_wal_directory(engine).text[0])
         return;
     json_auto_t *names = hf_ship_names(engine->user, hf_ship_path("%s/pg_wal", engine->data).text);
     for (size_t n = json_array_size(names); n-- > 0 && hf_postgresql_has_no_space(engine);) {

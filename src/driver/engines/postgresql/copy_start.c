@@ -1,12 +1,12 @@
 /*
  * copy_start.c - what has to be before a member of a family is started.
  *
- * A copy: its data is there, or is taken for one, or is made by pg_basebackup behind a new slot.
- * Nothing is removed before the source has answered, can read its files and would fit. A primary:
- * it is whole; and after a cold start the other site has said that it was not promoted, for however
- * long that takes. Failure modes: WAL that the primary lacks -> HF_SAID_FORKED or
- * HF_SAID_UNMANAGED; data that is nobody's to remove -> HF_SAID_FOREIGN; the other site serves ->
- * HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it waits, and says why.
+ * A replica: its data is described to the gate, and each verdict is carried out or answered with
+ * the missing measurement. Nothing is moved or removed before the source has answered and can read
+ * its files. A primary: it is whole; and after a cold start the other site has said that it was not
+ * promoted, for however long that takes. Failure modes: the gate retains the data -> hf_data_said;
+ * the other site serves -> HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it
+ * waits, and says why.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -24,6 +24,7 @@
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_previous.h"
 #include "driver/engines/server/places.h"
 
 #define AGAIN_MS 1000u
@@ -36,6 +37,12 @@ struct start {
     struct hf_source source;
     struct hf_error error;
     bool from_unmanaged; /* it has copied a server that Holdfast does not manage */
+    struct hf_data_case data;
+    struct hf_error cause; /* how the data has diverged */
+    /* Of the source, once the space is measured. */
+    json_t *tablespaces;
+    struct hf_ship_path wal;
+    int version;
 };
 
 static bool fail(struct start *start, uint64_t said, const char *text)
@@ -47,6 +54,12 @@ static bool fail(struct start *start, uint64_t said, const char *text)
 
 enum slot { NO_SLOT, ANY_SLOT, NEW_SLOT };
 
+/* Whether the member starts with its present data, because a new copy has no source. */
+static bool is_without_source(const struct start *start)
+{
+    return start->data.source_silent && hf_data_judge(&start->data).action == HF_VERDICT_FOLLOW;
+}
+
 /* Another node would fare no better, and a file that is put right counts at once. */
 static bool wait_for(struct start *start, const char *address, const char *what, enum slot slot)
 {
@@ -54,8 +67,11 @@ static bool wait_for(struct start *start, const char *address, const char *what,
     hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "connecting to %s", what);
     while (start->send(start->user, &reply) >= 0) {
         hf_source_init(&start->source, start->request, address);
-        if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
-            (slot != NEW_SLOT || hf_source_is_readable(&start->source, false)) &&
+        bool answers = hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES;
+        start->data.source_silent = !answers && start->request->copy.leads;
+        if (is_without_source(start))
+            return false;
+        if (answers && (slot != NEW_SLOT || hf_source_is_readable(&start->source, false)) &&
             (slot == NO_SLOT || hf_source_slot(&start->source, slot == NEW_SLOT)))
             return true;
         hf_source_close(&start->source);
@@ -119,6 +135,7 @@ static int back_up(struct start *start, int version, json_t *tablespaces, const 
 static bool become_copy(struct start *start)
 {
     hf_postgresql_forget_received(start->request);
+    (void)hf_postgresql_remove_file(&start->request->engine, HF_CLAIMED_FILE);
     int r = hf_copy_data_touch(start->request, HF_STANDBY_SIGNAL);
     if (r < 0)
         hf_error_set(&start->error, "%s/" HF_STANDBY_SIGNAL ": %s", start->request->engine.data,
@@ -160,115 +177,157 @@ static struct hf_ship_path wal_directory(struct start *start)
     return hf_ship_path("%s", primary->value);
 }
 
-static bool can_replace(struct start *start, int version, const json_t *tablespaces, json_t *sizes)
+/* The marker of a rewind says that the files are incomplete, not whose they are. */
+static bool may_be_other_database(const struct start *start)
 {
-    const struct hf_driver_request *request = start->request;
-    struct hf_program program =
-        hf_postgresql_program(&request->engine, (unsigned)version, "pg_basebackup");
-    if (hf_theirs_access(request->engine.user, program.path, X_OK) < 0) {
-        hf_error_set(&start->error, "cannot build the replica: %s is not installed", program.path);
-        return false;
-    }
-    return !hf_postgresql_data_version(request) ||
-           (hf_postgresql_can_erase(request, &start->error) &&
-            hf_postgresql_copy_fits(request, tablespaces, sizes, &start->error));
+    return start->data.contents == HF_CONTENTS_EARLIER ||
+           hf_postgresql_is_rewinding(start->request);
 }
 
-static bool make(struct start *start, enum hf_copy_found found)
+/* Waits until the source is ready for a copy, and measures where that would fit. */
+static bool measure(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
+        return false;
+    start->version = PQserverVersion(start->source.connection.pg) / 10000;
+    start->from_unmanaged = hf_site_is_unmanaged(&start->source);
+    start->wal = wal_directory(start);
+    json_auto_t *sizes = json_object();
+    if (!hf_source_tablespaces(&start->source, start->tablespaces, sizes))
+        return fail(start, 0, start->source.text);
+    struct hf_program program =
+        hf_postgresql_program(&request->engine, (unsigned)start->version, "pg_basebackup");
+    if (hf_theirs_access(request->engine.user, program.path, X_OK) < 0) {
+        hf_error_set(&start->error, "cannot build the replica: %s is not installed", program.path);
+        return fail(start, 0, start->error.text);
+    }
+    if (may_be_other_database(start) && is_other_database(start))
+        start->data.relation = HF_RELATION_UNRELATED;
+    bool has_data = hf_postgresql_data_version(request) != 0;
+    if (has_data && !hf_postgresql_can_erase(request, &start->error))
+        return fail(start, 0, start->error.text);
+    start->data.space =
+        has_data ? hf_postgresql_copy_space(request, start->tablespaces, sizes, &start->error)
+                 : HF_SPACE_INSTEAD;
+    return true;
+}
+
+static int clear(struct start *start, struct hf_data_verdict verdict)
 {
     const struct hf_driver_request *request = start->request;
     struct hf_process_user user;
-    if (hf_process_find_user(request->engine.user, &user) < 0)
-        return fail(start, 0, "the account in engine.user does not exist on this node");
-    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
-        return false;
-    int version = PQserverVersion(start->source.connection.pg) / 10000;
-    start->from_unmanaged = hf_site_is_unmanaged(&start->source);
-    json_auto_t *tablespaces = json_object(), *sizes = json_object();
-    struct hf_ship_path wal = wal_directory(start);
-    if (!hf_source_tablespaces(&start->source, tablespaces, sizes))
-        return fail(start, 0, start->source.text);
-    if ((found == HF_FOUND_OTHER || hf_postgresql_is_rewinding(request)) &&
-        !hf_copy_is_given_up(&request->copy) && is_other_database(start))
-        return fail(start, HF_SAID_FOREIGN,
-                    "the data directory contains a replica of a different database");
-    if (!can_replace(start, version, tablespaces, sizes))
-        return fail(start, 0, start->error.text);
-    hf_postgresql_make_space_to_erase(&request->engine);
+    if (hf_process_find_user(request->engine.user, &user) < 0) {
+        hf_error_set(&start->error, "the account in engine.user does not exist on this node");
+        return -ENOENT;
+    }
+    hf_postgresql_make_space_to_erase(&request->engine, verdict);
     hf_postgresql_set_aside(request, false);
-    int r = request->copy.replicated
-                ? hf_postgresql_clear_member(request, tablespaces, wal.text, &start->error)
-                : hf_postgresql_clear_data(request, &user, &start->error);
-    if (r < 0 || back_up(start, version, tablespaces, wal.text) < 0 ||
-        hf_copy_data_end(request, &start->error) < 0)
-        return fail(start, 0, start->error.text);
-    (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
-    hf_unmanaged_clear(request);
-    hf_postgresql_restore_files(request);
-    hf_postgresql_unmark_rewind(request);
-    return become_copy(start);
+    if (hf_previous_begin(request, verdict, start->cause.text, &start->error) < 0)
+        return -EIO;
+    return request->copy.replicated
+               ? hf_postgresql_clear_member(request, verdict, start->tablespaces, start->wal.text,
+                                            &start->error)
+               : hf_postgresql_clear_data(request, verdict, &user, &start->error);
 }
 
-static bool connect_to_same_database(struct start *start)
+static bool build(struct start *start, struct hf_data_verdict verdict)
+{
+    const struct hf_driver_request *request = start->request;
+    bool built = clear(start, verdict) == 0 &&
+                 back_up(start, start->version, start->tablespaces, start->wal.text) == 0 &&
+                 hf_copy_data_end(request, &start->error) == 0;
+    if (built) {
+        hf_unmanaged_clear(request);
+        hf_postgresql_restore_files(request);
+        hf_postgresql_unmark_rewind(request);
+    }
+    built = built ? become_copy(start) : fail(start, 0, start->error.text);
+    if (hf_previous_settle(request, &start->error) < 0 && built)
+        return fail(start, 0, start->error.text);
+    return built;
+}
+
+/* False if the start was cancelled. Leaves the connection open. */
+static bool connect_to_source(struct start *start)
 {
     if (!wait_for(start, start->request->copy.source, "the primary", ANY_SLOT))
         return false;
-    return !is_other_database(start) ||
-           fail(start, HF_SAID_FOREIGN, "the data directory contains a different database");
+    if (is_other_database(start))
+        start->data.relation = HF_RELATION_UNRELATED;
+    return true;
 }
 
-/* The reply's text goes to the daemon's log when the server has started. */
-static bool rejoin(struct start *start)
+/* Sets *ret_done if the data can follow. The reply's text goes to the daemon's log when the server
+ * has started. */
+static bool rewind_data(struct start *start, struct hf_data_verdict verdict, bool *ret_done)
 {
-    if (!is_on_its_disk(start))
-        return false;
-    while (connect_to_same_database(start)) {
-        hf_postgresql_free_wal(start->request);
-        int r = hf_postgresql_rewind(&start->source, start->send, start->user, &start->error);
-        hf_source_close(&start->source);
-        if (r == 0 && hf_postgresql_is_rewinding(start->request))
-            hf_reply_fail(start->reply, HF_DRV_OK, 0, "rewound with pg_rewind");
-        if (r == 0)
-            return become_copy(start);
-        if (r != -EAGAIN) {
-            hf_reply_fail(start->reply, HF_DRV_OK, 0, "made a full copy: %s", start->error.text);
-            return make(start, HF_FOUND_OTHER);
-        }
-        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
-    }
-    return false;
-}
-
-/* Fails unless the primary has all local WAL. Leaves the connection open. In state format 3,
- * HF_SAID_FORKED alone would rewind a member that has just been added. */
-static bool is_contained(struct start *start)
-{
-    const struct hf_driver_copy *copy = &start->request->copy;
-    uint64_t added = copy->replicated && copy->data == HF_DATA_SPARE ? HF_SAID_FOREIGN : 0;
-    while (connect_to_same_database(start)) {
-        hf_postgresql_drop_partial_switch(start->request);
-        hf_postgresql_forget_timelines(&start->request->engine);
-        int r = hf_postgresql_compare(&start->source, &start->error);
-        if (r == 0) {
-            hf_unmanaged_clear(start->request);
+    int r = -EAGAIN;
+    while (r == -EAGAIN) {
+        if (!is_on_its_disk(start) || !connect_to_source(start))
+            return false;
+        if (start->data.relation == HF_RELATION_UNRELATED)
             return true;
-        }
-        if (r != -EAGAIN)
-            return fail(start,
-                        added | hf_unmanaged_verdict(start->request, &start->error) |
-                            hf_postgresql_fork_proof(&start->source),
-                        start->error.text);
+        hf_unmanaged_clear(start->request);
+        hf_postgresql_free_wal(start->request);
+        r = hf_postgresql_rewind(&start->source, verdict, start->send, start->user, &start->error);
         hf_source_close(&start->source);
-        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+        if (r == -EAGAIN)
+            hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
-    return false;
+    *ret_done = r == 0;
+    start->data.unusable = r < 0;
+    if (r < 0)
+        hf_reply_fail(start->reply, HF_DRV_OK, 0, "made a full copy: %s", start->error.text);
+    else if (hf_postgresql_is_rewinding(start->request))
+        hf_reply_fail(start->reply, HF_DRV_OK, 0, "rewound with pg_rewind");
+    if (r < 0 && hf_postgresql_is_rewinding(start->request))
+        start->data.contents = HF_CONTENTS_NONE;
+    return true;
+}
+
+/* Leaves the connection open. For a standby, the source's timeline history can be the proof that
+ * the cluster lacks. It proves nothing about a replica that has just been added. */
+static bool compare(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_data_case *data = &start->data;
+    int r = -EAGAIN;
+    while (r == -EAGAIN) {
+        if (!connect_to_source(start))
+            return false;
+        if (data->relation == HF_RELATION_UNRELATED)
+            return true;
+        hf_postgresql_drop_partial_switch(request);
+        hf_postgresql_forget_timelines(&request->engine);
+        r = hf_postgresql_compare(&start->source, &start->error);
+        if (r == -EAGAIN) {
+            hf_source_close(&start->source);
+            hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+        }
+    }
+    data->relation = r == 0 ? HF_RELATION_CONTAINED : HF_RELATION_DIVERGED;
+    if (r == 0) {
+        hf_unmanaged_clear(request);
+        return true;
+    }
+    (void)hf_unmanaged_verdict(request, &start->error);
+    start->cause = start->error;
+    data->contested |= hf_postgresql_timelines(&request->engine).written >= start->source.timeline;
+    bool added = data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_STANDBY;
+    if (!added && hf_postgresql_fork_proof(&start->source))
+        data->order = HF_DATA_REWIND;
+    return true;
 }
 
 /* The data may come from a server that was set up without Holdfast. */
-static bool adopt(struct start *start, enum hf_copy_found found)
+static bool adopt(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    if (found != HF_FOUND_OWN || !request->copy.replicated)
+    if (start->data.contents == HF_CONTENTS_CURRENT)
+        return true;
+    if (start->data.contents == HF_CONTENTS_EARLIER || start->data.order == HF_DATA_ADOPT ||
+        !request->copy.replicated)
         return become_copy(start);
     if (hf_postgresql_import_config(request, &start->error) < 0)
         return fail(start, 0, start->error.text);
@@ -298,8 +357,10 @@ static bool ensure_space(struct start *start)
     if (request->copy.detach || !hf_postgresql_has_no_space(&request->engine) ||
         !hf_postgresql_is_full_of_wal(request))
         return true;
-    if (!connect_to_same_database(start))
+    if (!connect_to_source(start))
         return false;
+    if (start->data.relation == HF_RELATION_UNRELATED)
+        return true;
     int r = hf_postgresql_compare(&start->source, &start->error);
     if (r == -ERANGE)
         return fail(start, hf_unmanaged_verdict(request, &start->error), start->error.text);
@@ -310,64 +371,77 @@ static bool ensure_space(struct start *start)
     return fail(start, 0, HF_FULL_OF_WAL_TEXT "; free some space, or run `holdfast recopy`");
 }
 
-/* A major upgrade at the other site, for example, leaves nothing to rewind to. */
-static bool rejoin_or_replace(struct start *start, enum hf_copy_found found)
+static enum hf_data_contents contents_of(const struct hf_driver_request *request)
 {
-    if (!wait_for(start, start->request->copy.source, "the primary", NO_SLOT))
-        return false;
-    hf_source_close(&start->source);
-    if (is_other_database(start))
-        return make(start, found);
-    hf_unmanaged_clear(start->request);
-    return rejoin(start);
+    const struct hf_driver_engine *engine = &request->engine;
+    const struct hf_driver_copy *copy = &request->copy;
+    enum hf_copy_found found = look(request);
+    bool database = hf_postgresql_has_file(engine, "global/pg_control");
+    bool missing = !database && errno == ENOENT;
+    if (found == HF_FOUND_NOTHING || found == HF_FOUND_HALF ||
+        (copy->replicated && missing && is_remnant(engine)))
+        return HF_CONTENTS_NONE;
+    bool standby = hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL);
+    if (standby && found == HF_FOUND_COPY)
+        return HF_CONTENTS_CURRENT;
+    if (standby && found == HF_FOUND_OTHER)
+        return missing ? HF_CONTENTS_NONE : HF_CONTENTS_EARLIER;
+    bool placed = !copy->replicated && copy->made && copy->data != HF_DATA_ADOPT &&
+                  found == HF_FOUND_OWN; /* on a replica's shared disk, by someone else */
+    if (!database || placed)
+        return HF_CONTENTS_FILES;
+    return standby && copy->replicated ? HF_CONTENTS_STANDBY : HF_CONTENTS_DATABASE;
+}
+
+static bool retain(struct start *start)
+{
+    const struct hf_data_case *data = &start->data;
+    uint64_t said = hf_data_said(data);
+    if (data->relation == HF_RELATION_UNRELATED)
+        return fail(start, said, "the data directory contains a different database");
+    if (data->contents == HF_CONTENTS_NONE)
+        return fail(start, said, HF_COPY_NOT_THERE);
+    if (said == HF_SAID_FOREIGN)
+        return fail(start, said, "the data directory is not empty and does not contain a replica");
+    if (data->relation == HF_RELATION_UNKNOWN)
+        return fail(start, said, "the data directory was replaced, or promoted outside Holdfast");
+    hf_previous_explain(data, start->cause.text, &start->error);
+    return fail(start, said, start->error.text);
+}
+
+/* Each pass ends the start, or adds a fact to start->data. */
+static bool obey_gate(struct start *start)
+{
+    for (bool going = true, rewound = false; going;) {
+        if (rewound)
+            return become_copy(start);
+        struct hf_data_verdict verdict = hf_data_judge(&start->data);
+        if (verdict.action == HF_VERDICT_FOLLOW)
+            return adopt(start);
+        hf_source_close(&start->source);
+        if (verdict.action == HF_VERDICT_RETAIN)
+            return retain(start);
+        if (verdict.action == HF_VERDICT_WAIT)
+            return fail(start, 0,
+                        hf_ship_path("cannot rebuild the replica: %s", start->error.text).text);
+        if (hf_verdict_builds(verdict) && start->data.space != HF_SPACE_UNMEASURED)
+            return build(start, verdict);
+        going = verdict.action == HF_VERDICT_COMPARE  ? compare(start)
+                : verdict.action == HF_VERDICT_REWIND ? rewind_data(start, verdict, &rewound)
+                                                      : measure(start);
+    }
+    return false;
 }
 
 static bool prepare_copy(struct start *start)
 {
-    const struct hf_driver_request *request = start->request;
-    enum hf_copy_found found = look(request);
-    bool member = request->copy.replicated;
-    bool database = hf_postgresql_has_file(&request->engine, "global/pg_control");
-    bool missing = !database && errno == ENOENT;
-    if (member && missing && is_remnant(&request->engine))
-        found = HF_FOUND_HALF;
-    if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) &&
-        !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
-        found = HF_FOUND_OWN; /* it has taken writes since */
-    if ((found == HF_FOUND_COPY || request->copy.data == HF_DATA_ADOPT) && !ensure_space(start))
-        return false;
-    if (found == HF_FOUND_COPY)
-        return true;
-    if (request->copy.data == HF_DATA_ADOPT && database &&
-        (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
-        return become_copy(start);
-    if (database && found != HF_FOUND_HALF) {
-        bool promoted =
-            found == HF_FOUND_OWN && hf_postgresql_has_file(&request->engine, HF_COPY_NOTE);
-        if (!member && promoted && request->copy.made)
-            return fail(start, HF_SAID_UNMANAGED, "promoted outside Holdfast");
-        if (member && request->copy.made)
-            return fail(start, HF_SAID_FORKED,
-                        "the data directory was replaced, or promoted outside Holdfast");
-        if (request->copy.data == HF_DATA_REJOIN)
-            return rejoin_or_replace(start, found);
-        if (request->copy.data == HF_DATA_REWIND && !hf_unmanaged_read(request).cause[0])
-            return rejoin(start);
-        if (request->copy.data == HF_DATA_REWIND || request->copy.data == HF_DATA_COMPARE)
-            return is_contained(start) && adopt(start, found);
-        if (member && request->copy.data == HF_DATA_SPARE && found == HF_FOUND_OWN &&
-            hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
-            return is_contained(start) && adopt(start, found);
-    }
-    if (found == HF_FOUND_OWN && !hf_copy_is_given_up(&request->copy))
-        return fail(start, HF_SAID_FOREIGN,
-                    "the data directory is not empty and does not contain a replica");
-    if (found == HF_FOUND_OTHER && !missing && !hf_copy_is_given_up(&request->copy) &&
-        !is_contained(start))
-        return false;
-    hf_source_close(&start->source);
-    return request->copy.made ? fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE)
-                              : make(start, found);
+    const struct hf_driver_copy *copy = &start->request->copy;
+    start->data = hf_copy_data_case(start->request, contents_of(start->request));
+    bool expected = start->data.contents == HF_CONTENTS_CURRENT || copy->data == HF_DATA_ADOPT;
+    json_auto_t *tablespaces = json_object();
+    start->tablespaces = tablespaces;
+    return ((!expected || ensure_space(start)) && obey_gate(start)) ||
+           (is_without_source(start) && become_copy(start));
 }
 
 /* One that was promoted and is demoted again has commits that this one lacks all the same, unless
@@ -425,6 +499,8 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     if (found == HF_FOUND_HALF)
         return fail(start, 0,
                     "cannot start as the primary: the replica's initial copy is incomplete");
+    if (*ret_promote)
+        (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
     if (*ret_promote && hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE))
         return fail(start, 0, HF_WAL_DAMAGED_TEXT);
     if (!request->copy.unsure && !(request->copy.was_down && site_was_promoted(start)))

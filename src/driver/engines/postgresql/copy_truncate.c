@@ -49,13 +49,15 @@ static int zero_from(const char *user, const char *path, uint64_t offset, uint64
     return r;
 }
 
-int hf_postgresql_truncate_wal(const struct hf_driver_request *request, uint64_t fork,
+int hf_postgresql_truncate_wal(const struct hf_driver_request *request,
+                               struct hf_data_verdict verdict, uint64_t fork,
                                uint64_t segment_bytes, struct hf_error *error)
 {
     const struct hf_driver_engine *engine = &request->engine;
     struct hf_ship_path directory = hf_ship_path("%s/pg_wal", engine->data);
     json_auto_t *names = hf_ship_names(engine->user, directory.text);
     char last[HF_WAL_NAME_MAX];
+    HF_ASSERT(verdict.action == HF_VERDICT_REWIND);
     hf_wal_name(hf_postgresql_timelines(engine).written, fork, segment_bytes, last);
     int fd = hf_theirs_open(engine->user, directory.text, O_RDONLY | O_DIRECTORY, 0);
     int r = fd < 0 ? -errno : 0;

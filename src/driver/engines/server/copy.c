@@ -21,6 +21,8 @@
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
 #include "driver/disk/stamp.h"
+#include "driver/engines/server/copy_previous.h"
+#include "driver/engines/server/copy_unmanaged.h"
 #include "driver/process/command.h"
 
 #define SETPRIV "/usr/bin/setpriv"
@@ -60,6 +62,24 @@ enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request)
         continue;
     (void)closedir(folder);
     return entry ? HF_FOUND_OWN : HF_FOUND_NOTHING;
+}
+
+struct hf_data_case hf_copy_data_case(const struct hf_driver_request *request,
+                                      enum hf_data_contents contents)
+{
+    return (struct hf_data_case){.contents = contents,
+                                 .unmanaged = hf_unmanaged_read(request).cause[0] != '\0',
+                                 .order = request->copy.data,
+                                 .counted = request->copy.made,
+                                 .contested = request->copy.contested};
+}
+
+struct hf_data_verdict hf_copy_judge_unused(const struct hf_driver_request *request)
+{
+    enum hf_copy_found found = hf_copy_data_look(request);
+    bool unused = found == HF_FOUND_NOTHING || found == HF_FOUND_HALF;
+    return hf_data_judge(
+        &(struct hf_data_case){.contents = unused ? HF_CONTENTS_NONE : HF_CONTENTS_FILES});
 }
 
 /* ---- As the engine's user, in its data directory ---- */
@@ -267,9 +287,14 @@ bool hf_copy_make_directory(const char *user, const char *path)
     return made;
 }
 
-int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
-                       struct hf_error *error)
+int hf_copy_data_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
+                       const struct hf_process_user *user, struct hf_error *error)
 {
+    if (verdict.action != HF_VERDICT_ERASE &&
+        !(hf_verdict_builds(verdict) && hf_previous_is_pending(request))) {
+        hf_error_set(error, "%s is not empty", request->engine.data);
+        return -ENOTEMPTY;
+    }
     if (!hf_copy_make_directory(user->name, request->engine.data))
         (void)hf_folder_make(request->engine.data, user->uid, user->gid);
     return as_user(request, clear, HF_COPY_NOTE, MAKING, error);

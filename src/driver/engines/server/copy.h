@@ -11,6 +11,7 @@
 #ifndef HF_DRIVER_SERVER_COPY_H
 #define HF_DRIVER_SERVER_COPY_H
 
+#include "core/replication/gate.h"
 #include "driver/engines/server/server.h"
 
 #define HF_COPY_NOTE "holdfast.copy"
@@ -26,6 +27,13 @@ enum hf_copy_found {
 };
 
 enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request);
+
+/* The gate's input for data with these contents, before it is compared or the space is measured. */
+struct hf_data_case hf_copy_data_case(const struct hf_driver_request *request,
+                                      enum hf_data_contents contents);
+
+/* The verdict for a directory in which a database is to be created. */
+struct hf_data_verdict hf_copy_judge_unused(const struct hf_driver_request *request);
 
 /* Notes that it is a whole copy of this edition; that it is none any more. Synced. */
 int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *error);
@@ -65,9 +73,9 @@ int hf_copy_data_invalidate(const struct hf_driver_request *request, struct hf_e
 /* The total length of the files below a subdirectory of the data directory; "" = all of it. */
 int64_t hf_copy_data_bytes(const struct hf_driver_engine *engine, const char *name);
 
-/* Removes all that is there. */
-int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
-                       struct hf_error *error);
+/* Removes all that is there. Unless the verdict is to erase, hf_previous_begin comes first. */
+int hf_copy_data_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
+                       const struct hf_process_user *user, struct hf_error *error);
 
 /* Runs a program as the engine's user until it ends, or has neither said nor written anything
  * within the request's deadline. progress finds how far it is in a line of its output: false = it

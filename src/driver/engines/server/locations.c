@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -169,6 +170,15 @@ json_t *hf_replace_entries(const struct hf_replacement *job, const struct hf_loc
                            const char *pattern)
 {
     return list(job, at, at->path.text, pattern);
+}
+
+struct hf_ship_path hf_replace_suffix(const char *action, uint64_t time_ms)
+{
+    char text[32];
+    struct tm utc;
+    (void)strftime(text, sizeof(text), "%Y%m%d-%H%M%SZ",
+                   gmtime_r(&(time_t){(time_t)(time_ms / 1000)}, &utc));
+    return hf_ship_path("before-%s-%s", action, text);
 }
 
 /* Creates and opens STEM.SUFFIX, or removes it if it is empty. */
@@ -339,11 +349,6 @@ static int run_phases(void *argument)
                          &job->ship->error);
 }
 
-int hf_replace_move(struct hf_replacement *job, json_t *journal)
-{
-    return hf_theirs_do(job->ship->user, run_phases, &(struct moves){job, journal});
-}
-
 static struct hf_ship_path journal_path(const struct hf_replacement *job)
 {
     return hf_ship_path("%s/" HF_REPLACE_JOURNAL, job->ship->data);
@@ -351,7 +356,7 @@ static struct hf_ship_path journal_path(const struct hf_replacement *job)
 
 int hf_replace_complete(struct hf_replacement *job, json_t *journal)
 {
-    if (hf_replace_move(job, journal) < 0)
+    if (hf_theirs_do(job->ship->user, run_phases, &(struct moves){job, journal}) < 0)
         return -EIO;
     if (hf_theirs_unlink(job->ship->user, journal_path(job).text) < 0)
         return hf_ship_fail(job->ship, "cannot delete %s: %s", journal_path(job).text,

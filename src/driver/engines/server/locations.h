@@ -5,7 +5,6 @@
  * paths, and only their entries move. The new files are built in STEM.holdfast-new/ROLE, and the
  * previous files move to STEM.before-ACTION-TIME/ROLE, on the same file system as the location.
  * Previous files that another member or the backup preserves move to STEM.holdfast-old instead.
- * Only directories of Holdfast's own, named holdfast-*, are ever deleted.
  */
 #ifndef HF_DRIVER_SERVER_LOCATIONS_H
 #define HF_DRIVER_SERVER_LOCATIONS_H
@@ -65,6 +64,9 @@ int hf_replace_locate(struct hf_replacement *job, const json_t *request, json_t 
 json_t *hf_replace_entries(const struct hf_replacement *job, const struct hf_location *at,
                            const char *pattern);
 
+/* before-ACTION-TIME */
+struct hf_ship_path hf_replace_suffix(const char *action, uint64_t time_ms);
+
 /* Creates STEM.SUFFIX for all locations. */
 int hf_replace_prepare(struct hf_replacement *job, const char *suffix);
 void hf_replace_prune(const struct hf_replacement *job, const char *suffix); /* if it is empty */
@@ -72,12 +74,8 @@ void hf_replace_prune(const struct hf_replacement *job, const char *suffix); /* 
 /* Lists the moves that install STEM.SOURCE and keep the current files in STEM.KEPT. */
 json_t *hf_replace_plan(struct hf_replacement *job, const char *source, const char *kept);
 
-/* Performs or continues them. The instance cannot start until the caller deletes
- * HF_REPLACE_JOURNAL.
- */
-int hf_replace_move(struct hf_replacement *job, json_t *journal);
-
-/* Performs the moves and deletes the journal; or does so for an interrupted job, if any. */
+/* Performs those moves, or the rest of an interrupted job's, if any. The instance cannot start
+ * while HF_REPLACE_JOURNAL exists. */
 int hf_replace_complete(struct hf_replacement *job, json_t *journal);
 int hf_replace_finish_moves(struct hf_replacement *job);
 
