@@ -222,6 +222,23 @@ void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, stru
     }
 }
 
+void hf_show_set_aside(const json_t *data, const struct hf_terminal *terminal,
+                       struct hf_strbuf *out)
+{
+    const json_t *all = json_object_get(data, "set_aside");
+    if (json_array_size(all))
+        hf_strbuf_add(out, "\nData set aside (to inspect it, see docs/how-to/retained-data.md):\n");
+    for (size_t n = 0; n < json_array_size(all); n++) {
+        const json_t *one = json_array_get(all, n);
+        hf_strbuf_addf(out, "  %s: %s from before the %s. To remove it, run on %s:\n    ",
+                       hf_json_text(one, "instance"),
+                       hf_size((double)hf_json_int(one, "bytes")).text, hf_json_text(one, "before"),
+                       hf_json_text(one, "node"));
+        hf_terminal_add(terminal, out, HF_DIM, hf_json_text(one, "remove"));
+        hf_strbuf_add(out, "\n");
+    }
+}
+
 void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
                         struct hf_strbuf *out)
 {

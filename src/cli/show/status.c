@@ -435,6 +435,7 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     hf_show_use(data, terminal, out);
     hf_show_room(data, terminal, out);
     hf_show_shipping(data, terminal, out);
+    hf_show_set_aside(data, terminal, out);
     if (json_array_size(json_object_get(data, "instances")) == 0)
         hf_strbuf_add(out, "\nno instances yet: define them in cluster.yaml, then run holdfast "
                            "apply cluster.yaml\n");

@@ -29,6 +29,7 @@ status_sources = files(
   'placement.c',
   'said.c',
   'serving.c',
+  'set_aside.c',
   'shipping.c',
   'size.c',
   'stale.c',

@@ -380,6 +380,7 @@ json_t *hf_status_json(const struct hf_status_input *input)
     (void)json_object_set_new(json_object_get(status, "cluster"), "maintenance",
                               json_boolean(hf_cluster_in_maintenance(state)));
     hf_status_add_shipping(input, status);
+    hf_status_add_set_aside(input, status);
     return status;
 }
 

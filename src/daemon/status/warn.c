@@ -452,6 +452,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
             warn_not_served(input, list, i);
             warn_no_next(input, list, i);
             hf_warn_copies(input, list, i);
+            hf_warn_set_aside(input, list, i);
             warn_size(input, list, i);
             warn_companions(input->state, list, i);
             hf_warn_address(input, list, i);

@@ -62,6 +62,10 @@ void hf_warn_roles(json_t *list, const char *const names[HF_NODES_MAX],
 void hf_warn_shipping(const struct hf_status_input *input, json_t *list);
 void hf_status_add_shipping(const struct hf_status_input *input, json_t *status);
 
+/* set_aside.c; a status gets "set_aside" only if there is such data. */
+void hf_warn_set_aside(const struct hf_status_input *input, json_t *list, uint16_t instance);
+void hf_status_add_set_aside(const struct hf_status_input *input, json_t *status);
+
 /* votes.c */
 void hf_warn_votes(const struct hf_status_input *input, json_t *list);
 
