@@ -257,6 +257,7 @@ void sim_family_tick(struct sim_world *world)
     sim_site_tick(world);
     check_safe_set(world);
     sim_retention_tick(world);
+    sim_check_rows(world);
     if (world->family->single.enabled)
         sim_single_tick(world);
     sim_family_streams(world);
@@ -277,6 +278,7 @@ void sim_array_lies(struct sim_world *world, uint16_t i)
     struct sim_log before = liar->log;
     sim_log_cut(&liar->log, rows - 3);
     sim_log_cut(&family->acknowledged, rows - 3);
+    sim_excuse_lost_rows(family);
     liar->writer = ++family->writers;
     for (uint16_t k = 0; k < family->count; k++) {
         struct sim_member *copy = &family->member[k];

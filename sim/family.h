@@ -11,6 +11,7 @@
 
 #define SIM_LOG_PARTS 48u
 #define SIM_WRITERS 256u
+#define SIM_ASIDES_MAX 24u
 
 /* Rows, and who wrote them: two logs that differ before the end of one have forked. */
 struct sim_log {
@@ -37,6 +38,7 @@ struct sim_member {
     bool no_replay; /* it receives rows, and cannot apply them */
     bool precious;  /* it has rows that its source's array lost */
     bool half;      /* a rewind or a build has begun and not ended */
+    bool tight;     /* its disk has no space for a second copy */
     bool restored;  /* from a snapshot, once */
     bool accepted;  /* a person has accepted the loss of its promotion */
     bool unmanaged; /* it has acknowledged commits outside the cluster */
@@ -83,7 +85,7 @@ struct sim_server {
     uint8_t data;
     uint16_t source, next_source; /* replicated: the member that it follows; 0 = none */
     uint64_t survey_id;
-    bool made;
+    bool made, contested;
     bool unsure;
     struct sim_site_settings site, next_site;
     struct hf_action waiting; /* a start that waits for the other site; id 0 = none */
@@ -108,6 +110,10 @@ struct sim_family {
     uint8_t doubted;  /* set of the members whose data may be retained (check_retention.c) */
     uint64_t apart_us[HF_MEMBERS_MAX];     /* when each was last not in step with the primary */
     uint32_t acknowledged_of[SIM_WRITERS]; /* each writer's last acknowledged row, even if lost */
+    uint32_t excused_of[SIM_WRITERS];      /* the same when some were given up (check_rows.c) */
+    struct sim_log archive;                /* in the repository */
+    struct sim_log aside[SIM_ASIDES_MAX];  /* data that was set aside on any disk */
+    unsigned asides;
     void (*on_record)(struct sim_world *world, const struct hf_state *state); /* of any journal */
     uint8_t required;      /* replicated: every commit must wait for so many */
     char label[SIM_NODES]; /* each node's site */
@@ -157,6 +163,18 @@ void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log)
 /* The member is about to be rewound or rebuilt without an administrator's command. */
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
 
+/* check_rows.c */
+void sim_check_rows(struct sim_world *world);
+void sim_set_aside(struct sim_family *family, const struct sim_log *log);
+/* A fault, or an administrator who has confirmed the loss, has just destroyed data. */
+void sim_excuse_lost_rows(struct sim_family *family);
+
+/* member_data.c: the start of a replica begins, and ends. False: it fails, and reports *ret_said.
+ */
+bool sim_data_waits(struct sim_world *world, uint8_t n, uint16_t i); /* for its source */
+void sim_data_begin(struct sim_world *world, uint8_t n, uint16_t i);
+bool sim_data_end(struct sim_world *world, uint8_t n, uint16_t i, uint64_t *ret_said);
+
 /* check_retention.c */
 /* Something has happened after which the cluster cannot prove that a rewind is safe. */
 void sim_doubt_members(struct sim_world *world);
@@ -184,8 +202,8 @@ void sim_site_tick(struct sim_world *world);
 bool sim_site_is_unclear(const struct sim_world *world, const struct sim_server *server);
 /* The server begins to take writes. */
 void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i);
-/* Why a standby's member leaves its data as it is, or 0. */
-uint64_t sim_site_refusal(const struct sim_family *family, uint8_t data, uint16_t i, uint16_t of);
+/* With HF_SAID_FORKED, what a standby's member finds when it compares itself with its source. */
+uint64_t sim_site_compare(const struct sim_family *family, uint16_t i, uint16_t of);
 /* Returns a stream's observations, given those that it would make without another site. */
 uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64_t said);
 /* standby_stories.c: in a golden trace, `site primary|standby` builds the cluster, and

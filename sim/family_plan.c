@@ -221,6 +221,7 @@ static void make(struct sim_world *world, struct run *run, const struct sim_fami
     memset(&run->family, 0, sizeof(run->family));
     world->family = &run->family;
     run->family.count = plan->members;
+    run->family.has_history = plan->format >= HF_FORMAT_FOURTH;
     for (uint8_t n = 0; n < SIM_NODES; n++) {
         world->node[n].config.speaks = plan->format;
         world->node[n].watchdog = plan->watchdog;

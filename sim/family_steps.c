@@ -4,6 +4,8 @@
  */
 #include "family.h"
 
+#include "core/replication/history.h"
+
 #define SILENT_US (500 * SIM_MS)
 
 static const struct hf_copy_state *copy_at(const struct sim_world *world, uint8_t n, uint16_t i)
@@ -26,42 +28,19 @@ static uint16_t source_at(const struct sim_world *world, uint8_t n, uint16_t i)
                                                                         : hf_copy_leader(state, i);
 }
 
-/* Why a driver leaves the member's data as it is, or 0. */
-static uint64_t refusal(const struct sim_family *family, uint8_t n, uint16_t i, uint16_t primary)
-{
-    const struct sim_member *member = &family->member[i];
-    uint8_t data = family->server[n][i].data;
-    if (family->server[n][i].site.standby)
-        return sim_site_refusal(family, data, i, primary);
-    if (data == HF_DATA_DISCARD || sim_log_within(&member->log, &family->member[primary].log))
-        return 0;
-    if (member->unmanaged)
-        return HF_SAID_UNMANAGED;
-    return data == HF_DATA_COMPARE ? HF_SAID_FORKED : 0;
-}
-
-/* Returns true for a survey. A rewind or a build destroys the old data before it has the new. */
+/* Returns true for a survey. */
 static bool member_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
-    uint16_t i = action->instance, of = 0;
+    uint16_t i = action->instance;
     struct sim_server *server = &world->family->server[n][i];
-    struct sim_member *member = &world->family->member[i];
     server->source = server->next_source = source_at(world, n, i);
-    server->made = copy_at(world, n, i)->made;
     if (server->data == HF_DATA_SURVEY) {
         server->survey_id = action->id;
         server->incarnation = world->node[n].incarnation;
         return true;
     }
-    if (!server->made && member->edition != server->edition &&
-        sim_source_of(world, n, i, &of) != HF_NODE_NONE && server->data != HF_DATA_COMPARE &&
-        !refusal(world->family, n, i, of)) {
-        if (server->data != HF_DATA_DISCARD)
-            sim_check_discard(world, i, of);
-        member->half = true;
-        member->log.count = 0;
-        member->edition = 0;
-    }
+    if (server->main.role == HF_COPY_FOLLOWS)
+        sim_data_begin(world, n, i);
     return false;
 }
 
@@ -117,6 +96,12 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     if (!sim_is_member(world, i))
         return false;
     struct sim_server *server = &world->family->server[n][i];
+    if (action->step == HF_STEP_ENGINE_START || action->step == HF_STEP_PROMOTE) {
+        server->edition = copy_at(world, n, i)->edition;
+        server->data = copy_at(world, n, i)->data;
+        server->made = copy_at(world, n, i)->made;
+        server->contested = hf_history_is_contested(hf_core_state(world->node[n].core), i);
+    }
     if (sim_site_begin(world, n, action))
         return true;
     if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK) {
@@ -131,10 +116,6 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     server->main.awaited =
         sim_member_slots(hf_core_state(world->node[n].core), action->copy.awaited);
     server->survey_id = 0;
-    server->edition = copy_at(world, n, i)->edition;
-    server->data = copy_at(world, n, i)->data;
-    if (server->data == HF_DATA_REJOIN)
-        server->data = HF_DATA_DISCARD;
     server->unsure = copy_at(world, n, 0)->unsure;
     server->term = copy_at(world, n, 0)->term;
     if (action->step == HF_STEP_PROMOTE && !sim_chance(&world->rng, 500))
@@ -220,61 +201,16 @@ static void refuse(struct sim_world *world, struct sim_pending *pending, uint64_
     pending->key = said;
 }
 
-static void start_copy(struct sim_world *world, struct sim_pending *pending)
+static void start_replica(struct sim_world *world, struct sim_pending *pending)
 {
     struct sim_family *family = world->family;
-    uint16_t i = pending->instance, of = 0;
-    struct sim_server *server = &family->server[pending->node][i];
-    struct sim_member *copy = &family->member[i];
-    if (family->start_says) {
-        refuse(world, pending, family->start_says);
-        return;
-    }
-    if (copy->edition == server->edition)
-        return;
-    if (hf_copy_leader(hf_core_state(world->node[pending->node].core), i) == i) {
-        copy->edition = server->edition; /* of the other site, which has all */
-        return;
-    }
-    bool own = !copy->edition && copy->log.count && server->data != HF_DATA_DISCARD &&
-               server->data != HF_DATA_REWIND && server->data != HF_DATA_COMPARE;
-    if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
-        refuse(world, pending, 0);
-    } else if (refusal(family, pending->node, i, of)) {
-        refuse(world, pending, HF_SAID_FORKED);
-    } else if (own && (server->data != HF_DATA_ADOPT ||
-                       !sim_log_within(&copy->log, &family->member[of].log))) {
-        refuse(world, pending, HF_SAID_FOREIGN);
-    } else if (copy->precious && server->data != HF_DATA_DISCARD) {
-        sim_violation(world, "I2: member %u is made anew, and had rows that its source lost", i);
-    } else {
-        copy->log = family->member[of].log;
-        copy->edition = server->edition;
-        copy->precious = copy->log_gone = false;
-    }
-}
-
-static void start_member(struct sim_world *world, struct sim_pending *pending)
-{
-    uint16_t i = pending->instance, of = 0;
-    const struct sim_server *server = &world->family->server[pending->node][i];
-    struct sim_member *member = &world->family->member[i];
-    if (member->edition == server->edition ||
-        (server->data == HF_DATA_ADOPT && !member->half && !member->unmanaged)) {
-        member->edition = server->edition;
-    } else if (server->made) {
-        refuse(world, pending, member->half ? HF_SAID_LOG_GONE : HF_SAID_FORKED);
-    } else if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
-        refuse(world, pending, 0);
-    } else if (refusal(world->family, pending->node, i, of)) {
-        refuse(world, pending, refusal(world->family, pending->node, i, of));
-    } else {
-        if (server->data != HF_DATA_DISCARD)
-            sim_check_discard(world, i, of);
-        member->log = world->family->member[of].log;
-        member->edition = server->edition;
-        member->half = member->log_gone = member->unmanaged = false;
-    }
+    uint16_t i = pending->instance;
+    uint64_t said = family->start_says;
+    bool leads = hf_copy_leader(hf_core_state(world->node[pending->node].core), i) == i;
+    if (!said && leads && !family->replicated) /* it follows the other site, which has all rows */
+        family->member[i].edition = family->server[pending->node][i].edition;
+    else if (said || !sim_data_end(world, pending->node, i, &said))
+        refuse(world, pending, said);
 }
 
 static void start(struct sim_world *world, struct sim_pending *pending)
@@ -284,7 +220,7 @@ static void start(struct sim_world *world, struct sim_pending *pending)
     server->pending = 0;
     server->role = HF_COPY_FOLLOWS;
     if (server->main.role == HF_COPY_FOLLOWS)
-        (family->replicated ? start_member : start_copy)(world, pending);
+        start_replica(world, pending);
     else if (family->member[pending->instance].half)
         refuse(world, pending, 0);
     else if (server->unsure && sim_site_is_unclear(world, server))

@@ -90,6 +90,8 @@ static enum result replace(const struct work *w)
     struct sim_family *family = w->world->family;
     struct sim_staging *staging = &w->operation->staging[w->i];
     expect_stopped(w, "replace");
+    if (!staging->installed && state_of(w)->instances[w->i].part.flags & HF_PART_KEEPS)
+        sim_set_aside(family, &family->member[w->i].log);
     if (state_of(w)->instances[w->i].part.role == HF_PART_KEEPER || staging->installed)
         return SUCCEEDS;
     if (!staging->staged || !is_new(w->operation, &staging->log))
@@ -115,6 +117,8 @@ static enum result clean(const struct work *w)
     staging->staged = false;
     if (state_of(w)->instances[w->i].part.flags & HF_PART_OUTDATED) {
         expect_stopped(w, "the removal of old data");
+        if (state_of(w)->instances[w->i].part.flags & HF_PART_KEEPS)
+            sim_set_aside(w->world->family, &member->log);
         member->log.count = 0;
         member->edition = 0;
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/hash.h"
 #include "core/maintenance.h"
 #include "core/replication/rule.h"
 #include "placement.h"
@@ -94,6 +95,8 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
     family.single.enabled = layout->single_ack;
     family.on_record = layout->single_ack ? sim_single_check_decision : NULL;
     world->family = &family;
+    for (unsigned i = 1; i < family.count; i++)
+        family.member[i].tight = hf_hash(seed, &i, sizeof(i)) % 3 == 0;
     if (layout->holder) {
         family.acknowledged = (struct sim_log){.count = 1, .part = {{.end = 5}}};
         family.member[layout->holder].log = family.acknowledged;
@@ -200,6 +203,7 @@ void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old)
     sim_trace(world, "FAULT member %u is restored from a snapshot", i);
     sim_power_off(world, (uint8_t)(i - 1));
     sim_log_cut(&member->log, sim_log_rows(&member->log) / 2);
+    sim_excuse_lost_rows(world->family);
     member->writer = ++world->family->writers;
     member->restored = world->family->damaged = true;
     sim_doubt_members(world);

@@ -131,8 +131,8 @@ unsigned sim_single_ack(struct sim_world *world);
 
 /* replicated_quorum.c, replicated_partial.c and replicated_zone_stories.c; the last entry has no
  * name. */
-extern const struct sim_story sim_quorum_stories[], sim_quorum_separate_stories[],
-    sim_partial_stories[], sim_partial_separate_stories[], sim_zone_stories[];
+extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
+    sim_partial_separate_stories[], sim_zone_stories[];
 
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];

@@ -88,6 +88,16 @@ static void majority_is_lost(struct sim_world *world, unsigned variant)
            "the returning members retain the lost commits");
 }
 
+/* The member has diverged without proof. It rejoins only if it has the space for a second copy. */
+static void expect_preserved(struct sim_world *world, uint16_t i)
+{
+    if (world->family->member[i].tight)
+        expect(world, member(world, i)->copy.role == HF_COPY_KEPT, "the member is retained");
+    else
+        expect(world, member(world, i)->phase == HF_ONLINE && world->family->asides,
+               "the member has set its data aside, and runs");
+}
+
 /* The restored member wins while the only complete one is away. Then there is a switchover. */
 static void snapshot_wins(struct sim_world *world, unsigned variant)
 {
@@ -101,7 +111,7 @@ static void snapshot_wins(struct sim_world *world, unsigned variant)
     pass(world, 10000);
     sim_power_on(world, 0);
     pass(world, 20000);
-    expect(world, member(world, 1)->copy.role == HF_COPY_KEPT, "the complete member is retained");
+    expect_preserved(world, 1);
 }
 
 /* The second failover is proved, so the rows that only its primary has are rewound. */
@@ -129,7 +139,7 @@ static void promoted_by_hand(struct sim_world *world, unsigned variant)
     power_cycle(world, world->first);
     (void)serves_after(world, 45000 + 100 * variant);
     pass(world, 70000);
-    expect(world, member(world, 3)->copy.role == HF_COPY_KEPT, "the promoted member is retained");
+    expect_preserved(world, 3);
 }
 
 static void failover_is_forced(struct sim_world *world, unsigned variant)
@@ -248,20 +258,22 @@ static void promoted_while_offline(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 15000) == i, "the member serves with its required replica");
 }
 
-/* The other replica is ahead, so both it and the former primary are retained. */
+/* The other replica is ahead, and so is the former primary. */
 static void promote_lagging(struct sim_world *world, unsigned variant)
 {
     lag_behind(world, variant);
     promote_offline(world, 3);
     world->family->member[3].cut = false;
     pass(world, 15000);
-    expect(world,
-           member(world, 3)->phase == HF_ONLINE && member(world, 2)->copy.role == HF_COPY_KEPT,
-           "the member starts, and the replica that is ahead is retained");
+    expect(world, member(world, 3)->phase == HF_ONLINE, "the member starts");
+    expect_preserved(world, 2);
 }
 
-static void promoted_beside_retained(struct sim_world *world, unsigned variant)
+/* Commits need a replica, and both other members have commits that the promoted one lacks. */
+static void promoted_beside_diverged(struct sim_world *world, unsigned variant)
 {
+    world->family->member[1].tight = variant % 2;
+    world->family->member[2].tight = !(variant % 2);
     promote_lagging(world, variant);
     expect(world, serves_after(world, 0) == 3, "the promoted member serves");
 }
@@ -321,12 +333,8 @@ const struct sim_story sim_quorum_stories[] = {
     {"an offline member is promoted", promoted_while_offline, {QUORUM, .nodes = 3}},
     {"a lagging offline member is promoted", promote_lagging, {QUORUM, .nodes = 3}},
     {"a frozen member is removed", removed_while_frozen, {QUORUM, .nodes = 3}},
-    {0},
-};
-
-const struct sim_story sim_quorum_separate_stories[] = {
-    {"a promoted member serves beside retained ones",
-     promoted_beside_retained,
+    {"a promoted member serves beside diverged ones",
+     promoted_beside_diverged,
      {QUORUM, .nodes = 3}},
     {0},
 };

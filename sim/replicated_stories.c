@@ -92,6 +92,22 @@ static void recent_snapshot(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 45000) != i, "the restored member does not serve");
 }
 
+/* The replicas have restarted, so the election cannot prove that the primary's last row was not
+ * acknowledged. */
+static void primary_boots_last(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *former = &world->family->member[1];
+    former->tight = variant % 2;
+    sim_add_row(former);
+    power_cycle(world, world->first & ~sim_bit(0));
+    expect(world, serves_after(world, 30000) != 1, "a replica takes over");
+    sim_power_on(world, 0);
+    pass(world, 20000);
+    expect(world, sim_replicated_is_whole(world) != former->tight,
+           "the former primary rejoins if it has the space");
+    expect(world, world->family->asides == !former->tight, "its data is set aside");
+}
+
 static void election_forgotten(struct sim_world *world, unsigned variant)
 {
     for (uint8_t n = 0; n < (uint8_t)world->nodes; n++)
@@ -191,10 +207,9 @@ static void pair_is_forced(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 2000) == left + 1, "the forced member serves");
     sim_power_on(world, 1 - left);
     pass(world, 20000);
-    expect(world, member(world, 2U - left)->copy.role == (left ? HF_COPY_KEPT : HF_COPY_FOLLOWS),
-           "a former primary retains its data, and a replica follows");
-    if (left)
-        ask(world, HF_VERB_RECOPY, 2U - left, HF_NODE_NONE);
+    bool tight = world->family->member[2U - left].tight;
+    expect(world, tight || member(world, 2U - left)->phase == HF_ONLINE,
+           "the other member follows, and a former primary has set its data aside");
 }
 
 static void planned_changes(struct sim_world *world, unsigned variant)
@@ -294,6 +309,7 @@ static const struct sim_story stories[] = {
     {"recopy meets a failure", recopy_meets_failure, {DUO, .nodes = 3}},
     {"a failure follows recopy", failure_follows_recopy, {DUO, .nodes = 3}},
     {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
+    {"the primary boots last", primary_boots_last, {TRIO, .preferred = 2, .quorum = true}},
     {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
     {"a daemon returns", daemon_returns, {DUO, .nodes = 3}},
     {"a paused primary resumes", resumes_unaware, {TRIO, .preferred = 2}},
@@ -345,7 +361,7 @@ static void play_single_ack(struct sim_world *world, const struct sim_story *sto
 
 const struct sim_story_set sim_replicated_set = {
     .name = "replicated",
-    .separate = {sim_partial_separate_stories, sim_quorum_separate_stories},
+    .separate = {sim_partial_separate_stories},
     .lists = {sim_partial_stories, stories, sim_quorum_stories},
     .variants = VARIANTS,
     .play = sim_replicated_play};

@@ -67,6 +67,7 @@ static void fail_over(struct sim_world *world, bool proved)
     if (rows <= lost + (log->count > 1 ? log->part[log->count - 2].end : 0))
         return;
     sim_log_cut(log, rows - lost);
+    sim_excuse_lost_rows(family);
     if (!proved)
         sim_doubt_members(world);
     begin_timeline(family, proved);
@@ -164,8 +165,11 @@ static void replicate(struct sim_world *world)
         return;
     const struct sim_log *log = &family->member[i].log;
     bool complete = source->site.demoted_at == sim_log_rows(log) + 1;
-    if (primary || complete || sim_log_within(own, log))
+    bool contained = sim_log_within(own, log);
+    if (primary || complete || contained)
         *own = *log;
+    if (!contained) /* its administrator gives up what this site lacks */
+        sim_excuse_lost_rows(family);
     if (!primary && complete && source->site.offered)
         family->site.accepts_us =
             world->now + family->site.delay_us + sim_between(&world->rng, 1, 2000) * SIM_MS;
@@ -230,7 +234,7 @@ static bool must_wait(struct sim_world *world, uint8_t n, const struct hf_action
     if (action->copy.role == HF_COPY_PRIMARY)
         return state->instances[0].copy.unsure && sim_site_is_unclear(world, server);
     return server->site.leads && !state->instances[i].copy.made &&
-           sim_source_of(world, n, i, &of) == HF_NODE_NONE;
+           sim_source_of(world, n, i, &of) == HF_NODE_NONE && sim_data_waits(world, n, i);
 }
 
 static void resume_starts(struct sim_world *world)
@@ -382,7 +386,7 @@ static bool is_proved(const struct sim_site *site, const struct sim_log *log,
 }
 
 /* A source that is a replica itself may only be behind, unless it has a later timeline. */
-static uint64_t compare(const struct sim_family *family, uint16_t i, uint16_t of)
+uint64_t sim_site_compare(const struct sim_family *family, uint16_t i, uint16_t of)
 {
     const struct sim_log *log = &family->member[i].log, *source = &family->member[of].log;
     if (sim_log_within(log, source))
@@ -390,11 +394,6 @@ static uint64_t compare(const struct sim_family *family, uint16_t i, uint16_t of
     if (of ? timeline_of(source) <= timeline_of(log) : !family->site.serves)
         return NO_VERDICT;
     return HF_SAID_FORKED | (is_proved(&family->site, log, source) ? HF_SAID_FORK_PROVED : 0);
-}
-
-uint64_t sim_site_refusal(const struct sim_family *family, uint8_t data, uint16_t i, uint16_t of)
-{
-    return data == HF_DATA_DISCARD || data == HF_DATA_REWIND ? 0 : compare(family, i, of);
 }
 
 static uint64_t of_other_site(struct sim_family *family, const struct sim_server *server,
@@ -423,7 +422,7 @@ uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64
         return said;
     if (sim_source_of(world, n, i, &of) == HF_NODE_NONE)
         return 0;
-    said = compare(family, i, of);
+    said = sim_site_compare(family, i, of);
     if (!said && family->member[i].log_gone && (of || site->serves))
         said = HF_SAID_LOG_GONE;
     return (said & ~NO_VERDICT) | (of ? 0 : of_other_site(family, server, i));

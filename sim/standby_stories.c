@@ -50,6 +50,12 @@ static void set_disks(struct sim_world *world, bool gone)
         world->family->member[i].gone = gone;
 }
 
+static void set_tight(struct sim_world *world, bool tight)
+{
+    for (unsigned i = 1; i < world->family->count; i++)
+        world->family->member[i].tight = tight;
+}
+
 static void block_journals(struct sim_world *world, uint64_t ms)
 {
     for (unsigned n = 0; n < world->nodes; n++)
@@ -225,11 +231,15 @@ static void leader_fails(struct sim_world *world, unsigned variant)
 static void other_site_fails_over(struct sim_world *world, unsigned variant)
 {
     bool proved = variant % 2;
+    bool tight = variant >= 4;
+    set_tight(world, tight);
     pass(world, 2000);
     sim_site_happens(world, proved ? SIM_SITE_FAILS_OVER : SIM_SITE_LOSES_ROWS);
     pass(world, 30000);
-    expect(world, sim_standby_is_settled(world) == proved,
-           "only a proved failover rewinds members");
+    expect(world, sim_standby_is_settled(world) == (proved || !tight),
+           "members are retained only without proof and without space");
+    expect(world, (world->family->asides > 0) == (!proved && !tight),
+           "only an unproved failover sets data aside");
 }
 
 /* The link fails during every copy, so each member that leads loses its data. */
@@ -237,6 +247,7 @@ static void rebuilds_fail(struct sim_world *world, unsigned variant)
 {
     struct sim_family *family = world->family;
     (void)variant;
+    set_tight(world, true);
     sim_site_happens(world, SIM_SITE_LOSES_LOG);
     for (unsigned ms = 0; ms < 60000 && !world->violation[0]; ms += 10) {
         unsigned intact = 0;
@@ -248,6 +259,57 @@ static void rebuilds_fail(struct sim_world *world, unsigned variant)
             sim_violation(world, "I16: the standby has erased its last data");
         pass(world, 10);
     }
+}
+
+/* With space for both copies, no member is ever without data. Otherwise only one at a time is. */
+static void all_are_rebuilt(struct sim_world *world, unsigned variant)
+{
+    const struct sim_member *members = world->family->member;
+    bool tight = variant % 2;
+    set_tight(world, tight);
+    sim_site_happens(world, SIM_SITE_LOSES_LOG);
+    for (unsigned ms = 0; ms < 30000 && !world->violation[0]; ms += 5) {
+        if (members[1].half + members[2].half + members[3].half > tight)
+            sim_violation(world, "I16: a member is erased before it has to be");
+        pass(world, 5);
+    }
+    expect(world, sim_standby_is_settled(world), "all members are rebuilt");
+}
+
+/* The other site needs an answer from a server here before it can start again. */
+static void source_goes_during_rebuild(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = leader(world);
+    (void)variant;
+    set_tight(world, false);
+    sim_site_happens(world, SIM_SITE_LOSES_LOG);
+    for (unsigned ms = 0; ms < 5000 && member(world, i)->copy.made; ms++)
+        pass(world, 1);
+    world->family->site_cut = true;
+    for (unsigned k = 0; k < 2; k++)
+        ask(world, HF_VERB_OFFLINE, follower(world, k), HF_NODE_NONE);
+    world->family->taken_offline = true;
+    pass(world, 15000);
+    expect(world, member(world, i)->phase == HF_ONLINE, "the leader runs with its previous data");
+}
+
+/* The other site has not received the last commits. */
+static void recopy_after_demotion(struct sim_world *world, unsigned variant)
+{
+    uint16_t demoted = leader(world), retained = follower(world, variant);
+    set_tight(world, true);
+    sim_replicated_promote_by_hand(world, retained);
+    pass(world, 5000);
+    sim_power_on(world, node_of(retained));
+    pass(world, 20000);
+    expect(world, member(world, retained)->copy.role == HF_COPY_KEPT, "a member is retained");
+    world->family->site_cut = true;
+    ask(world, HF_VERB_DEMOTE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    ask(world, HF_VERB_RECOPY, 0, HF_NODE_NONE);
+    expect(world, member(world, retained)->copy.data == HF_DATA_REJOIN, "its data is given up");
+    expect(world, member(world, demoted)->copy.data != HF_DATA_REJOIN,
+           "the demoted primary keeps its data");
 }
 
 static void no_member_can_start(struct sim_world *world, unsigned variant)
@@ -348,6 +410,9 @@ static const struct sim_story stories[] = {
     {"the standby is patched", standby_is_patched, {STANDBY}},
     {"no member can start", no_member_can_start, {STANDBY}},
     {"rebuilds fail", rebuilds_fail, {STANDBY}},
+    {"all members are rebuilt", all_are_rebuilt, {STANDBY}},
+    {"the source goes during a rebuild", source_goes_during_rebuild, {STANDBY}},
+    {"recopy follows a demotion", recopy_after_demotion, {THREE}},
     {"the other site has a new address", other_site_has_new_address, {STANDBY}},
     {0},
 };

@@ -1,0 +1,69 @@
+/*
+ * check_rows.c - every acknowledged row is still on some disk or in the repository, unless an
+ * administrator has confirmed a loss that included it, or a fault has destroyed it.
+ *
+ * A log that has a writer's row also has all earlier rows of that writer. One number for each
+ * writer therefore says which rows were acknowledged, and another which still exist.
+ */
+#include <string.h>
+
+#include "family.h"
+
+static void note_rows(const struct sim_log *log, uint32_t held[SIM_WRITERS])
+{
+    for (unsigned p = 0; p < log->count; p++) {
+        uint32_t *rows = &held[log->part[p].writer % SIM_WRITERS];
+        *rows = log->part[p].end > *rows ? log->part[p].end : *rows;
+    }
+}
+
+static void find_rows(const struct sim_family *family, uint32_t ret[SIM_WRITERS])
+{
+    memset(ret, 0, SIM_WRITERS * sizeof(ret[0]));
+    for (unsigned i = 0; i < family->count; i++)
+        note_rows(&family->member[i].log, ret);
+    for (unsigned n = 0; n < family->asides; n++)
+        note_rows(&family->aside[n], ret);
+    note_rows(&family->archive, ret);
+}
+
+/* Returns SIM_WRITERS if no row is missing. */
+static unsigned first_loser(const struct sim_family *family, const uint32_t held[SIM_WRITERS],
+                            unsigned writer)
+{
+    for (; writer <= family->writers && writer < SIM_WRITERS; writer++) {
+        uint32_t acknowledged = family->acknowledged_of[writer];
+        if (acknowledged > held[writer] && acknowledged > family->excused_of[writer])
+            return writer;
+    }
+    return SIM_WRITERS;
+}
+
+void sim_set_aside(struct sim_family *family, const struct sim_log *log)
+{
+    if (family->asides < SIM_ASIDES_MAX)
+        family->aside[family->asides++] = *log;
+}
+
+void sim_excuse_lost_rows(struct sim_family *family)
+{
+    uint32_t held[SIM_WRITERS];
+    find_rows(family, held);
+    for (unsigned w = first_loser(family, held, 0); w < SIM_WRITERS;
+         w = first_loser(family, held, w))
+        family->excused_of[w] = family->acknowledged_of[w];
+}
+
+/* Formats 2 and 3 have no data history. */
+void sim_check_rows(struct sim_world *world)
+{
+    const struct sim_family *family = world->family;
+    uint32_t held[SIM_WRITERS];
+    if (!family->has_history)
+        return;
+    find_rows(family, held);
+    unsigned writer = first_loser(family, held, 0);
+    if (writer < SIM_WRITERS)
+        sim_violation(world, "I16: the acknowledged rows %u to %u of writer %u exist nowhere",
+                      held[writer] + 1, family->acknowledged_of[writer], writer);
+}
