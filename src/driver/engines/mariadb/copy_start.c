@@ -85,7 +85,7 @@ static bool create(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
     return find_owner(start) &&
-           hf_copy_data_begin(request, hf_copy_judge_unused(request), &start->owner,
+           hf_copy_data_begin(request, hf_copy_judge_unused(request), "", &start->owner,
                               &start->error) == 0 &&
            hf_dialect(request)->install(start) && hf_copy_data_end(request, &start->error) == 0 &&
            (hf_copy_data_promoted(request) == 0 ||
@@ -137,8 +137,8 @@ bool hf_start_clear(struct hf_mariadb_start *start)
     if (!hf_verdict_builds(start->verdict))
         return retain(start);
     return hf_mariadb_config_save(request, &start->error) &&
-           hf_previous_begin(request, start->verdict, start->cause.text, &start->error) == 0 &&
-           hf_copy_data_begin(request, start->verdict, &start->owner, &start->error) == 0;
+           hf_copy_data_begin(request, start->verdict, start->cause.text, &start->owner,
+                              &start->error) == 0;
 }
 
 static bool rebuild(struct hf_mariadb_start *start)

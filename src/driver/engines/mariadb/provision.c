@@ -209,7 +209,7 @@ static bool clear(struct hf_provision *job)
     struct hf_process_user user;
     if (hf_process_find_user(job->target.engine.user, &user) < 0)
         return hf_provision_fail(job, "user %s does not exist", job->target.engine.user);
-    return hf_copy_data_begin(&job->target, hf_copy_judge_unused(&job->target), &user,
+    return hf_copy_data_begin(&job->target, hf_copy_judge_unused(&job->target), "", &user,
                               &job->error) == 0;
 }
 

@@ -154,8 +154,8 @@ enum hf_answer hf_postgresql_ask_json(struct hf_connection *connection, const ch
 /* copy_tablespaces.c. Each int is 0 or a negative errno with an error. */
 /* Empties the data directory and its tablespaces for a rebuild. */
 int hf_postgresql_clear_data(const struct hf_driver_request *request,
-                             struct hf_data_verdict verdict, const struct hf_process_user *user,
-                             struct hf_error *error);
+                             struct hf_data_verdict verdict, const char *cause,
+                             const struct hf_process_user *user, struct hf_error *error);
 /* Adds the option of pg_basebackup that puts a tablespace on the replica's disk. */
 int hf_postgresql_map_tablespace(const struct hf_driver_request *request, const char *location,
                                  struct hf_server_command *command, struct hf_error *error);

@@ -80,7 +80,8 @@ int hf_postgresql_create(const struct hf_driver_request *request, const char *wa
         (void)hf_server_add(&command, "%s", options[n]);
     if (wal[0])
         (void)hf_server_add(&command, "--waldir=%s", wal);
-    if (hf_postgresql_clear_member(request, hf_copy_judge_unused(request), NULL, wal, error) < 0 ||
+    if (hf_postgresql_clear_member(request, hf_copy_judge_unused(request), "", NULL, wal, error) <
+            0 ||
         hf_copy_run_task(request, &command, &task, send, user, error) < 0 ||
         admit_clients(request, error) < 0 || hf_copy_data_end(request, error) < 0)
         return -EIO;

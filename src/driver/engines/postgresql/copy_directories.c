@@ -154,8 +154,8 @@ static int check_destinations(const struct claims *claims, json_t *tablespaces, 
 }
 
 int hf_postgresql_clear_member(const struct hf_driver_request *request,
-                               struct hf_data_verdict verdict, json_t *tablespaces, const char *wal,
-                               struct hf_error *error)
+                               struct hf_data_verdict verdict, const char *cause,
+                               json_t *tablespaces, const char *wal, struct hf_error *error)
 {
     const struct hf_driver_engine *engine = &request->engine;
     json_t *saved =
@@ -183,7 +183,7 @@ int hf_postgresql_clear_member(const struct hf_driver_request *request,
     if (own_wal.text[0] && !hf_path_within(engine->data, own_wal.text))
         (void)json_object_set_new(paths, hf_ship_path("%s/.", own_wal.text).text, json_true());
     if (check_destinations(&claims, tablespaces, wal, error) < 0 || save(&claims, error) < 0 ||
-        hf_copy_data_begin(request, verdict, &user, error) < 0)
+        hf_copy_data_begin(request, verdict, cause, &user, error) < 0)
         return -EIO;
     (void)hf_theirs_do(engine->user, remove_claimed, paths);
     r = wal[0] ? claim_empty(&claims, wal, error) : 0;

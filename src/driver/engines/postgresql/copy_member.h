@@ -155,8 +155,8 @@ int hf_postgresql_make_directory(const struct hf_driver_request *request, const 
 /* Empties a member for a full copy, including its directories outside the data directory.
  * tablespaces: locations by OID. wal: may be "". Fails if any of them holds other files. */
 int hf_postgresql_clear_member(const struct hf_driver_request *request,
-                               struct hf_data_verdict verdict, json_t *tablespaces, const char *wal,
-                               struct hf_error *error);
+                               struct hf_data_verdict verdict, const char *cause,
+                               json_t *tablespaces, const char *wal, struct hf_error *error);
 #define HF_CLAIMED_FILE ".holdfast.directories" /* remove it when the copy is complete */
 
 /* Returns a non-empty HF_REPLACE_INSIDE in the WAL directory, a tablespace or (if with_data) the

@@ -223,12 +223,11 @@ static int clear(struct start *start, struct hf_data_verdict verdict)
     }
     hf_postgresql_make_space_to_erase(&request->engine, verdict);
     hf_postgresql_set_aside(request, false);
-    if (hf_previous_begin(request, verdict, start->cause.text, &start->error) < 0)
-        return -EIO;
     return request->copy.replicated
-               ? hf_postgresql_clear_member(request, verdict, start->tablespaces, start->wal.text,
-                                            &start->error)
-               : hf_postgresql_clear_data(request, verdict, &user, &start->error);
+               ? hf_postgresql_clear_member(request, verdict, start->cause.text, start->tablespaces,
+                                            start->wal.text, &start->error)
+               : hf_postgresql_clear_data(request, verdict, start->cause.text, &user,
+                                          &start->error);
 }
 
 static bool build(struct start *start, struct hf_data_verdict verdict)

@@ -193,13 +193,13 @@ static int remove_obsolete(void *argument)
 }
 
 int hf_postgresql_clear_data(const struct hf_driver_request *request,
-                             struct hf_data_verdict verdict, const struct hf_process_user *user,
-                             struct hf_error *error)
+                             struct hf_data_verdict verdict, const char *cause,
+                             const struct hf_process_user *user, struct hf_error *error)
 {
     json_auto_t *obsolete = json_pack("[s]", home_of(request).text);
     struct walk walk = {request, obsolete};
     each_tablespace(&walk, list_original);
-    int r = hf_copy_data_begin(request, verdict, user, error);
+    int r = hf_copy_data_begin(request, verdict, cause, user, error);
     if (r == 0)
         (void)hf_theirs_do(user->name, remove_obsolete, &walk);
     return r;

@@ -130,8 +130,8 @@ static bool inspect(struct hf_provision *job)
 
 static bool clear(struct hf_provision *job)
 {
-    return hf_postgresql_clear_member(&job->target, hf_copy_judge_unused(&job->target), job->links,
-                                      "", &job->error) == 0;
+    return hf_postgresql_clear_member(&job->target, hf_copy_judge_unused(&job->target), "",
+                                      job->links, "", &job->error) == 0;
 }
 
 static bool import_config(struct hf_provision *job)

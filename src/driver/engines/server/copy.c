@@ -288,13 +288,15 @@ bool hf_copy_make_directory(const char *user, const char *path)
 }
 
 int hf_copy_data_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
-                       const struct hf_process_user *user, struct hf_error *error)
+                       const char *cause, const struct hf_process_user *user,
+                       struct hf_error *error)
 {
-    if (verdict.action != HF_VERDICT_ERASE &&
-        !(hf_verdict_builds(verdict) && hf_previous_is_pending(request))) {
+    if (!hf_verdict_builds(verdict)) {
         hf_error_set(error, "%s is not empty", request->engine.data);
         return -ENOTEMPTY;
     }
+    if (verdict.action != HF_VERDICT_ERASE && hf_previous_begin(request, verdict, cause, error) < 0)
+        return -EIO;
     if (!hf_copy_make_directory(user->name, request->engine.data))
         (void)hf_folder_make(request->engine.data, user->uid, user->gid);
     return as_user(request, clear, HF_COPY_NOTE, MAKING, error);

@@ -73,9 +73,11 @@ int hf_copy_data_invalidate(const struct hf_driver_request *request, struct hf_e
 /* The total length of the files below a subdirectory of the data directory; "" = all of it. */
 int64_t hf_copy_data_bytes(const struct hf_driver_engine *engine, const char *name);
 
-/* Removes all that is there. Unless the verdict is to erase, hf_previous_begin comes first. */
+/* Empties the data directory as the verdict says (copy_previous.h). `cause` is shown with data that
+ * is set aside. */
 int hf_copy_data_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
-                       const struct hf_process_user *user, struct hf_error *error);
+                       const char *cause, const struct hf_process_user *user,
+                       struct hf_error *error);
 
 /* Runs a program as the engine's user until it ends, or has neither said nor written anything
  * within the request's deadline. progress finds how far it is in a line of its output: false = it

@@ -232,9 +232,6 @@ static int move_out(struct previous *previous, struct hf_data_verdict verdict, c
 int hf_previous_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
                       const char *cause, struct hf_error *error)
 {
-    HF_ASSERT(hf_verdict_builds(verdict));
-    if (verdict.action == HF_VERDICT_ERASE)
-        return 0;
     struct previous previous;
     int r = open_previous(&previous, request) < 0 ? -EIO : move_out(&previous, verdict, cause);
     return close_previous(&previous, r, error);

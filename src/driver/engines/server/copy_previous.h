@@ -33,8 +33,7 @@ enum hf_data_space hf_previous_space(const struct hf_driver_request *request,
 void hf_previous_explain(const struct hf_data_case *data, const char *cause,
                          struct hf_error *error);
 
-/* Moves the present data out, unless the verdict erases it. `cause` is shown with data that stays.
- */
+/* For hf_copy_data_begin: moves the present data out. */
 int hf_previous_begin(const struct hf_driver_request *request, struct hf_data_verdict verdict,
                       const char *cause, struct hf_error *error);
 
