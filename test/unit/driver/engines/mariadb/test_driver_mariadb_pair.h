@@ -96,6 +96,16 @@ static inline struct hf_driver_reply start(const struct hf_driver_request *serve
     return watch.last;
 }
 
+/* The sparse file leaves no space to set the data aside. */
+static inline struct hf_driver_reply start_without_space(const struct hf_driver_request *server)
+{
+    struct hf_ship_path large = hf_ship_path("%s/large", server->engine.data);
+    run((const char *[]){"truncate", "-s", "8T", large.text, NULL});
+    struct hf_driver_reply reply = start(server);
+    assert_int_equal(unlink(large.text), 0);
+    return reply;
+}
+
 static inline void expect_ok(struct hf_driver_reply reply)
 {
     if (reply.status != HF_DRV_OK)

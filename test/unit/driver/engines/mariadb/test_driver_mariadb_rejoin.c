@@ -3,6 +3,7 @@
 
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/server/copy_previous.h"
 #include "test_driver_mariadb_pair.h"
 
 #define WRITERS 4U
@@ -227,7 +228,7 @@ static void rewind_former_primary(unsigned rows)
     fail_over();
     begin_commits(1);
     replica.copy.data = HF_DATA_COMPARE;
-    assert_int_equal(start(&replica).copies.said, HF_SAID_FORKED);
+    assert_int_equal(start_without_space(&replica).copies.said, HF_SAID_FORKED);
     assert_int_equal(hf_copy_data_look(&replica), HF_FOUND_OWN);
     start_replica(HF_DATA_REWIND);
     assert_true(hf_mariadb_has_file(&replica.engine, KEPT));
@@ -346,7 +347,7 @@ static void discarding_an_applied_relay_log_is_harmless(void **state)
     synchronize();
 }
 
-static void a_promotion_after_a_loss_retains_the_former_primary(void **state)
+static void a_promotion_after_a_loss_preserves_the_former_primary(void **state)
 {
     (void)state;
     acknowledge_without_applying();
@@ -355,11 +356,17 @@ static void a_promotion_after_a_loss_retains_the_former_primary(void **state)
     sql(&replica, "RESET SLAVE ALL");
     fail_over();
     replica.copy.data = HF_DATA_REWIND;
-    struct hf_driver_reply reply = start(&replica);
+    struct hf_driver_reply reply = start_without_space(&replica);
     assert_int_equal(reply.copies.said, HF_SAID_UNMANAGED);
     expect_part(reply.text, "lost relay log");
-    start_replica(HF_DATA_DISCARD);
+    expect_part(reply.text, "more free space");
+    start_replica(HF_DATA_REWIND);
     synchronize();
+    json_auto_t *list = hf_previous_list(&replica, NULL);
+    const json_t *entry = json_array_get(list, 0);
+    assert_int_equal(json_array_size(list), 1);
+    expect_part(hf_json_text(entry, "cause"), "lost relay log");
+    run((const char *[]){"sh", "-c", "test -s $0/data/d/t.ibd", hf_json_text(entry, "path"), NULL});
     rewind_former_primary(1); /* the next promotion is complete */
 }
 
@@ -401,7 +408,7 @@ static void a_former_primary_with_an_unseen_reset_is_retained(void **state)
     sql(&primary, "RESET MASTER");
     fail_over();
     replica.copy.data = HF_DATA_REWIND;
-    assert_int_equal(start(&replica).copies.said, HF_SAID_FOREIGN);
+    assert_int_equal(start_without_space(&replica).copies.said, HF_SAID_UNMANAGED);
     replica.copy.data = HF_DATA_ADOPT;
     replica.copy.edition++;
     expect_ok(start(&replica));
@@ -569,7 +576,7 @@ static int all(void)
         cmocka_unit_test(a_replica_that_lost_relay_log_does_not_vote),
         cmocka_unit_test(a_relay_log_with_a_gap_is_fetched_again),
         cmocka_unit_test(discarding_an_applied_relay_log_is_harmless),
-        cmocka_unit_test(a_promotion_after_a_loss_retains_the_former_primary),
+        cmocka_unit_test(a_promotion_after_a_loss_preserves_the_former_primary),
         cmocka_unit_test(a_replica_from_before_a_reset_is_retained),
         cmocka_unit_test(a_former_primary_with_an_unseen_reset_is_retained),
         cmocka_unit_test(a_waiting_schema_or_account_change_erases_nothing),

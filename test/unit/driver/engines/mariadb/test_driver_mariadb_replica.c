@@ -359,7 +359,7 @@ static void expect_refused(enum hf_copy_data data, uint64_t said)
 {
     replica.copy.data = (uint8_t)data;
     replica.copy.edition++;
-    struct hf_driver_reply reply = start(&replica);
+    struct hf_driver_reply reply = start_without_space(&replica);
     assert_int_equal(reply.copies.said, said);
     expect_part(reply.text, "up to GTID 0-");
 }

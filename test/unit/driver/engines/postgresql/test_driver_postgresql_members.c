@@ -231,15 +231,16 @@ static void a_failed_rewind_becomes_a_full_copy(void **unused)
     SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
 }
 
+/* The sparse file leaves no space to set the data aside. */
 static void expect_refused(unsigned m, enum hf_copy_data how, uint64_t said, const char *text)
 {
     static const char sums[] = "find . -type f ! -name '*.unmanaged' | sort | xargs cksum";
-    SHELL("cd %s; %s >../sums", data(m), sums);
+    SHELL("cd %s; %s >../sums; truncate -s 8T large", data(m), sums);
     assert_false(try_start(m, how));
     assert_int_equal(last.copies.said, said);
     if (!strstr(last.text, text))
         fail_msg("%s", last.text);
-    SHELL("cd %s; %s | cmp - ../sums", data(m), sums);
+    SHELL("cd %s; rm large; %s | cmp - ../sums", data(m), sums);
 }
 
 static void commit_by_hand(unsigned m)

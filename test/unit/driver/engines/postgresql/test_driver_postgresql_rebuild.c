@@ -1,0 +1,203 @@
+/* A rebuild keeps the previous data until the new copy is complete, and longer without proof. */
+#include "test_driver_postgresql_group.h"
+
+#include <sys/wait.h>
+
+#include "driver/engines/server/copy_previous.h"
+
+#define SPACE "CREATE TABLESPACE space LOCATION '%s.space'"
+
+static size_t count_set_aside(unsigned m)
+{
+    json_auto_t *list = hf_previous_list(&members[m], NULL);
+    return json_array_size(list);
+}
+
+static void expect_no_leftovers(unsigned m)
+{
+    SHELL("! ls -d %s.before-* %s.holdfast-* %s/" HF_PREVIOUS_PENDING " 2>/dev/null | grep .",
+          data(m), data(m), data(m));
+}
+
+static void settle(unsigned m)
+{
+    struct hf_error error;
+    if (hf_previous_settle(&members[m], &error) < 0)
+        fail_msg("%s", error.text);
+}
+
+static int die_while_copying(void *unused, const struct hf_driver_reply *reply)
+{
+    (void)unused;
+    if (strstr(reply->text, "building the replica"))
+        (void)raise(SIGKILL);
+    return 0;
+}
+
+static void interrupt_rebuild(unsigned m, enum hf_copy_data how)
+{
+    int status = 0;
+    members[m].copy.data = (uint8_t)how;
+    members[m].copy.made = false;
+    members[m].copy.edition++;
+    pid_t pid = fork();
+    if (pid == 0) {
+        hf_postgresql_start(&members[m], die_while_copying, NULL);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_true(WIFSIGNALED(status));
+    assert_int_equal(hf_copy_data_look(&members[m]), HF_FOUND_HALF);
+}
+
+static uint64_t sum_as_primary(unsigned m)
+{
+    settle(m);
+    assign(m, 0);
+    start(m, HF_DATA_SPARE);
+    return sql(m, "SELECT sum(n) FROM t");
+}
+
+static void unproved_data_is_set_aside_and_can_be_read(void **unused)
+{
+    (void)unused;
+    SHELL("d=%s; mv $d/pg_wal $d.wal; ln -s $d.wal $d/pg_wal", data(A));
+    SHELL("d=%s; install -d -o postgres $d $d.wal; touch $d/" HF_STAMP_FILE
+          "; ln -s $d.wal $d/pg_wal; "
+          "echo making >$d/" HF_COPY_NOTE,
+          data(B));
+    start_members(2);
+    diverge();
+    start(A, HF_DATA_COMPARE);
+    expect_sum(A, 3);
+    json_auto_t *list = hf_previous_list(&members[A], NULL);
+    const json_t *entry = json_array_get(list, 0);
+    assert_int_equal(json_array_size(list), 1);
+    assert_string_equal(hf_json_text(entry, "action"), "rebuild");
+    assert_non_null(strstr(hf_json_text(entry, "cause"), "the primary lacks its WAL"));
+    assert_true(hf_json_uint(entry, "bytes") > 16U << 20);
+    SHELL("cp -aL %s/data %s", hf_json_text(entry, "path"), data(C));
+    assert_int_equal(sum_as_primary(C), 101);
+}
+
+static void expendable_data_is_deleted_after_the_copy(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    interrupt_rebuild(B, HF_DATA_DISCARD);
+    assert_int_equal(count_set_aside(B), 0);
+    settle(B);
+    link_file(B);
+    start(B, HF_DATA_DISCARD);
+    expect_sum(B, 1);
+    assert_true(was_copied(B));
+    expect_no_leftovers(B);
+}
+
+static void an_interrupted_rebuild_leaves_data_that_can_be_promoted(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    sql(A, "INSERT INTO t VALUES (2)");
+    expect_sum(B, 3);
+    crash(B);
+    interrupt_rebuild(B, HF_DATA_SPARE);
+    crash(A);
+    assert_null(hf_postgresql_driver.promotion_obstacle(&members[B]));
+    assert_int_equal(sum_as_primary(B), 3);
+    expect_no_leftovers(B);
+}
+
+static void tablespaces_on_a_shared_disk_move_out_and_back(void **unused)
+{
+    (void)unused;
+    for (size_t n = 0; n < 3; n++)
+        members[all[n]].copy.replicated = false;
+    SHELL("install -d -o postgres %s.space; echo 'host replication all samehost trust' "
+          ">>%s/pg_hba.conf",
+          data(A), data(A));
+    start(A, HF_DATA_SPARE);
+    sql(A, hf_ship_path(SPACE, data(A)).text);
+    sql(A, "CREATE TABLE t TABLESPACE space AS SELECT 5 AS n");
+    start(B, HF_DATA_SPARE);
+    crash(B);
+    start(B, HF_DATA_DISCARD);
+    expect_sum(B, 5);
+    crash(B);
+    interrupt_rebuild(B, HF_DATA_DISCARD);
+    crash(A);
+    assert_int_equal(sum_as_primary(B), 5);
+    expect_no_leftovers(B);
+}
+
+/* A restore can replace the incomplete copy while the member is stopped. */
+static void other_data_is_not_replaced_by_the_previous_data(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    interrupt_rebuild(B, HF_DATA_DISCARD);
+    sql(A, LOCAL "INSERT INTO t VALUES (2)");
+    crash(A);
+    SHELL("rm -rf %s/*; cp -a %s/* %s", data(B), data(A), data(B));
+    assert_int_equal(sum_as_primary(B), 3);
+    assert_int_equal(count_set_aside(B), 1);
+}
+
+static void data_is_erased_first_only_without_space(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    SHELL("truncate -s 8T %s/large", data(B));
+    interrupt_rebuild(B, HF_DATA_DISCARD);
+    expect_no_leftovers(B);
+    assert_non_null(hf_postgresql_driver.promotion_obstacle(&members[B]));
+}
+
+static void data_that_the_primary_has_lost_is_retained(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(A);
+    SHELL("cp -a %s %s.snapshot", data(A), data(A));
+    start(A, HF_DATA_SPARE);
+    sql(A, "INSERT INTO t VALUES (100)");
+    expect_sum(B, 101);
+    crash(B);
+    crash(A);
+    SHELL("rm -r %s; mv %s.snapshot %s", data(A), data(A), data(A));
+    start(A, HF_DATA_SPARE);
+    sql(A, LOCAL "INSERT INTO t SELECT generate_series(1, 9000)");
+    assert_false(try_start(B, HF_DATA_COMPARE));
+    assert_int_equal(last.copies.said, HF_SAID_FORKED);
+    expect_no_leftovers(B);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static int tests(void)
+{
+    const struct CMUnitTest list[] = {
+        TEST(unproved_data_is_set_aside_and_can_be_read),
+        TEST(expendable_data_is_deleted_after_the_copy),
+        TEST(an_interrupted_rebuild_leaves_data_that_can_be_promoted),
+        TEST(tablespaces_on_a_shared_disk_move_out_and_back),
+        TEST(other_data_is_not_replaced_by_the_previous_data),
+        TEST(data_is_erased_first_only_without_space),
+        TEST(data_that_the_primary_has_lost_is_retained),
+    };
+    assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
+    int failed = cmocka_run_group_tests(list, NULL, NULL);
+    if (failed)
+        SHELL("tail -n 40 " HF_SERVER_LOGS "/*");
+    return failed;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
+    return geteuid() == 0 ? servers_supervise(tests) : 77;
+}
