@@ -118,6 +118,9 @@ bool hf_mariadb_is_denied(unsigned error);
 json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query);
 /* Runs a query that returns a list of problems. Returns true if the list is empty. */
 bool hf_mariadb_source_check(MYSQL *source, const char *query, struct hf_error *error);
+/* Whether the primary has skipped or overridden changes, and no administrator has cleared that.
+ * Also true if the query fails. In copy_drift.c. */
+bool hf_mariadb_source_skipped(MYSQL *source);
 /* Those of that login, if the source answers at once. */
 void hf_mariadb_source_end_senders(const struct hf_driver_request *request, MYSQL *source);
 
@@ -143,7 +146,8 @@ struct hf_mariadb_schema {
     struct hf_mariadb connection;
     uint64_t due_ms, began_ms, took_ms;
     char unprotected[HF_COPY_LIST_MAX], advice[HF_DRIVER_TEXT_MAX];
-    bool no_dump; /* some tables cannot be copied while commits wait */
+    bool no_dump;   /* some tables cannot be copied while commits wait */
+    bool published; /* HF_DRIFT_PUBLISHED */
 };
 
 /* Starts or continues the periodic check. Blocks for a few milliseconds at most. */

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/server/copy.h"
@@ -159,6 +160,7 @@ static bool promote(struct hf_mariadb *own, const struct hf_driver_request *requ
         return ask(own, request, "SELECT 1");
     hf_mariadb_end_readers(own, request);
     if (!dialect->end(own, request) ||
+        (hf_drift_is_uncleared(request) && !hf_drift_publish(own, request)) ||
         !ask(own, request, "SET GLOBAL" HF_SQL_ACKNOWLEDGES("") "= 0") ||
         !hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) ||
         !ask(own, request, "DO GET_LOCK(" HF_MARIADB_READ_ONLY_LOCK ", 2)") ||

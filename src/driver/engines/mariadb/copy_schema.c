@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_drift.h"
 
 #define EVERY_MS 10000u
 #define REST_FACTOR 100u /* with many tables, the query runs 1 % of the time */
@@ -33,13 +33,16 @@ static const char query[] = HF_SQL(
                                                  "IF(@@global.binlog_format = 'ROW', NULL, "
                                                  "'binlog_format is not ROW, so the replica can "
                                                  "get "
-                                                 "different values')) AS advice";
+                                                 "different values')) AS "
+                                                 "advice, " HF_DRIFT_PUBLISHED " AS published";
 
 static void take_cell(void *user, const char *column, const char *value)
 {
     struct hf_mariadb_schema *schema = user;
     if (!strcmp(column, "unprotected"))
         hf_cut(schema->unprotected, sizeof(schema->unprotected), "%s", value);
+    else if (!strcmp(column, "published"))
+        schema->published = value[0] == '1';
     else if (!strcmp(column, "no_dump"))
         schema->no_dump = value[0] != '\0' && mariadb_connection(schema->connection.client);
     else
@@ -79,6 +82,11 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
             "the primary's server log, then delete " HF_MARIADB_CONFLICTS
             " from its data directory");
     hf_mariadb_close(own);
+    if (answer == HF_ANSWER_YES && schema->published != hf_drift_is_uncleared(request)) {
+        struct hf_mariadb writer = {0};
+        (void)hf_drift_publish(&writer, request);
+        hf_mariadb_close(&writer);
+    }
     uint64_t rest_ms = EVERY_MS + REST_FACTOR * schema->took_ms;
     schema->due_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);
     schema->took_ms = 0;
