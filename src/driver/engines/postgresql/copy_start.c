@@ -502,7 +502,11 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
         (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
     if (*ret_promote && hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE))
         return fail(start, 0, HF_WAL_DAMAGED_TEXT);
-    if (!request->copy.unsure && !(request->copy.was_down && site_was_promoted(start)))
+    bool asks = request->copy.unsure || (request->copy.was_down && site_was_promoted(start));
+    /* A site that was never promoted finds the original of a replica that it is to adopt. */
+    if (*ret_promote && !request->copy.site_ms && start->source.serves && !is_other_database(start))
+        return fail(start, HF_SAID_OTHER_SITE, "the other site is the primary");
+    if (!asks)
         return true;
     if (hf_postgresql_ask_control(&request->engine, &control) < 0)
         return fail(
