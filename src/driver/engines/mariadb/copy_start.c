@@ -150,6 +150,16 @@ static bool rebuild(struct hf_mariadb_start *start)
     return true;
 }
 
+static bool ask_about_skips(struct hf_mariadb_start *start)
+{
+    MYSQL *source = NULL;
+    bool answers =
+        hf_mariadb_source_reach(start->request, &source, &start->error) == HF_SOURCE_ADMITS;
+    start->data.source_skipped = answers && hf_mariadb_source_skipped(source);
+    mysql_close(source);
+    return answers;
+}
+
 static bool compare(struct hf_mariadb_start *start)
 {
     static const enum hf_data_relation relations[] = {
@@ -163,6 +173,8 @@ static bool compare(struct hf_mariadb_start *start)
     start->data.relation = relations[start->history];
     start->data.unmanaged |= start->history == HF_BINLOG_UNMANAGED;
     start->data.unusable = !hf_mariadb_is_crash_safe(&start->request->engine);
+    if (start->history == HF_BINLOG_CONTAINED)
+        hf_error_set(&start->error, "the primary has skipped changes that this data may have");
     start->cause = start->error;
     if (start->history == HF_BINLOG_CONTAINED)
         hf_unmanaged_clear(start->request);
@@ -175,8 +187,12 @@ static bool obey_gate(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
     enum hf_data_action action = judge(start);
+    bool compares = action == HF_VERDICT_COMPARE || action == HF_VERDICT_REWIND;
+    if (compares && !hf_start_wait(start, ask_about_skips))
+        return false;
+    (void)judge(start);
     struct hf_data_verdict first = start->verdict;
-    if (action == HF_VERDICT_COMPARE || action == HF_VERDICT_REWIND) {
+    if (compares) {
         if (!compare(start))
             return false;
         action = judge(start);
