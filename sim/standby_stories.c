@@ -269,8 +269,13 @@ static void all_are_rebuilt(struct sim_world *world, unsigned variant)
     set_tight(world, tight);
     sim_site_happens(world, SIM_SITE_LOSES_LOG);
     for (unsigned ms = 0; ms < 30000 && !world->violation[0]; ms += 5) {
-        if (members[1].half + members[2].half + members[3].half > tight)
-            sim_violation(world, "I16: a member is erased before it has to be");
+        unsigned erased = 0, ordered = 0;
+        for (uint16_t i = 1; i <= 3; i++) {
+            erased += members[i].half;
+            ordered += i != leader(world) && !member(world, i)->copy.made;
+        }
+        if (erased > tight || ordered > 1)
+            sim_violation(world, "I16: a member is rebuilt before it has to be");
         pass(world, 5);
     }
     expect(world, sim_standby_is_settled(world), "all members are rebuilt");

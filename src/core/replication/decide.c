@@ -191,25 +191,27 @@ static uint64_t observed_data(const struct hf_replication *g, uint16_t i)
     return superseded ? HF_SAID_FORKED : hf_replica_observed(g, i);
 }
 
+static bool is_rebuilding(const struct hf_instance_state *one)
+{
+    const struct hf_copy_state *copy = &one->copy;
+    bool restarts = one->owner == HF_NODE_NONE && one->reason.code == HF_REASON_COPY_ANEW;
+    return copy->role == HF_COPY_FOLLOWS && !copy->made && copy->history.had_data &&
+           (copy->data == HF_DATA_SPARE || copy->data == HF_DATA_DISCARD) && one->wanted &&
+           (restarts || (one->owner != HF_NODE_NONE && one->phase != HF_FAILED));
+}
+
 /* A rebuild may have to erase the data first, so running replicas take turns. One that commits or
  * other members wait for does not queue. */
 static bool is_queued(const struct hf_replication *g, uint16_t i)
 {
-    const struct hf_state *state = &g->core->state;
+    const struct hf_instance_state *instances = g->core->state.instances;
     if (i == g->leader)
         return g->replicated && hf_standby_is_last_copy(g, i);
-    if (!hf_member_runs(g->core, i) || state->instances[i].copy.stand != HF_STAND_OUT)
-        return false;
-    for (unsigned k = 0; k < g->count; k++) {
-        const struct hf_copy_state *copy = &state->instances[g->members[k]].copy;
-        const struct hf_instance_state *one = &state->instances[g->members[k]];
-        bool rebuilds = copy->role == HF_COPY_FOLLOWS && !copy->made && copy->history.had_data &&
-                        (copy->data == HF_DATA_SPARE || copy->data == HF_DATA_DISCARD);
-        if (rebuilds && one->wanted && one->owner != HF_NODE_NONE && one->phase != HF_FAILED &&
-            !HF_PLANTED(REBUILDS_TOGETHER))
-            return true;
-    }
-    return false;
+    bool others = false;
+    for (unsigned k = 0; k < g->count; k++)
+        others |= is_rebuilding(&instances[g->members[k]]);
+    return others && hf_member_runs(g->core, i) && instances[i].copy.stand == HF_STAND_OUT &&
+           !HF_PLANTED(REBUILDS_TOGETHER);
 }
 
 static bool decide_on_data(const struct hf_replication *g, unsigned k)
