@@ -108,6 +108,20 @@ static void primary_boots_last(struct sim_world *world, unsigned variant)
     expect(world, world->family->asides == !former->tight, "its data is set aside");
 }
 
+static void role_changes_during_election(struct sim_world *world, unsigned variant)
+{
+    world->family->member[3].cut = true;
+    pass(world, 200);
+    world->family->member[2].slow_to_detach = true;
+    sim_power_off(world, 0);
+    pass(world, 3000 + 100 * variant);
+    world->spec->instances[2].copies.never_promoted = true;
+    (void)sim_ask(world, 1, HF_VERB_APPLY, HF_INSTANCE_NONE, HF_NODE_NONE, world->spec);
+    pass(world, 1000);
+    world->family->member[2].slow_to_detach = world->family->member[3].cut = false;
+    expect(world, serves_after(world, 15000) == 2, "the only complete replica is elected");
+}
+
 static void election_forgotten(struct sim_world *world, unsigned variant)
 {
     for (uint8_t n = 0; n < (uint8_t)world->nodes; n++)
@@ -310,6 +324,9 @@ static const struct sim_story stories[] = {
     {"a failure follows recopy", failure_follows_recopy, {DUO, .nodes = 3}},
     {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
     {"the primary boots last", primary_boots_last, {TRIO, .preferred = 2, .quorum = true}},
+    {"a role changes during an election",
+     role_changes_during_election,
+     {TRIO, .preferred = 2, .quorum = true}},
     {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
     {"a daemon returns", daemon_returns, {DUO, .nodes = 3}},
     {"a paused primary resumes", resumes_unaware, {TRIO, .preferred = 2}},

@@ -259,6 +259,7 @@
     X(REBUILDS_TOGETHER, 0, "two running replicas are erased at the same time")                    \
     X(SET_ASIDE_DELETED, 0, "data that is not proved to be expendable is rebuilt")                 \
     X(ERASED_BEFORE_BUILT, 0, "data is erased although the new copy fits beside it")               \
+    X(VOTER_BARRED, 0, "a voter becomes never-promoted during an election")                        \
     X(NEVER_PROMOTED_VOTES, 0, "a never-promoted member keeps its vote at an election")            \
     X(NEVER_PROMOTED_RETAINED, 0, "a never-promoted member that is ahead is not rewound")          \
     X(FAILED_INSPECTION_STAYS, 0, "a failed inspection in maintenance blocks a restart")           \

@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "core/hash.h"
 #include "core/replication/history.h"
+#include "core/replication/rule.h"
 #include "core/state.h"
 
 static struct hf_reason because_of(enum hf_reason_code code, uint16_t i)
@@ -37,6 +38,14 @@ static bool same_place(const struct hf_instance_spec *from, const struct hf_inst
     return same;
 }
 
+/* The voter may be the only member with every commit, and only a primary can change that. */
+static bool bars_voter(const struct hf_state *state, const struct hf_spec *to, uint16_t i)
+{
+    return hf_copy_is_vacant(state, i) && hf_stand_votes(state->instances[i].copy.stand) &&
+           to->instances[i].copies.never_promoted &&
+           !state->spec.instances[i].copies.never_promoted && !HF_PLANTED(VOTER_BARRED);
+}
+
 /* i is a member of a group now. */
 static enum hf_reason_code against_member(const struct hf_state *state, const struct hf_spec *to,
                                           uint16_t i)
@@ -57,6 +66,8 @@ static enum hf_reason_code against_member(const struct hf_state *state, const st
     if (hf_spec_is_group(was)) {
         if (member && hf_copy_is_standby(state, i) && !is->copies.site[0])
             return HF_REASON_CONFIG_NO_PRIMARY;
+        if (member && bars_voter(state, to, i))
+            return HF_REASON_PROMOTION_BUSY;
         if (member || !stays(&state->spec, to, root) || !hf_spec_is_group(is))
             return HF_REASON_NONE;
         if (i == leader)
