@@ -42,7 +42,12 @@ static struct hf_data_case describe_diverged(const struct hf_state *state, uint1
         data.relation = HF_RELATION_DIVERGED;
         data.space = HF_SPACE_INSTEAD;
     }
-    if (hf_history_predates_restore(state, i) ||
+    /* On shared disks no election notices that the primary has lost commits, and it may have reused
+     * their positions by the time of a comparison. */
+    bool refused = !hf_copy_is_replicated(state, i) && state->instances[i].phase == HF_ONLINE &&
+                   data.order == HF_DATA_COMPARE && !data.unmanaged &&
+                   hf_history_is_contested(state, i);
+    if (refused || hf_history_predates_restore(state, i) ||
         (HF_PLANTED(NEVER_PROMOTED_RETAINED) && state->spec.instances[i].copies.never_promoted))
         data.relation = HF_RELATION_AHEAD;
     return data;

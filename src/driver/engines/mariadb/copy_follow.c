@@ -120,8 +120,7 @@ static uint64_t confirm(struct follow *f, const char *text)
     enum hf_mariadb_history history = hf_mariadb_compare_history(f->request, state.data, &error);
     /* A primary that has lost transactions may have reused their GTIDs since it refused. */
     if (history == HF_BINLOG_CONTAINED)
-        return say(f, strstr(text, TOO_OLD) ? HF_SAID_LOG_GONE : HF_SAID_FORKED | HF_SAID_FOREIGN,
-                   text);
+        return say(f, strstr(text, TOO_OLD) ? HF_SAID_LOG_GONE : HF_SAID_AHEAD, text);
     bool retains = history == HF_BINLOG_UNMANAGED || lineage == HF_LINEAGE_INCOMPLETE;
     return say(f, retains ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
 }
