@@ -41,7 +41,7 @@ enum hf_data_space hf_postgresql_copy_space(const struct hf_driver_request *requ
                                             struct hf_error *error)
 {
     const struct hf_driver_engine *engine = &request->engine;
-    struct hf_copy_share *shares = calloc(json_object_size(sizes) + 1, sizeof(*shares));
+    struct hf_copy_share *shares = calloc(json_object_size(sizes) + 2, sizeof(*shares));
     size_t count = 0;
     hf_error_set(error, "out of memory");
     if (!shares)
@@ -57,6 +57,11 @@ enum hf_data_space hf_postgresql_copy_space(const struct hf_driver_request *requ
         share->present_bytes += (uint64_t)hf_copy_data_bytes(
             engine, hf_ship_path("%s%s", oid[0] ? "pg_tblspc/" : "", oid).text);
     }
+    struct hf_ship_path wal = hf_postgresql_wal_directory(engine);
+    struct hf_copy_share *share =
+        wal.text[0] ? share_of(engine->user, wal.text, shares, &count) : NULL;
+    if (share)
+        share->present_bytes += (uint64_t)hf_copy_data_bytes(engine, "pg_wal");
     enum hf_data_space space = hf_previous_space(request, shares, count, error);
     free(shares);
     return space;

@@ -156,6 +156,22 @@ static void data_is_erased_first_only_without_space(void **unused)
     assert_non_null(hf_postgresql_driver.promotion_obstacle(&members[B]));
 }
 
+static void a_full_wal_volume_is_emptied_first(void **unused)
+{
+    (void)unused;
+    SHELL("d=%s; mkdir $d.volume; mount -t tmpfs -o size=100m tmpfs $d.volume; "
+          "install -d -o postgres $d $d.volume/wal; ln -s $d.volume/wal $d/pg_wal; "
+          "echo making >$d/" HF_COPY_NOTE,
+          data(B));
+    start_members(2);
+    crash(B);
+    SHELL("cd %s/pg_wal; cat /dev/zero >000000010000000F000000FF 2>/dev/null || true", data(B));
+    bool started = try_start(B, HF_DATA_DISCARD);
+    crash(B);
+    SHELL("umount -l %s.volume", data(B));
+    assert_true(started);
+}
+
 static void data_that_the_primary_has_lost_is_retained(void **unused)
 {
     (void)unused;
@@ -200,6 +216,7 @@ static int tests(void)
         TEST(tablespaces_on_a_shared_disk_move_out_and_back),
         TEST(other_data_is_not_replaced_by_the_previous_data),
         TEST(data_is_erased_first_only_without_space),
+        TEST(a_full_wal_volume_is_emptied_first),
         TEST(data_that_the_primary_has_lost_is_retained),
         TEST(a_replica_is_not_adopted_while_its_original_serves),
     };
