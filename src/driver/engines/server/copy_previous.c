@@ -26,6 +26,7 @@ struct previous {
     const struct hf_driver_request *request;
     struct hf_ship ship;
     struct hf_replacement job;
+    struct hf_data_layout layout;
     json_t *order, *data, *pending;
 };
 
@@ -188,7 +189,22 @@ static int delete_previous(void *argument)
     return 0;
 }
 
+/* The copy may have filled the disk, and the moves need space for their journal. The note stays. */
 static int delete_incomplete(void *argument)
+{
+    const struct hf_replacement *job = &((const struct previous *)argument)->job;
+    for (const struct hf_location *at = job->locations; at < job->locations + job->count; at++) {
+        json_auto_t *names = hf_replace_entries(job, at, hf_json_text(at->about, "files"));
+        for (size_t n = 0; n < json_array_size(names); n++) {
+            const char *name = json_string_value(json_array_get(names, n));
+            if (strcmp(name, HF_COPY_NOTE) != 0)
+                (void)hf_ship_remove(hf_ship_path("%s/%s", at->path.text, name).text);
+        }
+    }
+    return 0;
+}
+
+static int delete_leftovers(void *argument)
 {
     hf_replace_empty(&((const struct previous *)argument)->job, HF_REPLACE_OLD);
     return 0;
@@ -241,10 +257,29 @@ static int move_back(struct previous *previous)
 {
     struct hf_replacement *job = &previous->job;
     (void)as_user(previous, delete_incomplete);
+    (void)as_user(previous, delete_leftovers);
     if (hf_replace_prepare(job, HF_REPLACE_OLD) < 0)
         return -EIO;
     json_auto_t *journal = hf_replace_plan(job, suffix_of(previous), HF_REPLACE_OLD);
     return journal ? hf_replace_complete(job, journal) : -EIO;
+}
+
+static int no_locations(struct hf_ship *ship, const json_t *request, json_t *ret)
+{
+    (void)ship;
+    (void)request;
+    (void)ret;
+    return 0;
+}
+
+/* The copy can have the same tablespace at another path, so only the recorded locations count. */
+static int locate_previous(struct previous *previous)
+{
+    json_auto_t *locations = json_deep_copy(json_object_get(previous->pending, "locations"));
+    previous->layout = *previous->job.layout;
+    previous->layout.locations = no_locations;
+    previous->job.layout = &previous->layout;
+    return hf_replace_locate(&previous->job, previous->job.request, locations);
 }
 
 /* The previous note has moved out with its data, so a note in the data directory is the copy's.
@@ -256,8 +291,7 @@ static int settle(struct previous *previous)
     const char *suffix = suffix_of(previous);
     if (strchr(suffix, '/') || strstr(suffix, "before-rebuild-") != suffix)
         return hf_ship_fail(job->ship, "%s/" HF_PREVIOUS_PENDING " is damaged", job->ship->data);
-    json_auto_t *locations = json_deep_copy(json_object_get(previous->pending, "locations"));
-    if (hf_replace_finish_moves(job) < 0 || hf_replace_locate(job, job->request, locations) < 0)
+    if (hf_replace_finish_moves(job) < 0 || locate_previous(previous) < 0)
         return -EIO;
     enum hf_copy_found found = hf_copy_data_look(previous->request);
     bool complete = hf_json_bool(previous->pending, "complete");
@@ -269,7 +303,7 @@ static int settle(struct previous *previous)
     if (complete && as_user(previous, write_pending) < 0)
         return -EIO;
     if (!complete && !has_files(previous)) {
-        (void)as_user(previous, delete_incomplete);
+        (void)as_user(previous, delete_leftovers);
         hf_replace_prune(job, HF_REPLACE_OLD);
     }
     if (complete ? hf_json_bool(previous->pending, "expendable") : !has_files(previous)) {

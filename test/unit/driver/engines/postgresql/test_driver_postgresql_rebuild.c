@@ -131,6 +131,22 @@ static void tablespaces_on_a_shared_disk_move_out_and_back(void **unused)
     expect_no_leftovers(B);
 }
 
+static void the_previous_data_returns_to_a_full_disk(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    interrupt_rebuild(B, HF_DATA_DISCARD);
+    crash(A);
+    SHELL("cd %s; mount -o remount,size=$(($(du -sm %s | cut -f1) + 50))m %s; "
+          "runuser -u postgres -- sh -c 'cat /dev/zero >partial' 2>/dev/null || true",
+          data(B), servers_folder(), servers_folder());
+    int r = hf_previous_settle(&members[B], &(struct hf_error){""});
+    SHELL("mount -o remount,size=2g %s", servers_folder());
+    assert_int_equal(r, 0);
+    assert_int_equal(sum_as_primary(B), 1);
+}
+
 /* A restore can replace the incomplete copy while the member is stopped. */
 static void other_data_is_not_replaced_by_the_previous_data(void **unused)
 {
@@ -214,6 +230,7 @@ static int tests(void)
         TEST(expendable_data_is_deleted_after_the_copy),
         TEST(an_interrupted_rebuild_leaves_data_that_can_be_promoted),
         TEST(tablespaces_on_a_shared_disk_move_out_and_back),
+        TEST(the_previous_data_returns_to_a_full_disk),
         TEST(other_data_is_not_replaced_by_the_previous_data),
         TEST(data_is_erased_first_only_without_space),
         TEST(a_full_wal_volume_is_emptied_first),
