@@ -23,7 +23,9 @@
 #include "driver/disk/stamp.h"
 #include "driver/engines/server/copy_previous.h"
 #include "driver/engines/server/copy_unmanaged.h"
+#include "driver/engines/server/replacing.h"
 #include "driver/process/command.h"
+#include "driver/ship/ship.h"
 
 #define SETPRIV "/usr/bin/setpriv"
 #define MAKING "making\n"
@@ -67,6 +69,11 @@ enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request)
 struct hf_data_case hf_copy_data_case(const struct hf_driver_request *request,
                                       enum hf_data_contents contents)
 {
+    const struct hf_driver_engine *engine = &request->engine;
+    /* An interrupted restore has left files of two databases. */
+    if (hf_theirs_access(engine->user, hf_ship_path("%s/" HF_REPLACE_JOURNAL, engine->data).text,
+                         F_OK) == 0)
+        contents = HF_CONTENTS_NONE;
     return (struct hf_data_case){.contents = contents,
                                  .unmanaged = hf_unmanaged_read(request).cause[0] != '\0',
                                  .order = request->copy.data,
