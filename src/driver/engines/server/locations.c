@@ -192,13 +192,33 @@ static int open_sibling(const struct hf_location *at, const char *suffix, bool w
     return openat(at->parent, name_of(&path), DIRECTORY);
 }
 
+/* The engine's user may have renamed somebody else's directory to this name. */
+static bool may_hand_over(const struct hf_replacement *job, int fd)
+{
+    struct stat found;
+    if (fstat(fd, &found) == 0 && found.st_uid == job->user.uid)
+        return true;
+    DIR *directory = fdopendir(fcntl(fd, F_DUPFD_CLOEXEC, 0));
+    unsigned entries = 0; /* including . and .. */
+    while (directory && entries <= 2 && readdir(directory))
+        entries++;
+    if (directory)
+        (void)closedir(directory);
+    errno = EEXIST;
+    return entries == 2;
+}
+
 int hf_replace_prepare(struct hf_replacement *job, const char *suffix)
 {
     for (size_t n = 0; n < job->count; n++) {
         int fd = open_sibling(&job->locations[n], suffix, true);
-        if (fd < 0 || fchown(fd, job->user.uid, job->user.gid) < 0)
-            return fail_on(job, "create", hf_location_sibling(&job->locations[n], suffix).text);
-        (void)close(fd);
+        int r = fd >= 0 && may_hand_over(job, fd) && fchown(fd, job->user.uid, job->user.gid) == 0
+                    ? 0
+                    : fail_on(job, "create", hf_location_sibling(&job->locations[n], suffix).text);
+        if (fd >= 0)
+            (void)close(fd);
+        if (r < 0)
+            return r;
     }
     return 0;
 }
