@@ -85,12 +85,14 @@ enum hf_copy_data {
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
  */
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
-/* These two are about a replica, and reuse bits that describe only primaries. */
+/* These three are about a replica, and reuse bits that describe only primaries. */
 /* The other site has offered the primary role, and this leader has applied all its log. */
 #define HF_SAID_HANDED_OVER HF_SAID_IN_FORCE
 /* With HF_SAID_FORKED: the other site's promotions since the fork kept every acknowledged commit.
  */
 #define HF_SAID_FORK_PROVED HF_SAID_DEFIED
+/* Its start waits for something, and makes no progress. */
+#define HF_SAID_BLOCKED HF_SAID_NO_DUMP
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */

@@ -201,7 +201,7 @@ static bool is_rebuilding(const struct hf_instance_state *one)
 }
 
 /* A rebuild may have to erase the data first, so running replicas take turns. One that commits or
- * other members wait for does not queue. */
+ * other members wait for does not queue, and a blocked rebuild gives up its turn. */
 static bool is_queued(const struct hf_replication *g, uint16_t i)
 {
     const struct hf_instance_state *instances = g->core->state.instances;
@@ -209,7 +209,8 @@ static bool is_queued(const struct hf_replication *g, uint16_t i)
         return g->replicated && hf_standby_is_last_copy(g, i);
     bool others = false;
     for (unsigned k = 0; k < g->count; k++)
-        others |= is_rebuilding(&instances[g->members[k]]);
+        others |= is_rebuilding(&instances[g->members[k]]) &&
+                  !(hf_replica_observed(g, g->members[k]) & HF_SAID_BLOCKED);
     return others && hf_member_runs(g->core, i) && instances[i].copy.stand == HF_STAND_OUT &&
            !HF_PLANTED(REBUILDS_TOGETHER);
 }

@@ -259,8 +259,10 @@ void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_s
 
 void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
-    bool news = step->more ? core->state.instances[i].copy.data == HF_DATA_SURVEY
-                           : step->status != HF_STEP_OK;
+    const struct hf_copy_state *copy = &core->state.instances[i].copy;
+    bool blocks = copy->role == HF_COPY_FOLLOWS && !copy->made &&
+                  (step->found | core->local[i].copy.said) & HF_SAID_BLOCKED;
+    bool news = step->more ? copy->data == HF_DATA_SURVEY || blocks : step->status != HF_STEP_OK;
     if (news && core->local[i].copy.role != HF_COPY_NONE)
         say(&core->local[i], step->found);
 }

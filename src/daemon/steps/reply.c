@@ -108,6 +108,9 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->silent_ms = reply->key_watch.rest_ms;
     } else if (reply->op == HF_OP_ENGINE_COPIES || reply->op == HF_OP_ENGINE_START) {
         ret->found = reply->copies.said | (reply->copies.replay_paused ? HF_SAID_REPLAY_PAUSED : 0);
+        if (reply->op == HF_OP_ENGINE_START && reply->more &&
+            reply->finding == HF_FINDING_START_BLOCKED)
+            ret->found |= HF_SAID_BLOCKED;
         ret->found |= reply->copies.slots_ready ? HF_SAID_HAS_SLOTS : 0;
         ret->position =
             ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;
