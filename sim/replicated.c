@@ -34,6 +34,7 @@ void sim_replicated_describe_cluster(struct sim_case *c, struct sim_replicated_p
     SIM_CASE_NAME(c, "cross-site", layout->cross_site, modes);
     SIM_CASE_FIELD(c, "witness-host", layout->witness_host);
     SIM_CASE_FIELD(c, "watchdog", layout->watchdog);
+    SIM_CASE_FIELD(c, "full-disks", layout->full_disks);
     SIM_CASE_FIELD(c, "failback", layout->failback);
     SIM_CASE_FIELD(c, "dependent-instance", layout->neighbour);
     SIM_CASE_NAME(c, "placement-rule", layout->rule, rules);
@@ -96,7 +97,7 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
     family.on_record = layout->single_ack ? sim_single_check_decision : NULL;
     world->family = &family;
     for (unsigned i = 1; i < family.count; i++)
-        family.member[i].tight = hf_hash(seed, &i, sizeof(i)) % 3 == 0;
+        family.member[i].tight = layout->full_disks || hf_hash(seed, &i, sizeof(i)) % 3 == 0;
     if (layout->holder) {
         family.acknowledged = (struct sim_log){.count = 1, .part = {{.end = 5}}};
         family.member[layout->holder].log = family.acknowledged;

@@ -121,6 +121,6 @@ bool hf_rejoins_with_all(const struct hf_state *state, uint16_t i)
     bool demoted = state->format >= HF_FORMAT_FIFTH && root->copy.demoted_at &&
                    hf_member_node(&state->spec.instances[i]) == root->takeover.from;
     return state->instances[i].wanted && !state->spec.instances[i].copies.delay_ms &&
-           (!root->copy.offered || HF_PLANTED(RECOPY_IGNORES_OFFER)) &&
-           (!demoted || HF_PLANTED(RECOPY_REWINDS_DEMOTED));
+           (root->copy.offered ? HF_PLANTED(RECOPY_IGNORES_OFFER)
+                               : !demoted || HF_PLANTED(RECOPY_REWINDS_DEMOTED));
 }
