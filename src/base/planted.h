@@ -284,6 +284,10 @@
     X(OPERATION_IGNORES_FAILOVER, 0, "an operation continues after a change of primary")           \
     X(OPERATION_OLD_REPLICA_STAYS, 0, "a replica with the old data stays synchronized")            \
     X(OPERATION_LIFTS_REQUIRED, 0, "new data accepts commits without its required replicas")       \
+    X(OPERATION_TRUSTS_ABSENT, 0, "a restore erases a replica that was not seen to follow")        \
+    X(OPERATION_TRUSTS_LOST_PRIMARY, 0, "a restore erases the replicas of an emptied primary")     \
+    X(OPERATION_NEVER_REVERTS, 0, "restored data that does not start stays in place")              \
+    X(OPERATION_REVERTS_COMMITS, 0, "restored data with commits is replaced by the old data")      \
     X(OPERATION_STAYS_ON_NODE, 0, "an operation waits for the node that started it")               \
     X(HOLD_LOST_AT_START, 0, "a server starts while its data is being replaced")                   \
     X(POOLERS_NOT_PAUSED, 0, "a planned stop does not wait for the poolers to pause")              \

@@ -14,10 +14,10 @@
 #include "base/planted.h"
 #include "core/codec.h"
 
-#define HF_ROWS_MAX 72u
+#define HF_ROWS_MAX 80u
 #define HF_FIELD_HEAD 3u /* tag and length */
 #define HF_PER_TABLE static inline __attribute__((always_inline))
-#define HF_EACH_ROW _Pragma("GCC unroll 72")
+#define HF_EACH_ROW _Pragma("GCC unroll 80")
 
 /* codec.c: what is the same for every table. */
 void hf_field_write_number(struct hf_writer_buf *out, uint8_t tag, uint64_t value);

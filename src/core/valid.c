@@ -73,7 +73,7 @@ bool hf_instance_state_valid(const struct hf_instance_state *state)
     return node_or_none(state->owner) && node_or_none(state->target) &&
            node_or_none(state->last_owner) && node_or_none(state->heir) &&
            hf_copy_state_valid(&state->copy) && state->patch_home <= HF_NODES_MAX &&
-           state->part.operation <= HF_OPERATIONS_MAX &&
+           state->part.operation <= HF_OPERATIONS_MAX && state->part.previous < HF_PREVIOUS_KINDS &&
            state->maintenance < HF_MAINTENANCE_MODES && state->goal <= HF_GOAL_STOP &&
            state->phase < HF_PHASE_COUNT && node_or_none(state->takeover.from) &&
            node_or_none(state->takeover.to);

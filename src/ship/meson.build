@@ -17,6 +17,8 @@ ship_lib_sources = files(
   'replace_install.c',
   'replace_job.c',
   'replace_links.c',
+  'replace_previous.c',
+  'replace_revert.c',
   'replace_rollback.c',
   'replace_transfer.c',
   'replace_work.c',

@@ -1,11 +1,13 @@
 /*
  * replace.h - replaces a primary's data with restored, upgraded or earlier data.
  *
- * driver/engines/server/locations.h has the directories and the moves. README.md describes the jobs.
+ * driver/engines/server/locations.h has the directories and the moves. README.md describes the
+ * jobs.
  */
 #ifndef HF_SHIP_REPLACE_H
 #define HF_SHIP_REPLACE_H
 
+#include "core/replication/gate.h"
 #include "driver/engines/server/locations.h"
 #include "ship/jobs.h"
 
@@ -21,6 +23,9 @@ typedef int hf_replace_fn(struct hf_replacement *job);
 /* Runs a function as the engine's user in a child, which passes job->result and job->record back.
  */
 int hf_replace_as_user(struct hf_replacement *job, hf_replace_fn *work);
+
+/* Fails unless the new files fit beside the present ones. */
+int hf_replace_check_space(struct hf_replacement *job);
 
 /* Empties the work directories, checks the free space and creates a directory for each role. */
 int hf_replace_begin_work(struct hf_replacement *job);
@@ -58,6 +63,26 @@ bool hf_links_can_clone(const struct hf_replacement *job);
 
 int hf_replace_serve(struct hf_replacement *job); /* runs until it is killed */
 int hf_replace_receive(struct hf_replacement *job);
+
+/* ---- replace_previous.c ---- */
+
+/* The gate's verdict on data that the new data makes unusable. `contained`: each of its commits is
+ * in data that stays. */
+struct hf_data_verdict hf_replace_judge(bool has_data, bool contained, enum hf_data_space space);
+
+/* Whether the data directory has anything that could hold commits. */
+bool hf_replace_has_data(const struct hf_replacement *job);
+
+/* The description of the previous data in STEM.SUFFIX, or NULL. */
+json_t *hf_replace_origin(const struct hf_replacement *job, const char *suffix);
+
+/* Deletes STEM.holdfast-old if the gate allows that, and otherwise sets it aside. */
+int hf_replace_settle_old(struct hf_replacement *job, bool contained);
+
+/* ---- replace_revert.c: the jobs `inspect` and `revert` ---- */
+
+int hf_replace_inspect(struct hf_replacement *job);
+int hf_replace_revert(struct hf_replacement *job);
 
 /* ---- replace_install.c ---- */
 

@@ -309,8 +309,9 @@ int hf_replace_build(struct hf_replacement *job)
     hf_ship_set_number(job->result, "previous_version", current);
     hf_ship_set_number(job->result, "version", current);
     (void)json_object_update_new(
-        job->record, json_pack("{s:s, s:s, s:O}", "source", HF_REPLACE_NEW, "kind",
-                               hf_json_text(job->request, "action"), "request", job->request));
+        job->record, json_pack("{s:s, s:s, s:O, s:s}", "source", HF_REPLACE_NEW, "kind",
+                               hf_json_text(job->request, "action"), "request", job->request,
+                               "previous_bindir", hf_json_text(job->ship->order, "bindir")));
     if (json_object_get(job->request, "mark"))
         return restore(job);
     if (!current || !job->shipper->upgrade)

@@ -3,13 +3,29 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/kind.h"
+#include "driver/engines/server/copy_previous.h"
 #include "driver/process/cgroup.h"
 #include "ship/replace.h"
 
 #define KILL_MS 30000U
 #define LEASE_POLL_MS 3000U
+
+/* An interrupted rebuild has moved the member's data out. Its next start would move that data back,
+ * after this operation has judged the directory without it. */
+static int settle_rebuild(struct hf_ship *ship)
+{
+    static struct hf_driver_request request;
+    struct hf_driver_engine *engine = &request.engine;
+    hf_cut(engine->type, sizeof(engine->type), "%s", hf_json_text(ship->order, "type"));
+    hf_cut(engine->user, sizeof(engine->user), "%s", ship->user);
+    hf_cut(engine->data, sizeof(engine->data), "%s", ship->data);
+    hf_cut(engine->bindir, sizeof(engine->bindir), "%s", hf_json_text(ship->order, "bindir"));
+    hf_cut(engine->settings, sizeof(engine->settings), "%s", hf_ship_settings(ship));
+    return hf_previous_settle(&request, &ship->error);
+}
 
 /* A stop or a fence of the instance empties its cgroup, which also ends detached servers. */
 static int perform(struct hf_ship *ship, json_t *ret, hf_replace_fn *work, bool check)
@@ -38,6 +54,8 @@ static int perform(struct hf_ship *ship, json_t *ret, hf_replace_fn *work, bool 
     r = hf_replace_add(&job, "data", data);
     if (r == 0 && !check)
         r = hf_replace_finish_moves(&job);
+    if (r == 0 && hf_json_bool(ship->order, "stopped"))
+        r = settle_rebuild(ship);
     if (r == 0)
         r = work(&job);
     free(job.locations);
@@ -175,6 +193,8 @@ int hf_job_operation(struct hf_ship *ship, json_t *ret)
         {"convert", hf_replace_convert, NULL},
         {"send", transfer, NULL},
         {"replace", hf_replace_install, NULL},
+        {"inspect", hf_replace_inspect, NULL},
+        {"revert", hf_replace_revert, NULL},
         {"cleanup", hf_replace_clean, NULL},
         {"verify", NULL, verify},
         {"analyze", NULL, analyze},

@@ -59,10 +59,7 @@ int hf_replace_find_rollback(struct hf_replacement *job)
          strcmp(undone.text + strcspn(undone.text, DIGITS),
                 kept.text + strcspn(kept.text, DIGITS)) > 0))
         return json_object_set(job->result, "rolled_back", json_true());
-    json_auto_t *origin =
-        hf_ship_read(ship->user, hf_ship_path("%s/" HF_REPLACE_ORIGIN,
-                                              hf_location_sibling(job->locations, kept.text).text)
-                                     .text);
+    json_auto_t *origin = hf_replace_origin(job, kept.text);
     if (origin && version && version < current &&
         (!upgraded || hf_json_is(last, "kept", kept.text))) {
         json_auto_t *earlier = json_deep_copy(json_object_get(origin, "locations"));

@@ -86,6 +86,14 @@ static int check_space(const struct hf_replacement *job, const struct hf_locatio
                         at->stem.text);
 }
 
+int hf_replace_check_space(struct hf_replacement *job)
+{
+    for (size_t n = 0; n < job->count; n++)
+        if (check_space(job, &job->locations[n]) < 0)
+            return -EIO;
+    return 0;
+}
+
 /* The engine finds each location's work directory at into/ROLE. */
 static int make_work(struct hf_replacement *job, const struct hf_location *at)
 {
@@ -103,8 +111,10 @@ int hf_replace_begin_work(struct hf_replacement *job)
     if (hf_replace_collect(job) < 0)
         return -EIO;
     hf_replace_empty(job, HF_REPLACE_NEW);
+    if (hf_replace_check_space(job) < 0)
+        return -EIO;
     for (size_t n = 0; n < job->count; n++)
-        if (check_space(job, &job->locations[n]) < 0 || make_work(job, &job->locations[n]) < 0)
+        if (make_work(job, &job->locations[n]) < 0)
             return -EIO;
     return 0;
 }

@@ -145,8 +145,9 @@ static int report_failure(const struct hf_following *following)
     const json_t *operation = following->operation;
     const json_t *output = json_object_get(json_object_get(operation, "outputs"), "");
     const json_t *reason = json_object_get(operation, "reason");
-    const char *detail =
-        hf_json_is(reason, "code", "operation-job-failed") ? hf_json_text(operation, "detail") : "";
+    bool detailed = hf_json_is(reason, "code", "operation-job-failed") ||
+                    hf_json_is(reason, "code", "engine-start-failed");
+    const char *detail = detailed ? hf_json_text(operation, "detail") : "";
     if (hf_json_int(output, "exit") && detail[0]) {
         (void)fprintf(stderr, "%s\n", hf_json_text(output, "fault"));
         hf_result_error(json_object_get(output, "error"), (int)hf_json_int(output, "exit"));

@@ -76,7 +76,17 @@ static bool append(char *to, size_t size, const struct hf_change *change)
     return true;
 }
 
-/* Data that might have commits which no other member has is never deleted. */
+/* Only nodes of release 0.3.0 read this flag. */
+static void flag_kept(struct hf_state *state, uint16_t i)
+{
+    struct hf_instance_state *one = &state->instances[i];
+    if (!(one->part.flags & HF_PART_CLEANS))
+        clear_flags(&one->part, HF_PART_KEEPS);
+    if (one->part.role & (HF_PART_SOURCE | HF_PART_KEEPER) || one->copy.role == HF_COPY_KEPT ||
+        i == hf_copy_leader(state, i))
+        one->part.flags |= HF_PART_KEEPS;
+}
+
 static bool join(const struct update *u)
 {
     struct hf_state *state = u->state;
@@ -94,11 +104,12 @@ static bool join(const struct update *u)
                          : sets >> HF_MEMBERS_MAX & 1       ? HF_PART_REPLICA
                          : sets >> (2 * HF_MEMBERS_MAX) & 1 ? HF_PART_KEEPER
                                                             : HF_PART_NONE;
-        if (!(one->part.flags & HF_PART_CLEANS))
-            clear_flags(&one->part, HF_PART_KEEPS);
-        if (one->part.role & (HF_PART_SOURCE | HF_PART_KEEPER) || one->copy.role == HF_COPY_KEPT ||
-            members[k] == hf_copy_leader(state, members[k]))
-            one->part.flags |= HF_PART_KEEPS;
+        if (state->format < HF_FORMAT_FIFTH)
+            flag_kept(state, members[k]);
+        else
+            one->part.previous = sets >> (3 * HF_MEMBERS_MAX) & 1   ? HF_PREVIOUS_FOLLOWED
+                                 : sets >> (4 * HF_MEMBERS_MAX) & 1 ? HF_PREVIOUS_SERVED
+                                                                    : HF_PREVIOUS_UNPROVED;
     }
     state->instances[members[0]].part.term = state->instances[members[0]].copy.term;
     return true;
@@ -160,6 +171,22 @@ static void hold_part(const struct update *u, uint16_t i)
     one->part.flags |= HF_PART_HELD;
 }
 
+/* The primary has not changed since the operation began, so its data has every commit of a replica
+ * that was following it then and has not been found to differ since. */
+static void prove_contained(struct hf_state *state, const uint16_t *members, unsigned count)
+{
+    const struct hf_part *lead = &state->instances[hf_copy_leader(state, members[0])].part;
+    bool kept = lead->previous == HF_PREVIOUS_COMPLETE || HF_PLANTED(OPERATION_TRUSTS_LOST_PRIMARY);
+    for (unsigned k = 0; k < count; k++) {
+        struct hf_instance_state *one = &state->instances[members[k]];
+        bool followed = one->part.previous == HF_PREVIOUS_FOLLOWED &&
+                        one->copy.role == HF_COPY_FOLLOWS && !one->copy.history.unproved;
+        if ((kept && followed) ||
+            (one->owner == HF_NODE_NONE && HF_PLANTED(OPERATION_TRUSTS_ABSENT)))
+            one->part.previous = HF_PREVIOUS_CONTAINED;
+    }
+}
+
 /* A member that has the old data stays stopped until its cleanup job has run. Unless a replica has
  * the new data, the last such member waits until another one has been rebuilt. */
 static bool switch_data(const struct update *u)
@@ -170,7 +197,9 @@ static bool switch_data(const struct update *u)
     unsigned count = hf_copy_members(state, u->change->instance, members), outdated = 0;
     const struct hf_instance_spec *root = &state->spec.instances[members[0]];
     struct hf_part *last = NULL;
-    hf_replication_replace(state, u->change, u->wall_ms,
+    if (!hf_operation_reverts(u->operation))
+        prove_contained(state, members, count);
+    hf_replication_replace(state, u->change, u->wall_ms, !hf_operation_reverts(u->operation),
                            u->operation->options & HF_WITH_REQUIRED_LIFTED);
     for (unsigned k = !is_server(state, members[0]); k < count; k++) {
         struct hf_instance_state *one = &state->instances[members[k]];
@@ -219,7 +248,32 @@ static void end_part(const struct update *u, uint16_t i)
     else
         clear_flags(part, HF_PART_HELD);
     clear_flags(part, HF_PART_FROZEN | HF_PART_DONE);
-    *part = (struct hf_part){.flags = part->flags};
+    *part = (struct hf_part){.flags = part->flags, .previous = part->previous};
+}
+
+static bool leave(const struct update *u, uint16_t root)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(u->state, root, members); k < count; k++) {
+        struct hf_part *part = &u->state->instances[members[k]].part;
+        if (part->role && u->change->flags & HF_FLAG_ON)
+            part->flags |= HF_PART_CLEANS;
+        end_part(u, members[k]);
+    }
+    u->operation->options |= HF_WITH_PARTIAL_REVERT;
+    return true;
+}
+
+static bool revert(const struct update *u)
+{
+    struct hf_operation *operation = u->operation;
+    if (hf_operation_step(operation)->action != HF_DO_START || hf_operation_reverts(operation))
+        return false;
+    operation->options |= HF_WITH_REVERT;
+    operation->reason = u->change->reason;
+    operation->step = hf_operation_next(operation, (uint8_t)(operation->step + 1));
+    begin_step(u);
+    return true;
 }
 
 static bool end(const struct update *u, uint64_t how)
@@ -227,6 +281,9 @@ static bool end(const struct update *u, uint64_t how)
     if (how <= HF_OPERATION_UNDOING || how >= HF_OPERATION_STATES)
         return false;
     u->operation->state = (uint8_t)how;
+    if (how == HF_OPERATION_DONE && hf_operation_reverts(u->operation))
+        u->operation->state = u->operation->options & HF_WITH_PARTIAL_REVERT ? HF_OPERATION_FAILED
+                                                                             : HF_OPERATION_UNDONE;
     u->operation->since_ms = u->wall_ms;
     if (u->change->flags & HF_FLAG_ON)
         u->operation->skipped |= UINT32_MAX << u->operation->step;
@@ -252,8 +309,12 @@ static bool apply_to_member(const struct update *u, enum hf_operation_change wha
         return false;
     if (what == HF_OPERATION_SWITCH)
         return switch_data(u);
+    if (what == HF_OPERATION_LEAVE)
+        return leave(u, i);
     if (what == HF_OPERATION_DROP)
         part->role = HF_PART_NONE;
+    if (part->previous == HF_PREVIOUS_SERVED && u->change->number & HF_WITH_PREVIOUS_COMPLETE)
+        part->previous = HF_PREVIOUS_COMPLETE;
     part->flags |= what == HF_OPERATION_SUCCEEDED ? HF_PART_DONE : HF_PART_CLEANS;
     return true;
 }
@@ -281,7 +342,10 @@ static bool apply(const struct update *u, enum hf_operation_change what)
     case HF_OPERATION_DROP:
     case HF_OPERATION_SWITCH:
     case HF_OPERATION_CLEAN:
+    case HF_OPERATION_LEAVE:
         return apply_to_member(u, what);
+    case HF_OPERATION_REVERT:
+        return revert(u);
     case HF_OPERATION_STEP:
         return take_step(u);
     case HF_OPERATION_NODE:
@@ -325,7 +389,8 @@ bool hf_operation_apply(struct hf_state *state, const struct hf_change *change, 
     unsigned slot = change->generation;
     enum hf_operation_change what = (enum hf_operation_change)change->key;
     if (state->format < HF_FORMAT_FOURTH || slot >= HF_OPERATIONS_MAX ||
-        change->key >= HF_OPERATION_CHANGES)
+        change->key >=
+            (state->format < HF_FORMAT_FIFTH ? HF_OPERATION_LEAVE : HF_OPERATION_CHANGES))
         return false;
     if (what == HF_OPERATION_ANSWER)
         return true;
@@ -343,6 +408,8 @@ bool hf_operation_apply(struct hf_state *state, const struct hf_change *change, 
         record.instance = operation->instance;
         record.phase = hf_operation_shown_kind(operation);
         record.generation = operation->id;
+        if (hf_operation_reverts(operation))
+            record.reason = operation->reason;
         hf_state_remember(state, &record, wall_ms, HF_NODE_NONE, operation->state);
     }
     return valid;

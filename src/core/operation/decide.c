@@ -4,11 +4,13 @@
  * A step acts only after the decision that began it is durable, so a cluster that restarts with an
  * older state never finds the disks more than one step ahead. Before the point of no return, the
  * loss of the source or a change of primary undoes the operation, and a replica is only dropped.
+ * After it, the previous data returns only if the new data does not start and has no commits.
  */
 #include "core/operation/decide.h"
 
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/asked.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -18,7 +20,7 @@
 #define RETRY_MS 2000U    /* before a member that could not be mounted is tried again */
 #define REBOOT_MS 600000U /* for the node of an operation that cannot continue elsewhere */
 
-enum readiness { READY, COMING, GONE };
+enum readiness { READY, COMING, GONE, REVERTS };
 
 static const struct hf_instance_state *state_of(const struct hf_run *run, uint16_t i)
 {
@@ -130,6 +132,25 @@ bool hf_run_fail(const struct hf_run *run, uint16_t member, struct hf_reason rea
     return hf_run_stop(run, reason);
 }
 
+/* The detail keeps the cause of the failed start, unless the operation ends here. */
+void hf_run_fail_revert(const struct hf_run *run, uint16_t member, struct hf_reason reason,
+                        const char *error)
+{
+    struct hf_change detail = hf_run_change(run, HF_OPERATION_DETAIL, HF_INSTANCE_NONE);
+    bool inspected = hf_operation_step(run->operation)->action == HF_DO_REPLACE;
+    if (!inspected && HF_PLANTED(OPERATION_REVERTS_COMMITS)) {
+        (void)advance(run, false);
+        return;
+    }
+    if (inspected && member != HF_INSTANCE_NONE &&
+        !hf_part_has_served(&state_of(run, member)->part)) {
+        (void)propose(run, HF_OPERATION_DROP, member);
+        return;
+    }
+    hf_propose_words(run->proposal, &detail, error, HF_OPERATION_DETAIL_MAX);
+    (void)hf_run_stop(run, reason);
+}
+
 static bool fail_on(const struct hf_run *run, uint16_t member)
 {
     struct hf_reason reason = hf_reason_make(HF_REASON_OPERATION_UNAVAILABLE);
@@ -223,6 +244,33 @@ static bool members_gone(const struct hf_run *run)
     return false;
 }
 
+/* Every member that has been the primary of the new data has to show that it has no commits. A
+ * promotion is recorded in the history of all the other members. */
+static bool inspection_impossible(const struct hf_run *run)
+{
+    const struct hf_state *state = &run->core->state;
+    const struct hf_replication g = {.core = run->core};
+    EACH_MEMBER (run, i) {
+        const struct hf_instance_state *one = state_of(run, i);
+        enum readiness ready =
+            one->part.role && hf_is_held(state, i) ? readiness_of(run, i) : READY;
+        bool needed = hf_part_has_served(&one->part) || hf_copy_leader(state, i) == i ||
+                      one->copy.history.term;
+        if (ready == READY || (!needed && one->part.flags & HF_PART_DONE))
+            continue;
+        bool overdue =
+            hf_replication_elapsed(&g, run->operation->since_ms,
+                                   HF_OPERATION_WAIT_MS + state->spec.instances[i].stop_timeout_ms);
+        if (!needed && (overdue || ready == GONE))
+            return propose(run, HF_OPERATION_DROP, i);
+        struct hf_reason reason = hf_reason_make(HF_REASON_OPERATION_UNAVAILABLE);
+        reason.instance = i;
+        if (overdue)
+            return hf_run_stop(run, reason);
+    }
+    return false;
+}
+
 /* ---- Steps ---- */
 
 static bool node_job(const struct hf_run *run)
@@ -309,6 +357,8 @@ static uint16_t replaced_members(const struct hf_run *run, uint16_t root, uint64
             continue;
         *ret_set |= 1U << k;
         unsigned rank = part->role == HF_PART_SOURCE ? 3 : 1U + hf_copy_may_vote(state, i);
+        if (hf_operation_reverts(run->operation))
+            rank = hf_part_has_served(part); /* only its data has every commit */
         if (ready == READY && rank > best_rank) {
             best = i;
             best_rank = rank;
@@ -333,18 +383,98 @@ static bool replace(const struct hf_run *run)
     return advance(run, false);
 }
 
+/* The primary has failed on every node that could run it, and no election is about to replace it.
+ * A server that is still starting has not failed, however long it takes. */
+static bool start_failed(const struct hf_run *run, uint16_t root)
+{
+    const struct hf_replication g = hf_replication_of(run->core, root, NULL);
+    bool vacant = hf_copy_is_vacant(&run->core->state, root);
+    bool stranded = g.lead->owner == HF_NODE_NONE && g.lead->excluded &&
+                    (g.lead->phase == HF_STRANDED || g.lead->phase == HF_FAILED);
+    /* An election and the vacancy after it take a term each. */
+    bool all_tried = vacant && g.root->term > state_of(run, root)->part.term + 2 * g.count;
+    if (g.lead->copy.turn != HF_TURN_NONE || !(stranded || all_tried))
+        return false;
+    for (unsigned k = 0; vacant && !all_tried && k < g.count; k++) {
+        const struct hf_instance_state *one = state_of(run, g.members[k]);
+        if (has_new_data(run, g.members[k]) && one->owner != HF_NODE_NONE &&
+            run->core->state.nodes[one->owner].up &&
+            (one->phase != HF_ONLINE ||
+             !hf_replication_elapsed(&g, run->operation->since_ms, HF_OPERATION_WAIT_MS)))
+            return false;
+    }
+    return true;
+}
+
+/* Data that was not being served may lack commits, so it does not return automatically (I14). */
+static bool can_revert(const struct hf_run *run, uint16_t root)
+{
+    EACH_MEMBER (run, i) {
+        if (hf_copy_root(&run->core->state, i) == root && has_new_data(run, i) &&
+            hf_part_has_served(&state_of(run, i)->part))
+            return !hf_operation_reverts(run->operation) && !HF_PLANTED(OPERATION_NEVER_REVERTS);
+    }
+    return false;
+}
+
+static enum readiness start_readiness(const struct hf_run *run, uint16_t root)
+{
+    const struct hf_replication g = {.core = run->core};
+    if (!start_failed(run, root))
+        return leader_readiness(run, root);
+    if (can_revert(run, root))
+        return REVERTS;
+    return hf_replication_elapsed(&g, run->operation->since_ms, HF_OPERATION_WAIT_MS) ? GONE
+                                                                                      : COMING;
+}
+
+/* Makes the server's error the operation's detail, and returns the reason. */
+static struct hf_reason note_failed_start(const struct hf_run *run, uint16_t root)
+{
+    const struct hf_instance_state *lead = state_of(run, hf_copy_leader(&run->core->state, root));
+    struct hf_change detail = hf_run_change(run, HF_OPERATION_DETAIL, HF_INSTANCE_NONE);
+    struct hf_reason reason =
+        hf_reason_node(HF_REASON_ENGINE_START_FAILED,
+                       lead->owner != HF_NODE_NONE ? lead->owner : lead->last_owner);
+    reason.instance = root;
+    hf_propose_words(run->proposal, &detail, lead->detail, HF_OPERATION_DETAIL_MAX);
+    return reason;
+}
+
+/* An instance that has started may have new commits, so it keeps the new data. */
+static bool revert(const struct hf_run *run, uint16_t failed)
+{
+    struct hf_change change = hf_run_change(run, HF_OPERATION_REVERT, HF_INSTANCE_NONE);
+    change.reason = note_failed_start(run, failed);
+    EACH_GROUP (run, root) {
+        enum readiness ready = start_readiness(run, root);
+        struct hf_change leave = hf_run_change(run, HF_OPERATION_LEAVE, root);
+        leave.flags = ready == READY ? HF_FLAG_ON : 0;
+        if (ready != REVERTS)
+            hf_propose(run->proposal, &leave);
+    }
+    hf_propose(run->proposal, &change);
+    return true;
+}
+
 static bool start(const struct hf_run *run)
 {
-    bool all = true;
+    uint16_t gone = HF_INSTANCE_NONE, reverts = HF_INSTANCE_NONE;
     if (!run->operation->done)
         return propose(run, HF_OPERATION_RELEASE, HF_INSTANCE_NONE);
     EACH_GROUP (run, root) {
-        enum readiness ready = leader_readiness(run, root);
-        if (ready == GONE)
-            return fail_on(run, root);
-        all &= ready == READY;
+        enum readiness ready = start_readiness(run, root);
+        if (ready == COMING)
+            return false;
+        gone = ready == GONE ? root : gone;
+        reverts = ready == REVERTS ? root : reverts;
     }
-    return all && advance(run, false);
+    if (reverts != HF_INSTANCE_NONE)
+        return revert(run, reverts);
+    if (gone == HF_INSTANCE_NONE)
+        return advance(run, false);
+    return start_failed(run, gone) ? hf_run_stop(run, note_failed_start(run, gone))
+                                   : fail_on(run, gone);
 }
 
 static bool is_building(const struct hf_run *run, uint16_t i)
@@ -413,6 +543,10 @@ static bool decide(const struct hf_run *run)
         return undo(run);
     if (hf_operation_types[operation->kind].replaces && !hf_operation_is_committed(operation) &&
         (primary_changed(run) || members_gone(run)))
+        return true;
+    if (hf_operation_reverts(operation) &&
+        (step->action == HF_DO_HOLD || step->action == HF_DO_MEMBER_JOB) &&
+        inspection_impossible(run))
         return true;
     switch ((enum hf_operation_action)step->action) {
     case HF_DO_NODE_JOB:

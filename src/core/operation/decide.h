@@ -25,6 +25,9 @@ struct hf_change hf_run_change(const struct hf_run *run, enum hf_operation_chang
 /* Proposes what follows from a failure of the member, or with HF_INSTANCE_NONE of the whole step.
  * Returns true, for the convenience of callers. */
 bool hf_run_fail(const struct hf_run *run, uint16_t member, struct hf_reason reason);
+/* The same for a job that fails during the return to the previous data. */
+void hf_run_fail_revert(const struct hf_run *run, uint16_t member, struct hf_reason reason,
+                        const char *error);
 /* Undoes the operation, or ends it where it stands if it has passed its point of no return. */
 bool hf_run_stop(const struct hf_run *run, struct hf_reason reason);
 

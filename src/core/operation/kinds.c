@@ -16,11 +16,18 @@
 #define REPLACE_AND_START \
     {"replace", "replacing the data", HF_DO_REPLACE, EVERY, HF_TRAIT_COMMITS, 0, 0}, \
     {"start", "starting the instance", HF_DO_START, 0, 0, 0, 0}, \
-    {"verify", "checking the served data", HF_DO_LEADER_JOB, 0, 0, 0, 0}
+    {"verify", "checking the served data", HF_DO_LEADER_JOB, 0, 0, 0, HF_WITH_REVERT}
 #define BACK_UP(traits, only) \
-    {"backup", "taking a base backup", HF_DO_LEADER_JOB, 0, traits, only, 0}, \
-    {"archive", "archiving the current log file", HF_DO_LEADER_JOB, 0, traits, only, 0}
-#define REBUILD {"rebuild", "rebuilding the replicas", HF_DO_REBUILD, 0, HF_TRAIT_OPTIONAL, 0, 0}
+    {"backup", "taking a base backup", HF_DO_LEADER_JOB, 0, traits, only, HF_WITH_REVERT}, \
+    {"archive", "archiving the current log file", HF_DO_LEADER_JOB, 0, traits, only, HF_WITH_REVERT}
+#define REBUILD(...) {"rebuild", "rebuilding the replicas", HF_DO_REBUILD, 0, HF_TRAIT_OPTIONAL, __VA_ARGS__}
+/* These follow `start` if it fails. They come last, because a step's index is part of format 4. */
+#define REVERT \
+    {"stop-new", "stopping the new data, which does not start", HF_DO_HOLD, HF_PART_NONE, 0, HF_WITH_REVERT, 0}, \
+    {"inspect", "checking that the new data has no commits", HF_DO_MEMBER_JOB, STAGED, 0, HF_WITH_REVERT, 0}, \
+    {"revert", "putting the previous data back", HF_DO_REPLACE, STAGED, 0, HF_WITH_REVERT, 0}, \
+    {"start-previous", "starting the previous data", HF_DO_START, 0, 0, HF_WITH_REVERT, 0}, \
+    REBUILD(HF_WITH_REVERT, 0)
 
 static const struct hf_operation_step backup[] = {BACK_UP(0, 0), {0}};
 
@@ -45,8 +52,9 @@ static const struct hf_operation_step restore[] = {
     STOP_PRIMARY(0, 0, HF_WITH_STOP_FIRST),
     STOP_REPLICAS(0, 0, HF_WITH_STOP_FIRST),
     REPLACE_AND_START,
-    REBUILD,
+    REBUILD(0, HF_WITH_REVERT),
     BACK_UP(HF_TRAIT_OPTIONAL, 0),
+    REVERT,
     {0}};
 
 /* The replicas replay the primary's last record while it is converted. */
@@ -59,9 +67,10 @@ static const struct hf_operation_step upgrade[] = {
     STOP_REPLICAS(0, 0, 0),
     SEND,
     REPLACE_AND_START,
-    {"analyze", "collecting planner statistics", HF_DO_LEADER_JOB, 0, HF_TRAIT_OPTIONAL, 0, 0},
-    REBUILD,
+    {"analyze", "collecting planner statistics", HF_DO_LEADER_JOB, 0, HF_TRAIT_OPTIONAL, 0, HF_WITH_REVERT},
+    REBUILD(0, HF_WITH_REVERT),
     BACK_UP(HF_TRAIT_OPTIONAL, 0),
+    REVERT,
     {0}};
 
 static const struct hf_operation_step create[] = {
@@ -161,11 +170,12 @@ const struct hf_operation *hf_operation_locking(const struct hf_state *state, ui
     const struct hf_operation *operation = hf_operation_of(state, instance);
     if (!operation || !hf_operation_types[operation->kind].replaces)
         return NULL;
-    for (unsigned s = 0; s < operation->step; s++) {
-        if (hf_operation_types[operation->kind].steps[s].action == HF_DO_START)
-            return NULL;
+    bool locks = true;
+    for (unsigned s = 0; s <= operation->step; s++) {
+        uint8_t action = hf_operation_types[operation->kind].steps[s].action;
+        locks = action == HF_DO_HOLD || (locks && (action != HF_DO_START || s == operation->step));
     }
-    return operation;
+    return locks ? operation : NULL;
 }
 
 bool hf_is_held(const struct hf_state *state, uint16_t instance)

@@ -45,7 +45,11 @@ enum hf_operation_state {
 #define HF_WITH_REQUIRED_LIFTED 4U /* commits do not wait for replicas that are being rebuilt */
 #define HF_WITH_REPLICAS_FIRST 8U  /* restart: before the primary */
 #define HF_WITH_REPLICAS_LAST 16U
-#define HF_WITH_SERVERS_SHIFT 8U /* restart: the set of members, above the options */
+#define HF_WITH_REVERT 64U                /* the new data did not start; since format 5 */
+#define HF_WITH_SERVERS_SHIFT 8U          /* restart: the set of members, above the options */
+#define HF_WITH_PARTIAL_REVERT (1U << 16) /* other instances stay on the new data */
+/* In the result of a primary's job `replace`: its previous data is kept, and lacks no commit. */
+#define HF_WITH_PREVIOUS_COMPLETE (1U << 17)
 
 struct hf_operation {
     uint32_t id;
@@ -75,15 +79,26 @@ enum hf_part_role {
 #define HF_PART_HELD 1U      /* its disks stay mounted, and its server is stopped */
 #define HF_PART_DONE 2U      /* its job of this step has succeeded */
 #define HF_PART_CLEANS 4U    /* the cleanup job is due, even after the operation has ended */
-#define HF_PART_KEEPS 8U     /* its previous data is set aside and never deleted */
+#define HF_PART_KEEPS 8U     /* format 4 only: release 0.3.0 keeps the previous data */
 #define HF_PART_OFFLINE 16U  /* it was offline, and is again after an undo */
 #define HF_PART_FROZEN 32U   /* root: no replication decision is made for the group */
 #define HF_PART_OUTDATED 64U /* it has the previous data, and is rebuilt after its cleanup */
 
+/* What the cluster knows about the data that a member had when the last replacement began. */
+enum hf_previous {
+    HF_PREVIOUS_UNPROVED,  /* it may have commits that exist nowhere else */
+    HF_PREVIOUS_FOLLOWED,  /* it was replicating from the serving primary */
+    HF_PREVIOUS_CONTAINED, /* it was, and that primary's data is HF_PREVIOUS_COMPLETE */
+    HF_PREVIOUS_SERVED,    /* it was the serving primary's */
+    HF_PREVIOUS_COMPLETE,  /* it was, and has been kept intact */
+    HF_PREVIOUS_KINDS
+};
+
 struct hf_part {
     uint8_t operation; /* slot + 1; 0 = none */
     uint8_t role, flags;
-    uint32_t term; /* root: the group's term at the start */
+    uint8_t previous; /* enum hf_previous; it outlasts the operation. Since format 5. */
+    uint32_t term;    /* root: the group's term at the start */
 };
 
 enum hf_operation_action {
@@ -125,8 +140,10 @@ enum hf_operation_change {
     HF_OPERATION_SEEN,
     HF_OPERATION_ARGUMENTS, /* text, at the offset in number */
     HF_OPERATION_DETAIL,    /* likewise */
-    HF_OPERATION_JOIN,      /* instance; number = sets of the source, replicas and keeper */
-    HF_OPERATION_STEP,      /* number; flags on: the previous step failed */
+    /* instance; number = sets of the source, the replicas, the keeper, the members that replicate
+     * and the serving primary */
+    HF_OPERATION_JOIN,
+    HF_OPERATION_STEP, /* number; flags on: the previous step failed */
     HF_OPERATION_NODE,
     HF_OPERATION_HOLD,
     HF_OPERATION_DROP,   /* instance: it takes no further part */
@@ -136,6 +153,9 @@ enum hf_operation_change {
     HF_OPERATION_UNDO,
     HF_OPERATION_END,    /* number = state */
     HF_OPERATION_ANSWER, /* to the request that caused the changes before it */
+    /* Since format 5. */
+    HF_OPERATION_LEAVE,  /* instance: its group stays on the new data; flags on: it serves */
+    HF_OPERATION_REVERT, /* the remaining groups return to their previous data */
     HF_OPERATION_CHANGES
 };
 
@@ -151,6 +171,16 @@ struct hf_operation_wish {
 
 #define HF_JOB_CLEANUP "cleanup"
 #define HF_JOB_UNDO "undo"
+
+static inline bool hf_part_has_served(const struct hf_part *part)
+{
+    return part->previous >= HF_PREVIOUS_SERVED;
+}
+
+static inline bool hf_operation_reverts(const struct hf_operation *operation)
+{
+    return operation->options & HF_WITH_REVERT;
+}
 
 struct hf_job {
     const char *name;

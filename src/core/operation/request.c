@@ -134,6 +134,32 @@ static uint64_t choose_parts(const struct hf_core *core, const struct hf_operati
     return 1U << source | (replicas & ~keeper) << HF_MEMBERS_MAX | keeper << (2 * HF_MEMBERS_MAX);
 }
 
+/* Whether the serving primary has every commit of this replica. */
+static bool follows(const struct hf_replication *g, unsigned k)
+{
+    uint16_t i = g->members[k];
+    const struct hf_copy_state *copy = &g->core->state.instances[i].copy;
+    uint64_t streams = HF_SAID_NEAR(k) | HF_SAID_LAGS(k) | HF_SAID_ATTACHED(k);
+    return copy->role == HF_COPY_FOLLOWS && copy->made && !copy->history.unproved &&
+           hf_member_runs(g->core, i) &&
+           !(hf_replica_observed(g, i) & (HF_SAID_UNMANAGED | HF_SAID_AHEAD)) &&
+           (copy->stand == HF_STAND_SAFE || hf_primary_observed(g) & streams);
+}
+
+/* The sets of HF_OPERATION_JOIN about the previous data. */
+static uint64_t describe_previous(struct hf_core *core, uint16_t named)
+{
+    const struct hf_replication g = hf_replication_of(core, named, NULL);
+    uint64_t sets = 0;
+    for (unsigned k = 0; serves(core, named) && k < g.count; k++) {
+        if (g.members[k] == g.leader)
+            sets |= UINT64_C(1) << (4 * HF_MEMBERS_MAX + k);
+        else if (follows(&g, k))
+            sets |= UINT64_C(1) << (3 * HF_MEMBERS_MAX + k);
+    }
+    return sets;
+}
+
 static struct hf_reason instance_obstacle(const struct hf_core *core,
                                           const struct hf_operation_wish *wish, uint16_t i)
 {
@@ -222,6 +248,8 @@ static struct hf_reason start(struct hf_core *core, const struct hf_queued *queu
     for (unsigned n = 0; n < wish.count; n++) {
         change = hf_run_change(&run, HF_OPERATION_JOIN, wish.instances[n]);
         change.number = choose_parts(core, &wish, wish.instances[n]);
+        if (hf_operation_types[wish.kind].replaces)
+            change.number |= describe_previous(core, wish.instances[n]);
         hf_propose(proposal, &change);
     }
     reason.code = HF_REASON_OPERATION;
@@ -270,6 +298,10 @@ static void take_result(const struct hf_run *run, const struct hf_queued *queued
     if (asked->operation.what == HF_OPERATION_JOB_FAILED && !undone) {
         struct hf_reason reason = hf_reason_node(HF_REASON_OPERATION_JOB_FAILED, queued->origin);
         reason.instance = i;
+        if (hf_operation_reverts(run->operation)) {
+            hf_run_fail_revert(run, i, reason, asked->words);
+            return;
+        }
         hf_propose_words(run->proposal, &change, asked->words, HF_OPERATION_DETAIL_MAX);
         (void)hf_run_fail(run, i, reason);
         return;

@@ -58,9 +58,10 @@ bool hf_update_lead(const struct hf_group_update *g);
 void hf_update_resume_retained(const struct hf_group_update *g, enum hf_copy_data data);
 bool hf_update_rejoin(const struct hf_group_update *g);
 
-/* apply_replace.c: applies HF_OPERATION_SWITCH to a group. With `lifted`, commits do not wait for
- * required replicas that have to be rebuilt. The caller updates the hash. */
+/* apply_replace.c: applies HF_OPERATION_SWITCH to a group. Unless their data is `identical` to
+ * the primary's, the replicas are compared with it. With `lifted`, commits do not wait for required
+ * replicas that have to be rebuilt. The caller updates the hash. */
 void hf_replication_replace(struct hf_state *state, const struct hf_change *change,
-                            uint64_t wall_ms, bool lifted);
+                            uint64_t wall_ms, bool identical, bool lifted);
 
 #endif

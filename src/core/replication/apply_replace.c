@@ -3,6 +3,7 @@
  *
  * No server runs, and the members with the new data have identical files. Such a replica is
  * therefore synchronized from the start. Every other member is outdated and can never be promoted.
+ * A return to the previous data is such a switch too, but its replicas may be behind or ahead.
  */
 #include "base/planted.h"
 #include "core/replication/apply.h"
@@ -50,7 +51,7 @@ static void set_rule(const struct hf_group_update *g, uint8_t replaced, bool lif
 }
 
 void hf_replication_replace(struct hf_state *state, const struct hf_change *change,
-                            uint64_t wall_ms, bool lifted)
+                            uint64_t wall_ms, bool identical, bool lifted)
 {
     struct hf_group_update g = {.state = state, .change = change, .wall_ms = wall_ms};
     uint8_t replaced = (uint8_t)change->number;
@@ -68,7 +69,11 @@ void hf_replication_replace(struct hf_state *state, const struct hf_change *chan
             (HF_PLANTED(OPERATION_OLD_REPLICA_STAYS) && !(replaced >> k & 1)))
             continue;
         hf_update_stand(&g, &one->copy, HF_STAND_OUT);
-        hf_update_follow(&g, one, replaced >> k & 1 ? HF_DATA_ADOPT : HF_DATA_DISCARD);
+        bool adopts = identical || g.members[k] == change->instance;
+        hf_update_follow(&g, one,
+                         !(replaced >> k & 1) ? HF_DATA_DISCARD
+                         : adopts             ? HF_DATA_ADOPT
+                                              : HF_DATA_COMPARE);
         hf_history_clear(&one->copy);
         one->copy.disk_bad = false;
         if (g.members[k] != change->instance)
@@ -78,5 +83,5 @@ void hf_replication_replace(struct hf_state *state, const struct hf_change *chan
         one->copy.data = HF_DATA_SPARE;
         one->copy.proof = HF_PROOF_LAPSED;
     }
-    set_rule(&g, replaced, lifted);
+    set_rule(&g, identical ? replaced : 0, lifted);
 }

@@ -73,6 +73,13 @@ struct hf_upgrader {
     int (*analyze)(struct hf_ship *ship);
 };
 
+/* What a directory without a running server contains. */
+enum hf_ship_data {
+    HF_SHIP_NO_DATABASE,
+    HF_SHIP_UNCLEAN, /* a database whose log may be incomplete */
+    HF_SHIP_CLEAN,
+};
+
 struct hf_shipper {
     /* To the instance's server; as root, which it is no longer afterwards. */
     int (*connect)(struct hf_ship *ship);
@@ -157,12 +164,16 @@ struct hf_shipper {
      * current configuration files to the restored data. */
     int (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
+    enum hf_ship_data (*classify)(const struct hf_ship *ship, const char *data);
 
     /* `fingerprint` describes the stopped data in a directory; equal objects mean the same position
      * in the same history. It may be NULL. `serves` needs a connection, and fails unless the server
      * has continued from such data. */
     int (*fingerprint)(struct hf_ship *ship, const char *data, json_t *ret);
     int (*serves)(struct hf_ship *ship, const json_t *fingerprint);
+    /* True only if the log of the stopped server proves that nothing was committed since new data
+     * with that fingerprint was installed. As the engine's user. */
+    bool (*has_no_commits)(struct hf_ship *ship, const json_t *fingerprint);
 
     /* Major upgrades; NULL if the engine has none. */
     unsigned (*version)(const struct hf_ship *ship, const char *data); /* 0 = no database */

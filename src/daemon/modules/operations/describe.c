@@ -14,7 +14,10 @@ static const char *step_state(const struct hf_operation *operation, unsigned s)
         return "skipped";
     if (s != operation->step || operation->state == HF_OPERATION_DONE)
         return s <= operation->step ? "done" : "pending";
-    return operation->state == HF_OPERATION_RUNNING ? "running" : "stopped";
+    if (operation->state == HF_OPERATION_RUNNING)
+        return "running";
+    return operation->state == HF_OPERATION_UNDONE && hf_operation_reverts(operation) ? "done"
+                                                                                      : "stopped";
 }
 
 /* An instance without replicas has nothing to do in the steps for replicas. */
@@ -55,6 +58,14 @@ static json_t *text_of(const struct hf_operation *operation, const json_t *json)
                             progress);
     if (operation->state == HF_OPERATION_DONE)
         return json_sprintf("%s of %s: done", kind, name);
+    if (hf_operation_reverts(operation) && operation->state == HF_OPERATION_UNDONE)
+        return json_sprintf("the %s of %s was undone, and the previous data serves again: %s", kind,
+                            name, reason);
+    if (operation->options & HF_WITH_PARTIAL_REVERT &&
+        hf_operation_step(operation)->action == HF_DO_REBUILD)
+        return json_sprintf("the %s of several instances failed. Those that did not start serve "
+                            "their previous data again, and the others have the new data: %s",
+                            kind, reason);
     const char *how = operation->state == HF_OPERATION_UNDOING  ? "is being undone after it stopped"
                       : operation->state == HF_OPERATION_UNDONE ? "was undone after it stopped"
                                                                 : "failed";
@@ -118,9 +129,33 @@ json_t *hf_operations_json(struct hf_host *host, bool current, bool outputs)
     return list;
 }
 
+static void warn_outdated(struct hf_host *host, json_t *warnings)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_operations *all = HF_STATE(host, operations);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *spec = &state->spec.instances[i];
+        const struct hf_part *part = &state->instances[i].part;
+        if (!(part->flags & HF_PART_OUTDATED) || part->previous == HF_PREVIOUS_CONTAINED ||
+            !json_is_string(all->cleanup_errors[i]))
+            continue;
+        json_t *warning = hf_warning(
+            warnings, HF_WARNING_COPY_KEPT,
+            "%s is not rebuilt: its data from before a restore or an upgrade may have commits that "
+            "exist nowhere else, and cannot be set aside: %s",
+            spec->name, json_string_value(all->cleanup_errors[i]));
+        (void)json_object_update_new(
+            warning, json_pack("{s:o, s:o}", "instance", hf_json_instance(&state->spec, i), "hint",
+                               json_sprintf("Fix that cause, or move the contents of %s elsewhere. "
+                                            "The rebuild then starts automatically.",
+                                            spec->engine.data)));
+    }
+}
+
 void hf_operations_warn(struct hf_host *host, json_t *warnings)
 {
     const struct hf_operation *all = hf_core_state(host->core)->operations;
+    warn_outdated(host, warnings);
     for (const struct hf_operation *one = all; one < all + HF_OPERATIONS_MAX; one++) {
         if (!one->id || !needs_attention(host, one))
             continue;

@@ -41,6 +41,7 @@ struct hf_operations {
     bool busy; /* something may be due or running */
     struct hf_operation_job members[HF_INSTANCES_MAX], nodes[HF_OPERATIONS_MAX];
     struct hf_operation_notes notes[HF_OPERATIONS_MAX];
+    json_t *cleanup_errors[HF_INSTANCES_MAX]; /* of each member's last cleanup job, or NULL */
     struct hf_follower followers[HF_COMMANDS_MAX];
 };
 

@@ -49,6 +49,11 @@ static json_t *member_order(const struct hf_operation_job *job, json_t *argument
                                         [HF_PART_SOURCE] = "source",
                                         [HF_PART_REPLICA] = "replica",
                                         [HF_PART_KEEPER] = "keeper"};
+    static const char *const previous[HF_PREVIOUS_KINDS] = {[HF_PREVIOUS_UNPROVED] = "unproved",
+                                                            [HF_PREVIOUS_FOLLOWED] = "followed",
+                                                            [HF_PREVIOUS_CONTAINED] = "contained",
+                                                            [HF_PREVIOUS_SERVED] = "served",
+                                                            [HF_PREVIOUS_COMPLETE] = "served"};
     const struct hf_state *state = state_of(job);
     uint16_t i = job->member;
     const struct hf_part *part = &state->instances[i].part;
@@ -58,13 +63,14 @@ static json_t *member_order(const struct hf_operation_job *job, json_t *argument
     json_t *order = hf_order_member(state, i, hf_host_program(HF_BACKUP_PROGRAM),
                                     job->host->node.name, arguments);
     (void)json_object_update_new(
-        order, json_pack("{s:s?, s:s, s:b, s:b, s:b, s:b, s:b}", "role",
-                         part->role <= HF_PART_KEEPER ? roles[part->role] : "", "source_address",
-                         node == HF_NODE_NONE ? "" : state->spec.nodes[node].public_address,
-                         "keeps", (part->flags & HF_PART_KEEPS) != 0, "outdated",
-                         (part->flags & HF_PART_OUTDATED) != 0, "stopped", hf_is_held(state, i),
-                         "backed_up", ship != HF_SHIP_NO, "archives",
-                         ship == HF_SHIP_FOLDER && hf_copy_leader(state, i) == i));
+        order,
+        json_pack("{s:s?, s:s, s:s, s:b, s:b, s:b, s:b, s:b}", "role",
+                  part->role <= HF_PART_KEEPER ? roles[part->role] : "", "source_address",
+                  node == HF_NODE_NONE ? "" : state->spec.nodes[node].public_address, "previous",
+                  previous[part->previous], "leads", hf_copy_leader(state, i) == i, "outdated",
+                  (part->flags & HF_PART_OUTDATED) != 0, "stopped", hf_is_held(state, i),
+                  "backed_up", ship != HF_SHIP_NO, "archives",
+                  ship == HF_SHIP_FOLDER && hf_copy_leader(state, i) == i));
     return order;
 }
 
@@ -102,7 +108,7 @@ static void on_line(void *user, json_t *line)
         return;
     if (json_object_get(line, "fault"))
         (void)json_object_set_new(line, "failed_step", json_string(job->name));
-    if (job->id && !(done && job->serves))
+    if (job->id ? !(done && job->serves) : done)
         (void)hf_message_send(job->host, &hf_operations_module,
                               json_pack("{s:I, s:s, s:O}", "id", (json_int_t)job->id, "member",
                                         member_name(job), "line", line));
@@ -185,13 +191,14 @@ static bool configure(struct hf_operation_job *job)
     return !changes;
 }
 
-/* A member that has to keep its data stays stopped until that has succeeded. */
+/* An outdated member whose data may not be deleted stays stopped until that is set aside. */
 static bool must_succeed(const struct hf_operation_job *job)
 {
-    const unsigned both = HF_PART_KEEPS | HF_PART_OUTDATED;
-    return job->serves ||
-           (!job->id && (job->tries < TRIES_MAX ||
-                         (state_of(job)->instances[job->member].part.flags & both) == both));
+    if (job->id)
+        return job->serves;
+    const struct hf_part *part = &state_of(job)->instances[job->member].part;
+    return job->tries < TRIES_MAX ||
+           (part->flags & HF_PART_OUTDATED && part->previous != HF_PREVIOUS_CONTAINED);
 }
 
 static void report(struct hf_operation_job *job)
@@ -204,7 +211,8 @@ static void report(struct hf_operation_job *job)
         job->due_ms = now_ms + (job->serves ? AGAIN_MS : CLEANUP_AGAIN_MS);
         return;
     }
-    if (!failed && (is_job(job, "replace") || is_job(job, "select")) && job->configures) {
+    if (!failed && (is_job(job, "replace") || is_job(job, "revert") || is_job(job, "select")) &&
+        job->configures) {
         if (!configure(job))
             return;
         job->configures = false;
@@ -213,17 +221,20 @@ static void report(struct hf_operation_job *job)
     if (now_ms < job->due_ms)
         return;
     job->due_ms = now_ms + AGAIN_MS;
+    uint32_t options = (uint32_t)hf_json_int(job->output, "options");
+    if (is_job(job, "replace") && hf_json_bool(job->output, "complete"))
+        options |= HF_WITH_PREVIOUS_COMPLETE;
     uint8_t what = failed ? HF_OPERATION_JOB_FAILED : HF_OPERATION_SUCCEEDED;
-    hf_command_submit(job->host, NULL,
-                      &(struct hf_event_request){
-                          .verb = HF_VERB_OPERATION,
-                          .instance = job->member,
-                          .node = HF_NODE_NONE,
-                          .operation = {.what = job->id ? what : HF_OPERATION_CLEANED,
-                                        .id = job->id,
-                                        .order = job->order,
-                                        .options = (uint32_t)hf_json_int(job->output, "options")},
-                          .words = hf_json_text(job->output, "fault")});
+    hf_command_submit(
+        job->host, NULL,
+        &(struct hf_event_request){.verb = HF_VERB_OPERATION,
+                                   .instance = job->member,
+                                   .node = HF_NODE_NONE,
+                                   .operation = {.what = job->id ? what : HF_OPERATION_CLEANED,
+                                                 .id = job->id,
+                                                 .order = job->order,
+                                                 .options = options},
+                                   .words = hf_json_text(job->output, "fault")});
 }
 
 static void tend(void *user)

@@ -40,7 +40,8 @@ static void forget(struct hf_operation_notes *notes)
     *notes = (struct hf_operation_notes){0};
 }
 
-/* A message has "id", "member" and a job's "line", which is progress, a message or its output. */
+/* A message has "id", "member" and a job's "line", which is progress, a message or its output.
+ * A cleanup job has no ID. */
 static void on_message(struct hf_host *host, unsigned node, json_t *message)
 {
     struct hf_operations *all = HF_STATE(host, operations);
@@ -49,7 +50,13 @@ static void on_message(struct hf_host *host, unsigned node, json_t *message)
         hf_operation_find(state, (uint32_t)hf_json_int(message, "id"));
     const char *member = hf_json_text(message, "member");
     json_t *line = json_object_get(message, "line");
+    uint16_t cleaned =
+        hf_json_int(message, "id") ? HF_INSTANCE_NONE : hf_spec_find_instance(&state->spec, member);
     (void)node;
+    if (cleaned != HF_INSTANCE_NONE) {
+        json_decref(all->cleanup_errors[cleaned]);
+        all->cleanup_errors[cleaned] = json_incref(json_object_get(line, "fault"));
+    }
     if (!operation || !json_is_object(line))
         return;
     struct hf_operation_notes *notes = &all->notes[operation - state->operations];
@@ -84,6 +91,8 @@ static void on_close(struct hf_host *host)
     hf_operation_jobs_close(all);
     for (unsigned slot = 0; slot < HF_OPERATIONS_MAX; slot++)
         forget(&all->notes[slot]);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        json_decref(all->cleanup_errors[i]);
     for (unsigned f = 0; f < HF_COMMANDS_MAX; f++)
         json_decref(all->followers[f].sent);
 }

@@ -40,11 +40,16 @@ static int add_log(const struct hf_ship *ship, const json_t *options, const char
 }
 
 /* `directory` has the my.cnf to read. */
+static json_t *read_options(const struct hf_ship *ship, const char *directory)
+{
+    return hf_mariadb_options(hf_ship_dialect(ship),
+                              hf_mariadb_ship_tool(ship, "my_print_defaults").path, ship->user,
+                              directory, hf_ship_settings(ship));
+}
+
 static int describe(struct hf_ship *ship, const char *directory, json_t *ret)
 {
-    json_auto_t *options = hf_mariadb_options(hf_ship_dialect(ship),
-                                              hf_mariadb_ship_tool(ship, "my_print_defaults").path,
-                                              ship->user, directory, hf_ship_settings(ship));
+    json_auto_t *options = read_options(ship, directory);
     if (!options)
         return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", directory);
     struct hf_ship_path list = hf_ship_path("%s", hf_json_text(options, "innodb_data_file_path"));
@@ -157,4 +162,47 @@ int hf_mariadb_serves(struct hf_ship *ship, const json_t *fingerprint)
         return 0;
     return hf_ship_fail(ship, "the server uses %s, which is not the new data",
                         hf_ship_cell(rows, 0, 0));
+}
+
+/* The binary log needs no clean shutdown. Without the archiver's record, its extent is unknown. */
+enum hf_ship_data hf_mariadb_classify_data(const struct hf_ship *ship, const char *data)
+{
+    if (hf_theirs_access(ship->user, hf_ship_path("%s/mysql", data).text, F_OK) < 0)
+        return HF_SHIP_NO_DATABASE;
+    return hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_RECORD, data).text, F_OK) == 0
+               ? HF_SHIP_CLEAN
+               : HF_SHIP_UNCLEAN;
+}
+
+/* A file that cannot be read to its end, such as an encrypted one, proves nothing. */
+static bool is_empty_log(const struct hf_ship *ship, const char *path)
+{
+    int fd = hf_theirs_open(ship->user, path, O_RDONLY, 0);
+    if (fd < 0)
+        return false;
+    struct hf_binlog_shape shape = hf_mariadb_log_shape(fd);
+    bool empty = !shape.changes && shape.end >= lseek(fd, 0, SEEK_END);
+    (void)close(fd);
+    return empty;
+}
+
+/* Restored data is installed without a binary log, and an archived instance always writes one. */
+bool hf_mariadb_has_no_commits(struct hf_ship *ship, const json_t *fingerprint)
+{
+    json_auto_t *options = read_options(ship, ship->data);
+    const char *stem = hf_json_text(options, "log_bin");
+    const char *slash = strrchr(stem, '/');
+    const char *name = slash ? slash + 1 : "";
+    struct hf_ship_path directory = hf_ship_path("%s/%.*s", stem[0] == '/' ? "" : ship->data,
+                                                 slash ? (int)(slash - stem) : 0, stem);
+    struct hf_ship_path pattern = hf_ship_path("%.*s*.+([0-9])", (int)strcspn(name, "."), name);
+    json_auto_t *names = hf_ship_names(ship->user, directory.text);
+    (void)fingerprint;
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *file = json_string_value(json_array_get(names, n));
+        if (fnmatch(pattern.text, file, FNM_EXTMATCH) == 0 && !strstr(file, "aria_log.") &&
+            !is_empty_log(ship, hf_ship_path("%s/%s", directory.text, file).text))
+            return false;
+    }
+    return options && names;
 }

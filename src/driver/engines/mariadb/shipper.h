@@ -62,6 +62,7 @@ struct hf_binlog_shape {
     off_t last, end; /* offsets of the last complete event */
     bool closed;     /* that event is a rotation or a shutdown */
     bool continues;  /* the server did not restart since the previous file */
+    bool changes;    /* it has other events than those that begin and end every file */
 };
 
 struct hf_binlog_shape hf_mariadb_log_shape(int fd);
@@ -107,6 +108,8 @@ int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 extern const struct hf_data_layout hf_mariadb_layout;
 int hf_mariadb_archive_rest(struct hf_ship *ship);
 int hf_mariadb_keep_settings(struct hf_ship *ship);
+enum hf_ship_data hf_mariadb_classify_data(const struct hf_ship *ship, const char *data);
+bool hf_mariadb_has_no_commits(struct hf_ship *ship, const json_t *fingerprint);
 int hf_mariadb_serves(struct hf_ship *ship, const json_t *fingerprint);
 
 #endif

@@ -17,7 +17,14 @@
 #define EVENT_LENGTH_AT 9
 #define FIRST_EVENT_AT 4
 #define STARTED_AT 75 /* the server's start time, set only in its first file */
-enum { STOP_EVENT = 3, ROTATE_EVENT = 4 };
+enum {
+    STOP_EVENT = 3,
+    ROTATE_EVENT = 4,
+    FORMAT_EVENT = 15,
+    MYSQL_PREVIOUS_GTIDS_EVENT = 35,
+    CHECKPOINT_EVENT = 161,
+    GTID_LIST_EVENT = 163
+};
 
 #define TABLESPACE_FLAGS_AT 54
 #define FULL_CRC32 0x10u
@@ -35,7 +42,10 @@ struct hf_binlog_shape hf_mariadb_log_shape(int fd)
         if (length < EVENT_HEADER || shape.end + length > size)
             break;
         shape.last = shape.end;
-        shape.closed = header[EVENT_TYPE_AT] == STOP_EVENT || header[EVENT_TYPE_AT] == ROTATE_EVENT;
+        uint8_t type = header[EVENT_TYPE_AT];
+        shape.closed = type == STOP_EVENT || type == ROTATE_EVENT;
+        shape.changes |= !shape.closed && type != FORMAT_EVENT && type != CHECKPOINT_EVENT &&
+                         type != GTID_LIST_EVENT && type != MYSQL_PREVIOUS_GTIDS_EVENT;
     }
     return shape;
 }

@@ -12,6 +12,7 @@
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/server.h"
 
 #define READ_MAP_MS 60000U
@@ -251,4 +252,56 @@ int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint)
         return 0;
     return hf_ship_fail(ship, "the server runs system %s on timeline %s, which is not the new data",
                         hf_ship_cell(rows, 0, 0), hf_ship_cell(rows, 0, 1));
+}
+
+enum hf_ship_data hf_postgresql_classify_data(const struct hf_ship *ship, const char *data)
+{
+    struct hf_postgresql_control control;
+    struct hf_ship other = *ship;
+    other.data = data;
+    if (!hf_postgresql_system_in(ship, data))
+        return HF_SHIP_NO_DATABASE;
+    return hf_postgresql_ship_control(&other, &control) == 0 && control.stopped ? HF_SHIP_CLEAN
+                                                                                : HF_SHIP_UNCLEAN;
+}
+
+static bool stop_at_commit(void *context, const struct hf_wal_record *record)
+{
+    bool *found = context;
+    *found = record->commit || record->changes_prepared;
+    return !*found;
+}
+
+/* Reads the WAL from the installed checkpoint on, across any promotions. It has to reach the latest
+ * checkpoint, because segments before that one may have been removed. */
+bool hf_postgresql_has_no_commits(struct hf_ship *ship, const json_t *fingerprint)
+{
+    struct hf_postgresql_control control;
+    struct hf_segment_header header = {0};
+    bool found = false;
+    uint32_t first = (uint32_t)hf_json_uint(fingerprint, "timeline");
+    uint32_t last = first;
+    json_auto_t *names = hf_ship_names(NULL, hf_ship_path("%s/pg_wal", ship->data).text);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        if (!hf_postgresql_is_segment(name))
+            continue;
+        uint32_t timeline = (uint32_t)strtoul(hf_ship_path("%.8s", name).text, NULL, 16);
+        last = timeline > last ? timeline : last;
+        if (!header.page_bytes &&
+            !hf_postgresql_read_segment(
+                ship->user, hf_ship_path("%s/pg_wal/%s", ship->data, name).text, &header))
+            header.page_bytes = 0;
+    }
+    struct hf_wal wal = {.user = ship->user,
+                         .data = ship->data,
+                         .timeline = last,
+                         .earlier = last - first,
+                         .file_bytes = header.segment_bytes,
+                         .page_bytes = header.page_bytes,
+                         .next = hf_json_uint(fingerprint, "redo"),
+                         .on_record = stop_at_commit,
+                         .context = &found};
+    return header.page_bytes && hf_postgresql_ship_control(ship, &control) == 0 &&
+           hf_wal_advance(&wal) == 0 && !found && wal.next > control.redo;
 }

@@ -83,6 +83,8 @@ int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
 uint64_t hf_postgresql_system_in(const struct hf_ship *ship, const char *data); /* 0 = unknown */
 int hf_postgresql_fingerprint(struct hf_ship *ship, const char *data, json_t *ret);
+enum hf_ship_data hf_postgresql_classify_data(const struct hf_ship *ship, const char *data);
+bool hf_postgresql_has_no_commits(struct hf_ship *ship, const json_t *fingerprint);
 int hf_postgresql_serves(struct hf_ship *ship, const json_t *fingerprint);
 
 /* ---- upgrade.c ---- */
