@@ -71,6 +71,15 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report);
 int hf_backup_check(struct hf_backup_cluster *cluster, json_t *plan);
 int hf_backup_find_members(struct hf_backup_cluster *cluster, json_t *plan);
 
+/* ---- replace_loss.c ---- */
+
+/* Adds "unproved" to a checked element: the members that may have commits which neither the archive
+ * nor the primary has. */
+void hf_backup_find_loss(const struct hf_backup_cluster *cluster, json_t *plan);
+/* What the operation will lose, including those members; and only those members. */
+void hf_backup_show_loss(const json_t *plan, struct hf_strbuf *out);
+void hf_backup_show_unproved(const json_t *plan, struct hf_strbuf *out);
+
 /* ---- rolling.c ---- */
 
 /* The part of hf_backup_check for a request with a "series". Adds the "outdated" members. */

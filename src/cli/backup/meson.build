@@ -4,6 +4,7 @@ cli_sources += files(
   'common.c',
   'replace.c',
   'replace_check.c',
+  'replace_loss.c',
   'restore.c',
   'rolling.c',
   'upgrade.c',

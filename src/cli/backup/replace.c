@@ -62,7 +62,8 @@ static void take_output(json_t *plan, const json_t *output)
     const json_t *warnings = json_object_get(output, "warnings");
     for (size_t n = 0; n < json_array_size(warnings); n++)
         add_warning(plan, json_incref(json_array_get(warnings, n)));
-    for (const char *const *key = HF_ARGV("name", "warnings", "fault", "failed_step"); *key; key++)
+    for (const char *const *key = HF_ARGV("name", "warnings", "fault", "failed_step", "complete");
+         *key; key++)
         (void)json_object_del(rest, *key);
     (void)json_object_update(plan, rest);
 }
@@ -263,8 +264,12 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
         const json_t *elsewhere = json_object_get(plan, "previous_elsewhere");
         for (size_t n = 0; n < json_array_size(elsewhere); n++)
             hf_strbuf_addf(out, "  previous data: %s\n", text_at(elsewhere, n));
-        if (!done)
+        if (!done) {
             show_plan(plan, out);
+            hf_backup_show_loss(plan, out);
+        } else {
+            hf_backup_show_unproved(plan, out);
+        }
         for (size_t n = 0; n < json_array_size(warnings); n++)
             hf_strbuf_addf(out, "  warning: %s\n",
                            hf_json_text(json_array_get(warnings, n), "text"));
@@ -276,10 +281,11 @@ static int confirm(const struct hf_backup_cluster *cluster, const json_t *plans)
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     char answer[16] = "";
     hf_strbuf_init(&text);
+    show(plans, false, &text);
+    if (!cluster->options->yes || !cluster->options->json)
+        (void)fputs(text.data, stderr);
     if (cluster->options->yes)
         return HF_EXIT_OK;
-    show(plans, false, &text);
-    (void)fputs(text.data, stderr);
     if (!cluster->options->json && isatty(STDIN_FILENO)) {
         (void)fputs("Continue? [y/N] ", stderr);
         if (fgets(answer, sizeof(answer), stdin))
@@ -294,8 +300,12 @@ static int confirm(const struct hf_backup_cluster *cluster, const json_t *plans)
 static int check(struct hf_backup_cluster *cluster, json_t *plan, bool resumed)
 {
     (void)json_object_update_missing_new(plan, json_pack("{s:[]}", "warnings"));
-    if (!resumed)
-        return hf_backup_check(cluster, plan);
+    if (!resumed) {
+        int code = hf_backup_check(cluster, plan);
+        if (code == HF_EXIT_OK && !hf_json_is(plan, "mode", "rolling"))
+            hf_backup_find_loss(cluster, plan);
+        return code;
+    }
     (void)json_object_update_new(
         plan, json_pack("{s:b, s:b, s:o}", "resumed", true, "checked", true, "summary",
                         json_sprintf("finish the interrupted %s",

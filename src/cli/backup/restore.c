@@ -193,6 +193,8 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
                                                     : "time"),
                                     "target_ms", json_object_get(order, "target_ms"),
                                     "lift_required", hf_json_bool(order, "lift-required"));
+        json_auto_t *listed = hf_range_list(&ship, hf_json_text(one, "name"));
+        (void)json_object_set(one, "archived_ms", json_object_get(listed, "to_ms"));
         (void)json_object_del(one, "folder");
         (void)json_object_update_new(
             one, json_pack("{s:o, s:o}", "request", request, "summary",
