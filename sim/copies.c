@@ -11,6 +11,7 @@
  *   copies --placement             companions and placement rules (placement.h)
  *   copies --stories N [--first K] the stories of all these, with N seed offsets from K
  *   copies --operations            long operations (operations.h); also --seeds and --seed
+ *   copies --restores              restores with lost data, a stopped archive or a failing start
  */
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +44,7 @@ static int usage(void)
         "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
         "       copies --stories N [--first K]\n"
+        "       copies --restores\n"
         "       copies --operations [--seeds N [--first K] | --seed S]\n",
         stderr);
     return 2;
@@ -176,6 +178,13 @@ static unsigned run_operations(struct sim_world *world)
     return bad;
 }
 
+static unsigned run_restores(struct sim_world *world)
+{
+    unsigned bad = sim_restores(world);
+    printf("restores: %u violations\n", bad);
+    return bad;
+}
+
 static int run_offsets(struct sim_coverage *coverage, uint64_t first, uint64_t count)
 {
     struct sim_world *world = sim_world_new();
@@ -194,6 +203,8 @@ int main(int argc, char **argv)
     static struct sim_coverage coverage;
     if (argc == 2 && is(argc, argv, 1, "--operations"))
         return tell_stories(&coverage, run_operations, false);
+    if (argc == 2 && is(argc, argv, 1, "--restores"))
+        return tell_stories(&coverage, run_restores, false);
     if (is(argc, argv, 1, "--stories") && number(argc, argv, 2))
         return run_offsets(&coverage, number(argc, argv, 4), number(argc, argv, 2));
     if (is(argc, argv, 1, "--placement"))

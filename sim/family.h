@@ -22,6 +22,13 @@ struct sim_log {
     } part[SIM_LOG_PARTS];
 };
 
+enum sim_start_fault {
+    SIM_STARTS,
+    SIM_NEVER_STARTS,
+    SIM_NEVER_PRIMARY, /* it runs only as a replica */
+    SIM_COMMITS_ONCE,  /* it accepts commits, but that start fails, and so do all later ones */
+};
+
 struct sim_member {
     struct sim_log log;
     uint16_t writer;    /* names what a primary on this disk adds */
@@ -42,6 +49,8 @@ struct sim_member {
     bool restored;  /* from a snapshot, once */
     bool accepted;  /* a person has accepted the loss of its promotion */
     bool unmanaged; /* it has acknowledged commits outside the cluster */
+
+    uint8_t start_fault; /* enum sim_start_fault */
 };
 
 /* What a server was told about the other site. */

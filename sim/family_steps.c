@@ -213,15 +213,31 @@ static void start_replica(struct sim_world *world, struct sim_pending *pending)
         refuse(world, pending, said);
 }
 
+/* Returns true if the data keeps a primary from starting. */
+static bool fails_as_primary(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_member *member = &world->family->member[i];
+    if (member->start_fault == SIM_COMMITS_ONCE) {
+        take_writes(world, n, i);
+        world->node[n].real[i].ready = true;
+        sim_family_work(world);
+        member->start_fault = SIM_NEVER_STARTS;
+    }
+    return member->start_fault != SIM_STARTS;
+}
+
 static void start(struct sim_world *world, struct sim_pending *pending)
 {
     struct sim_family *family = world->family;
     struct sim_server *server = &family->server[pending->node][pending->instance];
     server->pending = 0;
     server->role = HF_COPY_FOLLOWS;
-    if (server->main.role == HF_COPY_FOLLOWS)
+    if (family->member[pending->instance].start_fault == SIM_NEVER_STARTS)
+        refuse(world, pending, 0);
+    else if (server->main.role == HF_COPY_FOLLOWS)
         start_replica(world, pending);
-    else if (family->member[pending->instance].half)
+    else if (family->member[pending->instance].half ||
+             fails_as_primary(world, pending->node, pending->instance))
         refuse(world, pending, 0);
     else if (server->unsure && sim_site_is_unclear(world, server))
         refuse(world, pending, 0);
@@ -264,7 +280,8 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
         send_rest(world->family, server, i);
     if (pending->step == HF_STEP_ENGINE_START && real->engine)
         start(world, pending);
-    if (pending->step == HF_STEP_PROMOTE && (!real->engine || !sim_disk_works(world, n, i)))
+    if (pending->step == HF_STEP_PROMOTE &&
+        (!real->engine || !sim_disk_works(world, n, i) || fails_as_primary(world, n, i)))
         pending->status = HF_STEP_FAILED;
     else if (pending->step == HF_STEP_PROMOTE && server->role != HF_COPY_PRIMARY)
         take_writes(world, n, i);

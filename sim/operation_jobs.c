@@ -1,6 +1,7 @@
 /* operation_jobs.c - a model of the jobs of an operation, and what must hold while they run. */
 #include <string.h>
 
+#include "core/replication/gate.h"
 #include "operations.h"
 
 #define SLICE_US (10 * SIM_MS)
@@ -48,15 +49,36 @@ static void expect_stopped(const struct work *w, const char *job)
     }
 }
 
-static enum result stage(const struct work *w, uint32_t rows)
+static enum result stage(const struct work *w, const struct sim_log *log, uint32_t rows)
 {
-    struct sim_member built = {.log = w->world->family->member[w->i].log,
-                               .writer = ++w->world->family->writers};
+    struct sim_member built = {.log = *log, .writer = ++w->world->family->writers};
     sim_log_cut(&built.log, rows);
     sim_add_row(&built);
     w->operation->staging[w->i].log = w->operation->new_data = built.log;
     w->operation->staging[w->i].staged = true;
     return SUCCEEDS;
+}
+
+/* A primary that has stopped archives the rest of its log. Returns whether it has. */
+static bool archive_rest(const struct work *w)
+{
+    struct sim_family *family = w->world->family;
+    const struct sim_member *member = &family->member[w->i];
+    if (hf_copy_leader(state_of(w), w->i) != w->i || member->half || w->operation->archive_stopped)
+        return false;
+    if (sim_log_within(&family->archive, &member->log))
+        family->archive = member->log;
+    return true;
+}
+
+/* A restore that stops the primary first has the target `latest`. */
+static enum result build(const struct work *w)
+{
+    struct sim_family *family = w->world->family;
+    bool latest = w->operation->kind == HF_OPERATION_RESTORE && hf_is_held(state_of(w), w->i);
+    if (latest)
+        (void)archive_rest(w);
+    return stage(w, &family->archive, latest ? UINT32_MAX : sim_log_rows(&family->archive) / 2);
 }
 
 static enum result convert(const struct work *w)
@@ -66,7 +88,7 @@ static enum result convert(const struct work *w)
     if (source != w->i)
         return sim_log_within(&members[source].log, &members[w->i].log) ? SUCCEEDS : WAITS;
     expect_stopped(w, "convert");
-    return stage(w, UINT32_MAX);
+    return stage(w, &members[source].log, UINT32_MAX);
 }
 
 static enum result receive(const struct work *w)
@@ -84,14 +106,34 @@ static enum result receive(const struct work *w)
     return SUCCEEDS;
 }
 
+static void install(const struct work *w)
+{
+    struct sim_family *family = w->world->family;
+    struct sim_member *member = &family->member[w->i];
+    struct sim_staging *staging = &w->operation->staging[w->i];
+    const struct hf_part *part = &state_of(w)->instances[w->i].part;
+    bool leads = hf_copy_leader(state_of(w), w->i) == w->i;
+    staging->complete = leads && (w->operation->kind == HF_OPERATION_UPGRADE || archive_rest(w));
+    staging->parked =
+        !leads && part->role != HF_PART_SOURCE && part->previous == HF_PREVIOUS_FOLLOWED;
+    staging->previous = *member;
+    sim_set_aside(family, &member->log);
+    staging->aside = family->asides;
+    staging->staged = false;
+    staging->installed = true;
+    member->log = staging->log;
+    member->edition = 0;
+    member->half = false;
+    member->start_fault = w->operation->start_fault;
+    member->writer = ++family->writers;
+}
+
 /* From the first replacement on, only the commits in the new data are promised. */
 static enum result replace(const struct work *w)
 {
     struct sim_family *family = w->world->family;
     struct sim_staging *staging = &w->operation->staging[w->i];
     expect_stopped(w, "replace");
-    if (!staging->installed && state_of(w)->instances[w->i].part.flags & HF_PART_KEEPS)
-        sim_set_aside(family, &family->member[w->i].log);
     if (state_of(w)->instances[w->i].part.role == HF_PART_KEEPER || staging->installed)
         return SUCCEEDS;
     if (!staging->staged || !is_new(w->operation, &staging->log))
@@ -99,29 +141,78 @@ static enum result replace(const struct work *w)
     if (w->operation->kind == HF_OPERATION_UPGRADE &&
         !sim_log_within(&family->acknowledged, &staging->log))
         sim_violation(w->world, "I12: the upgraded data lacks acknowledged rows");
-    family->member[w->i].log = staging->log;
-    family->member[w->i].edition = 0;
-    family->member[w->i].half = false;
-    family->member[w->i].writer = ++family->writers;
-    if (!w->operation->replaced)
+    install(w);
+    if (!w->operation->replaced) {
+        w->operation->promised = family->acknowledged;
         sim_log_cut(&family->acknowledged, sim_log_rows(&staging->log) - 1);
-    *staging = (struct sim_staging){.installed = true};
+    }
     w->operation->replaced = true;
     return SUCCEEDS;
 }
 
+static enum result inspect(const struct work *w)
+{
+    const struct sim_member *member = &w->world->family->member[w->i];
+    const struct sim_staging *staging = &w->operation->staging[w->i];
+    bool served = hf_part_has_served(&state_of(w)->instances[w->i].part);
+    expect_stopped(w, "inspect");
+    return sim_log_within(&member->log, &w->operation->new_data) &&
+                   !(served && staging->previous.half)
+               ? SUCCEEDS
+               : FAILS;
+}
+
+static enum result revert(const struct work *w)
+{
+    struct sim_family *family = w->world->family;
+    struct sim_member *member = &family->member[w->i];
+    struct sim_staging *staging = &w->operation->staging[w->i];
+    expect_stopped(w, "revert");
+    if (staging->reverted)
+        return SUCCEEDS;
+    if (staging->previous.half)
+        return FAILS;
+    member->log = staging->previous.log;
+    member->edition = staging->previous.edition;
+    member->start_fault = SIM_STARTS;
+    family->aside[staging->aside - 1].count = 0;
+    staging->parked = false;
+    staging->reverted = w->operation->reverted = true;
+    sim_check_rows(w->world);
+    return SUCCEEDS;
+}
+
+static bool may_delete(bool contained)
+{
+    const struct hf_data_case data = {.contents = HF_CONTENTS_EARLIER,
+                                      .relation = contained ? HF_RELATION_CONTAINED
+                                                            : HF_RELATION_INCOMPARABLE,
+                                      .space = HF_SPACE_BESIDE,
+                                      .unusable = true};
+    return hf_data_judge(&data).action != HF_VERDICT_SET_ASIDE;
+}
+
+/* An outdated member's data goes here, because its rebuild would count as an administrator's. */
 static enum result clean(const struct work *w)
 {
-    struct sim_member *member = &w->world->family->member[w->i];
+    struct sim_family *family = w->world->family;
+    struct sim_member *member = &family->member[w->i];
     struct sim_staging *staging = &w->operation->staging[w->i];
-    staging->staged = false;
-    if (state_of(w)->instances[w->i].part.flags & HF_PART_OUTDATED) {
+    const struct hf_part *part = &state_of(w)->instances[w->i].part;
+    bool contained = part->previous == HF_PREVIOUS_CONTAINED;
+    bool outdated = part->flags & HF_PART_OUTDATED;
+    if (staging->parked && may_delete(contained && !outdated))
+        family->aside[staging->aside - 1].count = 0;
+    staging->staged = staging->parked = false;
+    if (outdated) {
         expect_stopped(w, "the removal of old data");
-        if (state_of(w)->instances[w->i].part.flags & HF_PART_KEEPS)
-            sim_set_aside(w->world->family, &member->log);
+        if (member->log.count && !may_delete(contained))
+            sim_set_aside(family, &member->log);
         member->log.count = 0;
         member->edition = 0;
+        member->start_fault = SIM_STARTS;
     }
+    sim_check_rows(w->world);
     return SUCCEEDS;
 }
 
@@ -130,13 +221,17 @@ static enum result run(const struct work *w, const char *name)
     struct sim_operation *operation = w->operation;
     const struct sim_member *member = &w->world->family->member[w->i % HF_MEMBERS_MAX];
     if (!strcmp(name, "build"))
-        return stage(w, sim_log_rows(&member->log) / 2);
+        return build(w);
     if (!strcmp(name, "convert"))
         return convert(w);
     if (!strcmp(name, "send"))
         return receive(w);
     if (!strcmp(name, "replace"))
         return replace(w);
+    if (!strcmp(name, "inspect"))
+        return inspect(w);
+    if (!strcmp(name, "revert"))
+        return revert(w);
     if (!strcmp(name, HF_JOB_CLEANUP))
         return clean(w);
     operation->verified |= !strcmp(name, "verify") && is_new(operation, &member->log);
@@ -211,10 +306,13 @@ static void look(const struct work *w)
         return;
     job->reported_us = world->now + 500 * SIM_MS;
     uint8_t what = job->failed ? HF_OPERATION_JOB_FAILED : HF_OPERATION_SUCCEEDED;
+    bool complete =
+        w->i != NODE_JOB && !strcmp(job->name, "replace") && w->operation->staging[w->i].complete;
     sim_operation_ask(
         world, w->operation, w->n, w->i == NODE_JOB ? HF_INSTANCE_NONE : w->i,
         (struct hf_operation_wish){.what = due.operation ? what : HF_OPERATION_CLEANED,
                                    .id = due.operation ? due.operation->id : 0,
+                                   .options = complete ? HF_WITH_PREVIOUS_COMPLETE : 0,
                                    .order = due.order});
 }
 
@@ -226,7 +324,7 @@ static void check_server(const struct work *w)
     if (recorded && recorded->state == HF_OPERATION_UNDOING && recorded->done)
         expect_durable(w, recorded->order, "the old data's release");
     if (!sim_server_runs(w->world, w->n, w->i) || !w->operation->replaced ||
-        is_new(w->operation, &family->member[w->i].log))
+        w->operation->reverted || is_new(w->operation, &family->member[w->i].log))
         return;
     if (family->server[w->n][w->i].role == HF_COPY_PRIMARY &&
         sim_disk_may_write(&w->world->disk[w->i], w->n))
@@ -237,6 +335,7 @@ void sim_operation_pass(struct sim_world *world, struct sim_operation *operation
 {
     for (uint64_t until = world->now + us; world->now < until && !world->violation[0];) {
         sim_run(world, world->now + SLICE_US);
+        sim_operation_tend(world, operation);
         for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
             look(&(struct work){world, operation, n, NODE_JOB});
             for (uint16_t i = 0; i < (uint16_t)world->family->count; i++) {

@@ -3,7 +3,8 @@
  *
  * Each strike is tried against each node: a power cut that ends, one that lasts until the operation
  * is over, a killed daemon, a partition, a server whose writes hang, and a power cut of all nodes
- * after which that node returns late. An abort and a failing job are tried as well.
+ * after which that node returns late. An abort and a failing job are tried as well. sim_restores
+ * adds lost data, an archive that stops, and new data that does not start (I16).
  */
 #include "operations.h"
 
@@ -46,12 +47,17 @@ static const struct variant {
 
 #define LAYOUTS (sizeof(layouts) / sizeof(layouts[0]))
 #define VARIANTS (sizeof(variants) / sizeof(variants[0]))
+#define REPLACING 5U /* the first variants replace the data */
+#define START_FAULTS (SIM_COMMITS_ONCE + 1U)
+#define CIRCUMSTANCES (SIM_CONDITIONS * START_FAULTS * 2U)
+#define SAMPLES 4U /* of strikes in each of these */
 
 struct run {
     struct sim_replicated_plan plan;
     struct sim_operation operation;
     uint64_t index;
     unsigned decisions;
+    bool loses_primary;
 };
 
 static void on_record(struct sim_world *world, const struct hf_state *state)
@@ -174,23 +180,34 @@ static void check_result(struct sim_world *world, const struct run *run)
                     : type->local  ? operation->configured
                                    : operation->restarted || operation->kind == HF_OPERATION_BACKUP;
     bool may_fail = has_strike(&run->plan, FAILING_JOB) || has_strike(&run->plan, LOSS) ||
-                    (has_strike(&run->plan, ABORT) && !type->replaces);
+                    (has_strike(&run->plan, ABORT) && !type->replaces) ||
+                    operation->start_fault == SIM_COMMITS_ONCE ||
+                    (operation->start_fault && (run->plan.faults || run->loses_primary));
     if (done && !achieved)
         sim_violation(world, "I12: the operation is reported as done without its result");
-    if ((!result->id || result->state == HF_OPERATION_UNDONE) && operation->replaced)
+    if ((!result->id || result->state == HF_OPERATION_UNDONE) && operation->replaced &&
+        !(operation->reverted &&
+          sim_log_within(&operation->promised, &world->family->acknowledged)))
         sim_violation(world, "I12: the operation is undone, but the data was replaced");
     if (result->state == HF_OPERATION_FAILED && !may_fail)
         sim_violation(world, "I18: the operation neither finished nor was undone");
-    if (!done && !run->plan.faults)
+    if (!done && !run->plan.faults && !operation->start_fault)
         sim_violation(world, "I18: the operation did not finish without a fault");
 }
 
-/* With `required`, two members cannot serve alone. The only member with the new data, or with a
- * database to create, has to return. */
+static bool has_several_faults(const struct run *run)
+{
+    return run->plan.faults + run->loses_primary + (run->operation.start_fault != SIM_STARTS) > 1;
+}
+
+/* With `required`, two members cannot serve alone. The only member with the new data, with the
+ * previous data or with a database to create has to return. */
 static bool needs_lost_node(const struct sim_world *world, const struct run *run)
 {
     const struct hf_operation *operation = recorded(world);
-    return run->plan.faults > 1 ||
+    bool reverts = operation && hf_operation_reverts(operation) &&
+                   hf_operation_step(operation)->action == HF_DO_REPLACE;
+    return run->plan.faults + (run->loses_primary || run->operation.condition) > 1 || reverts ||
            (operation && hf_operation_is_committed(operation) && run->plan.layout.members == 2);
 }
 
@@ -212,11 +229,15 @@ static void finish(struct sim_world *world, struct run *run)
     for (begun = world->now; !world->violation[0] && !has_recovered(world, &run->operation);) {
         if (world->now > begun + OVERDUE_US)
             sim_violation(world, "I4: the instance does not recover after the operation");
-        if (run->plan.faults > 1 && world->family->replicated && is_over(world) &&
+        if (has_several_faults(run) && world->family->replicated && is_over(world) &&
             world->now > administered + 60 * SIM_S) {
             administered = world->now;
             sim_replicated_administer(world, false); /* two failures can leave a member retained */
         }
+        for (unsigned i = 0; is_over(world) && recorded(world)->state == HF_OPERATION_FAILED &&
+                             i < world->family->count;
+             i++)
+            world->family->member[i].start_fault = SIM_STARTS; /* an administrator fixes that */
         /* Every member failed to replace its data: an administrator has to choose. */
         if (is_over(world) && recorded(world)->state == HF_OPERATION_FAILED &&
             hf_operation_step(recorded(world))->action == HF_DO_REPLACE)
@@ -226,13 +247,23 @@ static void finish(struct sim_world *world, struct run *run)
         check_result(world, run);
 }
 
+static bool loses_primary(const struct sim_operation_plan *plan)
+{
+    return plan->condition == SIM_REPLICA_AHEAD || plan->condition == SIM_PRIMARY_EMPTIED;
+}
+
 /* Returns the number of decisions that the operation took. */
 static unsigned play(struct sim_world *world, const struct sim_operation_plan *plan)
 {
     static struct run run;
     build(world, &plan->run);
     run = (struct run){.plan = plan->run,
-                       .operation = {.kind = plan->kind, .slow = has_strike(&plan->run, STALL)}};
+                       .operation = {.kind = plan->kind,
+                                     .condition = plan->condition,
+                                     .start_fault = plan->start_fault,
+                                     .archive_stopped = plan->archive_stopped,
+                                     .slow = has_strike(&plan->run, STALL)},
+                       .loses_primary = loses_primary(plan)};
     world->user = &run;
     world->on_fault = on_fault;
     world->family->on_record = on_record;
@@ -240,7 +271,9 @@ static unsigned play(struct sim_world *world, const struct sim_operation_plan *p
     if (plan->options & HF_WITH_REQUIRED_LIFTED)
         world->family->required = world->family->must_cross = 0;
     uint32_t omitted = plan->run.layout.members ? 0 : HF_WITH_KEEPER;
-    sim_operation_ask(world, &run.operation, (uint8_t)sim_between(&world->rng, 0, 2),
+    sim_operation_prepare(world, &run.operation);
+    uint8_t asked = (uint8_t)sim_between(&world->rng, 0, 2);
+    sim_operation_ask(world, &run.operation, world->node[asked].daemon ? asked : 0,
                       HF_INSTANCE_NONE,
                       (struct hf_operation_wish){.what = HF_OPERATION_START,
                                                  .kind = plan->kind,
@@ -251,6 +284,17 @@ static unsigned play(struct sim_world *world, const struct sim_operation_plan *p
 }
 
 /* ---- Saved cases ---- */
+
+/* Only a restore can do without the primary's data, and a keeper has to be running. */
+static bool is_possible(const struct sim_operation_plan *plan)
+{
+    if (plan->condition &&
+        (!plan->run.layout.members || (loses_primary(plan) && plan->kind != HF_OPERATION_RESTORE)))
+        return false;
+    if (plan->condition && plan->options & HF_WITH_KEEPER && plan->run.layout.members < 3)
+        return false;
+    return !plan->start_fault || hf_operation_types[plan->kind].replaces;
+}
 
 static void describe(struct sim_case *c, void *any)
 {
@@ -271,6 +315,9 @@ static void describe(struct sim_case *c, void *any)
                    {"keeper", HF_WITH_KEEPER},
                    {"required-lifted", HF_WITH_REQUIRED_LIFTED},
                    {"replicas-first", HF_WITH_REPLICAS_FIRST}};
+    static const char *const conditions[] = {NULL, "replica-ahead", "primary-emptied",
+                                             "rebuilding"};
+    static const char *const start_faults[] = {NULL, "never", "only-as-replica", "once"};
     struct sim_operation_plan *plan = any;
     struct sim_replicated_plan *run = &plan->run;
     const char *kinds[HF_OPERATION_KINDS] = {0};
@@ -284,6 +331,11 @@ static void describe(struct sim_case *c, void *any)
         if (sim_case_number(c, options[k].key, (plan->options & options[k].bit) != 0, 0, 1))
             plan->options |= options[k].bit;
     }
+    SIM_CASE_NAME(c, "condition", plan->condition, conditions);
+    SIM_CASE_NAME(c, "new-data-starts", plan->start_fault, start_faults);
+    SIM_CASE_FIELD(c, "archive-stopped", plan->archive_stopped);
+    if (!is_possible(plan))
+        sim_case_error(c, "this condition or start does not fit the operation and the members");
     run->faults = sim_case_events(c, run->fault, run->faults, STRIKES_MAX, strikes, STRIKES);
     for (unsigned f = 0; f < run->faults; f++) {
         if (!run->fault[f].decision || run->fault[f].a >= run->layout.nodes)
@@ -342,11 +394,48 @@ unsigned sim_operations(struct sim_world *world)
     return bad;
 }
 
+/* A number below CIRCUMSTANCES selects the condition, the start and the state of the archive. */
+static bool set_circumstances(struct sim_operation_plan *plan, uint64_t number)
+{
+    plan->condition = (uint8_t)(number % SIM_CONDITIONS);
+    plan->start_fault = (uint8_t)(number / SIM_CONDITIONS % START_FAULTS);
+    plan->archive_stopped = number / SIM_CONDITIONS / START_FAULTS;
+    return is_possible(plan);
+}
+
+unsigned sim_restores(struct sim_world *world)
+{
+    unsigned bad = 0, runs = 0;
+    struct sim_rng rng = {1};
+    sim_saved_forget(world);
+    for (unsigned k = 0; k < LAYOUTS * REPLACING * CIRCUMSTANCES && !(bad && world->hunting); k++) {
+        struct sim_operation_plan plan =
+            without_strikes(k / CIRCUMSTANCES / REPLACING, k / CIRCUMSTANCES % REPLACING);
+        if (!set_circumstances(&plan, k % CIRCUMSTANCES))
+            continue;
+        unsigned decisions = play(world, &plan);
+        bad += fails(world, &plan);
+        plan.run.faults = 1;
+        for (unsigned n = 0; n < SAMPLES && !world->violation[0]; n++, runs++) {
+            plan.run.delays = runs;
+            plan.run.fault[0].kind = (uint8_t)sim_between(&rng, 0, STRIKES - 1);
+            plan.run.fault[0].a = sim_between(&rng, 0, 2);
+            plan.run.fault[0].decision = (uint32_t)sim_between(&rng, 1, decisions + 1);
+            (void)play(world, &plan);
+            bad += fails(world, &plan);
+        }
+    }
+    sim_saved_forget(world);
+    if (!world->hunting)
+        printf("     restores: %u runs with a strike\n", runs);
+    return bad;
+}
+
 void sim_operation_draw(void *any, uint64_t seed)
 {
     struct sim_operation_plan *plan = any;
     struct sim_rng rng = {seed};
-    *plan = without_strikes(seed / SIM_FAMILY_ALIKE % LAYOUTS, sim_between(&rng, 0, 4));
+    *plan = without_strikes(seed / SIM_FAMILY_ALIKE % LAYOUTS, sim_between(&rng, 0, REPLACING - 1));
     plan->run.delays = seed;
     plan->run.faults = (unsigned)sim_between(&rng, 2, STRIKES_MAX);
     for (unsigned f = 0; f < plan->run.faults; f++) {
@@ -355,4 +444,6 @@ void sim_operation_draw(void *any, uint64_t seed)
         fault->a = sim_between(&rng, 0, 2);
         fault->decision = (uint32_t)sim_between(&rng, 1, 40);
     }
+    if (seed % 2 && !set_circumstances(plan, sim_between(&rng, 0, CIRCUMSTANCES - 1)))
+        (void)set_circumstances(plan, 0);
 }

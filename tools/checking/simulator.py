@@ -65,6 +65,7 @@ def jobs(full: bool) -> Iterator[Job]:
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
     yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
     yield job("operations", "copies", "--operations")
+    yield job("restores", "copies", "--restores")
     yield job("replicated-stories", "copies", "--replicated", "--stories")
     yield job("fixed-standby-seeds", "copies", "--standby", "--seeds", 500)
     yield job("standby-stories", "copies", "--standby", "--stories")
