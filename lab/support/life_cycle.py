@@ -225,3 +225,25 @@ class LifeCycle:
         with self.writing() as writers:
             self.holdfast("mark", "rebuilt")
         writers.expect_none_lost()
+
+    def spoil_restores(self, node: str, data: str) -> None:
+        """The configuration, which a restore keeps, comes to need a file that no earlier backup has."""
+        if self.instance.kind == "postgresql":
+            script = f"touch {data}/core.extra; echo \"include 'core.extra'\" >> {data}/postgresql.conf"
+        else:
+            script = (f"install -d -o mysql {data}/spool; printf '[mysqld]\\ntmpdir = {data}/spool\\n' "
+                      f">> {data}/my.cnf; chown mysql {data}/my.cnf")
+        self.world.in_node(node, script)
+
+    def expect_reverted(self, *argv: str) -> None:
+        """Runs a command whose new data does not start, under a writing client."""
+        with self.writing() as writers:
+            done = self.cluster.attempt(NODE, *argv, "--yes", timeout=COMMAND_S)
+            print(done.err, flush=True)
+            operation = self.holdfast("operation", "list")["operations"][0]
+            expect(done.rc == 1 and operation["state"] == "undone", f"the operation is undone: {operation}")
+            expect(operation["reason"]["code"] == "engine-start-failed" and operation["detail"] in done.err,
+                   f"the command names the cause: {operation}")
+            writers.wait_more()
+        writers.expect_none_lost()
+        self.wait_healthy()

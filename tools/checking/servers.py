@@ -15,6 +15,7 @@ SERVERS = {
     "postgresql-17-debian": "life_cycle_postgresql life_cycle_replicated_postgresql major_upgrade_and_back "
                             "layout_upgrade_postgresql operations_struck_upgrade operations_pause_the_pooler "
                             "operations_upgrade_checks_first operations_upgrade_finishes_on_a_replica "
+                            "operations_upgrade_does_not_start "
                             "ranges_across_an_upgrade regions_restore_and_upgrade site_follows_an_upgrade",
     "postgresql-17": "operations_upgrade_of_a_subscriber",
     "postgresql-18": "operations_upgrade_of_a_subscriber",

@@ -99,6 +99,79 @@ def test_restore_repeatedly_mariadb(world):
     _restore_repeatedly(world, ORDERS)
 
 
+def _restore_does_not_start(world, instance):
+    life = LifeCycle(world, Pair(world, instance).archive, instance)
+    life.wait_healthy()
+    target = life.commit(1)
+    life.commit(2)
+    life.spoil_restores(life.members()[0]["owner"], f"/srv/{life.name}/data")
+    life.expect_reverted("restore", life.name, "--in-place", "--to", target)
+    life.switch_over()
+
+
+def test_restore_does_not_start_postgresql(world):
+    _restore_does_not_start(world, LEFT)
+
+
+def test_restore_does_not_start_mariadb(world):
+    _restore_does_not_start(world, ORDERS)
+
+
+def test_restore_of_two_where_one_does_not_start(world):
+    shipped = Shipped(world, LEFT, ORDERS)
+    shipped.mount()
+    world.cluster.apply(shipped.yaml(f"shipping: {{folder: {FOLDER}}}"))
+    left, orders = (LifeCycle(world, shipped, instance) for instance in (LEFT, ORDERS))
+    left.wait_healthy()
+    target = max(life.commit(1) for life in (left, orders))
+    for life in (left, orders):
+        life.commit(2)
+    left.spoil_restores(next(one["owner"] for one in left.members() if one["name"] == "left"), "/srv/left/data")
+    refused(world, "core.extra", "restore", "--in-place", "--yes", "--to", target)
+    expect(left.holdfast("operation", "list")["operations"][0]["state"] == "failed", "the restore has failed")
+    left.wait_healthy()
+    expect((left.rows(), orders.rows()) == (2, 1), "only the instance that started has the restored data")
+
+
+def _restore_commits_but_does_not_start(world, instance, server, commit):
+    """While a file exists, the server's first start commits a row on a private socket, and every start fails."""
+    home, bindir = f"/srv/{instance.name}", "/tmp/wrapped"
+    name = server.rpartition("/")[2]
+    programs = f"{server.rpartition('/')[0]}/*" if instance.kind == "postgresql" else "/usr/bin/m[aby]*"
+    for node in world.lab.nodes:
+        node.run(f"rm -rf {bindir}; mkdir {bindir}; ln -s {programs} {bindir}; rm -f {bindir}/{name}", check=True)
+        node.put(f"""#!/bin/sh
+            case "$* " in *" -C "*|"-C "*|*--help*) ;; *"{home}/data "*) if [ -e {home}/fails ]; then
+                mkdir {home}/fails/once && {{ {commit}; }}; exit 1; fi;; esac
+            exec {server} "$@"
+            """, f"{bindir}/{name}", 0o755)
+    life = _single(world, instance, f"bindir: {bindir}, ")
+    target = life.commit(1)
+    life.sql("INSERT INTO steps VALUES (1, 1)")
+    world.in_node(life.members()[0]["owner"], f"mkdir -m 777 {home}/fails")
+    done = world.cluster.attempt(NODE, "restore", "--in-place", "--yes", "--to", target, timeout=COMMAND_S)
+    operation = life.holdfast("operation", "list")["operations"][0]
+    stopped = [step["name"] for step in operation["steps"] if step["state"] == "stopped"]
+    expect((done.rc, operation["state"], stopped) == (1, "failed", ["inspect"]), f"the restore fails: {operation}")
+    for node in world.lab.nodes:
+        node.run(f"ln -sf {server} {bindir}/{name}", check=True)
+    wait_until(lambda: life.members()[0]["phase"] == "online", SERVED_S, "a later start succeeds")
+    expect(life.rows() == 2 and life.sql("SELECT count(*) FROM steps") == "2", "the restored data has its commit")
+
+
+def test_restore_keeps_new_commits_postgresql(world):
+    server = "/usr/lib/postgresql/15/bin/postgres"
+    _restore_commits_but_does_not_start(
+        world, LEFT, server, f"echo 'INSERT INTO steps VALUES (0, 2)' | {server} --single -D /srv/left/data postgres")
+
+
+def test_restore_keeps_new_commits_mariadb(world):
+    server, script = "/usr/sbin/mariadbd", "/srv/orders/fails/once/sql"
+    _restore_commits_but_does_not_start(
+        world, ORDERS, server, f"printf 'INSERT INTO hf.steps VALUES (0, 2);\\nSHUTDOWN;\\n' > {script}; "
+        f'{server} "$@" --skip-networking --socket={script}.sock --init-file={script}')
+
+
 def test_restore_interrupted_late(world):
     life = LifeCycle(world, Pair(world, LEFT).archive, LEFT)
     life.wait_healthy()

@@ -83,3 +83,6 @@ def test_life_cycle_shared_mysql(world):
     expect(_restore_without_holdfast(life, second) == 2, "the manual's commands restore to the target")
     life.restore(first)
     expect(life.rows() == 1, "the restore in place ends at the target")
+    target = life.commit(2)
+    life.spoil_restores(OWNER, "/srv/orders/data")
+    life.expect_reverted("restore", "orders", "--in-place", "--to", target)

@@ -18,6 +18,7 @@ from support.world import expect, wait_until
 
 CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
+NOT_CONFIRMED = 10
 UPGRADE = ("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin")
 CHECKSUM = "SELECT concat(count(*), ':', sum(crc32(concat(n, pad)))) FROM bulk"
 
@@ -230,6 +231,7 @@ def test_operations_restore_is_exact(world):
     expect(done.rc == 0 and "full copy" not in done.err, f"they also do if the instance stops first: {done}")
     _expect_everywhere(life, checksum)
     expect(not world.in_node("db2", f"ls -d {DATA}.holdfast-*", check=False).out, "no work directory is left")
+    expect(not world.in_node("db2", f"ls -d {DATA}.before-*", check=False).out, "a replica's contained data is deleted")
 
 
 def test_operations_pause_the_pooler(world):
@@ -262,6 +264,86 @@ def test_operations_restore_on_the_last_member(world):
     life.shipped.mount("db1")
     _expect_everywhere(life, checksum)
     world.in_node("db1", f"test -f {DATA}.before-rebuild-*/data/PG_VERSION")
+
+
+def _rows_in(world, node, data):
+    """Starts a server on data that was set aside."""
+    script = f"""cd {data}; rm -f standby.signal postgresql.auto.conf
+        echo 'SELECT count(*) FROM steps' | runuser -u postgres -- /usr/lib/postgresql/15/bin/postgres --single -D . \\
+            -c archive_mode=off -c shared_preload_libraries= postgres | sed -n 's/.*count = "\\([0-9]*\\)".*/\\1/p'"""
+    return int(world.in_node(node, script, timeout=COMMAND_S).out)
+
+
+def test_operations_restore_keeps_unarchived_commits(world):
+    """Only db2 has the last commits. It is down during the restore, and returns without space for two copies."""
+    life = _begin(world)
+    checksum = life.sql(CHECKSUM)
+    life.holdfast("backup")
+    life.holdfast("offline", "orders@db3", "--yes")
+    life.sql("INSERT INTO steps SELECT 0, n FROM generate_series(1, 100) n")
+    world.in_node("db2", f"fallocate -l $(($(df -B1 --output=avail {DATA} | tail -1) - 100000000)) {DATA}.filler; sync")
+    world.lab.power_off("db2")
+    world.in_node("db1", f"p=$(head -1 {DATA}/postmaster.pid); kill -STOP $p $(pgrep -P $p); "
+                         f"find {DATA} -mindepth 1 -delete; kill -KILL $p $(pgrep -P $p)")
+    wait_until(lambda: "online" not in [one["phase"] for one in life.members()], 60, "no member runs")
+    command = ("restore", "orders", "--in-place", "--to", "latest")
+    asked = world.cluster.attempt(NODE, *command, timeout=COMMAND_S)
+    print(asked.err, flush=True)
+    expect(asked.rc == NOT_CONFIRMED and "orders@db2 (" in asked.err, f"the question names the member: {asked}")
+    report, = life.holdfast(*command, "--yes")["instances"]
+    expect(report["archived_ms"] and "orders@db2" in [one["member"] for one in report["unproved"]], f"{report}")
+    expect(life.rows() == 0, "the archive lacks the last commits")
+
+    world.lab.power_on("db2")
+    life.shipped.mount("db2")
+    warning, = wait_until(lambda: life.shipped.warnings("copy-kept"), COMMAND_S, "status says why db2 waits")
+    print(f"  {warning}", flush=True)
+    world.in_node("db2", f"test -f {DATA}/PG_VERSION && rm {DATA}.filler")
+    _expect_everywhere(life, checksum)
+    wait_until(lambda: any("orders@db2" in text for text in life.shipped.warnings("data-set-aside")), COMMAND_S,
+               "status warns about the data that db2 has set aside")
+    expect(_rows_in(world, "db2", f"{DATA}.before-rebuild-*/data") == 100, "db2 has kept the commits")
+
+
+def _expect_only_data(world):
+    left = [world.in_node(node, f"ls -d {DATA}.before-* {DATA}.holdfast-old", check=False).out for node in NODES]
+    expect(not any(left), f"no second copy is left: {left}")
+
+
+def _restore_does_not_start(life):
+    target = life.commit(1)
+    life.commit(2)
+    for member in life.members():
+        life.spoil_restores(member["owner"], DATA)
+    life.expect_reverted("restore", "orders", "--in-place", "--to", target)
+    _expect_everywhere(life, life.sql(CHECKSUM))
+    _expect_only_data(life.world)
+    expect(life.sql("SELECT n FROM kept") == "1", "the adopted table, in PostgreSQL's tablespace, has its row")
+    rows = str(life.rows())
+    report, = life.shipped.restore("latest", "--query", life.instance.sums)["instances"]
+    expect(report["answers"][0]["rows"] == [["0", rows, rows]], f"the archive continues the previous data: {report}")
+
+
+def test_operations_restore_does_not_start_postgresql(world):
+    _restore_does_not_start(_begin(world))
+
+
+def test_operations_restore_does_not_start_mariadb(world):
+    _restore_does_not_start(_begin(world, "mariadb", "db1, db2", ""))
+
+
+def test_operations_upgrade_does_not_start(world):
+    """The new version's server works for the conversion, but not in the data directory."""
+    life = _begin(world)
+    checksum = life.sql(CHECKSUM)
+    bindir = f"{DATA}.bin"
+    for node in world.lab.nodes:
+        node.run(f"mkdir {bindir}; ln -s {NEW_VERSION}/bin/* {bindir}; rm {bindir}/postgres", check=True)
+        node.put(f'#!/bin/sh\ncase "$* " in *" -C "*|"-C "*) ;; *"{DATA} "*) echo "FATAL:  broken" >&2; exit 1;; esac\n'
+                 f'exec {NEW_VERSION}/bin/postgres "$@"\n', f"{bindir}/postgres", 0o755)
+    life.expect_reverted(*UPGRADE[:-1], bindir)
+    _expect_everywhere(life, checksum)
+    expect(life.version() == 15 and life.sql("SELECT n FROM scratch") == "1", "the old version serves all its data")
 
 
 def test_operations_upgrade_checks_first(world):
