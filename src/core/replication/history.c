@@ -35,9 +35,12 @@ static struct hf_data_case describe_diverged(const struct hf_state *state, uint1
                                 .unusable = state->format < HF_FORMAT_THIRD,
                                 .order =
                                     has_proof(state, i, said) ? HF_DATA_REWIND : HF_DATA_COMPARE};
-    /* After a comparison, the node has declined to set the data aside. While the primary is
-     * offline, nothing can be copied, and an administrator may be choosing which data serves. */
-    if (state->instances[i].copy.data == HF_DATA_COMPARE || state->format < HF_FORMAT_FOURTH ||
+    /* After a comparison or an attempt to rebuild, the node has declined to set the data aside.
+     * While the primary is offline, nothing can be copied, and an administrator may be choosing
+     * which data serves. */
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    bool rebuilds = data.unmanaged && copy->data == HF_DATA_SPARE && !copy->made;
+    if (copy->data == HF_DATA_COMPARE || rebuilds || state->format < HF_FORMAT_FOURTH ||
         (!hf_copy_is_replicated(state, i) && !state->instances[hf_copy_leader(state, i)].wanted)) {
         data.relation = HF_RELATION_DIVERGED;
         data.space = HF_SPACE_INSTEAD;
