@@ -83,7 +83,7 @@ static bool is_of_copies(uint16_t reason)
     return (reason >= HF_REASON_PROMOTED_UNPROVED && reason <= HF_REASON_NEVER_PROMOTED) ||
            (reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_SWITCHOVER_UNDONE) ||
            (reason >= HF_REASON_ELECTION_ABSENT && reason <= HF_REASON_ELECTION_FORMER) ||
-           (reason >= HF_REASON_SITE_LEADER && reason <= HF_REASON_IS_STANDBY) ||
+           (reason >= HF_REASON_SITE_LEADER && reason <= HF_REASON_PRIMARY_SHUT_DOWN) ||
            (reason >= HF_REASON_ADOPTED && reason <= HF_REASON_IS_GROUP);
 }
 

@@ -6,6 +6,7 @@ set -eu
 defined=$(nm --defined-only "$@" | awk 'NF >= 3 {print $NF}' | sort -u)
 wanted=$(nm -u "$@" | awk '$1 == "U" {print $2}' | sort -u)
 allowed='memcpy memset memcmp memmove strlen strcmp hf_assert_fail _GLOBAL_OFFSET_TABLE_'
+allowed="$allowed hf_engine" # a row of a constant table
 # What the compiler makes of these, and adds, in a hardened build.
 allowed="$allowed __memcpy_chk __memset_chk __memmove_chk __stack_chk_fail"
 bad=0

@@ -17,7 +17,7 @@ from support.writers import find_second_writer
 
 ADDRESS_S = 1.5         # for the former primary's node to drop the virtual IP address
 # After the second, the administrator has accepted a loss, and I16 forbids discarding the former primary's data.
-RETAINING = ("promoted-unproved", "promoted-unsafe")
+RETAINING = ("promoted-unproved", "promoted-unsafe", "promoted-with-conflicts")
 
 
 def _announced_from(remedy: Remedy, history: History) -> float:

@@ -38,6 +38,7 @@ enum hf_engine_trait {
     HF_COPIES_FAR = 65536,  /* a copy of it may be delayed, or in another cluster */
     HF_KILL_COMMITS = 131072, /* a client can make commits succeed that wait for a replica */
     HF_HAS_TLS = 262144, /* Holdfast can provide its certificate (driver/engines/server/tls.h) */
+    HF_HAS_RELAY_LOG = 524288, /* a replica can acknowledge a change that it cannot apply */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 

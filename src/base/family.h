@@ -85,7 +85,7 @@ enum hf_copy_data {
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
  */
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
-/* These three are about a replica, and reuse bits that describe only primaries. */
+/* These four are about a replica, and reuse bits that describe only primaries. */
 /* The other site has offered the primary role, and this leader has applied all its log. */
 #define HF_SAID_HANDED_OVER HF_SAID_IN_FORCE
 /* With HF_SAID_FORKED: the other site's promotions since the fork kept every acknowledged commit.
@@ -93,6 +93,15 @@ enum hf_copy_data {
 #define HF_SAID_FORK_PROVED HF_SAID_DEFIED
 /* Its start waits for something, and makes no progress. */
 #define HF_SAID_BLOCKED HF_SAID_NO_DUMP
+/* With HF_SAID_DETACHED: it is still applying its relay log, and could yet meet a conflict. */
+#define HF_SAID_APPLYING HF_SAID_UNDELIVERED
+/* The following reuse bits of the survey, which ends before the first primary is chosen. */
+/* With HF_SAID_DETACHED: its rows conflict with that log, so its promotion would skip changes. */
+#define HF_SAID_CONFLICT HF_SAID_HOLDS_PRIMARY
+/* The replica has already skipped changes, so it lacks commits that it has acknowledged. */
+#define HF_SAID_SKIPPED (HF_SAID_CONFLICT | HF_SAID_NO_REPLAY)
+/* Someone else is shutting the primary down, which acknowledges its waiting commits. */
+#define HF_SAID_SHUTS_DOWN HF_SAID_HOLDS_REPLICA
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */

@@ -74,6 +74,14 @@
     X(FAILSAFE_PROMISE_EXPIRES, 0, "a daemon restart in failsafe mode resets the node")            \
     X(REPLICA_RESETS_NODE, 0, "the watchdog resets a node whose replica is slow to stop")          \
     X(ELECTED_WITHOUT_REPLAY, 0, "a replica that cannot apply its log wins an election")           \
+    X(CONFLICT_ELECTED, 0, "a replica with a conflict wins over one that can apply the change")    \
+    X(ELECTED_WHILE_APPLYING, 0, "a replica wins before it has reached a conflict in its backlog") \
+    X(CONFLICT_AWAITS_NOBODY, 0, "a change is skipped although the former primary is starting")    \
+    X(CONFLICT_PROVED, 0, "a promotion that skips a change counts as proved")                      \
+    X(CONFLICT_IGNORES_SPARE, 0, "a change is skipped although a replica outside the rule has it") \
+    X(SWITCHOVER_TO_SKIPPED, 0, "a switchover promotes a replica that has skipped changes")        \
+    X(SHUTDOWN_TRUSTED, 0, "a primary that was shut down by hand is left out of the election")     \
+    X(SHARED_LOSS_PROMOTED, 0, "on shared disks, a replica that lost relay log is promoted")       \
     X(BROKEN_REPLICA_SWAPPED, 0, "a replica that cannot apply its log yields to a worse one")      \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \

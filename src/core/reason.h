@@ -364,8 +364,8 @@
     X(UPGRADE_UNFINISHED, "upgrade-unfinished",                                                    \
       "this command requires all nodes to have been upgraded to this Holdfast version")            \
     X(PROMOTED_UNPROVED, "promoted-unproved",                                                      \
-      "the member is now the primary, but too few members were compared to rule out that it was "  \
-      "restored from a snapshot")                                                                  \
+      "the member is now the primary, but too few members were compared to prove that it has "     \
+      "every acknowledged commit")                                                                 \
     X(COPY_COMPARE, "copy-compare",                                                                \
       "the member replicates from %i if that has all its commits; otherwise its data is retained") \
     X(REQUESTED_FAILOVER, "requested-failover", "an administrator forced a failover")              \
@@ -392,7 +392,13 @@
     X(SITE_SWITCHOVER, "site-switchover", "an administrator switched over to the other site")      \
     X(SITE_HANDED_OVER, "site-handed-over",                                                        \
       "the other site handed over the primary role, and all its commits have arrived")             \
-    X(IS_STANDBY, "is-standby", "%i is a standby of the other site")
+    X(IS_STANDBY, "is-standby", "%i is a standby of the other site")                               \
+    X(PROMOTED_CONFLICT, "promoted-with-conflicts",                                                \
+      "the replica replaced %i as primary although its rows conflict with the log, so it might "   \
+      "lack acknowledged changes")                                                                 \
+    X(ELECTION_CONFLICT, "election-conflict",                                                      \
+      "the member on %n has skipped changes, or has rows that conflict with them")                 \
+    X(PRIMARY_SHUT_DOWN, "primary-shut-down", "the server on %n was shut down outside Holdfast")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -120,7 +120,8 @@ static bool promote_shared(const struct hf_group_update *g)
     uint16_t i = g->change->instance, leader = hf_copy_leader(g->state, i);
     struct hf_instance_state *old = &g->state->instances[leader];
     bool forced = g->state->format >= HF_FORMAT_FOURTH && g->change->flags & HF_FLAG_FORCED;
-    bool proved = g->one->copy.stand == HF_STAND_SAFE && !forced;
+    bool proved = g->one->copy.stand == HF_STAND_SAFE && !forced &&
+                  g->change->reason.code != HF_REASON_PROMOTED_CONFLICT;
     if (g->one->copy.role == HF_COPY_PRIMARY)
         return false;
     if (leader == i)

@@ -127,7 +127,7 @@ uint64_t hf_primary_observed(const struct hf_replication *g)
     bool serves = report && report->phase == HF_ONLINE && g->lead->goal == HF_GOAL_RUN &&
                   g->lead->copy.role == HF_COPY_PRIMARY && !(report->flags & HF_REPORT_NO_PATH);
     return serves && (report->copy_order == g->root->order || HF_PLANTED(OLD_PROOF_COUNTS))
-               ? report->copy_said & ~HF_SAID_HAS_SLOTS
+               ? report->copy_said & ~(HF_SAID_HAS_SLOTS | HF_SAID_SHUTS_DOWN)
                : 0;
 }
 

@@ -34,6 +34,11 @@ const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i)
 /* Current HF_SAID_* observations of a replica's driver; and of the primary's, while it serves. */
 uint64_t hf_replica_observed(const struct hf_replication *g, uint16_t i);
 uint64_t hf_primary_observed(const struct hf_replication *g);
+/* Whether a replica with these observations lacks changes that it has acknowledged. */
+static inline bool hf_has_skipped(uint64_t said)
+{
+    return (said & HF_SAID_SKIPPED) == HF_SAID_SKIPPED;
+}
 /* Whether the group's latest decision is durable. */
 bool hf_replication_is_durable(const struct hf_replication *g);
 /* Whether the first member has a higher configured priority than the second. */
@@ -84,6 +89,9 @@ bool hf_decide_sync_set(const struct hf_replication *g);
 /* promotion.c */
 bool hf_decide_turn(const struct hf_replication *g);
 bool hf_decide_promotion(const struct hf_replication *g);
+/* Returns `usual`, unless the member's promotion will skip changes or it has skipped some. */
+enum hf_reason_code hf_promotion_reason(const struct hf_replication *g, uint16_t i,
+                                        enum hf_reason_code usual);
 /* Whether a promotion waits until that lost node is fenced. */
 bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node);
 

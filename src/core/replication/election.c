@@ -4,6 +4,9 @@
  *
  * An election does not wait for the old primary. That server can acknowledge nothing once
  * n - k + 1 voters have detached, and the furthest of them has every acknowledged commit.
+ *
+ * A replica with a relay log can still be unable to apply such a commit. It therefore wins only
+ * when it has applied that log, or with a conflict if no other member can take its place.
  */
 #include "base/planted.h"
 #include "core/decision.h"
@@ -73,9 +76,24 @@ struct ballot {
     struct hf_commit_rule rule;
     uint8_t running, detached, restarted; /* sets; restarted members are also detached */
     uint8_t stuck; /* detached members that cannot apply their log: they vote, but cannot win */
+    uint8_t conflicting, applying; /* HF_SAID_CONFLICT and HF_SAID_APPLYING */
+    uint8_t spares; /* detached members without a vote, which have all the log of the voters */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
 };
+
+static void read_report(struct ballot *ballot, unsigned k)
+{
+    const struct hf_replication *g = ballot->g;
+    uint64_t said = hf_replica_observed(g, g->members[k]);
+    if (said & HF_SAID_NO_REPLAY && !HF_PLANTED(ELECTED_WITHOUT_REPLAY))
+        ballot->stuck |= (uint8_t)(1U << k);
+    if (said & HF_SAID_CONFLICT && !HF_PLANTED(CONFLICT_ELECTED))
+        ballot->conflicting |= (uint8_t)(1U << k);
+    if (said & HF_SAID_APPLYING && !HF_PLANTED(ELECTED_WHILE_APPLYING))
+        ballot->applying |= (uint8_t)(1U << k);
+    ballot->position[k] = hf_member_report(g->core, g->members[k])->copy_position;
+}
 
 static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
 {
@@ -91,11 +109,9 @@ static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
         return;
     }
     ballot->detached |= (uint8_t)(1U << k);
-    if (hf_replica_observed(g, i) & HF_SAID_NO_REPLAY && !HF_PLANTED(ELECTED_WITHOUT_REPLAY))
-        ballot->stuck |= (uint8_t)(1U << k);
+    read_report(ballot, k);
     if (one->copy.proof != HF_PROOF_HOLDS && !HF_PLANTED(RESTARTED_TRUSTED))
         ballot->restarted |= (uint8_t)(1U << k);
-    ballot->position[k] = hf_member_report(g->core, i)->copy_position;
     if (ballot->position[k] > ballot->furthest)
         ballot->furthest = ballot->position[k];
 }
@@ -107,9 +123,14 @@ static bool is_enough(const struct ballot *ballot, unsigned set)
            (set && HF_PLANTED(ANY_MEMBER_ELECTED));
 }
 
-/* Any one member that has restarted might have been restored, so the others must be enough. */
+/* Any one member that has restarted might have been restored, so the others must be enough. A
+ * primary that was shut down by hand has acknowledged commits without its replicas. */
 static bool is_proved(const struct ballot *ballot)
 {
+    const struct hf_replication *g = ballot->g;
+    if (state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_SHUT_DOWN &&
+        !(ballot->detached >> g->root->lead & 1))
+        return false;
     for (unsigned k = 1; k < ballot->g->count; k++) {
         if (ballot->restarted >> k & 1 && !is_enough(ballot, ballot->detached & ~(1U << k)))
             return false;
@@ -123,9 +144,10 @@ static bool excludes_primary(const struct ballot *ballot)
 {
     const struct hf_replication *g = ballot->g;
     bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
-    bool others_will_do = is_enough(ballot, ballot->running & ~ballot->stuck) &&
-                          !HF_PLANTED(STALLED_REELECTED) &&
-                          (!is_enough(ballot, ballot->detached) || is_proved(ballot));
+    bool others_will_do =
+        is_enough(ballot, ballot->running & ~ballot->stuck & ~ballot->conflicting) &&
+        !HF_PLANTED(STALLED_REELECTED) &&
+        (!is_enough(ballot, ballot->detached) || is_proved(ballot));
     return (g->root->asked || stalled) &&
            !hf_replication_elapsed(g, g->lead->copy.since_ms, others_will_do ? SLOW_MS : ABSENT_MS);
 }
@@ -145,23 +167,72 @@ static void count_votes(struct ballot *ballot)
         count_vote(ballot, lead, excludes_primary(ballot));
 }
 
-/* The timeouts end the wait for further votes. They never lower the number that is needed. */
-static bool is_settled(const struct ballot *ballot)
-{
-    const struct hf_replication *g = ballot->g;
-    if (!is_enough(ballot, ballot->detached))
-        return false;
-    if (is_proved(ballot))
-        return !ballot->straggles || hf_replication_waited(g, HF_WAIT_STRAGGLER, STRAGGLER_MS);
-    return !ballot->absent ||
-           (!ballot->starting && hf_replication_waited(g, HF_WAIT_ABSENT, ABSENT_MS));
-}
-
 static bool has_every_commit(const struct ballot *ballot, unsigned k)
 {
     bool awaited_by_all = !ballot->g->root->slack || HF_PLANTED(LAGGING_STAYS_SAFE);
     return ballot->detached >> k & 1 && (ballot->position[k] == ballot->furthest ||
                                          (awaited_by_all && !(ballot->restarted >> k & 1)));
+}
+
+/* The members that may win, including those with a conflict. */
+static unsigned candidates_of(const struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    unsigned candidates = ballot->spares;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        if (has_every_commit(ballot, k) &&
+            (!g->core->state.spec.instances[i].copies.never_promoted || i == g->leader))
+            candidates |= 1U << k;
+    }
+    return candidates & ~ballot->stuck;
+}
+
+static bool has_only_conflicts(const struct ballot *ballot)
+{
+    return ballot->conflicting && !(candidates_of(ballot) & ~ballot->conflicting);
+}
+
+/* Positions are comparable only if the member has followed the latest primary. */
+static void count_spare(struct ballot *ballot, unsigned k)
+{
+    const struct hf_replication *g = ballot->g;
+    uint16_t i = g->members[k];
+    const struct hf_copy_state *copy = &state_of(g, i)->copy;
+    if (!state_of(g, i)->wanted || !hf_copy_may_vote(&g->core->state, i) || !copy->made ||
+        copy->history.term || copy->history.unproved || g->core->state.format < HF_FORMAT_FOURTH ||
+        HF_PLANTED(CONFLICT_IGNORES_SPARE))
+        return;
+    if (!hf_member_runs(g->core, i) || !(hf_replica_observed(g, i) & HF_SAID_DETACHED)) {
+        ballot->absent = true;
+        return;
+    }
+    read_report(ballot, k);
+    if (ballot->position[k] >= ballot->furthest && !(ballot->conflicting >> k & 1))
+        ballot->spares |= (uint8_t)(1U << k);
+}
+
+static void count_spares(struct ballot *ballot)
+{
+    for (unsigned k = 1; k < ballot->g->count; k++) {
+        if (!(ballot->rule.members >> k & 1))
+            count_spare(ballot, k);
+    }
+}
+
+/* The timeouts end the wait for further votes. They never lower the number that is needed. */
+static bool is_settled(const struct ballot *ballot)
+{
+    const struct hf_replication *g = ballot->g;
+    bool skips = has_only_conflicts(ballot) && !HF_PLANTED(CONFLICT_AWAITS_NOBODY);
+    if (!is_enough(ballot, ballot->detached))
+        return false;
+    if (is_proved(ballot) && !skips)
+        return !ballot->straggles || hf_replication_waited(g, HF_WAIT_STRAGGLER, STRAGGLER_MS);
+    return !ballot->absent ||
+           (!ballot->starting &&
+            hf_replication_waited(g, HF_WAIT_ABSENT,
+                                  skips && ballot->straggles ? SLOW_MS : ABSENT_MS));
 }
 
 /* The member with the most log comes first, so that the others need no rewind. */
@@ -195,20 +266,24 @@ static unsigned best_of(const struct ballot *ballot, unsigned set)
     return best;
 }
 
+/* Returns 0 while the best member is applying its log, which its promotion would have to await too.
+ * After a while, a member that has finished takes its place. */
 static unsigned choose_winner(const struct ballot *ballot)
 {
     const struct hf_replication *g = ballot->g;
-    unsigned candidates = 0;
-    for (unsigned k = 1; k < g->count; k++) {
-        uint16_t i = g->members[k];
-        if (!has_every_commit(ballot, k) || ballot->stuck >> k & 1 ||
-            (g->core->state.spec.instances[i].copies.never_promoted && i != g->leader))
-            continue;
-        if (g->root->asked && g->root->successor == i)
-            return k;
-        candidates |= 1U << k;
+    unsigned candidates = candidates_of(ballot);
+    if (candidates & ~ballot->conflicting)
+        candidates &= ~(unsigned)ballot->conflicting;
+    unsigned best = best_of(ballot, candidates);
+    for (unsigned k = 1; g->root->asked && k < g->count; k++) {
+        if (candidates >> k & 1 && g->root->successor == g->members[k])
+            return ballot->applying >> k & 1 ? 0 : k;
     }
-    return best_of(ballot, candidates);
+    if (!(ballot->applying >> best & 1))
+        return best;
+    return hf_replication_elapsed(g, g->lead->copy.since_ms, ABSENT_MS)
+               ? best_of(ballot, candidates & ~ballot->applying)
+               : 0;
 }
 
 /* The new primary awaits the k furthest voters, and remote ones first. Those that may lack a commit
@@ -216,7 +291,7 @@ static unsigned choose_winner(const struct ballot *ballot)
 static uint64_t first_rule(const struct ballot *ballot, unsigned winner)
 {
     const struct hf_replication *g = ballot->g;
-    unsigned rest = ballot->detached & ~ballot->stuck & ~(1U << winner);
+    unsigned rest = ballot->detached & ~ballot->stuck & ~ballot->conflicting & ~(1U << winner);
     unsigned remote = hf_zones_remote(&g->core->state, g->members[winner]);
     uint64_t sets = 0;
     for (unsigned places = hf_rule_configured(&g->core->state, g->leader); places && rest;
@@ -241,6 +316,9 @@ static enum hf_reason_code why_not_elected(const struct ballot *ballot, unsigned
         return HF_REASON_NODE_DOWN;
     if (state->spec.instances[i].copies.never_promoted)
         return HF_REASON_NEVER_PROMOTED;
+    if (ballot->conflicting >> k & 1)
+        return state->format >= HF_FORMAT_FIFTH ? HF_REASON_ELECTION_CONFLICT
+                                                : HF_REASON_COPY_NOT_SAFE;
     if (!(ballot->detached >> k & 1))
         return ballot->rule.members >> k & 1 ? HF_REASON_ELECTION_ABSENT : HF_REASON_COPY_NOT_SAFE;
     if (ballot->position[k] < ballot->position[winner])
@@ -279,15 +357,19 @@ bool hf_decide_election(const struct hf_replication *g)
     if (!g->root->term)
         return adopt(g);
     count_votes(&ballot);
+    if (has_only_conflicts(&ballot))
+        count_spares(&ballot);
     unsigned winner = is_settled(&ballot) ? choose_winner(&ballot) : 0;
     /* A promotion that is lost in a restart can reappear later. If the vacancy were lost too, the
      * old primary could commit in between, without the winner. */
     if (!winner || !(hf_replication_is_durable(g) || HF_PLANTED(ELECTED_BEFORE_DURABLE)))
         return false;
     bool proved = is_proved(&ballot) || state->format < HF_FORMAT_FOURTH;
-    struct hf_change change =
-        hf_replication_change(g->members[winner], HF_COPY_PROMOTE,
-                              proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNPROVED, g->leader);
+    struct hf_change change = hf_replication_change(
+        g->members[winner], HF_COPY_PROMOTE,
+        hf_promotion_reason(g, g->members[winner],
+                            proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNPROVED),
+        g->leader);
     change.number = first_rule(&ballot, winner);
     change.key = ballot.position[winner];
     note_losers(&ballot, winner, &change);

@@ -51,6 +51,19 @@ uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i)
     return target ? lead->turn_order : 0;
 }
 
+bool hf_copy_checks_relay_log(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *lead = &state->instances[hf_copy_leader(state, i)].copy;
+    return lead->turn == HF_TURN_GIVES_WAY && !lead->planned && !lead->asked &&
+           state->format >= HF_FORMAT_FIFTH && !hf_copy_is_replicated(state, i) &&
+           hf_engine(state->spec.instances[i].engine.type)->is & HF_HAS_RELAY_LOG;
+}
+
+bool hf_copy_is_candidate(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].copy.stand == HF_STAND_SAFE && hf_copy_checks_relay_log(state, i);
+}
+
 bool hf_copy_is_replicated(const struct hf_state *state, uint16_t i)
 {
     return state->spec.instances[i].storage == HF_STORAGE_REPLICATED;
@@ -109,6 +122,8 @@ uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
         source += (uint64_t)state->spec.instances[i].copies.delay_ms << 16;
     if (state->format >= HF_FORMAT_FOURTH && hf_copy_leader(state, i) == i)
         source += site_subject(state, i);
+    if (hf_copy_is_candidate(state, i))
+        source += state->instances[hf_copy_leader(state, i)].copy.turn_order << 24;
     return state->instances[i].copy.edition + root->term + source;
 }
 

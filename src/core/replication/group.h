@@ -148,6 +148,10 @@ unsigned hf_copy_members(const struct hf_state *state, uint16_t i, uint16_t ret[
 enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i);
 /* The turn_order of the switchover that is about to promote this replica; 0 = none. */
 uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i);
+/* Shared disks, since format 5: whether an automatic promotion first checks a relay log; and
+ * whether this is the synchronized replica that must detach and apply it. */
+bool hf_copy_checks_relay_log(const struct hf_state *state, uint16_t i);
+bool hf_copy_is_candidate(const struct hf_state *state, uint16_t i);
 /* Whether it is, or belongs to, a replicated instance; and whether that has no primary now. The
  * root is the leader before the first primary is chosen (term 0), and after a forced quorum has
  * removed the primary's node. */

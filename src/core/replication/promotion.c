@@ -16,6 +16,7 @@
 #include "core/request.h"
 
 #define MARGIN_MS 2000U   /* beyond the time in which a node without quorum has stopped */
+#define DETACH_MS 10000U  /* for a candidate to report on its relay log */
 #define CATCH_UP_MS 5000U /* for the replica to apply the last record of a stopped primary */
 
 static bool is_ready(const struct hf_replication *g, uint16_t i)
@@ -165,7 +166,17 @@ static bool let_serve(const struct hf_replication *g, const struct hf_change *ch
     return true;
 }
 
-static enum hf_reason_code promotion_reason(const struct hf_replication *g, uint16_t next)
+enum hf_reason_code hf_promotion_reason(const struct hf_replication *g, uint16_t i,
+                                        enum hf_reason_code usual)
+{
+    uint32_t format = g->core->state.format;
+    if (!(hf_replica_observed(g, i) & HF_SAID_CONFLICT) || usual == HF_REASON_PROMOTED_UNSAFE ||
+        format < HF_FORMAT_FOURTH || HF_PLANTED(CONFLICT_PROVED))
+        return usual;
+    return format >= HF_FORMAT_FIFTH ? HF_REASON_PROMOTED_CONFLICT : HF_REASON_PROMOTED_UNPROVED;
+}
+
+static enum hf_reason_code usual_reason(const struct hf_replication *g, uint16_t next)
 {
     const struct hf_state *state = &g->core->state;
     if (g->replicated && g->lead->copy.planned)
@@ -181,8 +192,8 @@ static enum hf_reason_code promotion_reason(const struct hf_replication *g, uint
 static bool promote(const struct hf_replication *g)
 {
     uint16_t next = g->lead->copy.successor;
-    struct hf_change change =
-        hf_replication_change(next, HF_COPY_PROMOTE, promotion_reason(g, next), g->leader);
+    struct hf_change change = hf_replication_change(
+        next, HF_COPY_PROMOTE, hf_promotion_reason(g, next, usual_reason(g, next)), g->leader);
     change.key = g->lead->copy.planned ? g->core->gave_way[g->leader].position : 0;
     change.choice =
         hf_reason_make(g->lead->copy.planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_SUPERSEDED);
@@ -207,10 +218,12 @@ static bool stay(const struct hf_replication *g, enum hf_reason_code code)
 static bool finish_switchover(const struct hf_replication *g)
 {
     const struct hf_gave_way *gave = &g->core->gave_way[g->leader];
-    const struct hf_report *replica = hf_member_report(g->core, g->lead->copy.successor);
-    if (gave->order != g->lead->copy.turn_order)
+    uint16_t next = g->lead->copy.successor;
+    const struct hf_report *replica = hf_member_report(g->core, next);
+    if (gave->order != g->lead->copy.turn_order ||
+        (hf_has_skipped(hf_replica_observed(g, next)) && !HF_PLANTED(SWITCHOVER_TO_SKIPPED)))
         return stay(g, HF_REASON_SWITCHOVER_UNDONE);
-    if (g->lead->copy.successor == g->leader)
+    if (next == g->leader)
         return gave->position ? hf_demote_stopped(g, gave->position)
                               : stay(g, HF_REASON_SWITCHOVER_UNDONE);
     if (!gave->position)
@@ -222,6 +235,26 @@ static bool finish_switchover(const struct hf_replication *g)
         return stay(g, HF_REASON_SWITCHOVER_UNDONE);
     hf_wake_at(g->core, gave->position_ms + CATCH_UP_MS);
     return false;
+}
+
+/* On shared disks, an engine with a relay log has one replica. Only applying that log shows whether
+ * the replica has every commit. One that has skipped changes or lost relay log loses its vote. */
+static bool finish_failover(const struct hf_replication *g)
+{
+    uint16_t next = g->lead->copy.successor;
+    uint64_t said = hf_replica_observed(g, next);
+    bool lost = (said & (HF_SAID_NO_REPLAY | HF_SAID_DETACHED)) == HF_SAID_NO_REPLAY;
+    if (!hf_copy_is_candidate(&g->core->state, next))
+        return stay(g, HF_REASON_PROMOTION_OFF);
+    if ((lost || hf_has_skipped(said)) && !HF_PLANTED(SHARED_LOSS_PROMOTED)) {
+        struct hf_change change =
+            hf_replication_change(next, HF_COPY_STAND, HF_REASON_COPY_NO_REPLAY, g->leader);
+        change.number = HF_STAND_LEAVING;
+        return hf_replication_propose(g, &change, false);
+    }
+    bool ready = said & HF_SAID_DETACHED ? !(said & HF_SAID_APPLYING)
+                                         : hf_replication_waited(g, HF_WAIT_STRAGGLER, DETACH_MS);
+    return ready && promote(g);
 }
 
 bool hf_decide_turn(const struct hf_replication *g)
@@ -241,5 +274,7 @@ bool hf_decide_turn(const struct hf_replication *g)
     if (!has_given_way(g))
         return false;
     bool verifies = !HF_PLANTED(SWITCHOVER_UNVERIFIED) || g->lead->copy.successor == g->leader;
-    return g->lead->copy.planned && verifies ? finish_switchover(g) : promote(g);
+    if (g->lead->copy.planned && verifies)
+        return finish_switchover(g);
+    return hf_copy_checks_relay_log(&g->core->state, g->leader) ? finish_failover(g) : promote(g);
 }

@@ -140,8 +140,8 @@ static bool promote_member(const struct hf_replication *g, const struct hf_case 
         return refuse(change, HF_REASON_COPY_NOT_SAFE, v->i);
     change->flags = is_forced(g, head) ? HF_FLAG_FORCED : 0;
     bool proved = safe && v->state->copy.proof == HF_PROOF_HOLDS && !change->flags;
-    return decide(change, HF_COPY_PROMOTE, proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNSAFE,
-                  g->leader);
+    enum hf_reason_code code = proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNSAFE;
+    return decide(change, HF_COPY_PROMOTE, hf_promotion_reason(g, v->i, code), g->leader);
 }
 
 /* Replaces a primary that appears to be running, without its cooperation and without loss. Under

@@ -34,7 +34,9 @@ static bool keeps_up(const struct hf_core *core, uint16_t i)
     const struct hf_report *primary = hf_member_report(core, hf_copy_leader(&core->state, i));
     while (k + 1 < count && members[k] != i)
         k++;
-    if (!primary || !hf_member_runs(core, i) || primary->copy_said & HF_SAID_SILENT(k))
+    if (!primary || !hf_member_runs(core, i) || primary->copy_said & HF_SAID_SILENT(k) ||
+        (hf_has_skipped(hf_member_report(core, i)->copy_said) &&
+         !HF_PLANTED(SWITCHOVER_TO_SKIPPED)))
         return false;
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
     bool current = hf_rule_guarantees(&core->state, i) || !(primary->copy_said & HF_SAID_LAGS(k));

@@ -120,6 +120,14 @@ static bool restarts_as_primary(const struct hf_replication *g, bool successor_r
            !successor_runs;
 }
 
+/* Its replicas may then lack acknowledged commits, so the election has to wait for it. */
+static bool was_shut_down(const struct hf_replication *g)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    return report && report->copy_said & HF_SAID_SHUTS_DOWN &&
+           g->core->state.format >= HF_FORMAT_FIFTH && !HF_PLANTED(SHUTDOWN_TRUSTED);
+}
+
 bool hf_decide_vacancy(const struct hf_replication *g)
 {
     struct hf_core *core = g->core;
@@ -151,6 +159,8 @@ bool hf_decide_vacancy(const struct hf_replication *g)
         code = HF_REASON_PRIMARY_STALLED;
         noticed_ms -= core->now_ms - core->gave_way[g->members[0]].wait_ms + HF_STALL_MS;
     }
+    if (code != HF_REASON_NONE && was_shut_down(g))
+        code = HF_REASON_PRIMARY_SHUT_DOWN;
     struct hf_change change = hf_replication_change(g->leader, HF_COPY_VACATE, code, g->members[0]);
     change.reason.node = node;
     change.reason.number = core->state.spec.instances[g->leader].health.timeout_ms;

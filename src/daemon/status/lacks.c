@@ -22,8 +22,8 @@ static bool enough_voters_run(const struct hf_state *state, uint16_t primary)
     return hf_rule_is_covered(hf_rule_for_elections(state, primary), (uint8_t)running);
 }
 
-/* 0 if the member is no target. A lagging replica loses an election, and a switchover avoids a
- * paused one. */
+/* 0 if the member is no target. A lagging or conflicting replica loses an election, and a
+ * switchover avoids a paused one. */
 static unsigned readiness(const struct hf_status_input *input, uint16_t primary, uint8_t node)
 {
     uint16_t members[HF_MEMBERS_MAX];
@@ -34,7 +34,8 @@ static unsigned readiness(const struct hf_status_input *input, uint16_t primary,
             hf_health_is_locked_out(input, members[k]) ||
             hf_json_bool(hf_copies_now(input, members[k]), "apply_stuck"))
             continue;
-        if (said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)))
+        if (said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) ||
+            hf_json_bool(hf_copies_now(input, members[k]), "apply_fails"))
             return 1;
         return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused") ? 2 : 3;
     }

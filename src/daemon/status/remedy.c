@@ -70,8 +70,8 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
         return HF_REMEDY_FULL;
     const json_t *own = hf_copies_now(input, member);
     uint64_t said = hf_json_uint(own, "said");
-    bool stuck =
-        said & HF_SAID_DETACHED ? said & HF_SAID_NO_REPLAY : hf_json_bool(own, "apply_stuck");
+    bool stuck = said & HF_SAID_DETACHED ? (said & HF_SAID_SKIPPED) == HF_SAID_NO_REPLAY
+                                         : hf_json_bool(own, "apply_stuck");
     return stuck ? HF_REMEDY_STUCK : NULL;
 }
 

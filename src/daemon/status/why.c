@@ -169,7 +169,14 @@ static void tell_choice(const struct hf_state *state, uint16_t i, json_t *list)
     if (!text[0])
         (void)snprintf(text, sizeof(text), "%s was selected",
                        hf_name_node(&state->spec, takeover->to));
-    json_t *json = entry(list, takeover->decided_ms, "decided", "%s", text);
+    struct hf_promotion promotion;
+    bool skips = hf_promotion_before(state, i, state->history_count, &promotion) &&
+                 state->history[promotion.record % HF_HISTORY_MAX].reason.code ==
+                     HF_REASON_PROMOTED_CONFLICT;
+    json_t *json = entry(list, takeover->decided_ms, "decided", "%s%s", text,
+                         skips ? " although its rows conflict with the log, so it might lack "
+                                 "acknowledged changes"
+                               : "");
     (void)json_object_set_new(json, "rejected", hf_json_rejections(takeover, &state->spec));
 }
 

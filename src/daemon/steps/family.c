@@ -128,6 +128,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->slack = action->copy.slack;
     copy->silence = action->copy.silence;
     copy->switchover = hf_copy_switchover(state, i) != 0;
+    copy->detach = hf_copy_is_candidate(state, i);
     copy->data = own->data;
     copy->edition = own->edition;
     copy->made = own->made;

@@ -180,6 +180,10 @@ static const struct hint hints[] = {
      "running, `holdfast promote` accepts any member."},
     {HF_REASON_PROMOTED_UNPROVED,
      "Start the other members. A member that has newer commits stops with its data retained."},
+    {HF_REASON_PROMOTED_CONFLICT,
+     "The primary's server log lists the skipped changes. The other members keep their previous "
+     "data, "
+     "from which you can recover the rows. See docs/concepts/replication.md#drifted-replicas."},
     {HF_REASON_IS_GROUP, "`holdfast status` lists the members. To switch over to any replica, run: "
                          "holdfast move {other}"},
     {HF_REASON_STATE_DIFFERS, "Run `systemctl restart holdfastd` to fetch the cluster state from "

@@ -13,7 +13,7 @@
 bool hf_reason_is_promotion(uint16_t code)
 {
     return code == HF_REASON_PROMOTED || code == HF_REASON_PROMOTED_UNSAFE ||
-           code == HF_REASON_PROMOTED_UNPROVED;
+           code == HF_REASON_PROMOTED_UNPROVED || code == HF_REASON_PROMOTED_CONFLICT;
 }
 
 void hf_own_reason_text(const struct hf_reason *reason, const struct hf_spec *spec,

@@ -2,8 +2,10 @@
 
 import json
 import re
+import shlex
 from concurrent.futures import ThreadPoolExecutor
 
+from support import faults
 from support.client import MariadbClient
 from support.marks import ID
 from support.world import expect, wait_until
@@ -196,6 +198,34 @@ def test_copy_of_mariadb(world):
     # Holdfast resets the timeout and resynchronizes the replica, so polling its status could miss the change.
     wait_until(lambda: "copy-defied" in dict(set(_reasons(world, COPY)) - before), SOON_S,
                "a server that would give up waiting has no safe copy")
+
+
+def _discard_relay_log(world, owner):
+    """Fails if Holdfast restarts replication between two of the statements."""
+    blocked = _sql(world, COPY, "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'")
+    statements = "".join(f"KILL {one};" for one in blocked.split()) + "STOP SLAVE; RESET SLAVE"
+    return world.in_node(owner, _client(COPY, statements), check=False).rc == 0
+
+
+def test_mariadb_replica_without_relay_log_is_not_promoted(world):
+    """The replica has acknowledged a row, and its relay log is discarded while it cannot fetch the row again."""
+    _prepare(world)
+    world.cluster.apply(_yaml(world))
+    _sql(world, SOURCE, "CREATE TABLE hf.t (n INT)")
+    _wait(world, COPY, safe=True, phase="online")
+    wait_until(lambda: "t" in _sql(world, COPY, "SHOW TABLES FROM hf").split(), SOON_S, "the replica has the table")
+    owner = _lock(world, COPY, "hf.t")
+    _sql(world, SOURCE, "INSERT INTO hf.t VALUES (1)")
+    with faults.filtered(world.lab, owner, "tcp sport {3306, 25306} drop"):
+        wait_until(lambda: _discard_relay_log(world, owner), SOON_S, "the relay log is discarded")
+        world.lab.destroy(1)
+        _wait(world, COPY, safe=False)
+        wait_until(lambda: _warnings(world, "no-promotion", SOURCE), SOON_S, "status says that nothing is promoted")
+    expect("promoted" not in dict(_reasons(world, COPY)), "the replica is not promoted automatically")
+    command = json.loads(_warnings(world, "no-promotion", SOURCE)[0])["command"]
+    expect("--lose" in command, f"the advice states the loss: {command}")
+    world.cluster.run(world.cluster.any_member(), *shlex.split(command)[1:], "--no-wait")
+    _wait(world, COPY, role="primary", phase="online")
 
 
 def _write(world):

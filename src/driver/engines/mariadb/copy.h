@@ -40,6 +40,10 @@
 
 /* Exists in a data directory that has replicated with a filter. A rebuild deletes it. */
 #define HF_MARIADB_FILTERED "holdfast.filtered"
+/* The same for transactions that an administrator has skipped. */
+#define HF_MARIADB_SKIPPED "holdfast.skipped"
+/* Holdfast has stopped this primary while no commit was waiting. */
+#define HF_MARIADB_STOPPED "holdfast.stopped"
 /* The promotion applied the relay log despite conflicting or missing rows. */
 #define HF_MARIADB_CONFLICTS "holdfast.conflicts"
 
@@ -228,7 +232,7 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
                               uint64_t *ret_said);
 bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
-                               bool applies, uint64_t *ret_position);
+                               struct hf_relay *ret);
 /* Ends all client sessions, whose locks could block the SQL thread. */
 void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request);
 
@@ -292,6 +296,11 @@ bool hf_mariadb_fetch_state(const struct hf_driver_request *request, struct hf_s
 /* Changes nothing. The error explains every result other than HF_BINLOG_CONTAINED. */
 enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
                                                    const char *state, struct hf_error *error);
+/* Whether the newest binary log omits a sequence number, up to the applied position. */
+bool hf_mariadb_log_has_gap(const struct hf_driver_request *request,
+                            const struct hf_gtids *applied);
+/* Whether the newest binary log has transactions, and ends with a shutdown. */
+bool hf_mariadb_log_is_closed(const struct hf_driver_request *request);
 /* Saves the logged transactions that the primary lacks, before a rebuild. */
 bool hf_mariadb_save_discarded(const struct hf_driver_request *request, const char *state);
 
@@ -303,10 +312,15 @@ const char *hf_mariadb_unmanaged_cause(const struct hf_driver_request *request);
 /* MariaDB's part of that. */
 const char *hf_mariadb_judge_start(const struct hf_driver_request *request,
                                    const struct timespec *created);
+/* Whether the end of the server log has these words since the server last became ready. */
+bool hf_mariadb_has_logged(const struct hf_driver_request *request, const char *words);
+/* For a primary that does not answer: records a shutdown, and returns HF_SAID_SHUTS_DOWN or 0. */
+uint64_t hf_mariadb_note_shutdown(const struct hf_driver_request *request);
 /* Whether a file was changed at or after that time. */
 bool hf_mariadb_changed_since(const char *user, const char *path, struct timespec since);
-/* Whether such a server is recorded, and may have made changes that are in no binary log. */
-bool hf_mariadb_ran_unlogged(const struct hf_driver_request *request);
+/* Whether the data is recorded as having rows that its binary log does not explain: such a server
+ * ran without that log, or the rows differ from the primary's (copy_drift.h). */
+bool hf_mariadb_is_incomparable(const struct hf_driver_request *request);
 
 /* copy_member.c */
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);

@@ -1,21 +1,24 @@
 /*
- * copy_applier.c - finds out before an election whether a replica can apply its relay log.
+ * copy_applier.c - finds out during an election whether a replica can apply its relay log.
  *
- * A restart clears the server's last error, so an SQL thread that was not running is tried briefly.
- * Failure mode: the failing transaction lies further back in a backlog -> the promotion fails.
+ * The detached replica applies the whole log, and reports that it is applying, has finished, or has
+ * met an error. A restart clears the server's last error, so an SQL thread that was not running is
+ * tried briefly before the first report.
  */
 #include "driver/engines/mariadb/copy_applier.h"
+
+#include <string.h>
 
 #include <mysqld_error.h>
 
 #include "base/clock.h"
+#include "driver/engines/mariadb/copy_drift.h"
+#include "driver/engines/server/copy_unmanaged.h"
 
 #define TRY_MS 300U
-#define LOOK_MS 10U
 #define RETRY_MS 2000U
 
-/* A promotion overrides these errors, in the server's idempotent mode. */
-static bool is_conflict(unsigned error)
+bool hf_applier_is_conflict(unsigned error)
 {
     switch (error) {
     case ER_DUP_ENTRY:
@@ -46,7 +49,7 @@ void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *
         !hf_gtids_cover(&replica->applied, &replica->received))
         return;
     copies->apply_fails = hf_applier_fails_alone(replica);
-    copies->apply_stuck = copies->apply_fails && !is_conflict(replica->apply_error) &&
+    copies->apply_stuck = copies->apply_fails && !hf_applier_is_conflict(replica->apply_error) &&
                           replica->apply_error != ER_LOCK_WAIT_TIMEOUT;
 }
 
@@ -54,11 +57,12 @@ void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *
 static void judge(const struct hf_replica *replica, struct hf_applier_vote *vote)
 {
     uint64_t applied = hf_gtids_position(&replica->applied);
-    if (applied != vote->stuck_at || applied >= vote->position || is_conflict(replica->apply_error))
+    vote->finished = hf_gtids_cover(&replica->applied, &vote->relay.pending);
+    if (applied != vote->stuck_at || vote->finished)
         vote->stuck_at = 0;
-    if (!replica->applies && replica->apply_error && !is_conflict(replica->apply_error) &&
-        applied < vote->position) {
+    if (!replica->applies && replica->apply_error && !vote->finished && !vote->relay.conflict) {
         vote->stuck_at = applied;
+        vote->conflicts = hf_applier_is_conflict(replica->apply_error);
         hf_error_set(&vote->error, HF_APPLIER_TEXT, replica->apply_text);
     }
 }
@@ -71,10 +75,9 @@ static bool watch_attempt(struct hf_mariadb *own, const struct hf_driver_request
     bool lost = false;
     while (hf_dialect(request)->look(own, request, &now, &lost)) {
         judge(&now, vote);
-        if (!now.applies || hf_gtids_position(&now.applied) >= vote->position ||
-            !hf_left_ms(until_ms))
+        if (!now.applies || vote->finished || !hf_left_ms(until_ms))
             return true;
-        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+        hf_process_sleep(hf_monotonic_ms() + HF_APPLIER_LOOK_MS);
     }
     return false;
 }
@@ -83,20 +86,41 @@ bool hf_applier_vote(struct hf_mariadb *own, const struct hf_driver_request *req
                      const struct hf_replica *replica, struct hf_applier_vote *vote)
 {
     bool attached = replica->receives || replica->connects;
-    bool retries = vote->stuck_at && !replica->applies && !hf_left_ms(vote->retry_ms);
-    if (vote->position && !attached && !replica->reset && !retries) {
+    if (vote->position)
         judge(replica, vote);
+    bool retries = vote->position && !vote->finished && !vote->relay.conflict &&
+                   !replica->applies && !hf_left_ms(vote->retry_ms);
+    if (vote->position && !attached && !replica->reset && !retries)
         return true;
-    }
     /* An administrator may be repairing the replica, so a retry leaves the sessions alone. */
     if (!retries)
         hf_mariadb_end_readers(own, request);
     bool tries = !replica->applies || !attached;
-    bool done = hf_dialect(request)->detach(own, request, tries, &vote->position);
+    bool done = hf_dialect(request)->detach(own, request, &vote->relay);
     vote->retry_ms = hf_monotonic_ms() + RETRY_MS;
     if (done)
         judge(replica, vote);
-    if (!done || (tries && !watch_attempt(own, request, vote)))
-        vote->position = 0;
-    return vote->position != 0;
+    done = done && (!tries || vote->finished || watch_attempt(own, request, vote));
+    vote->position = done ? hf_gtids_position(&vote->relay.last) : 0;
+    return done;
+}
+
+/* If another member wins, this one cannot follow it, so its data is marked to be set aside. A local
+ * transaction with the GTID of a pending one may be harmless, which `begin` finds out later. */
+uint64_t hf_applier_said(const struct hf_driver_request *request,
+                         const struct hf_applier_vote *vote)
+{
+    if (vote->finished) {
+        if (strcmp(hf_unmanaged_read(request).cause, HF_DRIFT_CONFLICTS) == 0)
+            hf_unmanaged_clear(request);
+        return 0;
+    }
+    if (vote->relay.conflict)
+        return HF_SAID_CONFLICT;
+    if (!vote->stuck_at)
+        return HF_SAID_APPLYING;
+    if (!vote->conflicts)
+        return HF_SAID_NO_REPLAY;
+    (void)hf_unmanaged_record(request, HF_DRIFT_CONFLICTS, &(struct hf_error){0});
+    return HF_SAID_CONFLICT;
 }

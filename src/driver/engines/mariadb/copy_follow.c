@@ -17,6 +17,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
@@ -53,7 +54,8 @@ struct follow {
     const struct hf_mariadb_dialect *dialect;
     struct hf_mariadb own;
     struct hf_driver_reply reply;
-    uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
+    uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms, drift_ms;
+    const char *skipped; /* hf_drift_warning */
     uint64_t began_ms;
     uint64_t failed_ms;  /* since then an error has kept it from applying anything; 0 = none */
     uint64_t lost_ms;    /* since then it is known to have lost relay log; 0 = it has not */
@@ -72,7 +74,7 @@ struct follow {
     struct hf_applier_vote vote;
     bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
     uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
-    bool unlogged;             /* MariaDB: it may have changes that are in no binary log */
+    bool unlogged;             /* MariaDB: hf_mariadb_is_incomparable */
     char events[32];           /* checksum of the events and their status */
 };
 
@@ -125,7 +127,19 @@ static uint64_t confirm(struct follow *f, const char *text)
     return say(f, retains ? HF_SAID_UNMANAGED : HF_SAID_FORKED, error.text);
 }
 
-static void check_source(struct follow *f, uint64_t now_ms)
+/* The replica may have rows that the primary has skipped, whatever else keeps it from following. */
+static uint64_t check_skipped_rows(struct follow *f, uint64_t verdict)
+{
+    struct hf_error error;
+    MYSQL *source = NULL;
+    bool differs =
+        hf_mariadb_source_open(f->request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS &&
+        hf_drift_differs(&f->own, f->request, source);
+    mysql_close(source);
+    return differs ? say(f, HF_SAID_UNMANAGED, HF_DRIFT_PRIMARY_SKIPPED) : verdict;
+}
+
+static uint64_t check_source(struct follow *f, uint64_t now_ms)
 {
     struct hf_error error;
     struct hf_strbuf HF_STRBUF_CLEANUP names;
@@ -135,6 +149,11 @@ static void check_source(struct follow *f, uint64_t now_ms)
     f->reply.text[0] = '\0';
     enum hf_source_said said =
         hf_mariadb_source_open(f->request, BRIEF_S, BRIEF_S, &source, &error);
+    if (said == HF_SOURCE_ADMITS && hf_drift_differs(&f->own, f->request, source)) {
+        mysql_close(source);
+        (void)hf_mariadb_replica_stop(&f->own, f->request, "");
+        return say(f, HF_SAID_UNMANAGED, HF_DRIFT_PRIMARY_SKIPPED);
+    }
     if (said == HF_SOURCE_ADMITS) {
         hf_mariadb_events_sync(&f->own, f->request, source);
         hf_mariadb_config_compare(&f->own, f->request, source, &names);
@@ -147,13 +166,11 @@ static void check_source(struct follow *f, uint64_t now_ms)
     }
     if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
-    else if (hf_mariadb_has_file(&f->request->engine, HF_MARIADB_FILTERED))
-        (void)say(f, 0,
-                  "a replication filter was removed from the replica; if it skipped any "
-                  "changes, rebuild the replica with holdfast recopy; otherwise "
-                  "delete " HF_MARIADB_FILTERED " from its data directory");
+    else if (f->skipped)
+        (void)say(f, 0, f->skipped);
     else if (names.length)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
+    return 0;
 }
 
 /* Returns the token of the primary's proof, or 0. */
@@ -293,8 +310,15 @@ static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint6
     note_loss(f, false, now_ms);
     if (f->lost_ms)
         return say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT);
-    return f->vote.stuck_at ? say(f, HF_SAID_DETACHED | HF_SAID_NO_REPLAY, f->vote.error.text)
-                            : say(f, HF_SAID_DETACHED, "");
+    uint64_t said = hf_applier_said(f->request, &f->vote);
+    if (said & HF_SAID_APPLYING && now_ms >= f->readers_ms) {
+        if (f->readers_ms)
+            hf_mariadb_end_readers(&f->own, f->request);
+        f->readers_ms = now_ms + TELL_MS;
+    }
+    if (f->skipped && !(said & HF_SAID_NO_REPLAY))
+        return say(f, HF_SAID_DETACHED | HF_SAID_SKIPPED, f->skipped);
+    return say(f, HF_SAID_DETACHED | said, f->vote.stuck_at ? f->vote.error.text : "");
 }
 
 /* With several replicas, commits can wait for this one as soon as a new primary is promoted. */
@@ -331,6 +355,8 @@ static uint64_t judge_refusal(struct follow *f, const char *text)
 
 static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
 {
+    if (f->skipped)
+        return HF_SAID_SKIPPED;
     if (f->failed_ms && now_ms >= f->failed_ms + REPAIR_MS)
         return HF_SAID_NO_REPLAY;
     return f->lost_ms && now_ms >= f->lost_ms + REPAIR_MS
@@ -442,6 +468,22 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     return 0;
 }
 
+/* Each election and switchover starts a new stream, and so a new check. */
+static void note_skips(struct follow *f, const struct hf_replica *replica, bool streamed,
+                       uint64_t now_ms)
+{
+    if (now_ms >= f->drift_ms) {
+        hf_drift_check(&f->own, f->request);
+        f->drift_ms = now_ms + AGAIN_MS;
+    }
+    if (streamed && !replica->applies && !replica->receives && !replica->connects &&
+        !hf_gtids_cover(&replica->logged, &replica->applied))
+        hf_drift_check_position(f->request, replica);
+    const char *warning = hf_drift_warning(f->request);
+    f->login_ms = warning == f->skipped ? f->login_ms : 0; /* that check renews the text */
+    f->skipped = warning;
+}
+
 static uint64_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -451,6 +493,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (!f->dialect->look(&f->own, f->request, &replica, &lost))
         return say(f, 0, f->own.text);
     note_loss(f, lost, now_ms);
+    note_skips(f, &replica, streamed, now_ms);
     if (!hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
     f->catches_up = f->own.value[1] == '1';
@@ -464,20 +507,23 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (f->request->copy.detach)
         return detach(f, &replica, now_ms);
     if (f->request->copy.switchover)
-        return take_over(f, &replica, runs, now_ms);
+        return f->skipped ? say(f, HF_SAID_SKIPPED, f->skipped)
+                          : take_over(f, &replica, runs, now_ms);
     if (is_refused(&replica) || f->unlogged)
         return judge_refusal(f, replica.receive_text);
     if (copies->streams && streamed)
         hf_unmanaged_clear(f->request);
+    uint64_t verdict = 0;
     if (copies->streams &&
         (!streamed || replica.filtered || now_ms >= f->login_ms || events_changed(f, now_ms)))
-        check_source(f, now_ms);
+        verdict = check_source(f, now_ms);
     else if (copies->apply_fails && !replica.applies)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_APPLIER_TEXT, replica.apply_text);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
     bool due = replica.receives && f->source && (!streamed || now_ms >= f->lineage_ms);
-    uint64_t verdict = due ? check_history(f) : 0;
+    if (due && !verdict)
+        verdict = check_history(f);
     if (verdict)
         return verdict;
     if (f->barred && f->source && f->sampled_ms)
@@ -507,7 +553,7 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
                        .reply.more = true,
                        .began_ms = hf_monotonic_ms(),
                        .unlogged = hf_dialect(request) == &hf_mariadb_dialect &&
-                                   hf_mariadb_ran_unlogged(request)};
+                                   hf_mariadb_is_incomparable(request)};
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);
@@ -524,8 +570,12 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms(), applied = f.reply.copies.applied;
         uint64_t said = f.reply.copies.said;
-        if (!(said & ~(HF_SAID_NO_REPLAY | HF_SAID_DETACHED)))
-            f.reply.copies.said = one_round(&f, now_ms);
+        if (!(said & ~(HF_SAID_SKIPPED | HF_SAID_DETACHED | HF_SAID_APPLYING))) {
+            uint64_t verdict = one_round(&f, now_ms);
+            bool ends = verdict & (HF_SAID_LOG_GONE | HF_SAID_FORKED | HF_SAID_AHEAD) &&
+                        verdict != HF_SAID_UNMANAGED;
+            f.reply.copies.said = ends ? check_skipped_rows(&f, verdict) : verdict;
+        }
         if (now_ms >= told_ms + TELL_MS || said != f.reply.copies.said ||
             (switchover && applied != f.reply.copies.applied)) {
             heard = send(user, &f.reply) >= 0;
@@ -534,6 +584,8 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
                 hf_mariadb_admit(&f.own, request, &f.account, &f.reply);
         }
         unsigned look_ms = f.catches_up && f.reply.copies.streams ? CATCH_UP_LOOK_MS : LOOK_MS;
+        if (f.reply.copies.said & HF_SAID_APPLYING)
+            look_ms = now_ms < f.began_ms + TELL_MS ? HF_APPLIER_LOOK_MS : CATCH_UP_LOOK_MS;
         hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : look_ms));
     }
     (void)hf_child_stop(&progress);

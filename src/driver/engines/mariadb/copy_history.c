@@ -39,6 +39,7 @@ struct scan {
     struct hf_gtids last;
     uint32_t shared_server; /* the highest server_id that both know; 0 = none */
     bool valid;
+    bool gap, has_transactions;
     bool forked_earlier; /* in a previous file */
     off_t format_end, end;
     off_t fork;           /* of the first transaction that the primary lacks; 0 = none */
@@ -235,6 +236,16 @@ static void read_checkpoint(struct scan *scan, FILE *file)
         scan->checkpoint[fread(scan->checkpoint, 1, length, file)] = '\0';
 }
 
+/* The first transaction of a domain can have any number. */
+static bool is_beyond(const struct hf_gtids *set, uint32_t domain, uint64_t number)
+{
+    for (unsigned k = 0; k < set->count; k++) {
+        if (set->of[k].domain == domain)
+            return number > set->of[k].number;
+    }
+    return false;
+}
+
 /* Returns false at the end of the file, or at an event that a crash has torn. */
 static bool read_event(struct scan *scan, FILE *file, off_t size)
 {
@@ -253,6 +264,8 @@ static bool read_event(struct scan *scan, FILE *file, off_t size)
     if (type == GTID_EVENT) {
         gtid.number = read_number(file, 8);
         gtid.domain = (uint32_t)read_number(file, 4);
+        scan->gap |= gtid.number && is_beyond(&scan->last, gtid.domain, gtid.number - 1);
+        scan->has_transactions = true;
         add_gtid(scan, gtid);
     }
     if (primary_has_all(scan)) {
@@ -326,6 +339,26 @@ size_t hf_mariadb_checkpoint_log(const char *user, const json_t *logs)
     while (n && strcmp(basename(json_string_value(json_array_get(logs, n))), scan.checkpoint) != 0)
         n--;
     return n;
+}
+
+static struct scan scan_newest(const struct hf_driver_request *request, const char *state)
+{
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    return scan_log(request->engine.user, logs, json_array_size(logs) - 1, state, NULL);
+}
+
+bool hf_mariadb_log_has_gap(const struct hf_driver_request *request, const struct hf_gtids *applied)
+{
+    struct scan scan = scan_newest(request, "");
+    for (unsigned k = 0; k < applied->count; k++)
+        scan.gap |= is_beyond(&scan.last, applied->of[k].domain, applied->of[k].number);
+    return scan.valid && scan.gap;
+}
+
+bool hf_mariadb_log_is_closed(const struct hf_driver_request *request)
+{
+    struct scan scan = scan_newest(request, "");
+    return scan.has_transactions && scan.last_type == STOP_EVENT;
 }
 
 static void append(int out, int in, off_t from, off_t to, off_t *budget)
@@ -428,8 +461,7 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
 {
     const struct hf_gtids none = {0};
     struct hf_relay relay;
-    json_auto_t *logs = hf_mariadb_list_logs(request);
-    struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state, NULL);
+    struct scan scan = scan_newest(request, state);
     int owner = hf_mariadb_is_owner(request);
     /* Older releases record no owner. A comparison may also meet data that was never managed. */
     bool expected = request->copy.data != HF_DATA_COMPARE || replica_id(request);
@@ -442,7 +474,7 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
         return owner == 1 ? HF_BINLOG_UNKNOWN : HF_BINLOG_UNRELATED;
     if (hf_mariadb_has_unrecorded_reset(request, error))
         return HF_BINLOG_UNKNOWN;
-    if (hf_mariadb_ran_unlogged(request)) {
+    if (hf_mariadb_is_incomparable(request)) {
         hf_error_set(error, "its changes cannot be compared with the primary");
         (void)hf_unmanaged_verdict(request, error);
         return HF_BINLOG_UNMANAGED;

@@ -12,6 +12,7 @@
 
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_pin.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
@@ -93,6 +94,8 @@ bool hf_mariadb_watch_relay(struct hf_mariadb *own, const struct hf_driver_reque
     *ret_lost = pin == HF_PIN_REPLACED && !covers_pinned(request, &replica->applied);
     if (*ret_lost && !record_loss(own, request))
         return false;
+    if (pin == HF_PIN_REPLACED)
+        hf_drift_check_position(request, replica);
     if (pin != HF_PIN_HOLDS)
         hf_mariadb_pin_relay(own, request);
     else if (replica->receives)

@@ -505,7 +505,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     hf_observer_note_poll(answered, began_ms);
     if (!answered) {
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->main.text);
-        return 0;
+        return hf_mariadb_note_shutdown(lead->request);
     }
     uint64_t now_ms = hf_monotonic_ms();
     if (!lead->replicas)

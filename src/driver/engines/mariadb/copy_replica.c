@@ -16,6 +16,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
@@ -131,13 +132,10 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
 }
 
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
-                               bool applies, uint64_t *ret_position)
+                               struct hf_relay *ret)
 {
-    struct hf_relay relay;
-    if (!stop_replica(own, request, &relay))
-        return false;
-    *ret_position = hf_gtids_position(&relay.last);
-    return !applies || !relay.file[0] || relay.conflict || start_applier(own, request, &relay);
+    return stop_replica(own, request, ret) &&
+           (!ret->file[0] || ret->conflict || start_applier(own, request, ret));
 }
 
 struct contact {
@@ -229,24 +227,9 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
            apply(own, request, &relay) && ask(own, request, "SET GLOBAL gtid_strict_mode = 1");
 }
 
-/* A row that was changed on the replica alone must not keep acknowledged commits from being
- * applied. The primary's version replaces it, and the server logs each such conflict. */
-static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driver_request *request)
-{
-    if (drain(own, request))
-        return true;
-    bool drained = hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 &&
-                   ask(own, request, "SET GLOBAL slave_exec_mode = IDEMPOTENT") &&
-                   drain(own, request);
-    struct hf_error why;
-    hf_error_set(&why, "%s", own->text);
-    return ask(own, request, "SET GLOBAL slave_exec_mode = STRICT") &&
-           (drained || fail(own, why.text));
-}
-
 bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
-    if (!drain_despite_conflicts(own, request) ||
+    if (!hf_drift_drain(own, request, drain) ||
         !hf_mariadb_record_promotion(own, request,
                                      hf_mariadb_has_file(&request->engine, HF_MARIADB_LOST)))
         return false;

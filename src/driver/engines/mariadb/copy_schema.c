@@ -76,11 +76,11 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
                "the primary had a replication filter while it was a replica, and may lack changes; "
                "check its data, then delete " HF_MARIADB_FILTERED " from its data directory");
     if (!schema->advice[0] && hf_mariadb_has_file(&request->engine, HF_MARIADB_CONFLICTS))
-        hf_cut(
-            schema->advice, sizeof(schema->advice),
-            "the promotion overwrote or skipped conflicting rows, so the members may differ; see "
-            "the primary's server log, then delete " HF_MARIADB_CONFLICTS
-            " from its data directory");
+        hf_cut(schema->advice, sizeof(schema->advice),
+               "the promotion overwrote or skipped conflicting rows; see the primary's server log, "
+               "recover "
+               "the rows from the other members' previous data, then delete " HF_MARIADB_CONFLICTS
+               " from its data directory");
     hf_mariadb_close(own);
     if (answer == HF_ANSWER_YES && schema->published != hf_drift_is_uncleared(request)) {
         struct hf_mariadb writer = {0};

@@ -65,6 +65,7 @@ struct hf_mariadb;
 struct hf_mariadb_account;
 struct hf_mariadb_fork;
 struct hf_mariadb_start;
+struct hf_relay;
 struct hf_replica;
 struct hf_ship;
 
@@ -130,11 +131,11 @@ struct hf_mariadb_dialect {
     /* Once a second: 0, or the HF_SAID_* bits of a replica that must not go on. */
     uint64_t (*check)(struct hf_mariadb *own, const struct hf_driver_request *request,
                       MYSQL *source, struct hf_error *error);
-    /* Stops receiving. The position counts all complete transactions in the binary and relay logs,
-     * so it is comparable between a former primary and its replicas. With `applies`, the SQL
-     * thread is started if the relay log has work for it. */
-    bool (*detach)(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
-                   uint64_t *ret_position);
+    /* Stops receiving, and starts the SQL thread if the relay log has work for it. Sets `last`,
+     * `pending` and `conflict`. `last` counts all complete transactions in the binary and relay
+     * logs, so it is comparable between a former primary and its replicas. */
+    bool (*detach)(struct hf_mariadb *own, const struct hf_driver_request *request,
+                   struct hf_relay *ret);
     /* Applies the relay log, and forgets the primary. */
     bool (*end)(struct hf_mariadb *own, const struct hf_driver_request *request);
 

@@ -473,6 +473,9 @@ static int has_replayed(struct hf_ship *ship, const json_t *request)
     if (hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_FILTERED, ship->data).text,
                          F_OK) == 0)
         return hf_ship_fail(ship, "the replica has had a replication filter");
+    if (hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_SKIPPED, ship->data).text,
+                         F_OK) == 0)
+        return hf_ship_fail(ship, "the replica has skipped changes");
     return hf_ship_dialect(ship)->has_replayed(ship, request);
 }
 

@@ -165,8 +165,12 @@ static const char *rungs(const struct hf_server_stop *stop)
             stop,
             "killed: a normal shutdown could have acknowledged commits that the replica has not "
             "received");
-    if (hf_server_stop_signal(stop, SIGTERM, 7))
+    if (hf_server_stop_signal(stop, SIGTERM, 7)) {
+        if (stop->request->copy.role == HF_COPY_PRIMARY &&
+            hf_dialect(stop->request) == &hf_mariadb_dialect)
+            (void)hf_copy_data_touch(stop->request, HF_MARIADB_STOPPED);
         return how;
+    }
     final_position = HF_POSITION_UNKNOWN;
     return hf_server_stop_forced(stop, "killed: the shutdown timed out");
 }

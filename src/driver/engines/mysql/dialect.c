@@ -18,7 +18,8 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
         HF_ARGV("log-replica-updates=1", "skip-replica-start=1", "replica-preserve-commit-order=1",
                 "replica-net-timeout=3", "offline-mode=0", "rpl-semi-sync-replica-enabled=0",
                 "rpl-semi-sync-source-wait-no-replica=1"),
-    .replica_options = HF_ARGV("super-read-only=1", "replica-skip-errors=OFF"),
+    .replica_options =
+        HF_ARGV("super-read-only=1", "replica-skip-errors=OFF", "replica-exec-mode=STRICT"),
     .restore_options =
         HF_ARGV("skip-replica-start", "loose-mysqlx=OFF", "persisted-globals-load=OFF"),
     .semi_sync = "rpl-semi-sync-source",

@@ -143,7 +143,7 @@ bool hf_mysql_compare_sets(struct hf_mariadb *own, const struct hf_driver_reques
     } else if (compared && empty && hf_copy_data_look(request) == HF_FOUND_OWN) {
         hf_error_set(error, "the data has no GTIDs, so it cannot be compared with the primary");
         ret->history = HF_BINLOG_UNRELATED;
-    } else if (compared && hf_mariadb_ran_unlogged(request)) {
+    } else if (compared && hf_mariadb_is_incomparable(request)) {
         hf_error_set(error, "its changes cannot be compared with the primary");
         (void)hf_unmanaged_verdict(request, error);
         *ret = (struct hf_mysql_comparison){.history = HF_BINLOG_UNMANAGED};

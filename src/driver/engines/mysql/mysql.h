@@ -121,8 +121,8 @@ bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *requ
                     uint64_t *ret_said);
 uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *request,
                         MYSQL *source, struct hf_error *error);
-bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
-                     uint64_t *ret_position);
+bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     struct hf_relay *ret);
 bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 /* Discards the relay log and the primary's name. */
 bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_request *request);

@@ -14,6 +14,7 @@
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
@@ -306,41 +307,29 @@ bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *requ
     return begun;
 }
 
-/* The applier continues, which shortens a promotion. */
-bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request, bool applies,
-                     uint64_t *ret_position)
+bool hf_mysql_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+                     struct hf_relay *ret)
 {
     struct hf_replica now;
     bool lost = false;
     if (!hf_mariadb_replica_stop(own, request, "IO_THREAD") ||
         !hf_mysql_look(own, request, &now, &lost))
         return false;
-    *ret_position = hf_gtids_position(&now.received);
+    *ret = (struct hf_relay){.last = now.received, .pending = now.received};
     if (now.reset)
         return fail(own, HF_MYSQL_RESET_TEXT);
-    return !applies || resume_applier(own, request, &now);
-}
-
-/* A row that was changed on the replica alone must not keep acknowledged commits from being
- * applied. The primary's version replaces it. */
-static bool drain_despite_conflicts(struct hf_mariadb *own, const struct hf_driver_request *request)
-{
-    struct hf_error why;
-    if (drain(own, request))
-        return true;
-    bool drained = hf_copy_data_touch(request, HF_MARIADB_CONFLICTS) == 0 &&
-                   hf_mariadb_replica_stop(own, request, "") &&
-                   ask(own, request, "SET GLOBAL replica_exec_mode = IDEMPOTENT") &&
-                   drain(own, request);
-    hf_error_set(&why, "%s", own->text);
-    return ask(own, request, "SET GLOBAL replica_exec_mode = STRICT") &&
-           (drained || fail(own, why.text));
+    if (now.delayed || now.filtered) {
+        if (!undo_delay_and_filters(own, request, &now))
+            return false;
+        now.applies = now.filtered = false;
+    }
+    return resume_applier(own, request, &now);
 }
 
 bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
     if (!hf_mariadb_replica_stop(own, request, "IO_THREAD") ||
-        !drain_despite_conflicts(own, request) || !hf_mysql_reset_replica(own, request) ||
+        !hf_drift_drain(own, request, drain) || !hf_mysql_reset_replica(own, request) ||
         !ask(own, request, "SET GLOBAL offline_mode = 0"))
         return false;
     hf_mysql_forget_reset(request);

@@ -15,6 +15,7 @@
 #define HF_UNMANAGED_STARTED "started outside Holdfast"
 #define HF_UNMANAGED_UNLOGGED HF_UNMANAGED_STARTED " without its binary log"
 #define HF_UNMANAGED_KILLED "KILL may have acknowledged commits without the replica"
+#define HF_UNMANAGED_SHUT_DOWN "a shutdown may have acknowledged commits without a replica"
 #define HF_UNMANAGED_UNWATCHED "holdfastd was down, so KILL may have acknowledged commits"
 
 struct hf_unmanaged {

@@ -3,110 +3,10 @@
 
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/server/copy_previous.h"
-#include "test_driver_mariadb_pair.h"
-
-#define WRITERS 4U
-#define KEPT "not-copied" /* a full copy deletes this file */
-#define ROWS "SELECT CONCAT(COUNT(*), ' ', SUM(CRC32(CONCAT(n, f + 0e0)))) FROM d.t"
-#define WAITS "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE '%sync ACK%'"
-#define INSERTS "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT%'"
-
-static struct hf_mariadb writers[WRITERS];
-static unsigned next_row;
-
-static int ignore_reply(void *user, const struct hf_driver_reply *reply)
-{
-    (void)user;
-    (void)reply;
-    return 0;
-}
-
-static int run_stream(void *server, int fd)
-{
-    (void)fd;
-    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, ignore_reply, NULL);
-    return 0;
-}
-
-static struct hf_child begin_stream(struct hf_driver_request *server)
-{
-    const struct hf_child_spec spec = {.run = run_stream, .user = server, .flags = HF_CHILD_TIED};
-    struct hf_child child;
-    assert_int_equal(hf_child_spawn(&spec, &child), 0);
-    return child;
-}
-
-static void start_replica(enum hf_copy_data data)
-{
-    replica.copy.data = (uint8_t)data;
-    replica.copy.edition++;
-    struct hf_child lead = begin_stream(&primary);
-    struct hf_driver_reply reply = start(&replica);
-    (void)hf_child_stop(&lead);
-    expect_ok(reply);
-}
-
-static bool is_proved(const struct hf_driver_reply *reply)
-{
-    assert_false(reply->copies.said & (HF_SAID_DEFIED | HF_SAID_NO_DUMP));
-    return reply->copies.said & HF_SAID_PROVED(replica.copy.self);
-}
-
-static void synchronize(void)
-{
-    struct hf_child follow = begin_stream(&replica);
-    (void)stream_until(&primary, is_proved);
-    wait_for(&primary, INSERTS, "0");
-    wait_for(&replica, "SELECT @@gtid_binlog_pos",
-             hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
-    wait_for(&replica, ROWS, hf_ship_path("%s", sql(&primary, ROWS)).text);
-    (void)hf_child_stop(&follow);
-}
-
-static void begin_statement(struct hf_mariadb *session, const char *statement)
-{
-    hf_mariadb_close(session);
-    mariadb_query(&primary, "SELECT 1", NULL, 0, session);
-    assert_int_equal(hf_mariadb_ask(session, statement, 0), HF_ANSWER_NOT_YET);
-}
-
-/* The first two commits reach the binary log, and the others queue behind them. */
-static void begin_commits(unsigned rows)
-{
-    for (unsigned w = 0; w < WRITERS; w++, next_row += rows) {
-        struct hf_ship_path logged = hf_ship_path("SELECT @@gtid_binlog_pos <> '%s' OR %u > 1",
-                                                  sql(&primary, "SELECT @@gtid_binlog_pos"), w);
-        begin_statement(
-            &writers[w],
-            hf_ship_path("INSERT INTO d.t SELECT seq + %u, 1.2345678 FROM d.seq_1_to_%u", next_row,
-                         rows)
-                .text);
-        wait_for(&primary, logged.text, "1");
-    }
-}
-
-static void expect_commits(enum hf_answer answer)
-{
-    uint64_t until_ms = answer == HF_ANSWER_YES ? hf_monotonic_ms() + DEADLINE_MS : 0;
-    for (unsigned w = 0; w < WRITERS; w++)
-        assert_int_equal(hf_mariadb_ask(&writers[w], "", until_ms), answer);
-}
-
-static void fail_over(void)
-{
-    struct hf_driver_request former = primary;
-    struct hf_driver_reply reply;
-    expect_ok(mariadb_stop(&primary, HF_STOP_KILL));
-    primary = replica;
-    replica = former;
-    primary.copy.role = HF_COPY_PRIMARY;
-    primary.copy.awaited = 1U << replica.copy.self;
-    replica.copy.role = HF_COPY_FOLLOWS;
-    hf_mariadb_promote(&primary, &reply);
-    expect_ok(reply);
-    assert_int_equal(hf_copy_data_touch(&replica, KEPT), 0);
-}
+#include "driver/engines/server/copy_unmanaged.h"
+#include "test_driver_mariadb_rejoin.h"
 
 static int set_up(void **state)
 {
@@ -280,7 +180,7 @@ static void a_committed_transaction_needs_a_full_copy(void **state)
 
 static bool has_verdict(const struct hf_driver_reply *reply)
 {
-    return reply->copies.said;
+    return reply->copies.said && !(reply->copies.said & HF_SAID_APPLYING);
 }
 
 static bool is_complete(const struct hf_driver_reply *reply)
@@ -368,6 +268,58 @@ static void a_promotion_after_a_loss_preserves_the_former_primary(void **state)
     expect_part(hf_json_text(entry, "cause"), "lost relay log");
     run((const char *[]){"sh", "-c", "test -s $0/data/d/t.ibd", hf_json_text(entry, "path"), NULL});
     rewind_former_primary(1); /* the next promotion is complete */
+}
+
+static void a_conflict_in_the_relay_log_is_reported(void **state)
+{
+    (void)state;
+    acknowledge_without_applying();
+    sql(&replica, "SET STATEMENT sql_log_bin = 0 FOR UPDATE d.t SET n = -7 WHERE n = 0");
+    assert_int_equal(vote(), HF_SAID_DETACHED | HF_SAID_CONFLICT);
+    assert_true(hf_mariadb_is_incomparable(&replica));
+    sql(&replica, "SET STATEMENT sql_log_bin = 0 FOR UPDATE d.t SET n = 0 WHERE n = -7");
+    assert_int_equal(vote(), HF_SAID_DETACHED);
+    assert_false(hf_mariadb_is_incomparable(&replica));
+    synchronize();
+}
+
+static void a_replica_that_skipped_a_change_cannot_win(void **state)
+{
+    (void)state;
+    acknowledge_without_applying();
+    sql(&replica, "SET GLOBAL sql_slave_skip_counter = 1");
+    assert_int_equal(vote(), HF_SAID_DETACHED | HF_SAID_SKIPPED);
+    assert_int_equal(stream_until(&replica, has_verdict).copies.said, HF_SAID_SKIPPED);
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+    assert_int_equal(vote(), HF_SAID_DETACHED);
+    synchronize();
+}
+
+static const char *cause_after_stop(bool by_hand)
+{
+    if (by_hand) {
+        sql(&primary, "SHUTDOWN");
+        while (hf_mariadb_lock_holder(&primary.engine, "aria_log_control") ||
+               hf_mariadb_has_crashed(&primary))
+            hf_process_sleep(hf_monotonic_ms() + 20);
+        assert_int_equal(hf_mariadb_note_shutdown(&primary), HF_SAID_SHUTS_DOWN);
+        hf_unmanaged_clear(&primary);
+    }
+    expect_ok(mariadb_stop(&primary, by_hand ? HF_STOP_KILL : HF_STOP_PLANNED));
+    const char *cause = hf_mariadb_unmanaged_cause(&primary);
+    expect_ok(start(&primary));
+    hf_unmanaged_clear(&primary);
+    synchronize();
+    return cause;
+}
+
+static void only_a_manual_shutdown_is_unmanaged(void **state)
+{
+    (void)state;
+    assert_null(cause_after_stop(false));
+    assert_string_equal(cause_after_stop(true), HF_UNMANAGED_SHUT_DOWN);
 }
 
 static bool answers(const struct hf_driver_reply *reply)
@@ -577,6 +529,9 @@ static int all(void)
         cmocka_unit_test(a_relay_log_with_a_gap_is_fetched_again),
         cmocka_unit_test(discarding_an_applied_relay_log_is_harmless),
         cmocka_unit_test(a_promotion_after_a_loss_preserves_the_former_primary),
+        cmocka_unit_test(a_conflict_in_the_relay_log_is_reported),
+        cmocka_unit_test(a_replica_that_skipped_a_change_cannot_win),
+        cmocka_unit_test(only_a_manual_shutdown_is_unmanaged),
         cmocka_unit_test(a_replica_from_before_a_reset_is_retained),
         cmocka_unit_test(a_former_primary_with_an_unseen_reset_is_retained),
         cmocka_unit_test(a_waiting_schema_or_account_change_erases_nothing),
