@@ -57,7 +57,7 @@ static bool is_in_step(const struct sim_world *world, const struct hf_state *sta
     return state->instances[i].copy.role == HF_COPY_FOLLOWS &&
            state->instances[i].phase == HF_ONLINE && sim_server_runs(world, (uint8_t)(i - 1), i) &&
            sim_source_of(world, (uint8_t)(i - 1), i, &source) != HF_NODE_NONE && !member->slow &&
-           !member->hung && !member->gone && !member->log_gone &&
+           !member->hung && !member->gone && !member->log_gone && !member->incomparable &&
            member->log.count == newest->count && sim_log_within(&member->log, newest);
 }
 

@@ -39,6 +39,24 @@ static unsigned first_loser(const struct sim_family *family, const uint32_t held
     return SIM_WRITERS;
 }
 
+static bool has_applied_change(const struct sim_family *family, const struct sim_log *log)
+{
+    return sim_drift_has_change(family, log) && !sim_drift_lacks_change(family, log);
+}
+
+/* A member that has skipped a change, or cannot apply it, does not have that row. */
+static bool change_is_lost(const struct sim_family *family)
+{
+    const struct sim_drift *drift = &family->drift;
+    bool exists = has_applied_change(family, &family->archive);
+    for (unsigned i = 0; i < family->count; i++)
+        exists |= has_applied_change(family, &family->member[i].log);
+    for (unsigned n = 0; n < family->asides; n++)
+        exists |= has_applied_change(family, &family->aside[n]);
+    return drift->row && !exists && !drift->excused &&
+           family->acknowledged_of[drift->writer % SIM_WRITERS] >= drift->row;
+}
+
 void sim_set_aside(struct sim_family *family, const struct sim_log *log)
 {
     if (family->asides < SIM_ASIDES_MAX)
@@ -52,6 +70,7 @@ void sim_excuse_lost_rows(struct sim_family *family)
     for (unsigned w = first_loser(family, held, 0); w < SIM_WRITERS;
          w = first_loser(family, held, w))
         family->excused_of[w] = family->acknowledged_of[w];
+    family->drift.excused |= change_is_lost(family);
 }
 
 /* Formats 2 and 3 have no data history. */
@@ -66,4 +85,7 @@ void sim_check_rows(struct sim_world *world)
     if (writer < SIM_WRITERS)
         sim_violation(world, "I16: the acknowledged rows %u to %u of writer %u exist nowhere",
                       held[writer] + 1, family->acknowledged_of[writer], writer);
+    else if (change_is_lost(family))
+        sim_violation(world, "I16: every remaining copy has skipped the acknowledged row %u",
+                      family->drift.row);
 }

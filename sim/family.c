@@ -132,14 +132,15 @@ static void follow(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_member *copy = &family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
-    if (m == HF_NODE_NONE || copy->log_gone || !sim_log_within(&copy->log, &family->member[of].log))
+    if (m == HF_NODE_NONE || copy->log_gone || copy->incomparable ||
+        !sim_log_within(&copy->log, &family->member[of].log))
         return;
     family->server[m][of].connected |= (uint8_t)(1u << i);
     if (!sim_disk_works(world, m, of))
         return;
     bool overdue = !copy->slow && copy->skipped >= SKIPPED_MAX;
     if (sim_chance(&world->rng, copy->slow ? 100 : 900) || overdue) {
-        copy->log = family->member[of].log;
+        sim_receive(copy, &family->member[of].log);
         copy->skipped = 0;
     } else if (!copy->slow) {
         copy->skipped++;

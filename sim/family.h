@@ -13,9 +13,18 @@
 #define SIM_WRITERS 256u
 #define SIM_ASIDES_MAX 24u
 
+/* What a copy of the data does with the one change of struct sim_drift. */
+enum sim_drift_kind {
+    SIM_INTACT,
+    SIM_CONFLICTS, /* it cannot apply the change */
+    SIM_SKIPS,     /* an administrator makes it skip the change */
+    SIM_OVERRIDDEN /* a promotion has skipped the change */
+};
+
 /* Rows, and who wrote them: two logs that differ before the end of one have forked. */
 struct sim_log {
     uint8_t count;
+    uint8_t drift; /* enum sim_drift_kind */
     struct {
         uint16_t writer;
         uint32_t end;
@@ -41,14 +50,16 @@ struct sim_member {
     bool slow;          /* it gets rows seldom */
     uint8_t skipped;    /* rounds in a row in which it received nothing by chance */
     bool slow_to_detach;
-    bool log_gone;  /* its source has thrown away what it needs */
-    bool no_replay; /* it receives rows, and cannot apply them */
-    bool precious;  /* it has rows that its source's array lost */
-    bool half;      /* a rewind or a build has begun and not ended */
-    bool tight;     /* its disk has no space for a second copy */
-    bool restored;  /* from a snapshot, once */
-    bool accepted;  /* a person has accepted the loss of its promotion */
-    bool unmanaged; /* it has acknowledged commits outside the cluster */
+    bool log_gone;     /* its source has thrown away what it needs */
+    bool no_replay;    /* it receives rows, and cannot apply them */
+    bool relay_lost;   /* it has discarded acknowledged rows that it had not applied */
+    bool incomparable; /* its driver has recorded that its rows differ from the primary's */
+    bool precious;     /* it has rows that its source's array lost */
+    bool half;         /* a rewind or a build has begun and not ended */
+    bool tight;        /* its disk has no space for a second copy */
+    bool restored;     /* from a snapshot, once */
+    bool accepted;     /* a person has accepted the loss of its promotion */
+    bool unmanaged;    /* it has acknowledged commits outside the cluster */
 
     uint8_t start_fault; /* enum sim_start_fault */
 };
@@ -86,7 +97,8 @@ struct sim_server {
     uint8_t told, told_slack; /* whom its stream wants it to wait for */
     uint64_t id, source_id, incarnation;
     uint64_t said;
-    uint64_t position; /* last reported in a switchover */
+    uint64_t position;   /* last reported in a switchover */
+    uint64_t applies_us; /* a detached replica needs until then for its relay log */
     uint64_t kept_up_us[HF_MEMBERS_MAX];
     uint64_t served_us;             /* replica: when it last had no reason to blame its primary */
     struct hf_copy_step main, side; /* of the steps under way */
@@ -108,6 +120,14 @@ struct sim_single {
     uint64_t order;      /* the latest decision that was checked */
     uint64_t epoch;      /* of that decision, if it left k at 1 or less; otherwise 0 */
     uint64_t blocked_us; /* the coordinator could have lowered k since then; 0 = no */
+};
+
+/* The row whose change drifted replicas do not apply (drift.c). */
+struct sim_drift {
+    uint16_t writer;
+    uint32_t row; /* 0 = no replica has drifted */
+    uint64_t since_us;
+    bool excused; /* as in sim_excuse_lost_rows */
 };
 
 struct sim_family {
@@ -136,6 +156,7 @@ struct sim_family {
     bool site_serves, site_cut;
     struct sim_site site;
     struct sim_single single;
+    struct sim_drift drift;
     uint32_t primary_says, start_says; /* added to a primary's reports; fails a replica's start */
     uint8_t has_slots;                 /* set of the members with the primary's failover slots */
     unsigned strike_in; /* steps of the family until the power goes; 0 = it does not */
@@ -184,6 +205,20 @@ bool sim_data_waits(struct sim_world *world, uint8_t n, uint16_t i); /* for its 
 void sim_data_begin(struct sim_world *world, uint8_t n, uint16_t i);
 bool sim_data_end(struct sim_world *world, uint8_t n, uint16_t i, uint64_t *ret_said);
 
+/* drift.c */
+/* Makes the replica conflict with, or skip, a change that it has not received yet. */
+void sim_drift_begin(struct sim_world *world, uint16_t i, enum sim_drift_kind kind);
+/* Whether the log has that change; and whether the change is also missing from the rows. */
+bool sim_drift_has_change(const struct sim_family *family, const struct sim_log *log);
+bool sim_drift_lacks_change(const struct sim_family *family, const struct sim_log *log);
+/* The replica receives its source's log, and keeps its own rows. */
+void sim_receive(struct sim_member *replica, const struct sim_log *log);
+/* What the driver adds to a vote; and what it reports while it follows that source. */
+uint64_t sim_drift_vote(struct sim_world *world, uint8_t n, uint16_t i);
+uint64_t sim_drift_observe(struct sim_world *world, uint16_t i, uint16_t source);
+/* The member begins to take writes, for that reason. */
+void sim_drift_promote(struct sim_world *world, uint16_t i, uint16_t why);
+
 /* check_retention.c */
 /* Something has happened after which the cluster cannot prove that a rewind is safe. */
 void sim_doubt_members(struct sim_world *world);
@@ -226,7 +261,7 @@ struct sim_family_cluster {
     uint64_t seed; /* of the delays while it is built */
     uint8_t nodes, members, format, required, preferred;
     uint32_t patience_ms;
-    bool watchdog, fence_agent, no_reservations, other_site, neighbour;
+    bool watchdog, fence_agent, no_reservations, other_site, neighbour, relay_log;
 };
 
 struct sim_family_plan {

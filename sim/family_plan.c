@@ -157,6 +157,8 @@ static void state_family(struct sim_world *world, const struct sim_family_cluste
         sim_spec_instance(spec, i, name);
         struct hf_instance_spec *one = &spec->instances[i];
         one->copies.follows = i > 0;
+        while (plan->relay_log && !(hf_engine(one->engine.type)->is & HF_HAS_RELAY_LOG))
+            one->engine.type++;
         for (uint16_t other = 0; other < i; other++)
             one->apart_from[one->apart_count++] = other;
     }
@@ -384,6 +386,7 @@ static void describe(struct sim_case *c, void *any)
     SIM_CASE_FIELD(c, "fence-agent", cluster->fence_agent);
     SIM_CASE_FIELD(c, "no-reservations", cluster->no_reservations);
     SIM_CASE_FIELD(c, "other-site", cluster->other_site);
+    SIM_CASE_FIELD(c, "relay-log", cluster->relay_log);
     SIM_CASE_FIELD(c, "dependent-instance", cluster->neighbour);
     SIM_CASE_FIELD(c, "seed", cluster->seed);
     plan->faults =
@@ -416,6 +419,7 @@ static struct sim_family_cluster draw_cluster(uint64_t root)
     cluster.patience_ms = sim_chance(&rng, 100) ? 4000 : 0;
     cluster.other_site = sim_chance(&rng, 200);
     cluster.neighbour = sim_chance(&rng, 200);
+    cluster.relay_log = cluster.members == 2 && !cluster.other_site && sim_chance(&rng, 400);
     return cluster;
 }
 

@@ -75,6 +75,8 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     server->next_source = source_at(world, n, action->instance);
     server->said = UINT32_MAX;
     server->served_us = world->now;
+    if (world->family->drift.row)
+        server->applies_us = world->now + sim_between(&world->rng, 0, 1000) * SIM_MS;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         server->kept_up_us[k] = world->now;
     if (action->copy.role == HF_COPY_FOLLOWS && server->role == HF_COPY_PRIMARY &&
@@ -151,7 +153,8 @@ static uint16_t promotion_reason(const struct hf_state *state, uint16_t i)
         uint16_t why = record->reason.code;
         if (record->type == HF_CHANGE_COPY && record->instance == i &&
             (why == HF_REASON_PROMOTED || why == HF_REASON_PROMOTED_UNSAFE ||
-             why == HF_REASON_PROMOTED_UNPROVED || why == HF_REASON_SITE_PROMOTED))
+             why == HF_REASON_PROMOTED_UNPROVED || why == HF_REASON_PROMOTED_CONFLICT ||
+             why == HF_REASON_SITE_PROMOTED))
             return why;
     }
     return HF_REASON_PROMOTED;
@@ -169,6 +172,7 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
         member->writer = ++family->writers;
     member->edition = 0;
     sim_site_serve(world, n, i);
+    sim_drift_promote(world, i, promotion_reason(hf_core_state(world->node[n].core), i));
     /* Without a voter, nothing reveals a recent snapshot of the primary. I16 still applies. */
     if (member->restored && server->term == family->term &&
         !sim_log_within(&family->acknowledged, &member->log) && world->disk[i].stamp > 1 &&
@@ -184,8 +188,8 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     uint16_t why = promotion_reason(hf_core_state(world->node[n].core), i);
     if (why != HF_REASON_PROMOTED)
         sim_doubt_members(world);
-    if (why == HF_REASON_PROMOTED_UNPROVED ? family->damaged
-                                           : member->accepted && why != HF_REASON_PROMOTED) {
+    bool automatic = why == HF_REASON_PROMOTED_UNPROVED || why == HF_REASON_PROMOTED_CONFLICT;
+    if (automatic ? family->damaged : member->accepted && why != HF_REASON_PROMOTED) {
         family->acknowledged = member->log;
         family->excused = server->term;
     } else if (!sim_log_within(&family->acknowledged, &member->log)) {
@@ -259,7 +263,7 @@ static void send_rest(struct sim_family *family, const struct sim_server *server
         struct sim_member *replica = &family->member[k];
         if (server->connected >> k & 1 && replica->edition && !replica->cut &&
             sim_log_within(&replica->log, &family->member[i].log))
-            replica->log = family->member[i].log;
+            sim_receive(replica, &family->member[i].log);
     }
 }
 
@@ -326,23 +330,31 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     return said | (family->site_serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
 }
 
-static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
+static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
 {
     const struct sim_member *copy = &world->family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
     uint64_t vote = HF_SAID_DETACHED | (copy->no_replay ? HF_SAID_NO_REPLAY : 0);
-    if (world->family->replicated && !world->family->server[n][i].source)
-        return copy->slow_to_detach ? 0 : vote;
+    if (copy->relay_lost)
+        return HF_SAID_NO_REPLAY;
+    if (world->family->replicated ? !world->family->server[n][i].source
+                                  : hf_copy_is_candidate(hf_core_state(world->node[n].core), i))
+        return copy->slow_to_detach ? 0 : vote | sim_drift_vote(world, n, i);
     if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term ||
         (world->family->replicated && world->family->server[m][of].role != HF_COPY_PRIMARY))
         return 0;
+    uint64_t drift = sim_drift_observe(world, i, of);
+    if (drift == HF_SAID_UNMANAGED)
+        return drift;
     if (!sim_log_within(&copy->log, &world->family->member[of].log))
         return copy->precious ? HF_SAID_AHEAD : HF_SAID_FORKED;
     if (copy->no_replay)
         return HF_SAID_NO_REPLAY;
     if (copy->log_gone)
         return HF_SAID_LOG_GONE;
+    if (drift)
+        return drift;
     return world->family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0;
 }
 
@@ -429,6 +441,13 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     uint64_t position = hf_copy_switchover(&core->state, i) || said & HF_SAID_DETACHED
                             ? sim_family_position(world, i)
                             : 0;
+    const struct sim_log *log = &world->family->member[i].log;
+    if (position && !(said & HF_SAID_DETACHED) && sim_drift_lacks_change(world->family, log)) {
+        if (log->drift == SIM_CONFLICTS) /* a switchover compares the applied position */
+            position = world->family->drift.row;
+        else if (log->drift == SIM_SKIPS) /* its target checks that without the primary */
+            said |= HF_SAID_SKIPPED;
+    }
     if (said == server->said && position == server->position)
         return;
     server->position = position;

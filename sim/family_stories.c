@@ -245,6 +245,30 @@ static void replica_cannot_replay(struct sim_world *world, unsigned variant)
         sim_violation(world, "I4: a replica that replays again is not synchronized");
 }
 
+/* The array is lost before the replica's fault has removed it from the synchronous set. */
+static void relay_log_is_checked(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *members = world->family->member;
+    const struct hf_state *state = sim_state_of(world);
+    if (!(hf_engine(state->spec.instances[COPY].engine.type)->is & HF_HAS_RELAY_LOG) ||
+        state->format < HF_FORMAT_FIFTH)
+        return;
+    bool conflicts = variant % 3 == 1;
+    if (variant % 3)
+        sim_drift_begin(world, COPY, conflicts ? SIM_CONFLICTS : SIM_SKIPS);
+    pass(world, 700);
+    members[PRIMARY].gone = true;
+    members[COPY].relay_lost = variant % 3 == 0;
+    pass(world, 30000);
+    if ((member(world, COPY)->copy.role == HF_COPY_PRIMARY) != conflicts)
+        sim_violation(world, "I2: a replica that %s is %spromoted",
+                      conflicts ? "has a conflict" : "lacks commits", conflicts ? "not " : "");
+    if (!conflicts && member(world, COPY)->copy.stand == HF_STAND_SAFE)
+        sim_violation(world, "I9: a replica that lacks commits is synchronized");
+    members[COPY].relay_lost = false;
+    members[COPY].log.drift = conflicts ? members[COPY].log.drift : (uint8_t)SIM_INTACT;
+}
+
 /* Of two copies one is enough, and each in turn is cut off while it is the one. */
 static void spare_copy_waits(struct sim_world *world, unsigned variant)
 {
@@ -366,7 +390,10 @@ unsigned sim_family_stories(struct sim_world *world)
     }
     for (unsigned cluster = 2; cluster < CLUSTERS; cluster++) {
         unsigned first = cluster * SIM_FAMILY_ALIKE;
-        if (goes_wrong(world, "a spare copy waits", spare_copy_waits, first) ||
+        if (goes_wrong(world, "the relay log is checked", relay_log_is_checked, first) ||
+            goes_wrong(world, "the relay log is checked", relay_log_is_checked, first + 1) ||
+            goes_wrong(world, "the relay log is checked", relay_log_is_checked, first + 2) ||
+            goes_wrong(world, "a spare copy waits", spare_copy_waits, first) ||
             goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first) ||
             goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first + 1))
             return 1;

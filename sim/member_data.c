@@ -31,7 +31,9 @@ static enum hf_data_contents contents_of(const struct sim_member *member,
 static bool compare(struct start *start, bool standby)
 {
     const struct sim_family *family = start->world->family;
-    bool contained = sim_log_within(&start->member->log, &family->member[start->source].log);
+    bool contained = sim_log_within(&start->member->log, &family->member[start->source].log) &&
+                     !start->member->incomparable;
+    start->data.unmanaged |= start->member->incomparable;
     start->data.relation = contained ? HF_RELATION_CONTAINED : HF_RELATION_DIVERGED;
     if (contained || !standby)
         return true;
@@ -50,12 +52,14 @@ static enum hf_data_action ask_gate(struct start *ret, struct sim_world *world, 
     struct sim_member *member = &family->member[i];
     *ret = (struct start){.world = world, .member = member, .i = i};
     bool answers = sim_source_of(world, n, i, &ret->source) != HF_NODE_NONE;
-    ret->data = (struct hf_data_case){.contents = contents_of(member, server),
-                                      .unmanaged = member->unmanaged,
-                                      .source_silent = server->site.leads && !answers,
-                                      .order = server->data,
-                                      .counted = server->made,
-                                      .contested = server->contested};
+    ret->data = (struct hf_data_case){
+        .contents = contents_of(member, server),
+        .unmanaged = member->unmanaged,
+        .source_silent = server->site.leads && !answers,
+        .source_skipped = answers && family->member[ret->source].log.drift == SIM_OVERRIDDEN,
+        .order = server->data,
+        .counted = server->made,
+        .contested = server->contested};
     if (member->unmanaged && server->data == HF_DATA_ADOPT) /* a real one reports this later */
         ret->data.relation = HF_RELATION_DIVERGED;
     for (;;) {
@@ -115,12 +119,15 @@ bool sim_data_end(struct sim_world *world, uint8_t n, uint16_t i, uint64_t *ret_
     enum hf_data_action action = ask_gate(&start, world, n, i);
     struct sim_member *member = start.member;
     *ret_said = action == HF_VERDICT_RETAIN ? hf_data_said(&start.data) : 0;
+    if (action == HF_VERDICT_RETAIN && start.data.source_skipped)
+        world->family->doubted |= (uint8_t)sim_bit(i);
     if (action == HF_VERDICT_RETAIN || action == HF_VERDICT_WAIT)
         return false;
     if (action != HF_VERDICT_FOLLOW) {
         give_up_data(&start, action);
         member->log = world->family->member[start.source].log;
         member->half = member->log_gone = member->precious = false;
+        member->incomparable = member->relay_lost = false;
     }
     member->unmanaged &=
         action == HF_VERDICT_FOLLOW && start.data.relation != HF_RELATION_CONTAINED;

@@ -52,7 +52,7 @@ enum sim_command {
                [(first) + SIM_CHANGE_RULE] = {.name = "change-rule"},                              \
                [(first) + SIM_CHANGE_ROLE] = {.name = "change-role"}
 
-#define SIM_REPLICATED_FAULTS 9U
+#define SIM_REPLICATED_FAULTS 10U
 
 /* A run with or without a second site. A member of 0 means that the step is left out. */
 struct sim_replicated_plan {
@@ -134,6 +134,9 @@ unsigned sim_single_ack(struct sim_world *world);
  * name. */
 extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
     sim_partial_separate_stories[], sim_zone_stories[];
+
+/* replicated_drift.c */
+extern const struct sim_story sim_drift_stories[];
 
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];

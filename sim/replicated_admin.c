@@ -183,6 +183,10 @@ void sim_replicated_administer(struct sim_world *world, bool overdue)
             ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, n);
     }
     for (uint16_t i = 1; i < (uint16_t)family->count; i++) {
+        const struct sim_log *log = &family->member[i].log;
+        if (serves && sim_drift_lacks_change(family, log) && log->drift != SIM_OVERRIDDEN &&
+            !family->member[i].incomparable && state->instances[i].phase == HF_ONLINE)
+            ask(world, HF_VERB_RECOPY, i, HF_NODE_NONE); /* as `status` advises */
         if (state->instances[i].copy.role != HF_COPY_KEPT)
             offline |= !state->instances[i].wanted;
         else if (serves && family->doubted >> i & 1)

@@ -16,11 +16,12 @@ enum {
     JOURNALS,
     UPGRADE,
     STRIKE,
+    DRIFT,
     COMMAND
 };
 
 #define BRANCH_FAULTS 2U
-_Static_assert(SIM_FAMILY_FAULTS + BRANCH_FAULTS <= SIM_REPLICATED_FAULTS,
+_Static_assert(SIM_FAMILY_FAULTS + BRANCH_FAULTS + 1 <= SIM_REPLICATED_FAULTS,
                "a branch fits in a plan");
 #define PAIR_DECISIONS 6U
 #define COMBINATIONS (1U << 20)
@@ -125,6 +126,10 @@ static void inject(struct sim_world *world, const struct sim_fault *fault, bool 
     if (!begins)
         return;
     member->log_gone |= fault->kind == LOG_GONE && member->edition && !world->family->damaged;
+    for (uint16_t k = 1; fault->kind == DRIFT && k < (uint16_t)world->family->count; k++) {
+        if (k == i || fault->b >> k & 1)
+            sim_drift_begin(world, k, fault->b >> (8 + 2 * k) & 3 ? SIM_CONFLICTS : SIM_SKIPS);
+    }
     if (fault->kind == DISK)
         member->errors_us = world->now + (fault->b & 1 ? 20 * SIM_S : 0);
     if (fault->kind == SERVER && !world->node[fault->a].frozen)
@@ -208,7 +213,8 @@ static void on_record(struct sim_world *world, const struct hf_state *state)
     sim_replicated_trace_rule(world, state);
     for (unsigned i = 1; i < world->family->count; i++) { /* the promoted server may never start */
         uint16_t code = state->instances[i].reason.code;
-        if (code == HF_REASON_PROMOTED_UNPROVED || code == HF_REASON_PROMOTED_UNSAFE)
+        if (code == HF_REASON_PROMOTED_UNPROVED || code == HF_REASON_PROMOTED_UNSAFE ||
+            code == HF_REASON_PROMOTED_CONFLICT)
             sim_doubt_members(world);
     }
     if (world->calm)
@@ -328,6 +334,7 @@ static void describe(struct sim_case *c, void *any)
         [JOURNALS] = {.name = "stall-journals"},
         [UPGRADE] = {.name = "upgrade-cluster"},
         [STRIKE] = {.name = "power-off-all-in-step"},
+        [DRIFT] = {.name = "drift"},
         SIM_COMMAND_KINDS(COMMAND),
     };
     struct sim_replicated_plan *plan = any;
@@ -435,6 +442,25 @@ static void draw_faults(struct sim_replicated_plan *plan, struct sim_rng *rng)
     }
 }
 
+/* A drift matters only just before another fault, which in every second run hits the primary. */
+static void draw_drift(struct sim_replicated_plan *plan, uint64_t seed)
+{
+    struct sim_rng rng = {seed * 0xbf58476d1ce4e5b9ULL + 3};
+    if (!sim_chance(&rng, 150) || plan->layout.old_format)
+        return;
+    for (unsigned f = 0; f < plan->faults; f++)
+        plan->fault[f].at += plan->fault[f].decision ? 0 : SIM_S;
+    if (sim_chance(&rng, 500)) {
+        plan->fault[0].kind = sim_chance(&rng, 500) ? SERVER : SIM_F_POWER;
+        plan->fault[0].a = 0;
+    }
+    struct sim_fault *drift = &plan->fault[plan->faults++];
+    *drift = (struct sim_fault){.kind = DRIFT, .lasts = SIM_MS};
+    drift->a = sim_between(&rng, 1, 4);
+    drift->b = sim_random(&rng) >> 16;
+    drift->at = plan->fault[0].at - sim_between(&rng, 0, 1000) * SIM_MS;
+}
+
 void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64_t branch)
 {
     struct sim_rng rng = {seed * 0xe7037ed1a0b428dbULL + 7};
@@ -445,6 +471,7 @@ void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64
                                          .after_us = seed % 2 * 3 * SIM_S};
     layout->watchdog = plan->cluster % 3 == 2;
     draw_faults(plan, &rng);
+    draw_drift(plan, seed);
     bool forced = sim_chance(&rng, 40) && layout->nodes > 2;
     plan->own_network = seed % 5 == 1 && !forced;
     rng.state += branch * 0x9fb21c651e98df25ULL;
