@@ -169,6 +169,16 @@ class LifeCycle:
         self.wait_healthy()
         return report
 
+    def restore_and_take_over(self) -> None:
+        """On a new cluster, which archives only once it is told to."""
+        report, = self.holdfast("restore", self.name, "--to", "latest", "--in-place", "--yes")["instances"]
+        warning, = report["warnings"]
+        expect(warning["code"] == "backup-pending" and "--take-over" in warning["text"], f"the next step: {report}")
+        wait_until(lambda: "--take-over" in "".join(self.shipped.warnings("shipping-fails")), SERVED_S,
+                   "status names the next step")
+        self.holdfast("backup", self.name, "--take-over")
+        self.wait_healthy()
+
     def drop_and_restore(self) -> None:
         self.follow("backup.md", "Back up now")
         self.sql("CREATE TABLE invoices AS SELECT 1 AS n")

@@ -24,7 +24,8 @@ void hf_archiver_publish(const struct hf_ship *ship)
     if (ship->by_commands)
         return;
     json_auto_t *settings = json_pack("{s:o}", "access", hf_access_export());
-    for (const char *const *key = HF_ARGV("encoded", "cluster_id", "address"); *key; key++)
+    for (const char *const *key = HF_ARGV("encoded", "cluster_id", "address", "addresses", "site");
+         *key; key++)
         (void)json_object_set(settings, *key, json_object_get(ship->order, *key));
     char *text = json_dumps(settings, JSON_COMPACT);
     const struct hf_durable_file file = {.data = text,

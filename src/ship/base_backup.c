@@ -134,6 +134,8 @@ static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
         return -EIO;
     const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
     hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
+    if (hf_owner_id(ship)[0])
+        hf_ship_set_text(base, "cluster_id", hf_owner_id(ship));
     hf_ship_set_text(base, "path", draft);
     (void)json_array_append(bases, base);
     hf_lineage_assign(shipper, bases);

@@ -2,12 +2,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/name.h"
 #include "driver/ship/stream.h"
 #include "ship/jobs.h"
 
 #define NAME "cluster.yaml"
-#define WRITER "writer.json"
 #define ENCRYPTED ".age"
 
 /* An interrupted write leaves only the draft. */
@@ -33,30 +31,13 @@ static int write_file(struct hf_ship *ship, const char *draft, const char *path)
                : r;
 }
 
-/* cluster.yaml belongs to the cluster that wrote it, for as long as that cluster owns the instance
- * through which it did. */
-static int take_ownership(struct hf_ship *ship, const char *history)
+static int record_writer(struct hf_ship *ship, const char *history)
 {
-    const char *id = hf_json_text(ship->order, "cluster_id");
-    const char *home = hf_json_text(ship->order, "cluster_home");
-    json_auto_t *ours = json_pack("{s:s, s:s}", "cluster_id", id, "instance", ship->name);
-    json_auto_t *writer = hf_repo_fetch(NULL, hf_ship_path("%s/" WRITER, history).text);
-    if (!writer && errno == EREMOTEIO)
-        return hf_store_fail(ship, history);
-    if (!id[0] || json_equal(writer, ours))
-        return 0;
-    const char *instance = hf_json_text(writer, "instance");
-    json_auto_t *owner =
-        hf_name_is(instance)
-            ? hf_repo_fetch(NULL, hf_ship_path("%s/%s/" HF_OWNER_FILE, home, instance).text)
-            : NULL;
-    if (hf_json_is(owner, "cluster_id", hf_json_text(writer, "cluster_id")) &&
-        hf_owner_judge(owner, NULL, id, 0) < 0)
-        return hf_ship_fail(ship,
-                            "%s/" NAME " belongs to another cluster, which archives %s. Give this "
-                            "cluster its own name or backup.folder",
-                            home, instance);
-    return hf_repo_write(ours, history, WRITER, true, &ship->error);
+    json_auto_t *ours =
+        json_pack("{s:s, s:s}", "cluster_id", hf_owner_id(ship), "instance", ship->name);
+    return hf_owner_id(ship)[0]
+               ? hf_repo_write(ours, history, basename(HF_OWNER_OF_CLUSTER), true, &ship->error)
+               : 0;
 }
 
 /* Earlier versions stay, because a partly rebuilt cluster may lack some of the instances. */
@@ -72,12 +53,13 @@ int hf_job_configuration(struct hf_ship *ship, json_t *ret)
         hf_ship_path("%s/.%s", history.text, hf_json_text(ship->order, "address"));
     hf_strbuf_init(&salted);
     if (!recipient || hf_ship_mounted(ship->folder, &ship->error) < 0 || hf_owner_check(ship) < 0 ||
-        hf_store_make(ship, home, 0755) < 0 || hf_store_make(ship, history.text, 0700) < 0)
+        hf_owner_check_cluster(ship, home) < 0 || hf_store_make(ship, home, 0755) < 0 ||
+        hf_store_make(ship, history.text, 0700) < 0)
         return -EIO;
     hf_strbuf_addf(&salted, "%s%s", hf_json_text(ship->order, "text"), recipient);
     struct hf_ship_path version = hf_ship_path(
         "%s/%.12s.yaml%s", history.text, hf_ship_digest_of(salted.data, salted.length).hex, suffix);
-    if (write_file(ship, draft.text, version.text) < 0 || take_ownership(ship, history.text) < 0 ||
+    if (write_file(ship, draft.text, version.text) < 0 || record_writer(ship, history.text) < 0 ||
         write_file(ship, draft.text, path.text) < 0)
         return -EIO;
     (void)hf_repo_unlink(hf_ship_path("%s/" NAME "%s", home, suffix[0] ? "" : ENCRYPTED).text);

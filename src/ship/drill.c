@@ -96,7 +96,7 @@ int hf_job_drill(struct hf_ship *ship, json_t *ret)
     if (r == 0 && due_in(ship, ret) == 0 && !(marks = hf_store_marks(ship, ship->home, unread)))
         r = -EIO;
     const char *mark = choose(marks);
-    if (mark) {
+    if (mark && (r = hf_owner_check_cluster(ship, ship->home)) == 0) {
         hf_job_say(ret);
         drill(ship, mark, ret);
         r = hf_repo_write(ret, ship->home, RESULT, true, &ship->error);

@@ -20,6 +20,7 @@ int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 int hf_job_base(struct hf_ship *ship, json_t *ret);  /* of a replica, for the primary's tidy job */
 int hf_job_flush(struct hf_ship *ship, json_t *ret); /* archives the current log file */
+int hf_job_take_over(struct hf_ship *ship, json_t *ret); /* the directory from another cluster */
 
 /* replace_job.c. The order also has "cluster" and "request", whose "action" is "restore", "upgrade"
  * or "rollback". The first two come before an operation, and change nothing. */

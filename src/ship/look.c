@@ -41,7 +41,7 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     hf_job_say(ret);
     r = look_at_folder(ship, ret);
     /* The archiver has reported the same outage. Two texts would alternate in the log. */
-    if (r < 0 && hf_ship_is_remote(ship->home) && hf_json_text(ret, "fault")[0])
+    if (r < 0 && r != -EPERM && hf_ship_is_remote(ship->home) && hf_json_text(ret, "fault")[0])
         return hf_ship_fail(ship, "%s", hf_json_text(ret, "fault"));
     if (r < 0 || !shipper->push)
         return r;

@@ -66,7 +66,8 @@ int hf_job_flush(struct hf_ship *ship, json_t *ret)
     json_auto_t *cut = json_object();
     hf_repo_use_cache(NULL);
     if (!shipper || shipper->connect(ship) < 0 || shipper->check(ship) < 0 ||
-        shipper->point(ship, cut) < 0 || shipper->seal(ship, cut) < 0)
+        (!ship->by_commands && hf_owner_renew(ship) < 0) || shipper->point(ship, cut) < 0 ||
+        shipper->seal(ship, cut) < 0)
         return -EIO;
     hf_ship_set_text(ret, "file", hf_json_text(cut, "file"));
     (void)hf_config_files_archive(ship, 0); /* the look job reports a failure */
@@ -88,9 +89,8 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
             ship, "cannot start the process that pauses the instance for the restore point: %s",
             strerror(-guard));
     if ((r = shipper->connect(ship)) < 0 || (r = shipper->check(ship)) < 0 ||
-        (r = ship->folder[0] && !ship->by_commands ? hf_owner_renew(ship) : 0) < 0 ||
-        (r = shipper->aim(ship)) < 0 || (r = step(ship)) < 0 ||
-        (r = freeze_and_cut(ship, shipper, guard, ret)) < 0)
+        (r = ship->folder[0] ? hf_owner_renew(ship) : 0) < 0 || (r = shipper->aim(ship)) < 0 ||
+        (r = step(ship)) < 0 || (r = freeze_and_cut(ship, shipper, guard, ret)) < 0)
         return r;
     hf_process_be_ordinary(0);
     json_auto_t *cut =

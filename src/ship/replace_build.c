@@ -103,7 +103,6 @@ static int build_restored(struct hf_replacement *job)
     if (hf_restore_into(&cluster, job->ship->into, job->result) < 0)
         return hf_ship_fail(job->ship, "%s", cluster.error.text);
     (void)json_array_extend(json_object_get(job->result, "warnings"), earlier);
-    (void)hf_owner_claim(job->ship); /* without a claim, the backup that follows explains more */
     if (configured_version(job) == hf_replace_version(job, new_data(job).text))
         (void)json_object_del(job->result, "bindir"); /* the backup's may be obsolete */
     return job->shipper->keep_settings(job->ship) < 0 || finish_build(job) < 0 ? -EIO

@@ -11,7 +11,6 @@
 #include "ship/replace.h"
 
 #define KILL_MS 30000U
-#define LEASE_POLL_MS 3000U
 
 /* An interrupted rebuild has moved the member's data out. Its next start would move that data back,
  * after this operation has judged the directory without it. */
@@ -162,10 +161,6 @@ static int back_up(struct hf_ship *ship, json_t *ret)
         return 0;
     if (!hf_store_has_bases(ship))
         return hf_ship_fail(ship, "backup.unpack is set, so use your backup tool");
-    while (hf_owner_check(ship) == -EAGAIN) { /* the lease of a lost cluster is running out */
-        hf_process_sleep(hf_monotonic_ms() + LEASE_POLL_MS);
-        hf_repo_refresh();
-    }
     if (hf_job_tidy(ship, ignored) < 0)
         return -EIO;
     return json_object_get(ignored, "fault")

@@ -392,6 +392,20 @@ static int tidy(struct hf_ship *ship, struct hf_delegate *delegate, json_t *ret,
     return fault.text[0] ? hf_ship_fail(ship, "%s", fault.text) : 0;
 }
 
+int hf_job_take_over(struct hf_ship *ship, json_t *ret)
+{
+    const char *cluster = hf_json_text(ship->order, "cluster_home");
+    (void)ret;
+    if (!hf_owner_id(ship)[0])
+        return hf_ship_fail(ship,
+                            "some nodes run an older version of Holdfast; upgrade them first");
+    if (make_home(ship) < 0)
+        return -EIO;
+    /* Otherwise an instance that this cluster no longer has could hold on to cluster.yaml. */
+    (void)hf_repo_unlink(hf_ship_path("%s/" HF_OWNER_OF_CLUSTER, cluster).text);
+    return hf_ship_become(ship) < 0 ? -EIO : hf_owner_take_over(ship);
+}
+
 int hf_job_tidy(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);

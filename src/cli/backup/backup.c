@@ -29,13 +29,14 @@ static int take(struct hf_backup_cluster *cluster, const char *name)
 }
 
 static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
-                   struct hf_strbuf *out)
+                   bool take_over, struct hf_strbuf *out)
 {
     const json_t *part = json_object_get(json_object_get(order, "archived"), name);
     if (!part)
         return hf_backup_fail(cluster->verb, "%s is not an instance with `backup` in cluster.yaml",
                               name);
-    if (hf_json_is(part, "way", "commands") && hf_json_text(order, "unpack")[0])
+    bool external = hf_json_is(part, "way", "commands") && hf_json_text(order, "unpack")[0];
+    if (external && !take_over)
         return hf_backup_fail(cluster->verb,
                               "backup.unpack is set, so use your backup tool to back up %s", name);
     int code = hf_backup_open(cluster);
@@ -51,6 +52,17 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
         return hf_backup_fail(cluster->verb,
                               "cannot back up %s, because it has no primary that is online", name);
     bool dry_run = cluster->options->dry_run;
+    json_auto_t *request = json_object();
+    if (take_over && !dry_run)
+        code = hf_backup_on_primary(
+            cluster,
+            (struct hf_backup_step){.word = "take-over", .instance = name, .request = request},
+            NULL);
+    if (take_over)
+        hf_strbuf_addf(out, "%s/%s %s to this cluster\n", hf_json_text(order, "home"), name,
+                       dry_run ? "would belong" : "now belongs");
+    if (code != HF_EXIT_OK || external)
+        return code;
     hf_strbuf_addf(out, "%s %s backed up to %s/%s\n", name, dry_run ? "would be" : "was",
                    hf_json_text(order, "home"), name);
     return dry_run ? HF_EXIT_OK : take(cluster, name);
@@ -103,9 +115,13 @@ int verb_backup(int argc, char **argv)
 {
     struct hf_options options;
     json_auto_t *order = NULL;
-    int code = hf_options_parse(
-        argc, argv, HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_LIST | HF_OPTION_FILE, 0, 1, "",
-        &options);
+    bool take_over = false;
+    const struct hf_own_option own_options[] = {{"take-over", &take_over, NULL}, {0}};
+    int code = hf_options_parse_own(
+        argc, argv, HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_LIST | HF_OPTION_FILE,
+        own_options, 0, 1, "", &options);
+    if (code == HF_EXIT_OK && take_over && options.list)
+        code = hf_answer_usage(argv[0], "--take-over cannot be combined with --list");
     if (code == HF_EXIT_OK && options.file && !options.list)
         code = hf_answer_usage(argv[0], "--file requires --list");
     if (code == HF_EXIT_OK)
@@ -125,7 +141,7 @@ int verb_backup(int argc, char **argv)
         return hf_backup_fail(argv[0], "no instance has backups; set `backup` in cluster.yaml");
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
-        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, &out);
+        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, take_over, &out);
         hf_repo_refresh();
         if (own == HF_EXIT_OK)
             own = list(argv[0], order, name, json_object_get(report, "instances"), &out);

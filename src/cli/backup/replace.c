@@ -99,8 +99,10 @@ static void take_result(const struct hf_backup_cluster *cluster, json_t *plan,
                           cause_of(operation, "analyze").text));
     if (was_skipped(operation, "backup") || was_skipped(operation, "archive"))
         warn(plan, "backup-pending",
-             json_sprintf("the new data has no base backup; take one now%s",
-                          cause_of(operation, "backup").text));
+             json_sprintf(
+                 "the new data has no base backup; take one now%s",
+                 cause_of(operation, was_skipped(operation, "archive") ? "archive" : "backup")
+                     .text));
     const char *name = hf_json_text(plan, "name");
     uint16_t i = hf_spec_find_instance(cluster->spec, name);
     if (i != HF_INSTANCE_NONE && cluster->spec->instances[i].copies.site[0])

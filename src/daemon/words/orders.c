@@ -151,17 +151,36 @@ static void add_word(const char *text, struct hf_strbuf *out)
     hf_strbuf_add(out, "' ");
 }
 
+/* What the other site's replicas.site can name. */
+static json_t *addresses_of(const struct hf_state *state)
+{
+    json_t *all = json_array();
+    for (uint8_t n = 0; n < state->node_end; n++)
+        if (state->spec.nodes[n].name[0])
+            (void)json_array_append_new(all, json_string(state->spec.nodes[n].public_address));
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *one = &state->spec.instances[i];
+        for (unsigned k = 0; one->name[0] && one->copies.site[0] && hf_spec_address(one, k); k++)
+            (void)json_array_append_new(all, json_string(hf_spec_address(one, k)));
+    }
+    return all;
+}
+
 void hf_order_add_writer(const struct hf_state *state, uint16_t instance, json_t *order)
 {
     if (state->format < HF_FORMAT_FOURTH)
         return;
-    bool sites = instance != HF_INSTANCE_NONE && state->spec.instances[instance].copies.site[0];
     (void)json_object_update_new(
-        order,
-        json_pack("{s:b, s:o}", "encoded",
-                  state->spec.cluster.shipping.compression == HF_COMPRESSION_ZSTD, "cluster_id",
-                  sites ? json_string("sites")
-                        : json_sprintf("%llu", (unsigned long long)state->identity)));
+        order, json_pack("{s:b, s:o, s:o}", "encoded",
+                         state->spec.cluster.shipping.compression == HF_COMPRESSION_ZSTD,
+                         "cluster_id", json_sprintf("%llu", (unsigned long long)state->identity),
+                         "addresses", addresses_of(state)));
+    if (instance == HF_INSTANCE_NONE)
+        return;
+    const struct hf_copies_spec *copies = &state->spec.instances[instance].copies;
+    (void)json_object_set_new(
+        order, "site",
+        json_sprintf("%s%s%s", copies->site, copies->site_more[0] ? "," : "", copies->site_more));
 }
 
 /* The replica that takes base backups. A synchronized one is not far behind. */

@@ -96,20 +96,36 @@ int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key
 /* ---- owner.c ---- */
 
 #define HF_OWNER_FILE "owner.json"
-#define HF_OWNER_SITES "sites" /* the "cluster_id" of an instance that two clusters share */
+#define HF_OWNER_SITES "sites" /* version 0.3.0's "cluster_id" for either of two sites */
+#define HF_OWNER_RESTORED "holdfast.restored"             /* in a data directory */
+#define HF_OWNER_OF_CLUSTER "holdfast.config/writer.json" /* in the cluster's directory */
 
-/* Fails with -EPERM if the instance's directory belongs to another cluster, and with -EAGAIN while
- * this cluster waits to take it over. Changes nothing. */
+/* What identifies this cluster in the repository; "" while it has nodes that would not. */
+const char *hf_owner_id(const struct hf_ship *ship);
+
+/* Fails with -EPERM if the instance's directory belongs to another cluster. Changes nothing. */
 int hf_owner_check(struct hf_ship *ship);
 
 /* The same as the engine's user, before it writes. It also records this cluster as the owner. */
 int hf_owner_renew(struct hf_ship *ship);
 
-/* After a restore: takes the directory over, unless its owner turns out to be running. */
-int hf_owner_claim(struct hf_ship *ship);
+/* As the engine's user: makes this cluster the owner, whoever it is now. */
+int hf_owner_take_over(struct hf_ship *ship);
 
-/* The pure part: 0, -EPERM or -EAGAIN. */
-int hf_owner_judge(const json_t *owner, const json_t *claim, const char *cluster_id,
-                   uint64_t now_ms);
+/* The files in a cluster's directory belong to the owner of the instance through which cluster.yaml
+ * was saved. Fails if that is another cluster. As root. */
+int hf_owner_check_cluster(struct hf_ship *ship, const char *home);
+
+/* Records in a data directory that a restore has produced it. */
+int hf_owner_mark_restored(struct hf_ship *ship, const char *data);
+
+struct hf_ownership {
+    json_t *owner, *writers; /* the files; NULL if missing */
+    const char *restore;     /* that produced this cluster's data; "" = none */
+    bool has_backups;
+};
+
+/* The pure part. The order has "cluster_id", "site" and "addresses". */
+bool hf_owner_admits(const json_t *order, const struct hf_ownership *found);
 
 #endif

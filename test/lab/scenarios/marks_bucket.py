@@ -112,7 +112,7 @@ def _lose_and_rebuild(life, bucket):
     expect(listed["from_ms"] < listed["to_ms"], f"no cluster is needed: {listed}")
     world.form_cluster()
     world.cluster.run(NODE, "apply", YAML, "--yes")
-    life.restore("latest")
+    life.restore_and_take_over()
     expect(life.rows() >= archived and life.sql("SELECT n FROM kept") == CANARY, "every archived row is restored")
     with life.writing() as writers:
         point = mark(life.shipped, writers, "rebuilt")

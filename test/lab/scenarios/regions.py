@@ -246,6 +246,20 @@ def test_regions_catch_up_from_backups(world):
     expect(before == _file_numbers(world, west), "the standby was not copied again")
 
 
+def test_regions_share_a_backup_directory(world):
+    """As two clusters of the same name do."""
+    east, west = world.east, world.west
+    (world.repository / "east").mkdir(0o755)
+    (world.repository / "west").symlink_to("east")
+    world.begin(backups=True)
+    east.holdfast("backup", "orders")
+    east.holdfast("demote", "orders", "--switchover")
+    _mark(west, west.wait_primary(), east, "switched")
+    west.holdfast("backup", "orders")
+    listed, = json.loads(west.holdfast("backup", "--list", "--json"))["instances"]
+    expect(len(listed["ranges"]) == 1, f"the other site continues the archive: {listed}")
+
+
 def test_regions_restore_and_upgrade(world):
     east, west = world.east, world.west
     world.begin(backups=True)

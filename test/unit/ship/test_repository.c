@@ -11,25 +11,65 @@
 #include "driver/ship/archive.h"
 #include "driver/ship/stream.h"
 
-#define RENEWED_MS 1000000000
-#define LEASE_MS 15000
-
-static void only_a_claim_without_a_renewal_takes_over(void **state)
+/* JSON with single quotes, or NULL. */
+static json_t *parse(const char *text)
 {
+    struct hf_ship_path copy = hf_ship_path("%s", text ? text : "");
+    for (char *quote = strchr(copy.text, '\''); quote; quote = strchr(quote, '\''))
+        *quote = '"';
+    json_t *json = json_loads(copy.text, 0, NULL);
+    assert_true(json || !text);
+    return json;
+}
+
+static void only_the_own_clusters_write(void **state)
+{
+    static const char east[] = "{'cluster_id': '1', 'site': 'w1,w2', 'addresses': ['e1', 'e2']}";
+    static const char west[] = "{'cluster_id': '2', 'site': 'e1,e2', 'addresses': ['w2']}";
+    static const char west_alone[] = "{'cluster_id': '2', 'addresses': ['w2']}";
+    static const char test[] = "{'cluster_id': '3', 'addresses': ['t1']}";
+    static const char test_with_site[] = "{'cluster_id': '3', 'site': 'w1,w2', 'addresses': ['w']}";
+    static const char owner[] = "{'cluster_id': '1', 'node': 'e1'}";
+    static const char sites[] = "{'cluster_id': 'sites', 'node': 'w2'}";
+    static const char writers[] = "{'cluster_id': '1', 'site': 'w1,w2', 'restores': ['known']}";
+    static const struct {
+        const char *order, *owner, *writers, *restore;
+        bool has_backups, admitted;
+    } cases[] = {
+        {test, NULL, NULL, "new", false, true}, /* a directory of its own */
+        {east, owner, writers, "new", true, true},
+        {west, owner, writers, "", true, true},
+        {west, owner, writers, "known", true, true},
+        {west_alone, owner, writers, "", true, true},
+        {west, owner, writers, "new", true, false}, /* a test network with the same addresses */
+        {test, owner, writers, "new", true, false},
+        {test, owner, writers, "", true, false}, /* from a snapshot */
+        {test_with_site, owner, writers, "known", true, false},
+        {test, NULL, writers, "new", true, true}, /* owner.json was deleted */
+        /* The other site still runs version 0.3.0. */
+        {east, sites, writers, "new", true, true},
+        {west, sites, writers, "", true, true},
+        {test_with_site, sites, writers, "", true, false},
+        /* Only version 0.3.0 has written. */
+        {east, owner, NULL, "new", true, true},
+        {test_with_site, owner, NULL, "", true, false},
+        {east, sites, NULL, "", true, true},
+        {west_alone, sites, NULL, "", true, true},
+        {test, sites, NULL, "", true, false},
+        {test_with_site, sites, NULL, "new", true, false},
+        /* Only version 0.2.0 has written. */
+        {east, NULL, NULL, "", true, true},
+        {test, NULL, NULL, "new", true, false},
+    };
     (void)state;
-    json_auto_t *owner = json_pack("{s:s, s:i, s:i}", "cluster_id", "1", "renewed_ms", RENEWED_MS,
-                                   "lease_ms", LEASE_MS);
-    json_auto_t *claim = json_pack("{s:s, s:i, s:i}", "cluster_id", "2", "seen_ms", RENEWED_MS,
-                                   "time_ms", RENEWED_MS + 1000);
-    assert_int_equal(hf_owner_judge(NULL, NULL, "2", RENEWED_MS), 0);
-    assert_int_equal(hf_owner_judge(owner, claim, "1", RENEWED_MS), 0);
-    assert_int_equal(hf_owner_judge(owner, NULL, HF_OWNER_SITES, RENEWED_MS), 0);
-    assert_int_equal(hf_owner_judge(owner, NULL, "2", UINT32_MAX), -EPERM);
-    assert_int_equal(hf_owner_judge(owner, claim, "3", UINT32_MAX), -EPERM);
-    assert_int_equal(hf_owner_judge(owner, claim, "2", RENEWED_MS + LEASE_MS), -EAGAIN);
-    assert_int_equal(hf_owner_judge(owner, claim, "2", RENEWED_MS + 1000 + LEASE_MS), 0);
-    hf_ship_set_number(owner, "renewed_ms", RENEWED_MS + 2000);
-    assert_int_equal(hf_owner_judge(owner, claim, "2", UINT32_MAX), -EPERM);
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        json_auto_t *order = parse(cases[n].order);
+        json_auto_t *stored = parse(cases[n].owner);
+        json_auto_t *listed = parse(cases[n].writers);
+        const struct hf_ownership found = {stored, listed, cases[n].restore, cases[n].has_backups};
+        if (hf_owner_admits(order, &found) != cases[n].admitted)
+            fail_msg("case %zu", n);
+    }
 }
 
 static void credentials_are_read_as_people_write_them(void **state)
@@ -125,7 +165,7 @@ static void a_truncated_or_changed_stream_is_damaged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_claim_without_a_renewal_takes_over),
+        cmocka_unit_test(only_the_own_clusters_write),
         cmocka_unit_test(credentials_are_read_as_people_write_them),
         cmocka_unit_test(only_complete_names_are_encoded_files),
         cmocka_unit_test(a_truncated_or_changed_stream_is_damaged),

@@ -357,6 +357,7 @@ static void update_drill(struct hf_host *host, struct periodic *drill)
     if (is_due(drill)) {
         json_t *input = hf_order_cluster(&state->spec);
         (void)json_object_set_new(input, "node", json_string(host->node.name));
+        hf_order_add_writer(state, HF_INSTANCE_NONE, input);
         begin(drill, input, LONG_TIMEOUT_MS);
     }
     if (hf_host_now_ms(host) >= drill->published_ms + 2 * RETRY_MS)

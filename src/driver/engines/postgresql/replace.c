@@ -190,7 +190,8 @@ int hf_postgresql_copy_settings(struct hf_ship *ship)
     for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         if (fnmatch("*.@(conf|d)", name, FNM_EXTMATCH) == 0 ||
-            fnmatch(GENERATED, name, FNM_EXTMATCH) != 0)
+            fnmatch(GENERATED, name, FNM_EXTMATCH) != 0 ||
+            (strcmp(name, HF_OWNER_RESTORED) == 0 && hf_json_is(ship->order, "kind", "upgrade")))
             r = hf_ship_run(ship, ship->data,
                             json_pack("[s, s, s, s, s, o]", "cp", "-a", "--remove-destination",
                                       "--", name, json_sprintf("%s/data", ship->into)));
