@@ -1,6 +1,6 @@
 /*
  * backlog.c - the job backlog: a former primary archives the log files that were still waiting at
- * the switchover.
+ * the switchover, and every member those that it has received and the archive lacks.
  *
  * The files first go to a spool directory on the same disk, where the server cannot recycle them.
  * For an external archive, INSTANCE/backlog/MEMBER in the backup
@@ -13,6 +13,7 @@
 #include "ship/jobs.h"
 
 #define RETRY_MS 5000u
+#define CHECK_MS 60000U  /* a replica learns of a new timeline while it runs */
 #define IDLE_MS 3600000u /* the job also runs whenever the member starts */
 
 json_t *hf_backlog_notes(const struct hf_ship *ship)
@@ -96,6 +97,12 @@ int hf_job_backlog(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     int r = shipper && shipper->fill_spool ? archive_backlog(ship, shipper, ret) : 0;
-    hf_ship_set_number(ret, "next_ms", r < 0 ? RETRY_MS : IDLE_MS);
+    uint64_t next_ms = r < 0 ? RETRY_MS : IDLE_MS;
+    /* The primary reports an unavailable repository, and a gap that remains. */
+    if (r == 0 && shipper && shipper->archive_received) {
+        int received = shipper->archive_received(ship);
+        next_ms = received < 0 && received != -EPERM ? RETRY_MS : CHECK_MS;
+    }
+    hf_ship_set_number(ret, "next_ms", next_ms);
     return r;
 }

@@ -25,7 +25,8 @@
 #include "base/program.h"
 #include "base/strbuf.h"
 
-#define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
+#define HF_SHIP_JOINED "joined.json" /* in an instance's directory; see ship/gaps.c */
+#define HF_SHIP_SWITCH_S 60          /* a log file with something in it is finished after so long */
 
 #define HF_SHIP_ENVIRONMENT                                                                        \
     ((const char *const[]){"PATH=/usr/local/bin:/usr/bin:/bin", "TZ=UTC", "HOME=/nonexistent",     \
@@ -112,6 +113,14 @@ struct hf_shipper {
     int (*archived)(struct hf_ship *ship, json_t *ret);
     const char *spool;
 
+    /* After a promotion; either may be NULL. On any member, `archive_received` archives the missing
+     * files that it has from a former primary. On the primary, `join` continues the former line
+     * from its archived `end` up to the first base backup of the current line, and records that in
+     * `joined`. If it cannot, it names the first file with transactions that stay missing. */
+    int (*archive_received)(struct hf_ship *ship);
+    int (*join)(struct hf_ship *ship, const json_t *end, const json_t *base, json_t *joined,
+                struct hf_ship_path *ret_missing);
+
     /* For a backup directory with the log of several databases; either may be NULL. The first
      * replaces the names of a point's log files by those under which they are stored. The second
      * returns whether a file belongs neither to this database nor to a kept base backup. */
@@ -153,7 +162,8 @@ struct hf_shipper {
      * history. `locate` then makes it a cut that has every commit before time_ms and no later
      * change. It returns 1, or 0 if the log ends before time_ms. It sets "commit_ms" to the last
      * included commit, and "resume" to the position at which a scan for a later time can begin.
-     * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails.
+     * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails. It sets
+     * "running_ms" to the start of an included statement that may have ended after time_ms.
      */
     int (*describe)(struct hf_ship *ship, json_t *point);
     void (*extend)(struct hf_ship *ship, const json_t *archived_names, json_t *point);

@@ -4,7 +4,8 @@
  * Logs that exist only for the replica are removed once it has them, except for the last
  * RECENT_BYTES, or after the server's expiry time if one is set. Any log is removed if it endangers
  * the disk; a replica that needed it is rebuilt. A primary that archives its logs removes only
- * archived ones. Logs that were deleted by hand are replaced and removed from the index.
+ * archived ones, and its replicas keep theirs for a day in case they must supply them
+ * (ship_join.c). Logs that were deleted by hand are replaced and removed from the index.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -110,6 +111,8 @@ uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
     bool listed = hf_mariadb_do(&own, request, settings, until_ms) &&
                   hf_mariadb_do(&own, request, "SHOW BINARY LOGS", until_ms) && logs.first &&
                   !strpbrk(logs.newest, "'\\");
+    if (!logs.expiry_s && request->engine.ship[0])
+        logs.expiry_s = HF_MARIADB_KEEP_S;
     unsigned stays = listed ? first_to_stay(request, &logs, needed) : 0;
     if (stays > logs.first) {
         char statement[256];

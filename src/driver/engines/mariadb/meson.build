@@ -60,6 +60,8 @@ driver_sources += files(
   'restore_split.c',
   'ship.c',
   'ship_base.c',
+  'ship_join.c',
+  'ship_unlogged.c',
   'slips.c',
   'start.c',
   'stop.c',

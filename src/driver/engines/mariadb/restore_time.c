@@ -5,25 +5,12 @@
 #include <unistd.h>
 
 #include "base/theirs.h"
+#include "driver/engines/mariadb/binlog.h"
 #include "driver/engines/mariadb/shipper.h"
 
-#define FIRST_EVENT 4
-#define QUERY_EVENT 2
-#define GTID_EVENT 162 /* begins a transaction, and has the start time of its last statement */
+#define FIRST_EVENT HF_BINLOG_FIRST_EVENT
 
-enum {
-    MYSQL_GTID_EVENT = 33,
-    MYSQL_TAGGED_GTID_EVENT = 42,
-    COMMIT_TIME_AT = 61,
-    COMMIT_TIME_BYTES = 7
-};
-
-struct __attribute__((packed)) event {
-    uint32_t time_s;
-    uint8_t type;
-    uint32_t server, length, next;
-    uint16_t flags;
-};
+enum { COMMIT_TIME_AT = 61, COMMIT_TIME_BYTES = 7, REPLICATED_BIT = 55 };
 
 struct __attribute__((packed)) query {
     uint32_t thread, took_s;
@@ -40,57 +27,85 @@ void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point)
     }
 }
 
-static bool begins(const struct event *event)
+/* MySQL's commit time. That of a replicated transaction is followed by the original one. */
+static uint32_t commit_time(int fd, off_t offset)
 {
-    return event->type == GTID_EVENT || event->type == MYSQL_GTID_EVENT ||
-           event->type == MYSQL_TAGGED_GTID_EVENT;
+    uint64_t commit_us = 0;
+    if (pread(fd, &commit_us, COMMIT_TIME_BYTES, offset) != COMMIT_TIME_BYTES ||
+        (commit_us >> REPLICATED_BIT &&
+         pread(fd, &commit_us, COMMIT_TIME_BYTES, offset + COMMIT_TIME_BYTES) != COMMIT_TIME_BYTES))
+        return 0;
+    return (uint32_t)(commit_us / 1000000);
 }
 
 /* The latest time that an event proves for its transaction, or 0. Only a query event has a
- * duration: DDL, and the COMMIT that follows changes to a non-transactional table. */
-static uint32_t time_of(int fd, off_t offset, const struct event *event)
+ * duration: DDL, and the COMMIT that follows changes to a non-transactional table. A server's own
+ * transaction commits after the file was begun. */
+static uint32_t time_of(int fd, off_t offset, const struct hf_binlog_event *event,
+                        const struct hf_binlog_event *first)
 {
     struct query query;
-    uint64_t commit_us = 0; /* the highest bit is a flag */
-    if (event->type == MYSQL_GTID_EVENT &&
-        pread(fd, &commit_us, COMMIT_TIME_BYTES, offset + COMMIT_TIME_AT) == COMMIT_TIME_BYTES)
-        return (uint32_t)((commit_us & (UINT64_MAX >> 9)) / 1000000);
-    if (event->type == QUERY_EVENT &&
+    if (event->type == HF_BINLOG_MYSQL_GTID)
+        return commit_time(fd, offset + COMMIT_TIME_AT);
+    if (event->type == HF_BINLOG_QUERY &&
         pread(fd, &query, sizeof(query), offset + (off_t)sizeof(*event)) == (ssize_t)sizeof(query))
         return event->time_s + query.took_s;
-    return begins(event) ? event->time_s : 0;
+    if (!hf_binlog_begins(event))
+        return 0;
+    return event->server == first->server && first->time_s > event->time_s ? first->time_s
+                                                                           : event->time_s;
+}
+
+struct transaction {
+    off_t start;
+    uint64_t ended_s;
+    uint64_t running_s; /* its start, if it ran for long and its end is unknown */
+};
+
+static void include(const struct transaction *transaction, json_t *point)
+{
+    if (!transaction->ended_s)
+        return;
+    hf_ship_set_number(point, "commit_ms", transaction->ended_s * 1000);
+    hf_ship_set_number(point, "running_ms", transaction->running_s * 1000);
 }
 
 /* The log has whole seconds, so all transactions in the target's second are left out. */
 static bool scan_file(int fd, uint64_t time_ms, off_t *offset, json_t *point)
 {
-    struct event event;
+    struct hf_binlog_event first = {0};
+    struct hf_binlog_event event;
     off_t size = lseek(fd, 0, SEEK_END);
-    off_t start = *offset; /* of the current transaction */
-    uint64_t ended_s = 0;
-    bool found = false;
-    while (!found && pread(fd, &event, sizeof(event), *offset) == (ssize_t)sizeof(event) &&
-           event.length >= sizeof(event) && *offset + event.length <= size) {
-        if (begins(&event) && ended_s)
-            hf_ship_set_number(point, "commit_ms", ended_s * 1000);
-        if (begins(&event)) {
-            start = *offset;
-            ended_s = 0;
+    struct transaction current = {.start = *offset};
+    uint32_t last_s = 0;
+    (void)hf_binlog_read(fd, FIRST_EVENT, size, &first);
+    for (; hf_binlog_read(fd, *offset, size, &event); *offset += event.length) {
+        if (hf_binlog_begins(&event)) {
+            include(&current, point);
+            bool ran = event.type == HF_BINLOG_GTID && event.server == first.server &&
+                       event.time_s + 1 < first.time_s;
+            current = (struct transaction){*offset, 0, ran ? event.time_s : 0};
         }
-        uint32_t time_s = time_of(fd, *offset, &event);
-        ended_s = time_s > ended_s ? time_s : ended_s;
-        found = ended_s >= time_ms / 1000;
-        *offset = found ? start : *offset + event.length;
+        uint32_t time_s = time_of(fd, *offset, &event, &first);
+        if (event.type == HF_BINLOG_QUERY && time_s >= first.time_s)
+            current.running_s = 0;
+        current.ended_s = time_s > current.ended_s ? time_s : current.ended_s;
+        last_s = event.time_s;
+        if (current.ended_s >= time_ms / 1000) {
+            *offset = current.start;
+            return true;
+        }
     }
-    if (!found && ended_s)
-        hf_ship_set_number(point, "commit_ms", ended_s * 1000);
-    return found;
+    include(&current, point);
+    if (last_s < time_ms / 1000) /* the file was closed before the target */
+        (void)json_object_del(point, "running_ms");
+    return false;
 }
 
 off_t hf_mariadb_find_after(int fd, off_t offset, const char *gtids)
 {
     struct __attribute__((packed)) {
-        struct event event;
+        struct hf_binlog_event event;
         uint64_t sequence;
         uint32_t domain;
     } head;
@@ -98,14 +113,16 @@ off_t hf_mariadb_find_after(int fd, off_t offset, const char *gtids)
            head.event.length >= sizeof(head.event);
          offset += head.event.length) {
         uint64_t last = 0;
-        for (const char *at = gtids; at && head.event.type == GTID_EVENT; at = strchr(at, ',')) {
+        for (const char *at = gtids; at && head.event.type == HF_BINLOG_GTID;
+             at = strchr(at, ',')) {
             at += *at == ',';
             const char *server = strchr(at, '-');
             const char *sequence = server ? strchr(server + 1, '-') : NULL;
             if (sequence && strtoul(at, NULL, 10) == head.domain)
                 last = strtoull(sequence + 1, NULL, 10);
         }
-        if (begins(&head.event) && (head.event.type != GTID_EVENT || head.sequence > last))
+        if (hf_binlog_begins(&head.event) &&
+            (head.event.type != HF_BINLOG_GTID || head.sequence > last))
             return offset;
     }
     return -1;

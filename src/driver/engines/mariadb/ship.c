@@ -23,7 +23,9 @@
 #include "driver/engines/mariadb/shipper.h"
 
 #define RECORD HF_MARIADB_RECORD
-#define PURGE_MS 86400000 /* so long a shipped file stays with the server, for who follows it */
+#define RECENT_S                                                                                   \
+    600 /* a new line begins with files of this age; no base backup needs older ones               \
+         */
 #define OPEN_MS 60000u
 #define EMPTY 4u /* bytes before a file's first event */
 
@@ -204,7 +206,8 @@ static json_t *read_record(const struct hf_ship *ship)
     hf_ship_set_text(record, "stem", log_now.stem.text);
     unsigned next = log_now.number;
     while (!hf_json_int(record, "next") && next > 1 &&
-           hf_theirs_stat(ship->user, path_of(next - 1).text, &found) == 0)
+           hf_theirs_stat(ship->user, path_of(next - 1).text, &found) == 0 &&
+           (ship->by_commands || found.st_mtime + RECENT_S > time(NULL)))
         next--;
     if (!hf_json_int(record, "next"))
         hf_ship_set_number(record, "next", next);
@@ -250,6 +253,26 @@ static int push_one(struct hf_ship *ship, unsigned number)
     return r;
 }
 
+/* MariaDB logs only the start time of an autocommit statement. If it commits in a file that was
+ * begun later, a restore can at least tell that it ran for long (restore_time.c). Statements
+ * that wait for a replica or a backup do not count, because a rotation could wait too. */
+static bool has_long_statement(struct hf_ship *ship, uint64_t file_age_ms)
+{
+    json_auto_t *rows = json_array();
+    if (hf_ship_dialect(ship)->kind == HF_ENGINE_MARIADB)
+        (void)hf_mariadb_ship_ask(
+            ship,
+            hf_ship_path("SELECT 1 FROM information_schema.processlist WHERE command IN ('Query', "
+                         "'Execute') AND time_ms BETWEEN 2000 AND %llu AND info RLIKE "
+                         "'(?is)^([[:space:]]|/[*].*?[*]/)*(insert|update|delete|replace|load)' "
+                         "AND NOT EXISTS (SELECT 1 FROM information_schema.processlist WHERE state "
+                         "RLIKE 'semi-sync|backup lock') LIMIT 1",
+                         (unsigned long long)file_age_ms + 2000)
+                .text,
+            rows);
+    return json_array_size(rows) > 0;
+}
+
 /* Finishes a file that has something in it, once it is old enough. */
 static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
 {
@@ -257,8 +280,9 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
     uint64_t now_ms = hf_wall_ms(), then_ms = hf_json_uint(record, "switched_ms");
     int r = hf_mariadb_ship_ask(
         ship, "SELECT MD5(" HF_SQL("@@gtid_binlog_state", "@@global.gtid_executed") ")", rows);
-    if (r < 0 || strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(record, "state")) == 0 ||
-        now_ms - then_ms < HF_SHIP_SWITCH_S * 1000u)
+    bool due = strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(record, "state")) != 0 &&
+               now_ms - then_ms >= HF_SHIP_SWITCH_S * 1000u;
+    if (r < 0 || (!due && !has_long_statement(ship, now_ms - then_ms)))
         return r;
     hf_ship_set_text(record, "state", hf_ship_cell(rows, 0, 0));
     hf_ship_set_number(record, "switched_ms", now_ms);
@@ -277,7 +301,7 @@ static void purge(struct hf_ship *ship, unsigned next)
         hf_mariadb_ship_ask(ship, "SELECT" HF_SQL_EXPIRY_S, rows) < 0)
         return;
     uint64_t expiry_s = strtoull(hf_ship_cell(rows, 0, 0), NULL, 10);
-    uint64_t before_s = hf_wall_ms() / 1000 - (expiry_s ? expiry_s : PURGE_MS / 1000);
+    uint64_t before_s = hf_wall_ms() / 1000 - (expiry_s ? expiry_s : HF_MARIADB_KEEP_S);
     if ((uint64_t)found.st_mtime < before_s)
         before_s = (uint64_t)found.st_mtime;
     if (hf_mariadb_ship_ask(ship, "SET time_zone = '+00:00'", NULL) == 0)
@@ -300,6 +324,14 @@ static int start_new_line(struct hf_ship *ship)
     return write_record(ship, record);
 }
 
+/* Another primary may have continued this line (ship_join.c), and this server may have purged its
+ * own file of that number since. */
+static bool was_continued(const struct hf_ship *ship, unsigned next)
+{
+    return !ship->by_commands && hf_theirs_access(ship->user, path_of(next).text, F_OK) < 0 &&
+           errno == ENOENT && hf_archive_has(ship, shipped_name(next).text);
+}
+
 /* True if the server's current file number is archived already, or if a different file has taken
  * the number of one that was not archived yet. */
 static bool number_is_reused(const struct hf_ship *ship)
@@ -307,7 +339,8 @@ static bool number_is_reused(const struct hf_ship *ship)
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
     return (hf_json_int(record, "line") == log_now.line &&
             (hf_json_int(record, "next") > log_now.number ||
-             hf_mariadb_log_was_replaced(ship, record, log_now.stem.text))) ||
+             hf_mariadb_log_was_replaced(ship, record, log_now.stem.text) ||
+             was_continued(ship, (unsigned)hf_json_int(record, "next")))) ||
            (!ship->by_commands && hf_archive_has(ship, shipped_name(log_now.number).text));
 }
 
@@ -465,7 +498,8 @@ static int base(struct hf_ship *ship, const char *directory, json_t *manifest)
 
 static int base_request(struct hf_ship *ship, json_t *at)
 {
-    return hf_ship_dialect(ship)->base_request(ship, at);
+    int r = hf_mariadb_summarize_tables(ship, at);
+    return r < 0 ? r : hf_ship_dialect(ship)->base_request(ship, at);
 }
 
 static int has_replayed(struct hf_ship *ship, const json_t *request)
@@ -476,7 +510,8 @@ static int has_replayed(struct hf_ship *ship, const json_t *request)
     if (hf_theirs_access(ship->user, hf_ship_path("%s/" HF_MARIADB_SKIPPED, ship->data).text,
                          F_OK) == 0)
         return hf_ship_fail(ship, "the replica has skipped changes");
-    return hf_ship_dialect(ship)->has_replayed(ship, request);
+    int r = hf_ship_dialect(ship)->has_replayed(ship, request);
+    return r > 0 && hf_mariadb_compare_tables(ship, request) < 0 ? -EIO : r;
 }
 
 static int adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest)
@@ -495,6 +530,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .has_replayed = has_replayed,
     .adopt_base = adopt_base,
     .config_files = hf_mariadb_config_files,
+    .join = hf_mariadb_join,
     .identify = hf_mariadb_identify,
     .continues = continues,
     .log_is_corrupt = hf_mariadb_log_is_corrupt,

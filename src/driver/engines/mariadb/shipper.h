@@ -16,6 +16,7 @@
 #define HF_MARIADB_RECORD "holdfast-shipped.json" /* in the data directory */
 #define HF_MARIADB_SHIPPED "%u.%06u"
 #define HF_MARIADB_OFFSET_BITS 40
+#define HF_MARIADB_KEEP_S 86400U /* for which an archived instance keeps logs without an expiry */
 
 extern const struct hf_shipper hf_mariadb_shipper;
 
@@ -91,6 +92,18 @@ int hf_mariadb_base_request(struct hf_ship *ship, json_t *point);
 int hf_mariadb_has_replayed(struct hf_ship *ship, const json_t *request);
 int hf_mariadb_adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest);
 struct hf_ship_path hf_mariadb_identify(const json_t *manifest);
+
+/* ---- ship_join.c ---- */
+
+int hf_mariadb_join(struct hf_ship *ship, const json_t *end, const json_t *base, json_t *joined,
+                    struct hf_ship_path *ret_missing);
+
+/* ---- ship_unlogged.c ---- */
+
+/* On the primary, adds a summary of its tables to a request for a base backup. On a replica that
+ * has replayed the request, fails if the summary shows a change that was not replicated. */
+int hf_mariadb_summarize_tables(struct hf_ship *ship, json_t *request);
+int hf_mariadb_compare_tables(struct hf_ship *ship, const json_t *request);
 
 /* ---- restore_time.c ---- */
 

@@ -12,8 +12,9 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy.h"
-#include "driver/ship/ship.h"
 
 #define ASK_MS 200u
 
@@ -75,20 +76,34 @@ void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_conne
         make_slot(own, HF_COPY_SITE, until_ms);
 }
 
+/* The start of the oldest segment that waits for the archiver, or NULL. A waiting history file
+ * stands for all WAL from before the promotion. */
+#define UNARCHIVED_SQL                                                                             \
+    "(SELECT min(CASE WHEN length(name) = 30 THEN (substr(name, 9, 8) || '/0')::pg_lsn + "         \
+    "('x' || substr(name, 17, 8))::bit(32)::bigint * "                                             \
+    "pg_size_bytes(current_setting('wal_segment_size')) ELSE '0/0' END) "                          \
+    "FROM pg_ls_archive_statusdir() WHERE name ~ '^[0-9A-F]+([.]history)?[.]ready$')"
+
 /* pg_rewind reads back to the last checkpoint that the next primary also has. The primary's own
- * slot therefore moves to a checkpoint only when the synchronous replicas have received it. */
-static void advance_own_slot(const struct hf_driver_copy *copy, struct hf_connection *own)
+ * slot therefore moves to a checkpoint only when the synchronous replicas have received it. The
+ * replicas mirror this slot, so it also makes them keep the WAL that is not archived yet. */
+static void advance_own_slot(const struct hf_driver_request *request, struct hf_connection *own)
 {
+    const struct hf_driver_copy *copy = &request->copy;
+    bool archives = request->engine.ship[0] && !copy->standby;
     uint64_t until_ms = hf_monotonic_ms() + 10 * ASK_MS;
     struct hf_ship_path statement = hf_ship_path(
-        "SELECT CASE WHEN slot_name = '%s' AND restart_lsn < redo_lsn AND (SELECT count(*) FROM "
+        "SELECT CASE WHEN slot_name = '%s' AND restart_lsn < kept AND (SELECT count(*) FROM "
         "pg_stat_get_wal_senders() WHERE sync_priority > 0 AND flush_lsn > checkpoint_lsn) >= %d "
-        "THEN pg_replication_slot_advance(slot_name, redo_lsn)::text END "
-        "FROM pg_get_replication_slots(), pg_control_checkpoint() "
+        "THEN pg_replication_slot_advance(slot_name, kept)::text END "
+        "FROM pg_get_replication_slots(), (SELECT checkpoint_lsn, least(redo_lsn, %s) AS kept "
+        "FROM pg_control_checkpoint() OFFSET 0) last "
         "WHERE NOT active AND starts_with(slot_name, '" HF_COPY_PREFIX "')",
-        copy->members[copy->self], __builtin_popcount(copy->awaited));
+        copy->members[copy->self], __builtin_popcount(copy->awaited),
+        archives ? UNARCHIVED_SQL : "NULL");
     make_slot(own, copy->members[copy->self], until_ms);
-    (void)hf_postgresql_own_ask(own, statement.text, until_ms);
+    if (!archives || !hf_postgresql_has_file(&request->engine, HF_POSTGRESQL_RECEIVED))
+        (void)hf_postgresql_own_ask(own, statement.text, until_ms);
 }
 
 void hf_postgresql_tend_slots(const struct hf_driver_request *request,
@@ -128,5 +143,5 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
     if (connection->state == HF_CONNECTION_ASKING)
         hf_connection_close(connection);
     if (request->copy.replicated && request->copy.leads)
-        advance_own_slot(&request->copy, connection);
+        advance_own_slot(request, connection);
 }

@@ -66,6 +66,7 @@ driver_sources += files(
   'ship.c',
   'ship_base.c',
   'ship_continuity.c',
+  'ship_received.c',
   'ship_summary.c',
   'ship_verify.c',
   'slips.c',

@@ -354,6 +354,7 @@ const struct hf_shipper hf_postgresql_shipper = {
     .config_files = config_files,
     .put = hf_postgresql_put,
     .fill_spool = hf_postgresql_fill_spool,
+    .archive_received = hf_postgresql_archive_received,
     .archived = archived,
     .spool = HF_POSTGRESQL_SPOOL,
     .stored_names = hf_postgresql_stored_names,

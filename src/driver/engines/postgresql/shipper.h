@@ -32,6 +32,11 @@ int hf_postgresql_base_request(struct hf_ship *ship, json_t *point);
 int hf_postgresql_has_replayed(struct hf_ship *ship, const json_t *request);
 int hf_postgresql_adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest);
 
+/* ---- ship_received.c ---- */
+
+#define HF_POSTGRESQL_RECEIVED "holdfast.unarchived" /* in the data directory */
+int hf_postgresql_archive_received(struct hf_ship *ship);
+
 /* ---- ship_summary.c ---- */
 
 struct hf_archive_summary hf_postgresql_summarize(struct hf_ship *ship, const char *path);
