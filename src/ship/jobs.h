@@ -82,11 +82,39 @@ void hf_base_backup_remove_unfinished(const struct hf_ship *ship, const json_t *
 json_t *hf_range_list(struct hf_ship *cluster, const char *name);
 
 /* For the tidy job: sets "ranges" to the newest ranges, and saves how far the log has been read.
- * Returns whether recovery from the newest base backup is blocked, so that a new one is needed. */
+ * Returns whether recovery from the newest base backup is blocked or ambiguous, so that a new one
+ * is needed. */
 bool hf_range_update(struct hf_ship *ship, json_t *ret);
 
-/* The restore point that an order asks for: computed for "target_ms", or else the stored "mark". */
+/* The restore point that an order asks for: computed for "target_ms", or else the stored "mark".
+ * "from_base" names a base backup, and thereby chooses among several histories. */
 json_t *hf_range_target(struct hf_ship *cluster);
+
+/* ---- histories.c, as the engine's user ---- */
+
+/* Describes the history of each base backup, and judges it. names: the archived log files. joined:
+ * the contents of HF_SHIP_JOINED, or NULL.
+ *   time_ms, cluster_id  from the manifest
+ *   database, line       identify the backup's database, and its line in that
+ *   history              the line that its log leads to, through promotions
+ *   ended_ms             when the last file of that was closed; 0 = unknown
+ *   promoted_to          the line of a promotion that the backup's own line has continued beyond,
+ *   outlives             and whether it has continued for longer than that line */
+json_t *hf_histories_read(struct hf_ship *ship, const json_t *bases, const json_t *names,
+                          const json_t *joined);
+
+/* The pure part. It sets:
+ *   cluster    the admitted cluster that wrote the history; "" = unknown
+ *   foreign    another cluster took the backup
+ *   stays      another cluster made the promotion, which a restore must not follow
+ *   ambiguous  a restore from the backup might follow another cluster's history */
+void hf_histories_judge(json_t *histories);
+
+/* The names without those that lead a shipper's `extend` to another line. */
+json_t *hf_histories_without_promotions(const struct hf_shipper *shipper, const json_t *names);
+
+/* When the server finished a log file; 0 = not recorded. */
+uint64_t hf_histories_closed_ms(const struct hf_ship *ship, const char *name);
 
 /* ---- store.c; what returns JSON is the caller's, or NULL with ship->error ---- */
 
@@ -196,6 +224,15 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 
 /* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
 void hf_verify_save_report(struct hf_verifier *v);
+
+/* ---- gaps.c, as the engine's user ---- */
+
+/* Lets the primary supply the log before its first base backup. cuts: of all restore points. */
+int hf_gaps_close(struct hf_ship *ship, const json_t *cuts, const json_t *now);
+
+/* Adds the files that are missing between base backups within the retention period to v->damaged.
+ */
+void hf_gaps_report(struct hf_verifier *v, const json_t *bases);
 
 /* ---- config_files.c, as the engine's user ---- */
 

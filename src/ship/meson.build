@@ -8,6 +8,8 @@ ship_lib_sources = files(
   'delegate.c',
   'drill.c',
   'external.c',
+  'gaps.c',
+  'histories.c',
   'lineage.c',
   'login.c',
   'look.c',

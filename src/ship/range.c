@@ -17,6 +17,7 @@
 
 #define SCANNED "scanned.json"
 #define STATUS_RANGES 10U
+#define CHOICES 5U
 
 struct archive {
     struct hf_ship ship;
@@ -27,6 +28,7 @@ struct archive {
      * log up to the first gap, and "last" is the original name of the last of those files. */
     json_t *bases;
     json_t *scanned; /* by base backup: where the last scan of its log stopped */
+    json_t *joined;  /* HF_SHIP_JOINED */
 };
 
 static void close_archive(struct archive *archive)
@@ -35,24 +37,12 @@ static void close_archive(struct archive *archive)
     json_decref(archive->bases);
     json_decref(archive->names);
     json_decref(archive->scanned);
+    json_decref(archive->joined);
 }
 
 static uint64_t later(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
-}
-
-/* When the server finished a log file; 0 = not recorded. */
-static uint64_t closed_ms(const struct archive *archive, const char *name)
-{
-    struct hf_stored stored;
-    if (hf_archive_find(&archive->ship, HF_ARCHIVE_LOG, name, &stored) ||
-        hf_ship_is_remote(archive->ship.home))
-        return stored.closed_ms;
-    json_auto_t *record = hf_ship_read(
-        archive->ship.user,
-        hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", archive->ship.home, name).text);
-    return hf_json_uint(record, "closed_ms");
 }
 
 /* Whether a log file of owner's database is in the unbroken log of a base backup. */
@@ -71,7 +61,10 @@ static bool follow_log(struct archive *archive, json_t *base, const json_t *inta
 {
     struct hf_ship_path own = hf_ship_path("%s", hf_json_text(base, "file"));
     json_auto_t *files = json_array();
-    archive->shipper->extend(&archive->ship, archive->names, base);
+    json_auto_t *names = hf_json_bool(json_object_get(base, "history"), "stays")
+                             ? hf_histories_without_promotions(archive->shipper, archive->names)
+                             : json_incref(archive->names);
+    archive->shipper->extend(&archive->ship, names, base);
     archive->shipper->needs(base, hf_json_text(base, "first"), files);
     json_auto_t *chain = json_deep_copy(files);
     if (archive->shipper->stored_names)
@@ -84,6 +77,27 @@ static bool follow_log(struct archive *archive, json_t *base, const json_t *inta
     (void)json_object_set(base, "chain", chain);
     (void)json_object_set(base, "last", json_array_get(files, count - 1));
     return count && (count == json_array_size(files) || reaches(archive, base, base, own.text));
+}
+
+/* Leaves out the base backups of other clusters, or all but the one that the order names. */
+static void select_bases(struct archive *archive)
+{
+    const char *chosen = hf_json_text(archive->ship.order, "from_base");
+    json_auto_t *histories =
+        hf_histories_read(&archive->ship, archive->bases, archive->names, archive->joined);
+    for (size_t b = json_array_size(archive->bases); b-- > 0;) {
+        json_t *base = json_array_get(archive->bases, b);
+        json_t *history = json_array_get(histories, b);
+        (void)json_object_set(base, "history", history);
+        if (chosen[0]) {
+            (void)json_object_set(history, "stays",
+                                  json_boolean(json_object_get(history, "promoted_to")));
+            (void)json_object_del(history, "ambiguous");
+        }
+        if (chosen[0] ? strcmp(basename(hf_json_text(base, "path")), chosen) != 0
+                      : hf_json_bool(history, "foreign"))
+            (void)json_array_remove(archive->bases, b);
+    }
 }
 
 /* Runs as the engine's user. */
@@ -106,6 +120,7 @@ static int find_usable(void *argument)
         else if (!hf_ship_is_remote(path.text) && errno == EACCES)
             return hf_store_fail(&archive->ship, path.text);
     }
+    select_bases(archive);
     for (size_t b = 0; b < json_array_size(archive->bases); b++) {
         json_t *base = json_array_get(archive->bases, b);
         if (follow_log(archive, base, intact) && hf_verify_base(&verifier, base))
@@ -120,6 +135,7 @@ static int read_archive(struct archive *archive)
     struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
     hf_archive_forget();
     archive->scanned = hf_repo_read(ship->user, hf_ship_path("%s/" SCANNED, ship->home).text);
+    archive->joined = hf_repo_read(ship->user, hf_ship_path("%s/" HF_SHIP_JOINED, ship->home).text);
     archive->shipper = hf_store_shipper(ship);
     archive->bases = hf_store_bases(ship);
     if (!archive->shipper || !archive->bases)
@@ -206,11 +222,33 @@ static uint64_t last_closed_ms(const struct archive *archive, const json_t *base
 {
     const json_t *chain = json_object_get(base, "chain");
     for (size_t n = json_array_size(chain); n-- > 0;) {
-        uint64_t time_ms = closed_ms(archive, json_string_value(json_array_get(chain, n)));
+        uint64_t time_ms =
+            hf_histories_closed_ms(&archive->ship, json_string_value(json_array_get(chain, n)));
         if (time_ms < until_ms)
             return time_ms;
     }
     return 0;
+}
+
+/* Whether the log of a base backup continues to the one at index n. After a switchover and back, it
+ * can pass that one and lead to a later one. */
+static bool leads_to(const struct archive *archive, const json_t *base, size_t n)
+{
+    struct hf_ship_path identity = hf_store_identity(base);
+    uint64_t time_ms = hf_json_uint(json_array_get(archive->bases, n), "time_ms");
+    for (void *at = json_object_iter(archive->joined); at;
+         at = json_object_iter_next(archive->joined, at))
+        if (hf_json_uint(json_object_iter_value(at), "until_ms") >= time_ms &&
+            reaches(archive, base, base, hf_json_text(json_object_iter_value(at), "file")))
+            return true;
+    for (; n < json_array_size(archive->bases); n++) {
+        const json_t *next = json_array_get(archive->bases, n);
+        if (reaches(archive, base, next, hf_json_text(next, "first")))
+            return true;
+        if (strcmp(hf_store_identity(next).text, identity.text) != 0)
+            break;
+    }
+    return false;
 }
 
 /* The next base backup that is usable or belongs to another history, or NULL. */
@@ -218,8 +256,7 @@ static const json_t *successor(const struct archive *archive, size_t b, bool *re
 {
     for (size_t n = b + 1; n < json_array_size(archive->bases); n++) {
         const json_t *next = json_array_get(archive->bases, n);
-        *ret_continuous =
-            reaches(archive, json_array_get(archive->bases, b), next, hf_json_text(next, "first"));
+        *ret_continuous = leads_to(archive, json_array_get(archive->bases, b), n);
         if (!*ret_continuous || hf_json_bool(next, "usable"))
             return next;
     }
@@ -288,7 +325,9 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret)
     }
     if (json_object_size(scanned) && !json_equal(scanned, archive.scanned))
         (void)hf_repo_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
-    return hf_json_bool(base, "blocked");
+    const json_t *history = json_object_get(base, "history");
+    return hf_json_bool(base, "blocked") || hf_json_bool(history, "outlives") ||
+           (hf_json_bool(history, "ambiguous") && !json_object_get(base, "cluster_id"));
 }
 
 json_t *hf_range_list(struct hf_ship *cluster, const char *name)
@@ -344,7 +383,7 @@ static bool has_newer_log(const struct archive *archive, uint64_t to_ms)
 {
     for (size_t n = json_array_size(archive->names); n-- > 0;) {
         const char *name = json_string_value(json_array_get(archive->names, n));
-        uint64_t time_ms = closed_ms(archive, name);
+        uint64_t time_ms = hf_histories_closed_ms(&archive->ship, name);
         if (time_ms ? time_ms > to_ms : is_unreachable(archive, name))
             return true;
     }
@@ -367,10 +406,43 @@ static int choose_base(struct archive *archive, uint64_t target_ms)
         if (earliest_ms <= target_ms)
             return (int)b;
     }
+    if (!earliest_ms && hf_json_text(ship->order, "from_base")[0])
+        return hf_ship_fail(ship, "%s/base has no usable base backup named %.80s", ship->home,
+                            hf_json_text(ship->order, "from_base"));
     if (!earliest_ms)
         return hf_ship_fail(ship, "%s has no usable base backup", ship->home);
     return hf_ship_fail(ship, "the earliest recoverable time is %s; see `holdfast backup --list`",
                         utc_text(earliest_ms).text);
+}
+
+/* Names the last base backup of each history, up to the one at index b. */
+static int refuse_ambiguous(struct archive *archive, size_t b)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP choices;
+    json_auto_t *seen = json_object();
+    hf_strbuf_init(&choices);
+    for (size_t n = b + 1; n-- > 0 && json_object_size(seen) < CHOICES;) {
+        const json_t *base = json_array_get(archive->bases, n);
+        const json_t *history = json_object_get(base, "history");
+        if (!hf_json_bool(base, "usable") ||
+            json_object_get(seen, hf_json_text(history, "history")))
+            continue;
+        (void)json_object_set(seen, hf_json_text(history, "history"), json_true());
+        hf_strbuf_addf(&choices, "%s%s (log until %s)", choices.length ? ", " : "",
+                       basename(hf_json_text(base, "path")),
+                       utc_text(hf_json_uint(history, "ended_ms")).text);
+    }
+    return hf_ship_fail(&archive->ship,
+                        "the target is ambiguous, because more than one server has archived to %s "
+                        "at the same time. Choose a history with --base NAME, and check it with "
+                        "--into first. The base backups are: %s",
+                        archive->ship.home, choices.data);
+}
+
+static void warn(json_t *cut, const char *code, json_t *text)
+{
+    (void)json_object_set_new(cut, "warnings",
+                              json_pack("[{s:s, s:o}]", "code", code, "text", text));
 }
 
 static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
@@ -380,6 +452,8 @@ static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
     if (b < 0)
         return b;
     (void)json_object_update(cut, json_array_get(archive->bases, (size_t)b));
+    if (hf_json_bool(json_object_get(cut, "history"), "ambiguous"))
+        return refuse_ambiguous(archive, (size_t)b);
     (void)json_object_update(cut, archive->part);
     (void)json_object_del(cut, "chain");
     uint64_t to_ms = end_ms(archive, (size_t)b);
@@ -394,12 +468,15 @@ static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
                             "a time from `holdfast backup --list`, or `latest`",
                             utc_text(target_ms).text, utc_text(to_ms).text);
     if (target_ms == HF_SHIP_LATEST && has_newer_log(archive, to_ms))
-        (void)json_object_set_new(
-            cut, "warnings",
-            json_pack("[{s:s, s:o}]", "code", "newer-log", "text",
-                      json_sprintf("the restore ends at %s. The archive has newer files, but no "
-                                   "usable base backup for them.",
-                                   utc_text(to_ms).text)));
+        warn(cut, "newer-log",
+             json_sprintf("the restore ends at %s. The archive has newer files, but no usable base "
+                          "backup for them.",
+                          utc_text(to_ms).text));
+    if (hf_json_uint(cut, "running_ms"))
+        warn(cut, "statement-running",
+             json_sprintf("the restore includes a statement that began at %s and may still have "
+                          "been running at the target. To exclude it, restore to its start time.",
+                          utc_text(hf_json_uint(cut, "running_ms")).text));
     return 0;
 }
 

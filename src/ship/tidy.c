@@ -207,6 +207,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     const json_t *checked = NULL;
     json_object_clear(verifier->damaged);
     add_damaged_logs(verifier, bases);
+    hf_gaps_report(verifier, bases);
     hf_verify_manifests(verifier);
     (void)hf_verify_keys(verifier, NULL, NULL);
     for (size_t b = 0; b < json_array_size(bases); b++) {
@@ -260,7 +261,9 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     report_damage(verifier, bases, cuts, now, ret);
     json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);
     hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
-    if (json_object_get(newest, "damaged") || has_wrong_key(newest) ||
+    /* `latest` begins at the last base backup, which must therefore be of the current history. */
+    if (newest != json_array_get(bases, json_array_size(bases) - 1) ||
+        json_object_get(newest, "damaged") || has_wrong_key(newest) ||
         made_ms > now_ms + HF_SHIP_SKEW_MS || hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
         return 0;
@@ -301,6 +304,15 @@ static void update_listing(struct hf_verifier *verifier, const json_t *now)
     }
 }
 
+/* Other members may still be closing a recent gap. */
+static uint64_t recheck_ms(const json_t *result)
+{
+    const json_t *ranges = json_object_get(result, "ranges");
+    size_t count = json_array_size(ranges);
+    uint64_t age_ms = hf_wall_ms() - hf_json_uint(json_array_get(ranges, count - 1), "from_ms");
+    return count < 2 || age_ms > REMOTE_NEXT_MS ? UINT64_MAX : AGAIN_MS + age_ms;
+}
+
 /* Failures of verification and retention go to *fault: they must not prevent a base backup. */
 static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *cuts,
                     uint64_t since_ms, json_t *ret, uint64_t *next_ms, struct hf_error *fault)
@@ -322,6 +334,8 @@ static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const js
     verifier.archived = hf_json_text(archiver, "last");
     update_listing(&verifier, now);
     (void)json_object_set_new(ret, "history", hf_store_history(now));
+    if (hf_gaps_close(ship, cuts, now) < 0)
+        *fault = ship->error;
     uint64_t due_ms = tell_bases(&verifier, cuts, now, ret);
     if (due_ms && hf_range_update(ship, ret))
         due_ms = 0;
@@ -329,7 +343,7 @@ static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const js
     if (due_ms == 0 || hf_json_bool(json_object_get(ship->order, "request"), "now")) {
         hf_job_say(ret);
         if ((r = hf_base_backup_take(ship, delegate, now)) < 0 ||
-            (r = shipper->point(ship, now)) < 0)
+            (r = shipper->point(ship, now)) < 0 || (r = hf_gaps_close(ship, cuts, now)) < 0)
             *fault = ship->error;
         else
             due_ms = tell_bases(&verifier, cuts, now, ret);
@@ -347,6 +361,8 @@ static int maintain(struct hf_ship *ship, struct hf_delegate *delegate, const js
     due_ms = due_ms ? due_ms : again_ms;
     if (json_array_size(json_object_get(ret, "damaged")) && due_ms > NEXT_MS)
         due_ms = NEXT_MS;
+    if (recheck_ms(ret) < due_ms)
+        due_ms = recheck_ms(ret);
     *next_ms = due_ms < *next_ms || r < 0 ? due_ms : *next_ms;
     return 0;
 }

@@ -97,8 +97,8 @@ class Case(unittest.TestCase):
         wait_until(lambda: time.time() > second + 0.02, "the next second begins")
         return datetime.fromtimestamp(second, timezone.utc).isoformat(" ")
 
-    def expect(self, target, value, query=COUNT):
-        done = self.db.restore(target, f"--query={query}")
+    def expect(self, target, value, query=COUNT, *more):
+        done = self.db.restore(target, f"--query={query}", *more)
         self.assertEqual(done.returncode, 0, done)
         report = json.loads(done.stdout)["instances"][0]
         self.assertEqual((report["answers"][0]["rows"][0][0], report["warnings"]), (str(value), []))
@@ -117,6 +117,20 @@ class Case(unittest.TestCase):
 
     def bases(self):
         return sorted((HOME / "base").glob("*/base.*.zst*"))
+
+    @contextmanager
+    def other_cluster(self, **order):
+        """Stops the server, and meanwhile runs one on restored data, as another cluster."""
+        self.assertEqual(self.db.restore("latest").returncode, 0)
+        data, extra = self.db.data, dict(self.db.extra)
+        self.db.stop()
+        self.db.data = ROOT / f"r{self.db.restores}/a/data"
+        self.db.extra.update(order)
+        self.db.start()
+        yield
+        self.db.stop()
+        self.db.data, self.db.extra = data, extra
+        self.db.start()
 
     def follow_manual(self, heading, **values):
         """Runs the commands below a heading of the guide, and returns the directory that they filled."""
@@ -167,6 +181,48 @@ class Common:
         self.assertEqual(result["bases"], 2)
         self.job("flush")
         self.expect("latest", 1)
+
+    def test_restored_cluster_writes_only_after_a_takeover(self):
+        def stored():
+            return {path: path.read_bytes() for path in STORE.rglob("*") if path.is_file()}
+        self.db.extra["site"] = "192.0.2.7"
+        self.db.back_up()
+        self.job("configuration", text="production")
+        with self.other_cluster(cluster_id="2", addresses=["192.0.2.7"]):
+            before = stored()
+            self.insert()
+            for word in ("look", "tidy", "flush", "configuration"):
+                self.assertIn("--take-over", self.db.attempt(word, keep_ms=1, text="test")["fault"])
+            if self.engine is Postgres:
+                self.sql("SELECT pg_switch_wal()")
+                wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
+            self.assertEqual(stored(), before)
+            self.job("take-over")
+            self.db.back_up()
+            self.expect("latest", 1)
+        self.assertIn("belongs to another cluster", self.db.attempt("tidy")["fault"])
+
+    def test_restore_follows_the_own_history_in_a_shared_directory(self):
+        """Version 0.3.0 identified neither cluster."""
+        self.db.extra["cluster_id"] = "sites"
+        self.db.back_up()
+        with self.other_cluster():
+            if self.engine is Postgres:     # Holdfast does this when it starts the server.
+                self.db.run("sh", "-c", f"cd {self.db.data}; touch pg_wal/archive_status/00000002.history.ready")
+            self.sql("INSERT INTO d.t VALUES ('test'), ('test')")
+            self.db.back_up()
+        self.insert()
+        target = self.now()
+        self.job("flush")
+        own, other = (path.parent.name for path in self.bases())
+        for ambiguous in ("latest", target):
+            self.refused(ambiguous, "ambiguous", "--base", own, other)
+        self.expect("latest", 1, COUNT, "a", f"--base={own}")
+        self.db.extra["cluster_id"] = "1"
+        self.assertEqual(self.job("tidy")["bases"], 3)
+        self.job("flush")
+        self.expect(target, 1)
+        self.assertEqual(len(self.ranges()), 1)
 
 
 class RemotePostgres(Common, Case):
@@ -371,6 +427,35 @@ class DirectoryPostgres(Common, Case):
         self.assertIn("already exists with different contents", done.stderr)
         self.assertEqual({path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}, before)
 
+    def test_restore_point_named_latest_is_ambiguous(self):
+        self.db.back_up()
+        cut = json.loads((self.bases()[0].parent / "holdfast.json").read_text())
+        cut.update(type="postgresql", user="postgres", way="folder", at=self.sql("SELECT pg_current_wal_insert_lsn()"))
+        cut.update(position=int(self.sql(f"SELECT '{cut['at']}'::pg_lsn - '0/0'")))
+        cut.update(file=self.job("flush")["file"])
+        self.insert()
+        self.job("flush")
+        (marks := STORE / "demo/holdfast.marks").mkdir()
+        (marks / "latest.json").write_text(json.dumps({"name": "latest", "instances": {"a": cut}}))
+        self.refused("latest", "ambiguous", "@latest", "mark:latest")
+        self.expect("@latest", 1)
+        done = self.db.restore("mark:latest", f"--query={COUNT}")
+        self.assertEqual(json.loads(done.stdout)["instances"][0]["answers"][0]["rows"], [["0"]], done)
+        for name in ("latest", "LaTest"):
+            done = subprocess.run([HOLDFAST, "mark", name], capture_output=True, text=True, check=False)
+            self.assertEqual((done.returncode, "reserved" in done.stderr), (2, True), done)
+
+    def test_gap_between_base_backups_is_reported(self):
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        lost = max((HOME / "log").glob("*-c-*"))
+        self.db.back_up()
+        lost.unlink()
+        result = self.job("tidy")
+        self.assertEqual(len(result["ranges"]), 2)
+        self.assertEqual([Path(one["file"]).name[:24] for one in result["damaged"]], [lost.name[:24]])
+
     def test_no_base_backup_on_a_timeline_of_another_server(self):
         self.db.back_up()
         self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
@@ -396,6 +481,33 @@ class DirectoryPostgres(Common, Case):
 
 class RemoteMariaDB(Common, Case):
     engine = MariaDB
+
+    def test_long_statement_is_excluded_or_reported(self):
+        """The log has only the start time of an autocommit statement."""
+        self.db.back_up()
+        self.job("look")
+        with ThreadPoolExecutor() as pool, subprocess.Popen(
+                self.db.client("SELECT GET_LOCK('l', 0); DO SLEEP(120)"), user=self.db.user,
+                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as holder:
+            lock = wait_until(lambda: self.sql("SELECT IS_USED_LOCK('l')").removeprefix("NULL"), "the lock is held")
+            statement = pool.submit(self.sql, "INSERT INTO d.t SELECT GET_LOCK('l', 120)")
+
+            def runs(seconds):
+                return self.sql("SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT%' AND "
+                                f"time >= {seconds}")
+            wait_until(lambda: runs(0), "the statement begins")
+            early = self.now()
+            wait_until(lambda: runs(3), "the statement has run for long")
+            self.job("look")
+            late = self.now()
+            self.sql(f"KILL {lock}")
+            statement.result()
+            holder.wait()
+        self.job("flush")
+        self.expect(early, 0)
+        report, = json.loads(self.db.restore(late, "--dry-run").stdout)["instances"]
+        self.assertEqual([one["code"] for one in report["warnings"]], ["statement-running"])
+        self.expect("latest", 1)
 
     def test_hung_store_blocks_no_commit(self):
         """mariadb-backup copies a MyISAM table while it holds its lock."""

@@ -145,6 +145,7 @@ static bool repeats(struct hf_following *following, const json_t *plans)
         return false;
     if (is_action(plan, "restore"))
         return hf_json_is(arguments, "mark", hf_json_text(request, "mark")) &&
+               hf_json_is(arguments, "from_base", hf_json_text(request, "from_base")) &&
                hf_json_int(arguments, "target_ms") == hf_json_int(request, "target_ms");
     return is_action(plan, "rollback") ||
            (hf_json_int(arguments, "version") == hf_json_int(request, "version") &&

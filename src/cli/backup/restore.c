@@ -14,14 +14,22 @@
 
 #define VERB "restore"
 #define EXAMPLE "'2026-12-28 14:03:07+01'"
+#define MARK_PREFIX "mark:"
+#define END_OF_ARCHIVE "@latest"
 
-static const struct option known[] = {
-    {"to", required_argument, NULL, 't'},      {"into", required_argument, NULL, 'i'},
-    {"file", required_argument, NULL, 'f'},    {"only", required_argument, NULL, 'o'},
-    {"query", required_argument, NULL, 'q'},   {"port", required_argument, NULL, 'p'},
-    {"json", no_argument, NULL, 'j'},          {"in-place", no_argument, NULL, 'P'},
-    {"lift-required", no_argument, NULL, 'L'}, {"dry-run", no_argument, NULL, 'n'},
-    {"yes", no_argument, NULL, 'y'},           {0}};
+static const struct option known[] = {{"to", required_argument, NULL, 't'},
+                                      {"into", required_argument, NULL, 'i'},
+                                      {"file", required_argument, NULL, 'f'},
+                                      {"only", required_argument, NULL, 'o'},
+                                      {"query", required_argument, NULL, 'q'},
+                                      {"port", required_argument, NULL, 'p'},
+                                      {"json", no_argument, NULL, 'j'},
+                                      {"in-place", no_argument, NULL, 'P'},
+                                      {"lift-required", no_argument, NULL, 'L'},
+                                      {"dry-run", no_argument, NULL, 'n'},
+                                      {"yes", no_argument, NULL, 'y'},
+                                      {"base", required_argument, NULL, 'b'},
+                                      {0}};
 
 static json_t *trimmed(const char *text)
 {
@@ -47,6 +55,8 @@ static int take_value(int option, char *text, json_t *given)
         (void)json_array_append(json_object_get(given, "queries"), value);
     else if (option == 't')
         (void)json_object_set_new(given, "mark", trimmed(text));
+    else if (option == 'b')
+        (void)json_object_set_new(given, "from_base", trimmed(text));
     else if (option == 'o')
         (void)json_object_set_new(given, "only", json_array());
     else
@@ -65,6 +75,11 @@ static int check_combination(const json_t *given)
     if (in_place && (json_object_get(given, "file") || json_object_get(given, "port") ||
                      json_array_size(json_object_get(given, "queries"))))
         return hf_answer_usage(VERB, "--file, --port and --query require --into");
+    if (json_object_get(given, "from_base") &&
+        (json_array_size(json_object_get(given, "only")) != 1 ||
+         !hf_mark_name_is(hf_json_text(given, "from_base"))))
+        return hf_answer_usage(VERB, "--base requires one INSTANCE, and the name of a directory in "
+                                     "its `base`, such as 20261228-131500Z");
     if (!in_place && hf_json_bool(given, "lift-required"))
         return hf_answer_usage(VERB, "--lift-required requires --in-place");
     return HF_EXIT_OK;
@@ -111,7 +126,25 @@ static int take_time(json_t *order)
     return HF_EXIT_OK;
 }
 
-/* A restore point may be named "latest" or after a date, and then takes precedence. */
+/* Resolves the targets that need no repository. Leaves a name without its prefix in "mark". */
+static int take_target(json_t *order, bool *ret_resolved)
+{
+    const char *text = hf_json_text(order, "mark");
+    *ret_resolved = !hf_mark_name_is(text);
+    if (strcasecmp(text, END_OF_ARCHIVE) == 0) {
+        hf_ship_set_number(order, "target_ms", HF_SHIP_LATEST);
+        hf_ship_set_text(order, "mark", "latest");
+    } else if (strncmp(text, MARK_PREFIX, strlen(MARK_PREFIX)) == 0) {
+        if (!hf_mark_name_is(text + strlen(MARK_PREFIX)))
+            return hf_answer_usage(VERB, "a restore point name has " HF_MARK_RULE);
+        hf_ship_set_text(order, "mark", text + strlen(MARK_PREFIX));
+    } else if (*ret_resolved) {
+        return take_time(order);
+    }
+    return HF_EXIT_OK;
+}
+
+/* Older versions allowed a restore point named "latest". A date alone is never a time. */
 static int take_name(json_t *order)
 {
     struct hf_ship ship;
@@ -119,7 +152,14 @@ static int take_name(json_t *order)
     const char *name = hf_json_text(order, "mark");
     hf_ship_init(&ship, order);
     json_auto_t *mark = hf_store_mark(&ship, name);
-    if (!mark && strcasecmp(name, "latest") == 0)
+    if (mark && hf_mark_name_is_reserved(name))
+        return hf_backup_fail(VERB,
+                              "'%s' is ambiguous, because a restore point of %s has that name. Use "
+                              "`--to " END_OF_ARCHIVE
+                              "` for the end of the archive, or `--to " MARK_PREFIX
+                              "%s` for the restore point",
+                              name, hf_time_zoned(hf_json_int(mark, "time_ms")).text, name);
+    if (hf_mark_name_is_reserved(name))
         hf_ship_set_number(order, "target_ms", HF_SHIP_LATEST);
     else if (!mark &&
              hf_time_parse(hf_ship_path("%s 12:00Z", name).text, 0, 0, &ignored, &ship.error) == 0)
@@ -195,6 +235,7 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
                                     "lift_required", hf_json_bool(order, "lift-required"));
         json_auto_t *listed = hf_range_list(&ship, hf_json_text(one, "name"));
         (void)json_object_set(one, "archived_ms", json_object_get(listed, "to_ms"));
+        (void)json_object_set(request, "from_base", json_object_get(order, "from_base"));
         (void)json_object_del(one, "folder");
         (void)json_object_update_new(
             one, json_pack("{s:o, s:o}", "request", request, "summary",
@@ -214,20 +255,23 @@ int verb_restore(int argc, char **argv)
     json_auto_t *order = NULL;
     int code = parse(argc, argv, given);
     const char *file = json_string_value(json_object_get(given, "file"));
-    bool named = hf_mark_name_is(hf_json_text(given, "mark"));
+    bool resolved = false;
     const struct hf_options options = {.json = hf_json_bool(given, "json"),
                                        .dry_run = hf_json_bool(given, "dry-run"),
                                        .yes = hf_json_bool(given, "yes")};
     struct hf_backup_cluster HF_BACKUP_CLEANUP cluster = {.verb = VERB, .options = &options};
-    if (code == HF_EXIT_OK && !named)
-        code = take_time(given);
+    if (code == HF_EXIT_OK)
+        code = take_target(given, &resolved);
     if (code == HF_EXIT_OK)
         code = hf_backup_need_root(VERB);
     if (code == HF_EXIT_OK)
         code = hf_backup_cluster_order(VERB, file, &order);
     (void)json_object_update(order, given);
-    if (code == HF_EXIT_OK && named)
+    if (code == HF_EXIT_OK && !resolved)
         code = take_name(order);
+    if (code == HF_EXIT_OK && json_object_get(order, "from_base") &&
+        !json_object_get(order, "target_ms"))
+        code = hf_answer_usage(VERB, "--base requires a time or `latest`, not a restore point");
     if (code == HF_EXIT_OK && !file)
         code = hf_backup_open(&cluster);
     if (code == HF_EXIT_OK && json_object_get(order, "target_ms"))

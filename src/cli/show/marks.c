@@ -42,6 +42,19 @@ static void show_schedules(const json_t *shipping, int64_t now_ms, struct hf_str
         hf_strbuf_add(out, "restore drill: none yet\n");
 }
 
+static void show_last_gap(const json_t *instance, struct hf_strbuf *out)
+{
+    const json_t *ranges = json_object_get(instance, "ranges");
+    size_t count = json_array_size(ranges);
+    if (count > 1)
+        hf_strbuf_addf(
+            out, "%s cannot be restored to a time between %s and %s%s\n",
+            hf_json_text(instance, "name"),
+            hf_time_zoned(hf_json_int(json_array_get(ranges, count - 2), "to_ms")).text,
+            hf_time_zoned(hf_json_int(json_array_get(ranges, count - 1), "from_ms")).text,
+            count > 2 ? "; `holdfast backup --list` shows earlier gaps" : "");
+}
+
 void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
                       struct hf_strbuf *out)
 {
@@ -74,6 +87,10 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
     hf_strbuf_add(out, "\n");
     hf_table_render(table, terminal, out);
     hf_table_free(table);
+    EACH(one, json_object_get(shipping, "instances"))
+    {
+        show_last_gap(one, out);
+    }
     show_schedules(shipping, now_ms, out);
 }
 

@@ -41,6 +41,8 @@ int verb_mark(int argc, char **argv)
                                 "a name for the restore point", &options);
     if (code != 0 || (code = check_name(argv[0], options.arguments[0])) != 0)
         return code;
+    if (hf_mark_name_is_reserved(options.arguments[0]))
+        return hf_answer_usage(argv[0], HF_MARK_RESERVED "; choose another name");
     json_auto_t *reply = NULL,
                 *request =
                     json_pack("{s:s, s:s, s:o*}", "verb", "mark", "mark", options.arguments[0],

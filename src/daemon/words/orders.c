@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/cut.h"
 #include "base/json.h"
@@ -17,6 +18,12 @@ bool hf_mark_name_is(const char *text)
     while (isalnum((unsigned char)text[n]) || (n > 0 && text[n] && strchr("_.-", text[n])))
         n++;
     return n > 0 && n < HF_NAME_MAX && !text[n];
+}
+
+/* Every form of a time has a colon, a space or an @, which a name cannot have. */
+bool hf_mark_name_is_reserved(const char *text)
+{
+    return strcasecmp(text, "latest") == 0;
 }
 
 uint16_t hf_order_serving(const struct hf_state *state, uint16_t instance)

@@ -18,7 +18,11 @@
 #define HF_BACKUP_PROGRAM "holdfast-ship"
 #define HF_MARK_RULE "up to 63 letters, digits, _ . and -, beginning with a letter or a digit"
 
+#define HF_MARK_RESERVED "`latest` is reserved, because it means the end of the archive"
+
 bool hf_mark_name_is(const char *text);
+/* Whether `restore --to` has another meaning for a valid name. Only new restore points avoid it. */
+bool hf_mark_name_is_reserved(const char *text);
 
 /* The instance whose server answers under this one's name now: its node, data and control group are
  * those that are shipped, frozen and backed up. */

@@ -8,8 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 from support import database, faults
 from support.bucket import CREDENTIALS, KEY, RCLONE_CONFIG, Bucket
 from support.cluster import YAML
-from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle
+from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle, next_second
 from support.marks import SERVED_S, SETTINGS, TABLE, Instance, Shipped, expect_consistent, mark, steps_of
+from support.mysqld import bindir
 from support.replicated import DATA, TRUST, Replicated
 from support.world import expect, wait_until, wall_ms
 
@@ -23,7 +24,7 @@ NOTICED_S = 400
 def _erase(world, kind):
     for node in world.lab.nodes:
         node.run(f"rm -rf {DATA} {DATA}.*", check=True)
-        if kind == "mariadb":       # The parent directory belongs to postgres.
+        if kind != "postgresql":    # The parent directory belongs to postgres.
             node.run(f"install -d -o mysql -g mysql {DATA}; chmod a+w {DATA}/..", check=True)
         node.run(f"sync -f $(dirname {DATA})")
 
@@ -32,15 +33,21 @@ def _yaml(world, instance, shipping="", more=""):
     more = (f"    owners: {{possible: [{instance.owners}]}}\n    ship: folder\n{Bucket.shipping(shipping)}"
             f"quarantine: {{failures: 0}}\n{more}")
     yaml = Replicated(world, instance.address, more).yaml()
-    return yaml.replace("type: postgresql", f"type: {instance.kind}, settings: {{{SETTINGS[instance.kind]}}}")
+    return yaml.replace("type: postgresql", f"{instance.engine}, settings: {{{SETTINGS[instance.kind]}}}")
 
 
 def _primary(life):
     return Replicated(life.world).primary()
 
 
-def _create(world, kind):
-    instance = Instance("orders", kind, 1, "db1, db2")
+def _admin(life, statement):
+    node = _primary(life)
+    socket = f"/run/holdfast/orders@{node}/{life.instance.kind}.sock"
+    life.world.in_node(node, ["mariadb", "--no-defaults", f"--socket={socket}", "-e", statement])
+
+
+def _create(world, kind, owners="db1, db2"):
+    instance = Instance("orders", kind, 1, owners, bindir("mysql-8.4") if kind == "mysql" else "")
     life = LifeCycle(world, Shipped(world), instance)
     life.shipped.instances = (instance,)
     _erase(world, kind)
@@ -51,9 +58,7 @@ def _create(world, kind):
             world.in_node(node, f"cd /; sed -i '1i {TRUST}' {DATA}/pg_hba.conf; sync -f {DATA}; runuser -u postgres -- "
                                 f"{database.BIN}/psql -h /run/holdfast/orders@{node} -c 'SELECT pg_reload_conf()'")
     else:
-        node = _primary(life)
-        world.in_node(node, ["mariadb", "--no-defaults", f"--socket=/run/holdfast/orders@{node}/mariadb.sock", "-e",
-                             "CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app"])
+        _admin(life, "CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app")
     life.sql(f"{TABLE}; CREATE TABLE kept AS SELECT '{CANARY}' AS n")
     return life
 
@@ -175,9 +180,7 @@ def _finish_log_file(life):
     if life.instance.kind == "postgresql":
         life.sql("SELECT pg_switch_wal()")
     else:
-        node = _primary(life)
-        life.world.in_node(node, ["mariadb", "--no-defaults", f"--socket=/run/holdfast/orders@{node}/mariadb.sock",
-                                  "-e", "FLUSH BINARY LOGS"])
+        _admin(life, "FLUSH BINARY LOGS")
 
 
 def _wait_archived(life, writers):
@@ -188,9 +191,16 @@ def _wait_archived(life, writers):
                "archiving catches up")
 
 
+def _wait_one_range(life):
+    try:
+        wait_until(lambda: len(_listed(life)["ranges"]) == 1, SERVED_S, "the archive has no gap")
+    finally:
+        print(f"  {_listed(life)}", flush=True)
+
+
 def _wait_caught_up(life, writers):
-    """The archive may have a gap by now; test_bucket_outage_leaves_one_range checks that."""
     _wait_archived(life, writers)
+    _wait_one_range(life)
     wait_until(lambda: not any(map(life.shipped.warnings, ("shipping-fails", "archive-backlog", "backup-damaged"))),
                SERVED_S, "the warnings end")
 
@@ -232,10 +242,10 @@ def test_bucket_outage_mariadb(world):
     _outage(world, "mariadb")
 
 
-def test_bucket_outage_leaves_one_range(world):
-    """The primary fails while the store is down. The replica has received the WAL that was not archived."""
+def _lose_primary_during_outage(world, kind):
+    """The primary fails while the store is down. The replica has received the log that was not archived."""
     with Bucket(world) as bucket:
-        life = _create(world, "postgresql")
+        life = _create(world, kind)
         primary = _primary(life)
         with life.writing() as writers:
             _wait_archived(life, writers)
@@ -243,14 +253,89 @@ def test_bucket_outage_leaves_one_range(world):
             for _ in range(3):
                 _finish_log_file(life)
                 writers.wait_more()
+            least = writers.acknowledged[0]
+            target = next_second()
+            most = writers.acknowledged[0] + 1
+            writers.wait_more()
+            if kind == "postgresql":
+                _recycle_wal(life)
             world.lab[primary].sync()       # PostgreSQL does not sync its notes of which segments to archive.
             with faults.powered_off(world.lab, primary):
                 Replicated(world).wait_healthy(0, but=primary)
                 bucket.start()
                 _wait_archived(life, writers)
-                ranges = _listed(life)["ranges"]
-            wait_until(lambda: len(_listed(life)["ranges"]) == 1, SERVED_S, "the former primary archives its WAL")
-        expect(len(ranges) == 1, f"the archive has no gap without the former primary: {ranges}")
+                _wait_one_range(life)
+        count, last = steps_of(life.shipped.restore(target))[0]
+        expect(least <= count == last <= most, f"a time during the outage is restored: {least}, {count}, {last}, {most}")
+        life.wait_healthy()
+        life.switch_over()
+        with life.writing() as writers:
+            _wait_caught_up(life, writers)
+        _expect_rows(life, "latest", life.rows())
+
+
+def _recycle_wal(life):
+    """A restartpoint removes the replica's WAL that no slot keeps."""
+    node = life.replicas()[0]["owner"]
+    psql = ["runuser", "-u", "postgres", "--", f"{database.BIN}/psql", "-qAt", "-h", f"/run/holdfast/orders@{node}", "-c"]
+    redo = life.sql("CHECKPOINT; SELECT redo_lsn FROM pg_control_checkpoint()").split()[-1]
+
+    def restarts_there():
+        life.world.in_node(node, [*psql, "CHECKPOINT"])
+        return life.world.in_node(node, [*psql, f"SELECT redo_lsn >= '{redo}' FROM pg_control_checkpoint()"]).out == "t\n"
+    wait_until(restarts_there, SERVED_S, "the replica has made a restartpoint")
+
+
+def test_bucket_outage_leaves_one_range(world):
+    _lose_primary_during_outage(world, "postgresql")
+
+
+def test_bucket_outage_leaves_one_range_mariadb(world):
+    _lose_primary_during_outage(world, "mariadb")
+
+
+def test_bucket_outage_leaves_one_range_mysql(world):
+    _lose_primary_during_outage(world, "mysql")
+
+
+def test_bucket_third_primary_closes_the_first_gap(world):
+    """As if the store had failed just before the second primary supplied the log of the first."""
+    with Bucket(world) as bucket:
+        life = _create(world, "mariadb", "db1, db2, db3")
+        first, second = (one["name"] for one in life.replicas())
+        life.commit(1)
+        life.holdfast("backup")
+        line, = {name.split(".")[0] for name in bucket.names("orders/log")}
+        target = life.commit(2)
+        life.commit(3)
+        began_ms = wall_ms()
+        for member in (first, second):
+            life.holdfast("promote", member)
+            life.wait_healthy()
+            life.holdfast("backup")
+        _wait_one_range(life)
+        supplied = [name for name in bucket.names("orders/log")
+                    if name.startswith(f"{line}.") and int(name.split("-")[1]) > began_ms]
+        expect(supplied, "the second primary has continued the first one's log")
+        for name in supplied:
+            bucket.rclone("deletefile", bucket.remote(f"orders/log/{name}"))
+        life.holdfast("backup")
+        _wait_one_range(life)
+        _expect_rows(life, target, 2)
+
+
+def test_bucket_backup_has_unlogged_changes(world):
+    with Bucket(world):
+        life = _create(world, "mariadb")
+
+        def backup():
+            return life.holdfast("backup")["instances"][0]
+        expect(backup()["replica"], "the replica takes the backup")
+        _admin(life, "SET sql_log_bin = 0; INSERT INTO hf.steps VALUES (0, 1)")
+        expect("hf.steps" in (backup()["replica_fault"] or ""), "the primary takes it after an unlogged write")
+        _expect_rows(life, "latest", 1)
+        _admin(life, "SET sql_log_bin = 0; CREATE INDEX unlogged ON hf.steps (s)")
+        expect("definitions" in (backup()["replica_fault"] or ""), "and after an unlogged change of a table")
 
 
 def _add_noise(life, engine="InnoDB"):

@@ -10,6 +10,7 @@
 
 #include "driver/ship/archive.h"
 #include "driver/ship/stream.h"
+#include "ship/jobs.h"
 
 /* JSON with single quotes, or NULL. */
 static json_t *parse(const char *text)
@@ -70,6 +71,77 @@ static void only_the_own_clusters_write(void **state)
         if (hf_owner_admits(order, &found) != cases[n].admitted)
             fail_msg("case %zu", n);
     }
+}
+
+struct backup {
+    const char *line, *cluster_id; /* the first letter of a line names its database */
+    int time_ms, ended_ms;
+};
+
+/* One letter for each backup: foreign, ambiguous, or a dot. */
+static void expect_verdicts(const struct backup *backups, const char *expected)
+{
+    char verdicts[8] = "";
+    json_auto_t *histories = json_array();
+    for (const struct backup *one = backups; one < backups + strlen(expected); one++)
+        (void)json_array_append_new(histories,
+                                    json_pack("{s:s#, s:s, s:s, s:s, s:i, s:i}", "database",
+                                              one->line, 1, "line", one->line, "history", one->line,
+                                              "cluster_id", one->cluster_id, "time_ms",
+                                              one->time_ms, "ended_ms", one->ended_ms));
+    hf_histories_judge(histories);
+    for (size_t n = 0; expected[n]; n++) {
+        const json_t *one = json_array_get(histories, n);
+        verdicts[n] = hf_json_bool(one, "ambiguous") ? 'a' : '.';
+        if (hf_json_bool(one, "foreign"))
+            verdicts[n] = 'f';
+    }
+    assert_string_equal(verdicts, expected);
+}
+
+static void consecutive_histories_are_the_instances_own(void **state)
+{
+    (void)state;
+    /* A restore, and one on a rebuilt cluster. */
+    expect_verdicts((struct backup[]){{"a1", "", 1, 4}, {"a2", "1", 5, 8}, {"a3", "2", 9, 12}},
+                    "...");
+    /* An upgrade and its rollback. */
+    expect_verdicts((struct backup[]){{"a1", "", 1, 12}, {"b1", "", 5, 8}, {"a1", "", 9, 12}},
+                    "...");
+    /* The previous data serves again after a restore. */
+    expect_verdicts((struct backup[]){{"a1", "1", 1, 12}, {"a2", "1", 5, 8}}, "..");
+}
+
+static void concurrent_histories_need_evidence(void **state)
+{
+    (void)state;
+    expect_verdicts((struct backup[]){{"a1", "", 1, 9}, {"a2", "", 5, 8}}, ".a");
+    expect_verdicts((struct backup[]){{"a1", "", 1, 9}, {"a2", "", 5, 8}, {"a3", "", 10, 12}},
+                    ".aa");
+    expect_verdicts(
+        (struct backup[]){
+            {"a1", "", 1, 20}, {"a2", "", 5, 30}, {"a1", "1", 10, 20}, {"a2", "", 25, 30}},
+        ".f.f");
+    /* The other cluster begins another history after production has stopped. */
+    expect_verdicts((struct backup[]){{"a1", "1", 1, 9}, {"a2", "", 5, 10}, {"b1", "", 11, 12}},
+                    ".fa");
+    /* Both sites had a primary. */
+    expect_verdicts((struct backup[]){{"a1", "1", 1, 9}, {"a2", "2", 5, 12}, {"a2", "2", 10, 12}},
+                    ".a.");
+}
+
+static void a_foreign_promotion_is_not_followed(void **state)
+{
+    (void)state;
+    json_auto_t *histories =
+        parse("[{'line': '1', 'history': '1', 'promoted_to': '2', 'outlives': true, 'time_ms': 1, "
+              "'ended_ms': 9, 'cluster_id': '1'}, {'line': '2', 'history': '2', 'time_ms': 5}]");
+    json_auto_t *without_backup = json_pack("[o]", json_copy(json_array_get(histories, 0)));
+    hf_histories_judge(histories);
+    assert_true(hf_json_bool(json_array_get(histories, 0), "stays"));
+    assert_false(hf_json_bool(json_array_get(histories, 0), "ambiguous"));
+    hf_histories_judge(without_backup);
+    assert_true(hf_json_bool(json_array_get(without_backup, 0), "ambiguous"));
 }
 
 static void credentials_are_read_as_people_write_them(void **state)
@@ -166,6 +238,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_own_clusters_write),
+        cmocka_unit_test(consecutive_histories_are_the_instances_own),
+        cmocka_unit_test(concurrent_histories_need_evidence),
+        cmocka_unit_test(a_foreign_promotion_is_not_followed),
         cmocka_unit_test(credentials_are_read_as_people_write_them),
         cmocka_unit_test(only_complete_names_are_encoded_files),
         cmocka_unit_test(a_truncated_or_changed_stream_is_damaged),

@@ -447,6 +447,8 @@ static void command(struct hf_host *host, uint64_t connection,
     if (request->mark[0] && !hf_mark_name_is(request->mark))
         refusal = hf_control_errorf("bad-request", "Use " HF_MARK_RULE ".",
                                     "'%s' is not a valid restore point name", request->mark);
+    else if (request->verb == HF_CONTROL_MARK && hf_mark_name_is_reserved(request->mark))
+        refusal = hf_control_error("bad-request", HF_MARK_RESERVED, "Choose another name.");
     else if (!hf_core_state(host->core)->spec.cluster.shipping.folder[0])
         refusal =
             hf_control_error("no-marks", "no archive directory is configured for restore points",
