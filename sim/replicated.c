@@ -34,6 +34,7 @@ void sim_replicated_describe_cluster(struct sim_case *c, struct sim_replicated_p
     SIM_CASE_NAME(c, "cross-site", layout->cross_site, modes);
     SIM_CASE_FIELD(c, "witness-host", layout->witness_host);
     SIM_CASE_FIELD(c, "watchdog", layout->watchdog);
+    SIM_CASE_FIELD(c, "format-4", layout->fourth_format);
     SIM_CASE_FIELD(c, "full-disks", layout->full_disks);
     SIM_CASE_FIELD(c, "failback", layout->failback);
     SIM_CASE_FIELD(c, "dependent-instance", layout->neighbour);
@@ -103,7 +104,9 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
         family.member[layout->holder].log = family.acknowledged;
     }
     for (uint8_t n = 0; n < SIM_NODES; n++) {
-        world->node[n].config.speaks = layout->old_format ? HF_FORMAT_THIRD : HF_FORMAT_NEWEST;
+        world->node[n].config.speaks = layout->old_format      ? HF_FORMAT_THIRD
+                                       : layout->fourth_format ? HF_FORMAT_FOURTH
+                                                               : HF_FORMAT_NEWEST;
         world->node[n].watchdog = layout->watchdog;
     }
     world->first = sim_bit(layout->nodes) - 1;

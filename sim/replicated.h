@@ -9,7 +9,8 @@
 
 struct sim_layout {
     uint8_t nodes, members, required, preferred;
-    uint8_t holder;  /* the member that has a database at first; 0 = none */
+    uint8_t holder; /* the member that has a database at first; 0 = none */
+    bool fourth_format;
     bool full_disks; /* no member has space for a second copy; otherwise only some lack it */
     bool witness_host, failback, neighbour, quorum, single_ack, watchdog;
     bool standby;    /* with a second site: this one begins as its standby */

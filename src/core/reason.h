@@ -367,7 +367,8 @@
       "the member is now the primary, but too few members were compared to prove that it has "     \
       "every acknowledged commit")                                                                 \
     X(COPY_COMPARE, "copy-compare",                                                                \
-      "the member replicates from %i if that has all its commits; otherwise its data is retained") \
+      "the member replicates from %i if that has all its commits; otherwise its data is "          \
+      "preserved")                                                                                 \
     X(REQUESTED_FAILOVER, "requested-failover", "an administrator forced a failover")              \
     X(NEVER_PROMOTED, "never-promoted",                                                            \
       "the member of %i on %n is configured as delayed or never promoted")                         \
