@@ -156,6 +156,8 @@ static bool ask_about_skips(struct hf_mariadb_start *start)
     bool answers =
         hf_mariadb_source_reach(start->request, &source, &start->error) == HF_SOURCE_ADMITS;
     start->data.source_skipped = answers && hf_mariadb_source_skipped(source);
+    if (answers && mysql_errno(source)) /* a slow answer is no reason for a full copy */
+        answers = hf_start_fail(start, 0, mysql_error(source));
     mysql_close(source);
     return answers;
 }
