@@ -110,6 +110,7 @@ uint64_t hf_data_said(const struct hf_data_case *data)
     if (data->contents == HF_CONTENTS_FILES || data->relation == HF_RELATION_UNRELATED ||
         (!known && data->contents == HF_CONTENTS_DATABASE))
         return HF_SAID_FOREIGN;
+    known |= !data->contested; /* it has missed a promotion */
     bool comparable = data->relation != HF_RELATION_INCOMPARABLE || data->order == HF_DATA_COMPARE;
     return known && comparable && !data->unmanaged && !data->source_skipped ? HF_SAID_FORKED
                                                                             : HF_SAID_UNMANAGED;
