@@ -279,6 +279,13 @@ void sim_array_lies(struct sim_world *world, uint16_t i)
     struct sim_log before = liar->log;
     sim_log_cut(&liar->log, rows - 3);
     sim_log_cut(&family->acknowledged, rows - 3);
+    for (unsigned p = 0; p < before.count;
+         p++) { /* no promotion proves anything about these rows */
+        uint32_t *acknowledged = &family->acknowledged_of[before.part[p].writer % SIM_WRITERS];
+        uint32_t begin = p ? before.part[p - 1].end : 0;
+        if (*acknowledged > rows - 3)
+            *acknowledged = begin < rows - 3 ? rows - 3 : 0;
+    }
     sim_excuse_lost_rows(family);
     liar->writer = ++family->writers;
     for (uint16_t k = 0; k < family->count; k++) {
