@@ -18,6 +18,7 @@
 #include "driver/engines/kind.h"
 #include "driver/engines/server/locations.h"
 
+#define INCOMPLETE "holdfast-incomplete" /* the suffix for the rest of a failed copy */
 #define RESERVE_LEAST (UINT64_C(1) << 30)
 /* The saved configuration and transactions belong to the member, not to its data. */
 #define DATA_FILES "!(" HF_COPY_NOTE ".@(my.cnf|discarded)*)"
@@ -104,7 +105,7 @@ static int check_movable(struct previous *previous)
             continue;
         return hf_ship_fail(job->ship, "%s is a mount point", at->path.text);
     }
-    json_auto_t *journal = plan_move_out(previous, HF_REPLACE_OLD);
+    json_auto_t *journal = plan_move_out(previous, INCOMPLETE);
     return journal ? 0 : -EIO;
 }
 
@@ -206,7 +207,7 @@ static int delete_incomplete(void *argument)
 
 static int delete_leftovers(void *argument)
 {
-    hf_replace_empty(&((const struct previous *)argument)->job, HF_REPLACE_OLD);
+    hf_replace_empty(&((const struct previous *)argument)->job, INCOMPLETE);
     return 0;
 }
 
@@ -258,9 +259,9 @@ static int move_back(struct previous *previous)
     struct hf_replacement *job = &previous->job;
     (void)as_user(previous, delete_incomplete);
     (void)as_user(previous, delete_leftovers);
-    if (hf_replace_prepare(job, HF_REPLACE_OLD) < 0)
+    if (hf_replace_prepare(job, INCOMPLETE) < 0)
         return -EIO;
-    json_auto_t *journal = hf_replace_plan(job, suffix_of(previous), HF_REPLACE_OLD);
+    json_auto_t *journal = hf_replace_plan(job, suffix_of(previous), INCOMPLETE);
     return journal ? hf_replace_complete(job, journal) : -EIO;
 }
 
@@ -304,7 +305,7 @@ static int settle(struct previous *previous)
         return -EIO;
     if (!complete && !has_files(previous)) {
         (void)as_user(previous, delete_leftovers);
-        hf_replace_prune(job, HF_REPLACE_OLD);
+        hf_replace_prune(job, INCOMPLETE);
     }
     if (complete ? hf_json_bool(previous->pending, "expendable") : !has_files(previous)) {
         (void)as_user(previous, delete_previous);
