@@ -127,8 +127,8 @@ static enum hf_data_space space_for(const char *user, const struct hf_copy_share
         return HF_SPACE_BESIDE;
     bool fits = room.free + share->present_bytes >= share->new_bytes;
     uint64_t missing = (fits ? bytes : share->new_bytes - share->present_bytes) - room.free;
-    hf_error_set(error, "the file system of %s needs %s more free space", share->path,
-                 hf_size_up((double)missing).text);
+    hf_error_set(error, "needs %s more free space in %s", hf_size_up((double)missing).text,
+                 share->path);
     return fits ? HF_SPACE_INSTEAD : HF_SPACE_NONE;
 }
 
@@ -152,13 +152,14 @@ enum hf_data_space hf_previous_space(const struct hf_driver_request *request,
     return close_previous(&previous, r, error) < 0 ? HF_SPACE_INSTEAD : HF_SPACE_BESIDE;
 }
 
+/* The cause comes first, because the cluster state keeps only the beginning of a long text. */
 void hf_previous_explain(const struct hf_data_case *data, const char *cause, struct hf_error *error)
 {
     struct hf_error obstacle = *error;
     if (data->space == HF_SPACE_UNMEASURED || data->space == HF_SPACE_BESIDE)
         hf_error_set(error, "%s", cause);
     else
-        hf_error_set(error, "cannot set the data aside: %s; %s", obstacle.text, cause);
+        hf_error_set(error, "%s; %s, so the data is not set aside", cause, obstacle.text);
 }
 
 /* ---- These functions run as the engine's user ---- */
