@@ -312,7 +312,9 @@ static bool compare(struct start *start)
     }
     (void)hf_unmanaged_verdict(request, &start->error);
     start->cause = start->error;
-    data->contested |= hf_postgresql_timelines(&request->engine).written >= start->source.timeline;
+    if (request->copy.standby || request->copy.leads)
+        data->contested |=
+            hf_postgresql_timelines(&request->engine).written >= start->source.timeline;
     bool added = data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_STANDBY;
     if (!added && hf_postgresql_fork_proof(&start->source))
         data->order = HF_DATA_REWIND;

@@ -202,9 +202,14 @@ static void data_that_the_primary_has_lost_is_retained(void **unused)
     SHELL("rm -r %s; mv %s.snapshot %s", data(A), data(A), data(A));
     start(A, HF_DATA_SPARE);
     sql(A, LOCAL "INSERT INTO t SELECT generate_series(1, 9000)");
-    assert_false(try_start(B, HF_DATA_COMPARE));
-    assert_int_equal(last.copies.said, HF_SAID_FORKED);
-    expect_no_leftovers(B);
+    /* The cluster knows that there was no promotion. A standby has to compare the timelines. */
+    for (unsigned standby = 0; standby < 2; standby++) {
+        members[B].copy.contested = !standby;
+        members[B].copy.standby = standby;
+        assert_false(try_start(B, HF_DATA_COMPARE));
+        assert_int_equal(last.copies.said, HF_SAID_FORKED);
+        expect_no_leftovers(B);
+    }
 }
 
 static void a_replica_is_not_adopted_while_its_original_serves(void **unused)
