@@ -58,7 +58,7 @@ def allow_rewind(world: World, sql: Callable[[str], str], *names: str) -> None:
 
 def was_rewound(world: World, name: str) -> bool:
     """A full copy would have replaced the linked file."""
-    return _on_disk(world, name, "stat -c %h link") == "2"
+    return _on_disk(world, name, "find link -samefile data/global/1262") == "link"
 
 
 class ArraysWorld(World):

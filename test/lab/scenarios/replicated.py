@@ -17,7 +17,7 @@ def _no_full_copy(world):
     for node in NODES:
         world.in_node(node, f"ln -f {DATA}/global/1262 {DATA}.link && sync -f {DATA}")
     yield
-    copied = [node for node in NODES if world.in_node(node, f"stat -c %h {DATA}.link").out.strip() != "2"]
+    copied = [node for node in NODES if world.in_node(node, f"test {DATA}.link -ef {DATA}/global/1262", check=False).rc]
     expect(not copied, f"no member needed a full copy: {copied}")
 
 

@@ -54,7 +54,8 @@ def test_replicated_mariadb(world):
         client.wait_rows(30, DEADLINE_S)
         orders.run("move", "orders", first)
         expect(orders.wait_healthy() == first, "the switchover reaches its target")
-        expect(world.in_node(first, f"stat -c %h {DATA}.link").out.strip() == "2", "the rejoin needed no full copy")
+        expect(world.in_node(first, f"test {DATA}.link -ef {DATA}/ibdata1", check=False).rc == 0,
+               "the rejoin needed no full copy")
         client.wait_rows(30, DEADLINE_S)
         _power_cycle(orders, first)
         client.wait_rows(30, DEADLINE_S)

@@ -44,7 +44,8 @@ def _lose_primary(orders, primary, replica, fault):
         fault()
     expect(orders.wait_healthy() == replica, "the former primary rejoins as a replica")
     _sql(world, replica, "SET GLOBAL read_binlog_speed_limit = 0")
-    expect(world.in_node(primary, f"stat -c %h {DATA}.link").out.strip() == "2", "the rejoin needed no full copy")
+    expect(world.in_node(primary, f"test {DATA}.link -ef {DATA}/ibdata1", check=False).rc == 0,
+           "the rejoin needed no full copy")
     expect(_insert(world, replica, "later"), "commits continue")
     _wait_equal(world)
     expect(not _sql(world, primary, "SELECT n FROM d.t WHERE t = 'unacknowledged'").out.strip(), "it was rewound")
