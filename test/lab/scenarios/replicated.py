@@ -2,7 +2,7 @@
 
 from contextlib import contextmanager
 
-from support import database
+from support import database, set_aside
 from support.replicated import ADDRESS, DATA, DEADLINE_S, TRUST, Replicated
 from support.world import expect, wait_until, wall_ms
 
@@ -126,12 +126,27 @@ def test_replicated_cold_start(world):
         expect(orders.wait_healthy() == primary, "a clean stop keeps the roles")
 
 
+def _expect_reported(world, aside):
+    def warning(node):
+        return next((one for one in world.cluster.ask(node, "status")["warnings"]
+                     if one["code"] == "data-set-aside"), None)
+    expect(aside["node"] == "db1" and aside["path"].startswith(f"{DATA}.before-rebuild-") and aside["bytes"] > 1 << 20,
+           f"status gives the location and size: {aside}")
+    for node in NODES:
+        found = wait_until(lambda: warning(node), DEADLINE_S, f"the warning on {node}")  # noqa: B023
+        expect(found["member"] == "orders@db1" and aside["remove"] in found["hint"] and "timeline" in found["detail"],
+               f"the warning gives the position and the removal command: {found}")
+        expect(world.cluster.ask(node, "status")["set_aside"] == [aside], f"{node} lists the data")
+    text = world.cluster.attempt("db2", "status").out
+    expect(aside["remove"] in map(str.strip, text.splitlines()), f"the command has its own line: {text}")
+
+
 def test_replicated_cold_start_under_quorum_commit(world):
-    """Two members serve without proof, so the third retains the WAL that only it has."""
+    """Two members serve without proof, so the third sets aside the commit that only it has, and rejoins."""
     orders = Replicated(world).begin()
     with orders.rows() as client:
         world.in_node("db1", "ip rule add to 10.77.0.12/31 ipproto tcp sport 5432 blackhole")
-        orders.sql("SET synchronous_commit = local; CREATE TABLE unreplicated ()", "db1")
+        orders.sql("SET synchronous_commit = local; CREATE TABLE unreplicated AS SELECT 1 AS n", "db1")
         for node in reversed(NODES):
             world.lab.power_off(node)
         for node in NODES[1:]:
@@ -142,9 +157,14 @@ def test_replicated_cold_start_under_quorum_commit(world):
         expect(reason["code"] == "promoted-unproved", f"the election is not proved: {reason}")
         world.lab.power_on("db1")
         world.in_node("db1", "ip rule delete to 10.77.0.12/31", check=False)
-        wait_until(lambda: orders.members("db2")["db1"]["role"] == "kept", DEADLINE_S, "db1 retains its data")
-        world.cluster.run("db2", "recopy", "orders@db1", "--yes")
-        orders.wait_healthy()
+        expect(orders.wait_healthy() == primary, "db1 rejoins without a command")
+    _wait_value(orders, "SELECT to_regclass('unreplicated') IS NULL", "t")
+    aside = set_aside.wait_set_aside(world.cluster, "orders@db1")
+    _expect_reported(world, aside)
+    expect(set_aside.query_postgresql(world, aside, "TABLE unreplicated") == "1", "the commit is preserved")
+    set_aside.remove(world, aside)
+    expect("data-set-aside" not in [one["code"] for one in world.cluster.status()["warnings"]], "the warning ends")
+    expect(orders.wait_healthy() == primary, "the removal affects no member")
 
 
 def test_replicated_wiped_directory(world):
