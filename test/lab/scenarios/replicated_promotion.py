@@ -2,6 +2,7 @@
 
 import json
 
+from support import set_aside
 from support.replicated import DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
@@ -11,6 +12,7 @@ from .replicated_mariadb import _prepare, _sql
 
 CLUSTER = "replicated"
 MANUAL = "    health: {level: 1}\n"     # no automatic failover from a stalled primary
+NO_QUARANTINE = "quarantine: {failures: 0}\n"     # earlier scenarios have failed db1 too
 
 
 def test_replicated_failover_by_command(world):
@@ -70,9 +72,8 @@ def test_replicated_failover_after_maintenance(world):
         orders.wait_healthy(1, but="db1")
 
 
-def test_replicated_promotion_after_manual_start(world):
-    """A manually started primary commits alone. Its data survives the promotion of a replica, and is promoted back."""
-    orders = Replicated(world, more="quarantine: {failures: 0}\n").begin()     # earlier scenarios have failed db1 too
+def _promote_after_manual_start(world, orders):
+    """A manually started primary commits alone and loses power. Returns the replica that is promoted."""
     command(world, "maintenance", "on")
     pg_ctl(world, "db1", DATA, "stop")
     wait_stopped(world, "orders@db1")
@@ -84,10 +85,28 @@ def test_replicated_promotion_after_manual_start(world):
     wait_until(lambda: orders.members("db3").get("db1", {}).get("state") == "down", DEADLINE_S, "db1 is down")
     expect(world.cluster.attempt("db3", "maintenance", "off").rc == 1, "no replica is promoted automatically")
     expect("--lose" in follow_advice(world, "db3", "no-promotion"), "the loss has to be accepted")
-    primary = orders.wait_healthy(1, but="db1")
+    return orders.wait_healthy(1, but="db1")
+
+
+def test_replicated_promotion_after_manual_start(world):
+    """The former primary sets its data aside, and rejoins."""
+    orders = Replicated(world, more=NO_QUARANTINE).begin()
+    primary = _promote_after_manual_start(world, orders)
     world.lab.power_on("db1")
     world.cluster.wait_members(3)
-    expect(orders.members("db3")["db1"]["role"] == "kept", "the former primary retains its data")
+    aside = set_aside.wait_set_aside(world.cluster, "orders@db1")
+    expect(orders.wait_healthy() == primary, "the former primary is synchronized")
+    expect(set_aside.query_postgresql(world, aside, "TABLE manual") == "1", "its commit is preserved")
+
+
+def test_replicated_promotion_back_after_manual_start(world):
+    """The former primary has no space for a second copy. It retains its data, and is promoted back."""
+    orders = Replicated(world, more=NO_QUARANTINE).begin()
+    with set_aside.no_space_for_a_copy(world, "db1"):
+        primary = _promote_after_manual_start(world, orders)
+        world.lab.power_on("db1")
+        world.cluster.wait_members(3)
+        wait_until(lambda: orders.members("db3")["db1"]["role"] == "kept", DEADLINE_S, "db1 retains its data")
     orders.run("offline", f"orders@{primary}", "--yes")
     loss = json.loads(orders.run("promote", "orders@db1", "--dry-run", "--json"))["lose"]
     orders.run("promote", "orders@db1", "--lose", loss)

@@ -1,4 +1,4 @@
-"""The only copy of acknowledged commits is retained, and the manual's steps recover it."""
+"""The only copy of acknowledged commits is set aside or retained, and the manual's steps recover it."""
 
 import re
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from scenarios import replicated_mariadb
 from scenarios.copies_family import accept_loss
-from support import database
+from support import database, set_aside
 from support.replicated import DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
@@ -26,8 +26,15 @@ def _documented(title, node):
             .replace("@db2", f"@{node}") for line in re.findall(r"db2# (.*)", section)]
 
 
-def _follow_manual(world, title, node):
-    return world.in_node(node, "\n".join(["set -e", *_documented(title, node)]), timeout=DEADLINE_S).out
+def _follow_manual(world, title, node, *before):
+    return world.in_node(node, "\n".join(["set -e", *before, *_documented(title, node)]), timeout=DEADLINE_S).out
+
+
+def _extract(world, engine, node, aside=None):
+    """Follows the manual for data that is set aside, or else retained. Returns the exported statements."""
+    source = f"{aside['path']}/data" if aside else DATA
+    _follow_manual(world, f"Extract rows from {engine}", node, f"SOURCE={source}")
+    return world.in_node(node, "cat /root/invoices.sql").out
 
 
 def _wait_warning(world, code):
@@ -43,8 +50,14 @@ def _expect_retained(orders, node):
     member = wait_until(decided, DEADLINE_S, f"{node} is retained or rejoins")
     expect(member["role"] == "kept", f"{node} retains its data: {member['state']}")
     expect(member["reason"]["code"] == "copy-forked", f"{node} has diverged: {member['reason']}")
-    expect(_wait_warning(orders.world, "copy-kept")["detail"], "status says where the data diverged")
-    return member
+    detail = _wait_warning(orders.world, "copy-kept")["detail"]
+    expect("MiB more" in detail, f"status says why the data is not set aside: {detail}")
+
+
+def _expect_set_aside(orders, node):
+    aside = set_aside.wait_set_aside(orders.cluster, f"orders@{node}")
+    expect(_wait_warning(orders.world, "data-set-aside")["detail"], "status says where the data diverged")
+    return aside
 
 
 def _boot(world, *nodes):
@@ -93,31 +106,37 @@ def _promote_retained(world, node, primary):
 
 
 def test_replicated_retains_manual_promotion(world):
-    """Two nodes are lost, and the third is promoted by hand. Later it replaces the elected primary."""
+    """Two nodes are lost, and the third is promoted by hand. Its disk has no space for a second copy.
+    Later it replaces the elected primary."""
     orders = Replicated(world).begin()
     orders.sql(TABLE)
     wait_until(lambda: orders.sql("SELECT to_regclass('invoices')", "db3"), DEADLINE_S, "db3 has the table")
-    world.lab.power_off("db1")
-    world.lab.power_off("db2")
-    world.in_node("db3", "systemctl stop holdfastd", timeout=DEADLINE_S)
-    world.in_node("db3", f"cd /; {PG_CTL} stop", check=False, timeout=DEADLINE_S)
-    _commit_by_hand(world, "db3", promote=True)
-    world.lab.power_off("db3")
-    _boot(world, "db1", "db2", "db3")
-    primary = orders.wait_healthy(1, but="db3")
-    _expect_retained(orders, "db3")
+    with set_aside.no_space_for_a_copy(world, "db3"):
+        world.lab.power_off("db1")
+        world.lab.power_off("db2")
+        world.in_node("db3", "systemctl stop holdfastd", timeout=DEADLINE_S)
+        world.in_node("db3", f"cd /; {PG_CTL} stop", check=False, timeout=DEADLINE_S)
+        _commit_by_hand(world, "db3", promote=True)
+        world.lab.power_off("db3")
+        _boot(world, "db1", "db2", "db3")
+        primary = orders.wait_healthy(1, but="db3")
+        _expect_retained(orders, "db3")
     expect("on timeline 2" in _follow_manual(world, "Find where the data diverged", "db3"), "status has the position")
+    expect(_extract(world, "PostgreSQL", "db3").count("INSERT") == 100, "the rows are intact")
     orders.sql(LATER_ROW)
 
     other, = {"db1", "db2"} - {primary}
-    _promote_retained(world, "db3", primary)
-    wait_until(lambda: all(orders.members()[node]["role"] == "kept" for node in (primary, other)), DEADLINE_S,
-               "the members on the other timeline 2 are retained")
-    _follow_manual(world, "Discard the retained data", other)
-    expect(orders.wait_healthy(1) == "db3" and orders.sql(COUNT, other) == "100", "the rows are replicated")
+    with set_aside.no_space_for_a_copy(world, other):
+        _promote_retained(world, "db3", primary)
+        _expect_retained(orders, other)
+        _follow_manual(world, "Discard the retained data", other)
+        expect(orders.wait_healthy(1) == "db3" and orders.sql(COUNT, other) == "100", "the rows are replicated")
+    orders.run("online", f"orders@{primary}", "--no-wait")
+    expect(set_aside.query_postgresql(world, _expect_set_aside(orders, primary), "TABLE invoices") == "0",
+           "the commit on the other timeline 2 is preserved")
 
 
-def test_replicated_retains_newer_than_snapshot(world):
+def test_replicated_sets_aside_newer_than_snapshot(world):
     """A member that was restored from a snapshot wins the election. Then the member with the rows returns."""
     orders = Replicated(world, more="    copies: {commit: all}\n").begin()
     orders.sql(TABLE)
@@ -132,29 +151,31 @@ def test_replicated_retains_newer_than_snapshot(world):
     _boot(world, "db2")
     world.cluster.wait_members(2)
     expect(orders.wait_healthy(1, but="db1") == "db2", "the restored member is elected")
-    _boot(world, "db1")
-    history = _expect_retained(orders, "db1")["copy"]["history"]
+    history = orders.members()["db1"]["copy"]["history"]
     expect(history["unproved"] and history["term"] and history["position"], f"the election is recorded: {history}")
-    _follow_manual(world, "Extract rows from PostgreSQL", "db1")
+    _boot(world, "db1")
+    _extract(world, "PostgreSQL", "db1", _expect_set_aside(orders, "db1"))
     world.in_node("db1", f"psql -h {orders.address} -U postgres -v ON_ERROR_STOP=1 -qf /root/invoices.sql")
-    _follow_manual(world, "Discard the retained data", "db1")
     orders.wait_healthy()
     expect(orders.sql(COUNT) == "100", "the rows are recovered")
 
 
-def test_replicated_retains_manual_start(world):
+def test_replicated_sets_aside_manual_start(world):
     """A former primary commits after a proved election. It loses power before Holdfast sees it."""
     orders = Replicated(world).begin()
     orders.sql(TABLE)
-    _fail_over_and_hold(orders, "db1")
+    primary = _fail_over_and_hold(orders, "db1")
     _commit_by_hand(world, "db1", promote=False)
     world.lab.power_off("db1")
     _boot(world, "db1")
     world.cluster.wait_members(3)
     orders.run("online", "orders@db1", "--no-wait")
-    _expect_retained(orders, "db1")
-    _follow_manual(world, "Extract rows from PostgreSQL", "db1")
-    expect(world.in_node("db1", "grep -c ^INSERT /root/invoices.sql").out.strip() == "100", "the rows are intact")
+    aside = _expect_set_aside(orders, "db1")
+    expect(_extract(world, "PostgreSQL", "db1", aside).count("INSERT") == 100, "the rows are intact")
+    orders.run("offline", "orders@db1", "--yes")
+    world.in_node("db1", f"mv {DATA} {DATA}.new && mv {aside['path']}/data {DATA}")
+    _promote_retained(world, "db1", primary)
+    expect(orders.wait_healthy(1) == "db1" and orders.sql(COUNT) == "100", "the data is put back and promoted")
 
 
 def _mariadb(world, node, statement):
@@ -180,7 +201,7 @@ def _commit_without_binary_log(world, node):
         mariadb --no-defaults --socket=/tmp/manual.sock shop -e '{ROWS}'""", timeout=DEADLINE_S)
 
 
-def test_replicated_mariadb_retains_manual_promotion(world):
+def test_replicated_mariadb_sets_aside_manual_promotion(world):
     """Only the replica's node returns from an outage, and its server is started by hand."""
     orders, _, primary, replica = _begin_mariadb(world)
     _cut_all_power(world)
@@ -189,19 +210,22 @@ def test_replicated_mariadb_retains_manual_promotion(world):
     _commit_without_binary_log(world, replica)
     world.lab.power_off(replica)
     _boot(world, primary, replica, "db3")
-    _expect_retained(orders, replica)
+    expect(set_aside.query_mysqld(world, _expect_set_aside(orders, replica), f"USE shop; {COUNT}") == "100",
+           "the rows are intact")
 
 
 def test_replicated_mariadb_retains_manual_start(world):
-    """The former primary runs without a binary log and loses power. Later it replaces the elected primary."""
+    """The former primary runs without a binary log and loses power. Its disk has no space for a second copy.
+    Later it replaces the elected primary."""
     orders, _, former, primary = _begin_mariadb(world)
     _fail_over_and_hold(orders, former)
     _commit_without_binary_log(world, former)
     world.lab.power_off(former)
     _boot(world, former)
     world.cluster.wait_members(3)
-    orders.run("online", f"orders@{former}", "--no-wait")
-    _expect_retained(orders, former)
+    with set_aside.no_space_for_a_copy(world, former):
+        orders.run("online", f"orders@{former}", "--no-wait")
+        _expect_retained(orders, former)
     _promote_retained(world, former, primary)
     _follow_manual(world, "Discard the retained data", primary)
     expect(orders.wait_healthy() == former and _mariadb(world, primary, COUNT) == "100", "the rows are replicated")
@@ -212,22 +236,33 @@ def test_replicated_mariadb_retains_manual_start(world):
 
 
 def test_replicated_mariadb_retains_replica_writes(world):
-    """The retained replica is required, so commits block until `required` is lowered."""
+    """The replica has no space for a second copy. It is required, so commits block until `required` is lowered."""
     orders, yaml, primary, replica = _begin_mariadb(world, "    copies: {required: 1}\n")
-    _mariadb(world, replica, ROWS)
-    _mariadb(world, primary, LATER_ROW)
-    wait_until(lambda: orders.members()[replica]["role"] == "kept", DEADLINE_S, "the replica is retained")
-    _expect_retained(orders, replica)
+    with set_aside.no_space_for_a_copy(world, replica):
+        _mariadb(world, replica, ROWS)
+        _mariadb(world, primary, LATER_ROW)
+        wait_until(lambda: orders.members()[replica]["role"] == "kept", DEADLINE_S, "the replica is retained")
+        _expect_retained(orders, replica)
     expect("replicas.required" in _wait_warning(world, "commits-wait")["hint"], "status names the key to lower")
     world.cluster.apply(yaml + "    copies: {required: 0}\n", "db1", "--yes", "--no-wait")
-    _follow_manual(world, "Extract rows from MariaDB", replica)
-    _mariadb(world, primary, world.in_node(replica, "cat /root/invoices.sql").out)
+    _mariadb(world, primary, _extract(world, "MariaDB", replica))
     _follow_manual(world, "Discard the retained data", replica)
     orders.wait_healthy()
     expect(_mariadb(world, replica, COUNT) == "101", "the rows are recovered")
 
 
-def test_replicated_mariadb_retains_newer_than_snapshot(world):
+def test_replicated_mariadb_sets_aside_replica_writes(world):
+    """The replica is required, and commits resume without a command."""
+    orders, _, primary, replica = _begin_mariadb(world, "    copies: {required: 1}\n")
+    _mariadb(world, replica, ROWS)
+    _mariadb(world, primary, LATER_ROW)
+    aside = _expect_set_aside(orders, replica)
+    _mariadb(world, primary, _extract(world, "MariaDB", replica, aside))
+    orders.wait_healthy()
+    wait_until(lambda: _mariadb(world, replica, COUNT) == "101", DEADLINE_S, "the rows are recovered")
+
+
+def test_replicated_mariadb_sets_aside_newer_than_snapshot(world):
     orders, _, former, replica = _begin_mariadb(world)
     orders.run("offline", f"orders@{replica}", "--yes")
     world.in_node(replica, f"cp -a {DATA} {DATA}.snapshot; sync -f {DATA}")
@@ -240,6 +275,4 @@ def test_replicated_mariadb_retains_newer_than_snapshot(world):
     world.cluster.wait_members(2)
     orders.wait_healthy(0, but=former)
     _boot(world, former)
-    _expect_retained(orders, former)
-    _follow_manual(world, "Extract rows from MariaDB", former)
-    expect("(100)" in world.in_node(former, "cat /root/invoices.sql").out, "the rows are intact")
+    expect("(100)" in _extract(world, "MariaDB", former, _expect_set_aside(orders, former)), "the rows are intact")
