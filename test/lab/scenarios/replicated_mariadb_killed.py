@@ -9,7 +9,9 @@ from contextlib import contextmanager, suppress
 import pymysql
 
 from holdfast_lab import network
+from scenarios.remedy_steps import wait_warning
 from scenarios.replicated_mariadb import MEMBERS, _sql, begin
+from support import set_aside
 from support.faults import filtered, hung, kill, one_way, partitioned, port_blocked, powered_off, together
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
@@ -131,14 +133,16 @@ def _reset_and_crash(lab, node):
         yield
 
 
-def _rebuild_if_retained(orders, node):
-    def settled():
-        member = orders.members()[node]
-        return (member["role"] == "kept" or member["phase"] == "online" and member["copy"]["safe"]) and member
-    retained = wait_until(settled, DEADLINE_S, "the former primary has rejoined or is retained")["role"] == "kept"
-    if retained:
-        orders.run("recopy", f"orders@{node}", "--yes")
-    return retained
+def _has_set_aside(world, node):
+    return world.in_node(node, f"ls -d {DATA}.before-rebuild-*/data", check=False).rc == 0
+
+
+def _expect_set_aside(orders, node):
+    """The former primary rejoins, and preserves the row that the new primary lacks."""
+    aside = set_aside.wait_set_aside(orders.cluster, f"orders@{node}")
+    expect(orders.wait_healthy() == _other(node), "the former primary is a synchronized replica")
+    expect(set_aside.query_mysqld(orders.world, aside, "SELECT id FROM hf.written") == "1", "the row is preserved")
+    return aside
 
 
 def _expect_no_loss(world, faults):
@@ -152,8 +156,9 @@ def _expect_no_loss(world, faults):
                 wait_until(lambda: clients.timeouts > before, DEADLINE_S, "a client tries to kill its commit")
                 clients.wait_commits(_other(old))
             world.cluster.wait_members(3)
-            retained = _rebuild_if_retained(orders, old)
-            expect(not retained or fault not in (partitioned, _unheard, _only_pings), "the former primary is rewound")
+            expect(orders.wait_healthy() == _other(old), "the former primary rejoins")
+            expect(not _has_set_aside(world, old) or fault not in (partitioned, _unheard, _only_pings),
+                   "the former primary is rewound")
         primary = orders.wait_healthy()
         acknowledged = {str(row) for _, row in clients.acknowledged[:]}
         lost = acknowledged - set(_sql(world, primary, "SELECT id FROM hf.written").out.split())
@@ -174,7 +179,7 @@ def test_mariadb_killed_commits_after_a_reset(world):
     _expect_no_loss(world, [_reset_and_hung, _reset_and_crash])
 
 
-def test_mariadb_unrecorded_commits_are_retained(world):
+def test_mariadb_unrecorded_commits_are_set_aside(world):
     """Without its daemon, a node cannot tell whether a commit that the replica lacks was killed."""
     orders = _begin(world)
     old = orders.wait_healthy()
@@ -185,7 +190,7 @@ def test_mariadb_unrecorded_commits_are_retained(world):
             with partitioned(world.lab, old):
                 orders.wait_healthy(0, but=old)
     world.cluster.wait_members(3)
-    expect(_rebuild_if_retained(orders, old), "the former primary is retained")
+    _expect_set_aside(orders, old)
 
 
 def test_mariadb_suspension_outlives_the_daemon(world):
@@ -242,8 +247,8 @@ def test_mariadb_is_suspended_only_while_isolated(world):
     expect(pid() == server, "the same server continues")
 
 
-def test_mariadb_killed_commit_is_retained(world):
-    """A KILL that comes before the suspension succeeds. The former primary then keeps the commit."""
+def test_mariadb_killed_commit_is_set_aside(world):
+    """A KILL that comes before the suspension succeeds. The former primary then sets the commit aside."""
     orders = _begin(world)
     old = orders.wait_healthy()
     with _session(world.lab, old) as writer, _session(world.lab, old) as killer:
@@ -256,9 +261,9 @@ def test_mariadb_killed_commit_is_retained(world):
                     killer(f"KILL QUERY {victim}")
             orders.wait_healthy(0, but=old)
     world.cluster.wait_members(3)
-    wait_until(lambda: orders.members()[old]["role"] == "kept", DEADLINE_S, "the former primary is retained")
+    aside = _expect_set_aside(orders, old)
     for command in (("why", "orders"), ("history",)):
         expect("unless KILL" in " ".join(world.cluster.run(old, *command).split()),
                f"{command} does not promise the killed commit")
-    expect("KILL" in world.cluster.run(old, "why", f"orders@{old}"), "why names the cause")
-    expect("KILL" in world.in_node(old, f"cat {DATA}/holdfast.copy.unmanaged").out, "the record stays")
+    expect("KILL" in wait_warning(world, old, "data-set-aside", "detail")["detail"], "status names the cause")
+    expect("KILL" in world.in_node(old, f"cat {aside['path']}/data/holdfast.copy.unmanaged").out, "the record stays")
