@@ -1,5 +1,6 @@
 """An instance with a copy on another disk: it is made, waited for, lost, promoted, and made anew."""
 
+from support import set_aside
 from support.arrays import allow_rewind, was_rewound
 from support.world import expect, wait_until, wall_ms
 
@@ -121,6 +122,11 @@ def test_copy_that_is_lost(world):
            f"a person must accept the loss: {refused}")
     family.promote_with_loss("orders-copy")
     family.sql("CREATE TABLE after AS SELECT 1")
+    family.wait("orders", "is stopped while its disk is gone", role="kept", owner=None)
+    world.lab.renew(family.lun("orders"))
+    aside = set_aside.wait_set_aside(world.cluster, "orders")
+    family.wait_safe("orders")
+    expect(set_aside.query_postgresql(world, aside, "TABLE late") == "1", "the former primary preserves its commit")
 
 
 def _consensus_ms(world):

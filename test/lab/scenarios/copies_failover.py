@@ -14,4 +14,7 @@ def test_shared_disk_failover_by_command(world):
     with family.rows(), port_blocked(world, family.of("orders")["owner"], 5432):
         answer = command(world, "promote", "orders", "--failover")
         expect(answer["instance"] == "orders-copy", f"the synchronized replica is promoted: {answer}")
-    expect(family.of("orders")["copy"]["role"] == "kept", "the former primary retains its data")
+    family.wait_safe("orders")
+    reasons = [one["reason"]["code"] for one in family.cluster.ask("db3", "history", "--instance", "orders")["records"]
+               if one["reason"]]
+    expect("copy-rewind" in reasons, f"no acknowledged commit is missing, so the former primary is rewound: {reasons}")
