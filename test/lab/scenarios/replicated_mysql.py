@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from support import faults, manual
+from support import faults, manual, set_aside
 from support.cluster import YAML
 from support.mysqld import SCHEMA, Mysqld, bindir
 from support.replicated import DATA, DEADLINE_S
@@ -14,8 +14,12 @@ CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
 
 
-def _wait_retained(orders, node):
-    wait_until(lambda: orders.members()[node]["role"] == "kept", DEADLINE_S, f"{node} keeps its data")
+def _expect_set_aside(orders, node, value):
+    """The member rejoins, and its previous data has the row. That data is then removed."""
+    aside = set_aside.wait_set_aside(orders.cluster, f"orders@{node}")
+    values = set_aside.query_mysqld(orders.world, aside, "SELECT v FROM hf.t", MYSQL).split()
+    expect(value in values, f"{node} preserves the row {value}: {values}")
+    set_aside.remove(orders.world, aside)
 
 
 def _flush_is_harmless(orders):
@@ -38,20 +42,18 @@ def _flush_is_harmless(orders):
     expect(orders.has_marked_data(errant), "the replica follows with its data")
 
 
-def _write_is_retained(orders):
+def _write_is_set_aside(orders):
     replica = orders.replicas()[0]
     orders.admin(replica, "SET GLOBAL super_read_only = 0; INSERT INTO hf.t VALUES (1000000, 'errant')")
-    _wait_retained(orders, replica)
     expect(orders.insert(orders.primary(), "still"), "commits continue")
-    orders.run("recopy", f"orders@{replica}", "--yes")
+    _expect_set_aside(orders, replica, "errant")
     orders.wait_healthy()
     orders.wait_equal()
 
 
-def _shutdown_is_retained(orders):
+def _shutdown_is_set_aside(orders):
     """SHUTDOWN reports a waiting commit as successful, so the data of that server must not be discarded."""
     primary, replicas = orders.wait_healthy(), orders.replicas()
-    orders.mark_data(primary)
     orders.admin(primary, "SET GLOBAL log_error_verbosity = 1")     # hides the server's warning about that commit
     with ThreadPoolExecutor(1) as pool, faults.together(*(_cut_replication(orders, node) for node in replicas)):
         commit = pool.submit(orders.insert, primary, "released")
@@ -63,15 +65,14 @@ def _shutdown_is_retained(orders):
     if orders.wait_healthy(1) == primary:
         expect("released" in orders.values(primary), "the former primary serves its commit")
     elif acknowledged:
-        _wait_retained(orders, primary)
-        expect(orders.has_marked_data(primary), "the data is kept")
+        _expect_set_aside(orders, primary, "released")
 
 
 def test_mysql_errant_transactions(world):
     orders = Mysqld(world, MYSQL).begin()
     _flush_is_harmless(orders)
-    _write_is_retained(orders)
-    _shutdown_is_retained(orders)
+    _write_is_set_aside(orders)
+    _shutdown_is_set_aside(orders)
 
 
 def test_mysql_fails_in_a_large_transaction(world):

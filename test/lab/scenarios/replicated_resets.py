@@ -6,7 +6,6 @@ from support.world import expect, wait_until
 
 from .remedy_steps import wait_warning
 from .replicated_members import MYSQL, _cut_replication
-from .replicated_mysql import _wait_retained
 
 CLUSTER = "replicated"
 
@@ -36,6 +35,11 @@ def _reset_and_fail(orders, value):
 def _promote(orders, node):
     orders.run("promote", f"orders@{node}", "--lose", "seconds and transactions not known")
     expect(orders.primary() == node, f"{node} is promoted")
+
+
+def _wait_retained(orders, node):
+    """After a reset on either side, the data looks like another database, which is never set aside."""
+    wait_until(lambda: orders.members()[node]["role"] == "kept", DEADLINE_S, f"{node} keeps its data")
 
 
 def _rebuild(orders, node):
