@@ -27,8 +27,11 @@ def _reset_and_fail(orders, value):
         with _cut_replication(orders, reset):
             orders.admin(reset, "RESET BINARY LOGS AND GTIDS")
             orders.lab.power_off(primary)
-    warning = wait_warning(orders.world, behind, "no-primary", "command")
-    expect("GTIDs were reset" in warning["text"] and "--lose" in warning["command"], f"status explains: {warning}")
+
+    def explained():
+        warning = wait_warning(orders.world, behind, "no-primary", "command")
+        return "GTIDs were reset" in warning["text"] and "--lose" in warning["command"]
+    wait_until(explained, DEADLINE_S, "status names the reset, and a promotion with loss")
     return primary, behind, reset
 
 
