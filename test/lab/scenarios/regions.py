@@ -5,7 +5,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support import database
+from support import database, set_aside
 from support.client import wall_ms
 from support.life_cycle import NEW_VERSION, next_second
 from support.regions import CLIENTS, PASSWORD
@@ -169,7 +169,11 @@ def test_regions_diverge_within_one_wal_file(world):
     _mark(east, east.wait_primary(), west, "mistake")
     with world.cut_link():
         east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
-    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
+    west.wait_value("SELECT to_regclass('mistake') IS NULL", "t")
+    _mark(east, east.wait_primary(), west, "restored")
+    for node in west.nodes:
+        aside = set_aside.wait_set_aside(west, f"orders@{node}")
+        expect(set_aside.query_postgresql(world, aside, "TABLE mistake") == "1", f"{node} preserves the commit")
 
 
 def test_regions_add_the_standby_again(world):
