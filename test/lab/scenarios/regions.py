@@ -146,11 +146,12 @@ def test_regions_state_the_loss_after_a_restore(world):
     target = next_second()
     east.sql(east.wait_primary(), "CREATE TABLE mistake AS SELECT generate_series(1, 500000)")
     _mark(east, east.wait_primary(), west, "after_mistake")
-    with world.cut_link():
-        cut = time.time()
-        east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
-    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
-    world.lab.power_off_site("east")
+    with set_aside.no_space_for_a_copy(world, *west.nodes):
+        with world.cut_link():
+            cut = time.time()
+            east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
+        west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
+        world.lab.power_off_site("east")
     for node in west.nodes:
         def stated():
             answer = json.loads(west.attempt(node, "promote", "orders", node, "--dry-run", "--json").out)  # noqa: B023
@@ -273,12 +274,13 @@ def test_regions_restore_and_upgrade(world):
     _mark(east, east.wait_primary(), west, "mistake")
     refusal = west.attempt("db4", "upgrade", "orders", "--to", "17", "--yes")
     expect(refusal.rc != 0 and "standby" in refusal.err, f"a standby's data is not replaced: {refusal}")
-    expect("holdfast recopy orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
-           "the report names the step at the other site")
-    # The command also covers the members that are not retained yet.
-    west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
-    west.holdfast("recopy", "orders", "--yes")
-    _mark(east, east.wait_primary(), west, "restored")
+    with set_aside.no_space_for_a_copy(world, *west.nodes):
+        expect("holdfast recopy orders" in east.holdfast("restore", "orders", "--in-place", "--yes", "--to", target),
+               "the report names the step at the other site")
+        # The command also covers the members that are not retained yet.
+        west.wait(lambda: "kept" in [one["copy"]["role"] for one in west.states().values()], "a member is retained")
+        west.holdfast("recopy", "orders", "--yes")
+        _mark(east, east.wait_primary(), west, "restored")
     west.wait_value("SELECT to_regclass('mistake') IS NULL", "t")
     if not NEW_VERSION.exists():
         raise unittest.SkipTest(f"{NEW_VERSION} is not installed")
