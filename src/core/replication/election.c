@@ -86,7 +86,9 @@ static void read_report(struct ballot *ballot, unsigned k)
 {
     const struct hf_replication *g = ballot->g;
     uint64_t said = hf_replica_observed(g, g->members[k]);
-    if (said & HF_SAID_NO_REPLAY && !HF_PLANTED(ELECTED_WITHOUT_REPLAY))
+    /* What the former primary skipped before it served is missing from every member. */
+    bool served = k == g->root->lead && hf_has_skipped(said);
+    if (said & HF_SAID_NO_REPLAY && !served && !HF_PLANTED(ELECTED_WITHOUT_REPLAY))
         ballot->stuck |= (uint8_t)(1U << k);
     if (said & HF_SAID_CONFLICT && !HF_PLANTED(CONFLICT_ELECTED))
         ballot->conflicting |= (uint8_t)(1U << k);
