@@ -305,7 +305,8 @@ static uint64_t detach(struct follow *f, const struct hf_replica *replica, uint6
     if (!copies->said)
         f->vote.position = 0;
     if (!hf_applier_vote(&f->own, f->request, replica, &f->vote))
-        return say(f, replica->reset ? HF_SAID_NO_REPLAY : 0, f->own.text);
+        return say(f, replica->reset || f->lost_ms || f->skipped ? HF_SAID_NO_REPLAY : 0,
+                   f->own.text);
     copies->position = f->vote.position;
     note_loss(f, false, now_ms);
     if (f->lost_ms)
