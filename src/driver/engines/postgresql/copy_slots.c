@@ -79,9 +79,9 @@ void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_conne
 /* The start of the oldest segment that waits for the archiver, or NULL. A waiting history file
  * stands for all WAL from before the promotion. */
 #define UNARCHIVED_SQL                                                                             \
-    "(SELECT min(CASE WHEN length(name) = 30 THEN (substr(name, 9, 8) || '/0')::pg_lsn + "         \
-    "('x' || substr(name, 17, 8))::bit(32)::bigint * "                                             \
-    "pg_size_bytes(current_setting('wal_segment_size')) ELSE '0/0' END) "                          \
+    "(SELECT min(CASE WHEN length(name) = 30 THEN (substr(name, 9, 8) || '/' || "                  \
+    "to_hex(('x' || substr(name, 17, 8))::bit(32)::bigint * "                                      \
+    "pg_size_bytes(current_setting('wal_segment_size'))))::pg_lsn ELSE '0/0' END) "                \
     "FROM pg_ls_archive_statusdir() WHERE name ~ '^[0-9A-F]+([.]history)?[.]ready$')"
 
 /* pg_rewind reads back to the last checkpoint that the next primary also has. The primary's own
