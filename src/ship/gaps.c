@@ -43,16 +43,18 @@ static json_t *read_joined(const struct hf_ship *ship, const json_t *bases)
     return joined;
 }
 
-/* The position of such a restore point would mean something else in another server's file. */
-static bool has_later_cut(const struct hf_shipper *shipper, const json_t *cuts, const json_t *end)
+/* The file of a restore point after that end, or "". Its position would mean something else in
+ * another server's file, so the gap has to stay. */
+static const char *later_cut(const struct hf_shipper *shipper, const json_t *cuts,
+                             const json_t *end)
 {
     json_int_t line = 0;
     uint64_t last = shipper->sequence(hf_json_text(end, "file"), &line);
     for (size_t c = 0; c < json_array_size(cuts); c++)
         if (shipper->sequence(hf_json_text(json_array_get(cuts, c), "file"), &line) > last &&
             line == hf_json_int(end, "line"))
-            return true;
-    return false;
+            return hf_json_text(json_array_get(cuts, c), "file");
+    return "";
 }
 
 static bool is_settled(const struct hf_ship *ship, const json_t *record, const json_t *base)
@@ -69,14 +71,12 @@ static int join(struct hf_ship *ship, const json_t *cuts, const json_t *former, 
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *names = hf_archive_names(ship, HF_ARCHIVE_LOG);
     json_auto_t *end = json_deep_copy(former);
-    struct hf_ship_path missing = {""};
     if (!names)
         return hf_store_fail(ship, ship->home);
     shipper->extend(ship, names, end);
-    if (has_later_cut(shipper, cuts, end))
-        return 0;
+    struct hf_ship_path missing = hf_ship_path("%s", later_cut(shipper, cuts, end));
     (void)json_object_del(joined, name_of(former));
-    int r = shipper->join(ship, end, base, joined, &missing);
+    int r = missing.text[0] ? 0 : shipper->join(ship, end, base, joined, &missing);
     if (r < 0 || json_object_get(joined, name_of(former)))
         return r;
     bool lost = missing.text[0] && json_object_get(former, "cluster_id");
