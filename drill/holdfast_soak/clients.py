@@ -55,12 +55,24 @@ class Clients:
                     self.error = f"{time.strftime('%T')} {' '.join(str(error).split())}"
 
     def _insert(self, session: Session, address: str, server: tuple[str, ...], timeout_s: float | None) -> None:
-        row, sent = next(self._rows), time.time()
+        row, sent = self.next_row(), time.time()
         session.sql(f"INSERT INTO written VALUES ({row}, repeat(md5('{row}'), 6))", timeout_s)
+        self._record(row, server, sent, address == ADDRESS)
+
+    def next_row(self) -> int:
+        return next(self._rows)
+
+    def commit(self, session: Session, row: int, statement: str) -> None:
+        """Runs a statement that creates this row in another way."""
+        server, sent = session.sql(self.engine.identity)[0], time.time()
+        session.sql(statement)
+        self._record(row, server, sent, False)
+
+    def _record(self, row: int, server: tuple[str, ...], sent: float, served: bool) -> None:
         with self._lock:
             timeline = self._servers.setdefault(server, len(self._servers))
             self.commits.append(Commit(row, server[0].strip(), timeline, sent, time.time()))
-            if address == ADDRESS:
+            if served:
                 self.served.append(self.commits[-1])
 
     def serving(self, since: float) -> str | None:

@@ -10,11 +10,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from . import repository
 from .clients import Clients
 from .commits import checksums
 from .expectation import NODES, usual_layout
@@ -57,7 +58,7 @@ Status = dict[str, Any]
 
 class SoakCluster:
     def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool,
-                 pair: bool, timings: Timings) -> None:
+                 pair: bool, backups: bool, timings: Timings) -> None:
         self.timings = timings
         self.layout = usual_layout(shared, pair)
         sites = places.split_sites("2+2+1" if engine is POSTGRESQL and not pair else "1+1+1") if zones else {}
@@ -68,16 +69,18 @@ class SoakCluster:
         self.world.disk_size, self.world.sites, self.world.rtt_ms = "2G", sites, RTT_MS * zones
         self.lab, self.engine, self.folder = self.world.lab, engine, Path(folder)
         self.clients = Clients(name, engine, self._locate)
+        self.repository = repository.Repository(self.world) if backups else None
         self.mount, self.data = (SHARED, f"{SHARED}/data") if shared else (DISK, DATA)
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
         self.last_fault = dict.fromkeys(self.layout.nodes, 0.0)
         self.compared_row = 0       # all members had the same rows up to this one
+        self.drifted: dict[str, int] = {}           # in this round: by replica, the row that it cannot apply
 
     @contextmanager
     def running(self, pause_s: float) -> Iterator[None]:
         """`pause_s` is the time between two commits through the virtual IP address."""
         self.world.bring_up()
-        with self.lab, kept(self.lab, "soak"):
+        with self.lab, kept(self.lab, "soak"), self.repository.mounted() if self.repository else nullcontext():
             self._create_database()
             self.world.yaml += self.timings.yaml + self._configuration(self._start_receiver())
             self.apply()
@@ -85,6 +88,7 @@ class SoakCluster:
             self.clients.hosts = list(map(self._locate, self.layout.members)) if self.layout.sites else [ADDRESS]
             with self.clients.writing([ADDRESS], pause_s), self.clients.writing(list(self.layout.members), 0.2):
                 self.wait_whole()
+                wait_until(lambda: not self.unverified(), DEADLINE_S, "the new replicas are verified")
                 wait_until(lambda: set(self.clients.commits) - set(self.clients.served), DEADLINE_S,
                            "a commit of a direct client, without which no second writer would be seen")
                 yield
@@ -125,6 +129,8 @@ class SoakCluster:
                                     members=", ".join(self.layout.members))
         if not self.timings.default_limits:
             text = NO_QUARANTINE + text + NO_LIMITS
+        if self.repository:
+            text = f"{repository.YAML}{text}    backup: folder\n"
         if not self.layout.shared:
             return f"{text}    storage: replicated\n"
         return (f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{text}"
@@ -193,6 +199,11 @@ class SoakCluster:
             return status if status["cluster"]["current"] else None
         return None
 
+    def unverified(self) -> bool:
+        """Whether a replica has restarted so recently that an election would wait for a further member."""
+        instance = self.world.cluster.ask(self.primary(), "status")["instances"][0]
+        return any(member["unverified"] for member in instance.get("members") or ())
+
     def latest_history(self) -> list[str]:
         """For the output of a failed round, which may be all that a CI service keeps."""
         for node in self.layout.nodes:
@@ -215,8 +226,6 @@ class SoakCluster:
             if member["role"] != "primary" and not (member["phase"] == "online" and member["copy"]["streams"]
                                                     and (member["synchronized"] or self.layout.sites)):
                 return f"no-redundancy: {member['name']} is not synchronized ({member['state']})"
-            if member["unverified"]:
-                return f"no-redundancy: {member['name']} was not verified after its restart"
         if self.layout.sites and not any(one["synchronized"] and one["owner"] not in self.layout.site_of(self.primary())
                                          for one in instance["members"]):
             return "no-redundancy: no replica at another site is synchronized"

@@ -17,6 +17,8 @@ from .sessions import MARIADB, MYSQL, POSTGRESQL, SqlError
 from support.replicated import ADDRESS
 
 STRAY = "settings.bak"
+ARCHIVE_OUTAGE = "archive-outage"
+UNARCHIVED_S = 3        # of commits between the start of that outage and the first fault
 
 
 class Condition(NamedTuple):
@@ -58,6 +60,16 @@ def lock(cluster: SoakCluster) -> Iterator[None]:
         session.sql(cluster.engine.lock)
         for _ in range(3):
             threading.Thread(target=wait, daemon=True).start()
+        yield
+
+
+@contextmanager
+def archive_outage(cluster: SoakCluster) -> Iterator[None]:
+    """No node has the repository."""
+    assert cluster.repository
+    cluster.repository.catch_up(cluster.primary())
+    with cluster.repository.unavailable():
+        time.sleep(UNARCHIVED_S)
         yield
 
 
@@ -127,7 +139,7 @@ def commit_rule(required: int, cluster: SoakCluster) -> Iterator[None]:
 
 
 WORKLOADS = {"storm": Condition(storm), "bulk": Condition(bulk), "report": Condition(report, "replicated"),
-             "lock": Condition(lock)}
+             "lock": Condition(lock), ARCHIVE_OUTAGE: Condition(archive_outage, "backups")}
 HISTORIES = {
     "root-password": Condition(root_password), "float": Condition(float_column), "stray-files": Condition(stray_files),
     "expired-login": Condition(expired_login, "replicated"), "role-settings": Condition(role_settings, "postgresql"),

@@ -6,7 +6,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 
-from . import sequences
+from . import data_faults, sequences
 from .cluster import SoakCluster
 from .expectation import HUNG_DISK, Harm
 from .sessions import POSTGRESQL, SqlError
@@ -25,11 +25,14 @@ class Kind:
     cause: Cause                # how the cluster detects it, which determines the time limits
     roles: str = "primary replica"
     hold_s: float = 2           # at least so long, unless the primary changes
-    needs: str = ""             # any of an engine, a kind of storage, and "zones" or "one-site"
+    needs: str = ""             # words of plan.setup_of
     gradual: bool = False       # some commits still succeed, so a reported outage can begin before the last one
     dark: bool = False          # no client reaches the node while the fault lasts
     planned: bool = False       # a change of primary needs no alert
     alone: bool = False         # never combined with anything
+    leads: bool = False         # drawn only as the first fault, because it needs a healthy cluster
+    everywhere: bool = False    # all nodes suffer, and the role only gives the victim a special part
+    restores: bool = False      # an administrator has asked for the outage, so it needs no alert
 
 
 def short_cut(seconds: float, cluster: SoakCluster, node: str) -> None:
@@ -56,11 +59,6 @@ def full_disk(cluster: SoakCluster, node: str, user: str = "") -> Iterator[None]
             with suppress(SqlError):        # uses up the preallocated WAL segments
                 cluster.sql(*[NEXT_SEGMENT] * 5)
         yield
-
-
-def replication_blocked(cluster: SoakCluster, node: str) -> faults.Fault:
-    peers = ", ".join(cluster.lab[other].address() for other in cluster.layout.others(node))
-    return faults.filtered(cluster.lab, node, f"ip saddr {{ {peers} }} meta l4proto tcp drop")
 
 
 def end_senders(cluster: SoakCluster, _: str) -> None:
@@ -91,7 +89,7 @@ FAULTS = {
                         gradual=True),
     "port-blocked": Kind(lambda c, n: faults.port_blocked(c.lab, n, c.engine.port), Harm.SERVER, Cause.STALL,
                          needs="replicated"),
-    "replication-blocked": Kind(replication_blocked, Harm.REPLICATION, Cause.STALL, "replica others",
+    "replication-blocked": Kind(sequences.replication_blocked, Harm.REPLICATION, Cause.STALL, "replica others",
                                 needs="replicated"),
     "end-senders": Kind(end_senders, Harm.REPLICATION, Cause.RECONNECT, "primary", needs="replicated"),
 
@@ -122,7 +120,7 @@ FAULTS = {
     "udp-blocked": Kind(lambda c, n: faults.udp_blocked(c.lab, n), Harm.VOTE, Cause.NODE, ANY, REACTION_S),
 
     "switchover": Kind(sequences.switchover, Harm.SERVER, Cause.REQUEST, "primary", planned=True, alone=True),
-    "cold-start": Kind(sequences.cold_start, Harm.ALL, Cause.COLD_START, hold_s=0, alone=True),
+    "cold-start": Kind(sequences.cold_start, Harm.ALL, Cause.COLD_START, hold_s=0, alone=True, everywhere=True),
     "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, Cause.REBOOT, "primary",
                               needs="replicated", planned=True, alone=True),
@@ -130,4 +128,11 @@ FAULTS = {
                                 needs="postgresql replicated", alone=True),
     "rewind-loses-source": Kind(sequences.rewind_loses_source, Harm.ALL, Cause.REBUILD, "primary",
                                 needs="postgresql replicated", alone=True),
+
+    "restore": Kind(data_faults.restore, Harm.SERVER, Cause.RESTORE, "primary", 0, "backups", planned=True, leads=True,
+                    restores=True),
+    "restore-behind": Kind(data_faults.restore_behind, Harm.ALL, Cause.RESTORE, "replica", 0, "backups one-site",
+                           planned=True, alone=True, everywhere=True, restores=True),
+    "rebuild": Kind(data_faults.rebuild, Harm.SERVER, Cause.REBUILD, "replica", needs="replicated", leads=True),
+    "drift": Kind(data_faults.drift, Harm.NONE, Cause.REBUILD, "replica", needs="binlog replicated", leads=True),
 }

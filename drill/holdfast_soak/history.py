@@ -68,6 +68,21 @@ class Remedy(NamedTuple):
     had: Set[int] = frozenset()         # before --lose: the rows of the promoted member, if its server answered
 
 
+class SetAside(NamedTuple):
+    """A directory with a member's previous data."""
+    node: str
+    path: str
+    seen: float
+    command: str | None         # the one that status prints to remove it
+    warned: bool                # its member has the warning data-set-aside
+    remains: bool = False       # on the disk or in status, after that command
+
+    @property
+    def rebuilt(self) -> bool:
+        """False for the data that a restore has replaced, which causes no warning."""
+        return ".before-rebuild-" in self.path
+
+
 @dataclass
 class History:
     layout: Layout
@@ -84,6 +99,12 @@ class History:
     compared_row: int = 0               # at the start, all members had the rows up to this one
     lost_earlier: Set[int] = frozenset()
     servers: list[Mapping[str, object]] = field(default_factory=list)   # each member's process, before and after
+    unverified: bool = False            # at the start, a replica had not been verified since its restart
+
+    conflicting: Set[int] = frozenset()     # the rows that a drifted replica cannot apply
+    set_aside: Sequence[SetAside] = ()
+    found: Set[int] | None = None       # the rows in other places than the primary, once they have been searched
+    restored: Set[int] | None = None    # after an archive outage: the rows of a restore to the first fault's time
 
     samples: list[Sample] = field(default_factory=list)
     holders: list[Holders] = field(default_factory=list)
@@ -105,6 +126,12 @@ class History:
     @property
     def own(self) -> Sequence[Commit]:
         return between(self.commits, self.start, self.end)
+
+    @property
+    def missing(self) -> list[Commit]:
+        """The commits that have left the primary in this round."""
+        return [commit for commit in self.commits if self.present is not None and commit.row not in self.present
+                and commit.row not in self.lost_earlier]
 
     @property
     def harms(self) -> dict[str, Harm]:
@@ -169,6 +196,8 @@ class History:
         if sum(bool(step.kind.harm & (Harm.SERVER | Harm.VOTE)) * len(step.victims) for step in self.steps
                if step.kind.cause != Cause.STALL) > len(self.layout.site_of(self.primary)):
             causes.add(Cause.REBOOT)        # A replica can have restarted too.
+        if self.unverified:
+            causes.add(Cause.REBOOT)
         # Without reservations, a node that cannot release a shared disk is fenced only after stop_timeout.
         stop_s = self.timings.stop_timeout_s if self.layout.shared and HUNG_DISK in self.harms.values() else 0
         return max(self.timings.outage_s(cause, self.layout.shared) for cause in causes) + stop_s + self._stall_delay_s

@@ -1,47 +1,17 @@
-"""Judges the history of a round: the data, the service and the repairs. Each function yields its findings.
+"""Judges the history of a round: the service, the advice and the address. Each function yields its findings.
 
-Nothing here, in judge_reports.py or in judge_limits.py touches the lab or reads the clock.
+Nothing here or in the other judge_*.py touches the lab or reads the clock.
 """
 
-import math
-import re
 from collections.abc import Iterator
-from datetime import datetime
 
-from . import judge_limits, judge_reports
+from . import judge_data, judge_limits, judge_reports
 from .commits import between, changes, clock, longest_gap
 from .expectation import Harm, harmed, must_advise, must_keep_primary
-from .history import History, Remedy, reason_of
+from .history import History
 from .timings import QUORUM_LOSS_STOP_S, REPORT_S
-from support.writers import find_second_writer
 
 ADDRESS_S = 1.5         # for the former primary's node to drop the virtual IP address
-# After the second, the administrator has accepted a loss, and I16 forbids discarding the former primary's data.
-RETAINING = ("promoted-unproved", "promoted-unsafe", "promoted-with-conflicts")
-
-
-def _announced_from(remedy: Remedy, history: History) -> float:
-    """The time from which the command said that commits may be lost."""
-    if seconds := re.search(r"--lose 'up to (\d+) s", remedy.command):
-        return max(commit.sent for commit in history.commits if commit.acknowledged < remedy.at) - int(seconds[1])
-    if after := re.search(r"--lose 'all after (.*) UTC", remedy.command):
-        return datetime.fromisoformat(f"{after[1]}+00:00").timestamp()
-    return 0 if "--lose" in remedy.command else math.inf
-
-
-def rows(history: History) -> Iterator[str]:
-    """--lose excuses a row only if it is from the announced period and the promoted member did not have it."""
-    accepted = [(_announced_from(remedy, history), remedy) for remedy in history.remedies if not remedy.error]
-    lost = [commit for commit in history.commits
-            if history.present is not None and commit.row not in history.present
-            and commit.row not in history.lost_earlier
-            and not any(start <= commit.acknowledged and commit.sent <= remedy.at and commit.row not in remedy.had
-                        and commit.row > history.compared_row for start, remedy in accepted)]
-    if lost:
-        yield (f"lost-commits: {len(lost)} acknowledged rows are missing without an announcement; the first is "
-               f"{lost[0].row}, from {lost[0].node} at {clock(lost[0].acknowledged)}")
-    if both := find_second_writer(history.commits):
-        yield f"two-primaries: {both[0].node} acknowledged row {both[0].row} after {both[1].node} had taken over"
 
 
 def undisturbed(history: History) -> Iterator[str]:
@@ -86,14 +56,6 @@ def advice(history: History) -> Iterator[str]:
             yield f"no-advice: status named no command for {end - start:.0f} s, although an intact member exists"
 
 
-def repairs(history: History) -> Iterator[str]:
-    for remedy in history.remedies:
-        if remedy.command.startswith("holdfast recopy") and not any(
-                history.start < record["time_ms"] / 1000 < remedy.at
-                and reason_of(record) in RETAINING for record in history.records):
-            yield f"manual-repair: `{remedy.command}` was needed, although no promotion lacked proof"
-
-
 def address(history: History) -> Iterator[str]:
     """At all times, the node that commits has the virtual IP address, and no other that clients can reach."""
     since: dict[str, float] = {}
@@ -119,6 +81,7 @@ def address(history: History) -> Iterator[str]:
 
 
 def findings(history: History) -> list[str]:
-    checks = (rows, undisturbed, service, advice, repairs, address, judge_reports.status, judge_reports.outages,
+    checks = (judge_data.rows, judge_data.archive, judge_data.set_aside, judge_data.repairs,
+              undisturbed, service, advice, address, judge_reports.status, judge_reports.outages,
               judge_reports.missing_alerts, judge_reports.false_alerts, judge_limits.quarantine, judge_limits.failures)
     return [finding for check in checks for finding in check(history)]

@@ -138,6 +138,11 @@ def _tells_outage(primary: str, alert: Json) -> bool:
     return _is_critical(alert) or alert["code"] in OUTAGE or bool(PROMOTION.search(_text(alert)))
 
 
+def _tells_set_aside(node: str, alert: Json) -> bool:
+    return bool(alert["kind"] != "over" and alert["code"] == "data-set-aside"
+                and f"orders@{node} has set" in _text(alert))
+
+
 def _of_change(change: Change) -> Incident:
     last, first = change
     if last.node == first.node:     # Within ten minutes, only the first and the third restart cause a message.
@@ -161,13 +166,19 @@ def incidents(history: History) -> Iterator[Incident]:
         yield from map(_of_change, changes(history.own))
     reported_s = history.notice_s + UNREPORTED_S
     for gap in gaps(history.served, history.start, history.end):
-        if gap.seconds > reported_s:
+        requested = any(stage.steps[-1].kind.restores and start < gap.start < end
+                        for stage, start, end in history.stages())
+        if gap.seconds > reported_s and not requested:
             primary = between(history.served, 0, gap.start)[-1].node
             yield Incident(f"the outage of {gap.seconds:.0f} s", *gap, partial(_tells_outage, primary), _is_critical)
     for stage, start, end in history.stages():
         step, quorum = stage.steps[-1], has_majority(history.layout, stage.harms)
         if step.lasting and Harm.VOTE in step.kind.harm and not step.kind.gradual and end - start > ABSENCE_S:
             yield from (_of_absence(node, quorum, start, end) for node in step.victims)
+    for one in history.set_aside:
+        if one.rebuilt:
+            tells = partial(_tells_set_aside, one.node)
+            yield Incident(f"the data that {one.node} has set aside", history.start, one.seen, tells, tells)
 
 
 def unalerted(history: History) -> Iterator[Incident]:

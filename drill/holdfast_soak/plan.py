@@ -7,7 +7,7 @@ import random
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 
-from .conditions import HISTORIES, WORKLOADS
+from .conditions import ARCHIVE_OUTAGE, HISTORIES, WORKLOADS
 from .expectation import Harm
 from .faults import FAULTS
 
@@ -25,6 +25,8 @@ INCIDENTS = (
     "partition/primary+stray-files", "end-senders/primary+expired-login", "kill-server/primary+role-settings",
     "replication-blocked/others+report+unattended", "none/primary+lock+bulk",
     "udp-blocked/primary+very-long", "power-cut/others+very-long", "hung-server/replica+hung-disk/primary+long",
+    "power-cut/replica+restore/primary", "power-cut/primary+archive-outage", "rebuild/replica+reset/replica+at-once",
+    "rebuild/replica+power-cut/primary+at-once", "drift/replica+kill-server/primary", "drift/others+power-cut/primary",
 )
 
 
@@ -43,7 +45,9 @@ class Draw:
 
     def fits(self, setup: Set[str]) -> bool:
         """Whether all words are known and apply to this engine, kind of storage and layout."""
-        return bool(self.faults) and all(_fits(word, setup) for word in self.words)
+        if not self.faults or not all(_fits(word, setup) for word in self.words):
+            return False
+        return ARCHIVE_OUTAGE not in self.words or not any(FAULTS[name].restores for name, _ in self.faults)
 
 
 def round_names(texts: Sequence[str]) -> list[str]:
@@ -51,8 +55,9 @@ def round_names(texts: Sequence[str]) -> list[str]:
     return [f"{text}#{count + 1}" if (count := texts[:at].count(text)) else text for at, text in enumerate(texts)]
 
 
-def setup_of(engine: str, storage: str, zones: bool = False) -> set[str]:
-    return {engine, storage, "zones" if zones else "one-site"}
+def setup_of(engine: str, storage: str, zones: bool = False, backups: bool = False) -> set[str]:
+    return {engine, storage, "zones" if zones else "one-site", "wal" if engine == "postgresql" else "binlog",
+            "backups" if backups else "no-backups"}
 
 
 def _fits(word: str, setup: Set[str]) -> bool:
@@ -71,11 +76,12 @@ def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str
         return Draw(first)
     if role in ROLES[:3] and dice.random() < 0.2:
         words.append(dice.choice([single for single in singles for second, victim in Draw(single).faults
-                                  if victim in ROLES[:3] and victim != role and not FAULTS[second].alone]))
+                                  if victim in ROLES[:3] and victim != role
+                                  and not (FAULTS[second].alone or FAULTS[second].leads)]))
         words += [AT_ONCE] * dice.randrange(2)
     for table in (WORKLOADS, HISTORIES):
         if dice.random() < 0.4:
-            words.append(dice.choice([word for word in table if _fits(word, setup)]))
+            words.append(dice.choice([word for word in table if Draw("+".join([*words, word])).fits(setup)]))
     return Draw("+".join(words + [word for word in (LONG, UNATTENDED) if dice.random() < 0.2]))
 
 

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from . import judge_reports
+from . import data_faults, judge_reports, search
 from .cluster import Finding, SoakCluster
 from .commits import clock
-from .conditions import HISTORIES, STRAY, WORKLOADS, remove_stray_files
+from .conditions import ARCHIVE_OUTAGE, HISTORIES, STRAY, WORKLOADS, remove_stray_files
 from .expectation import Harm, can_record, intact, must_advise
 from .faults import FAULTS, REACTION_S
 from .history import History, Remedy, Sample, Step
@@ -39,6 +39,7 @@ class Round:
         self.observer = Observer(cluster, history, self._note)
         self.log: list[str] = []
         self._retained: dict[str, float] = {}       # since when
+        self._retained_rows: set[int] = set()       # read before `recopy` discarded them
         self._commanded = 0.0                       # when the latest command returned
 
     def _note(self, text: str) -> None:
@@ -65,6 +66,7 @@ class Round:
             if not self._is_broken():
                 self._power_on_fenced()
                 self._remove_named_file()
+                self._repair_drift()
         return True
 
     def _is_served(self, within_s: float) -> bool:
@@ -89,6 +91,14 @@ class Round:
             self._note(f"removing {STRAY}")
             remove_stray_files(self.cluster)
 
+    def _repair_drift(self) -> None:
+        """For a drifted replica that Holdfast has neither promoted nor rebuilt."""
+        warnings = map(str, (self.observer.status or {}).get("warnings", ()))
+        errors = str([text for text in warnings if "cannot apply" in text])
+        for node in self.cluster.drifted if self.history.repaired < time.time() else ():
+            if f"recopy orders@{node}" in errors and self.clients.serving(time.time() - 3) not in (None, node):
+                data_faults.repair_drift(self.cluster, node)
+
     def _is_new(self, command: str) -> bool:
         return all(remedy.command != command for remedy in self.history.remedies)
 
@@ -98,6 +108,9 @@ class Round:
         if "--lose" in words:
             with suppress(SqlError):
                 had = self.cluster.rows(words[2].partition("@")[2])
+        if words[1] == "recopy":
+            self._retained_rows |= search.rows_in(self.cluster, words[2].partition("@")[2], self.cluster.data,
+                                                  self._note)
         at = time.time()
         done = self.cluster.lab[self.history.samples[-1].node].run(words, check=False, timeout=150)
         error = f"exits with {done.rc}: {' '.join((done.err or done.out).split())}" if done.rc else ""
@@ -150,7 +163,7 @@ class Round:
         victims = {"primary": [self.history.primary], "replica": others[:1], "third": others[1:], "others": others,
                    "all": list(self.nodes)}[role]
         hit = self.history.layout.site_of(victims[0]) if "zones" in kind.needs else victims
-        steps.append(Step(name, self.nodes if name == "cold-start" else tuple(hit), time.time(), kind.dark))
+        steps.append(Step(name, self.nodes if kind.everywhere else tuple(hit), time.time(), kind.dark))
         lasting = False
         for node in victims:
             self._note(f"{name} on {node}")
@@ -222,6 +235,7 @@ class Round:
         """Waits for the alerts that are due, and reads the rows and Holdfast's records."""
         history, ask = self.history, self.cluster.world.cluster.ask
         self._note_servers()
+        history.set_aside, history.conflicting = search.set_aside(self.cluster), set(self.cluster.drifted.values())
         self._close()
         while any(time.time() < incident.end + judge_reports.ALERT_S
                   for incident in judge_reports.unalerted(replace(history, alerts=self.cluster.alerts()))):
@@ -230,6 +244,25 @@ class Round:
         records = ask(self.cluster.primary(), "history", "-n", "512")["records"]
         history.records = [*(one for one in history.records if one["time_ms"] < records[0]["time_ms"]), *records]
         history.last, history.present = ask(self.cluster.primary(), "status")["last"], self.cluster.rows()
+
+    def _search(self) -> None:
+        """Looks for the rows that the primary lacks, and then cleans up as the manual says."""
+        history, cluster = self.history, self.cluster
+        found, wanted = set(self._retained_rows), history.missing
+        rows = {commit.row for commit in wanted}
+        for place, there in search.places(cluster, history.set_aside, wanted[0].sent, self._note) if wanted else ():
+            self._note(f"{place} has {len(rows & there)} of the {len(rows)} rows that the primary lacks")
+            found |= there
+            if rows <= found:
+                break
+        history.found = found
+        if ARCHIVE_OUTAGE in self.draw.words:
+            history.restored = search.rows_after_outage(cluster, history.steps[0].began, self._note)
+        if cluster.drifted:
+            cluster.lab[cluster.primary()].run(f"rm -f {cluster.data}/holdfast.conflicts && sync {cluster.data}")
+            cluster.drifted.clear()
+        if history.set_aside:
+            history.set_aside = search.remove(cluster, history.set_aside)
 
     def play(self) -> None:
         """Raises a finding after which the round cannot go on. The history is then incomplete, but can be judged."""
@@ -240,6 +273,7 @@ class Round:
                 self.cluster.wait_whole()
             self._note_servers()
             history.layout, history.compared_row = self.cluster.layout, self.cluster.compared_row
+            history.unverified = self.cluster.unverified()
             history.start = self.clients.commits[-1].acknowledged
             try:
                 with self.observer.running():
@@ -252,5 +286,6 @@ class Round:
             except Exception:
                 self._close()
                 raise
-        if conditions:
+            self._search()
+        if conditions or history.set_aside or history.restored is not None:
             self.cluster.wait_whole()

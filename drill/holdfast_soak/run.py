@@ -15,7 +15,7 @@ from .plan import Draw
 from .round import Round
 from support import evidence
 
-DAMAGE = ("lost-commits", "two-primaries")      # the next round would find these again
+DAMAGE = ("lost-commits", "erased-commits", "two-primaries")      # the next round would find these again
 
 
 @dataclass
@@ -29,6 +29,7 @@ class Result:
     target_s: float | None = None       # only in a benchmark
     commits: int = 0
     commands: list[str] = field(default_factory=list)
+    data: list[str] = field(default_factory=list)       # what was set aside, and what the primary lacks
     findings: list[str] = field(default_factory=list)
     logs: str | None = None
     timeline: list[str] = field(default_factory=list)
@@ -66,6 +67,10 @@ class Run:
             result.findings[:0] = judge.findings(history)
             result.outage_s = round(longest_gap(history.served, history.start, history.end), 2)
             result.commits, result.commands = len(history.own), [remedy.command for remedy in history.remedies]
+            result.data = [f"set aside on {one.node}: {one.path}" for one in history.set_aside]
+            if missing := {commit.row for commit in history.missing}:
+                result.data.append(f"the primary lacks {len(missing)} acknowledged rows; "
+                                   f"{len(missing.intersection(history.found or ()))} were found elsewhere")
             if self.timed:
                 result.target_s = benchmark.target_s(history.layout, draw)
                 result.findings += benchmark.compare(history, draw)
@@ -77,7 +82,7 @@ class Run:
 
     def _report(self, result: Result, details: list[str]) -> None:
         figures = f"round {result.number}, outage {result.outage_s:.1f} s, {result.seconds:.0f} s in all"
-        lines = [f"  passed ({figures})", *(f"ran: {command}" for command in result.commands)]
+        lines = [f"  passed ({figures})", *(f"ran: {command}" for command in result.commands), *result.data]
         if result.findings:
             result.logs = evidence.folder_for(f"soak-{self.cluster.engine.name}-{result.number}")
             lines[0] = f"  FAILED: {summary(result.findings)}"

@@ -1,4 +1,4 @@
-"""Faults that consist of several steps. Each function returns when it has removed the cause again."""
+"""Faults that consist of several steps. Each sequence returns when it has removed the cause again."""
 
 import subprocess
 import time
@@ -24,6 +24,11 @@ while True:
                 time.sleep(0.001)
     time.sleep(0.01)
 """
+
+
+def replication_blocked(cluster: SoakCluster, node: str) -> faults.Fault:
+    peers = ", ".join(cluster.lab[other].address() for other in cluster.layout.others(node))
+    return faults.filtered(cluster.lab, node, f"ip saddr {{ {peers} }} meta l4proto tcp drop")
 
 
 def switchover(cluster: SoakCluster, node: str) -> None:

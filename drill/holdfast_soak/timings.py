@@ -15,6 +15,7 @@ POWER_OFF_S = 3         # the length of the power outage before a cold start
 RECOVERY_S = 10         # a promotion or crash recovery, and the clients' reconnection
 STOP_S = 6              # a clean stop of the server
 REBUILD_S = 30          # a rewind or a full copy of the small database
+RESTORE_S = 60          # unpacking and replaying a backup of it
 PAUSE_S = 6             # a delay of commits on a server that keeps running
 REPORT_S = 2            # for status to show what a node has detected
 
@@ -43,6 +44,7 @@ class Cause(enum.Enum):
     REBOOT = enum.auto()        # as NODE, but the election can wait for a member that has restarted
     COLD_START = enum.auto()    # nothing is detected, but the nodes wait for the absent one's daemon and member
     REBUILD = enum.auto()       # as REBOOT, and commits wait until a replica has been rebuilt
+    RESTORE = enum.auto()       # as REBUILD, after the servers have stopped and the backup has been replayed
 
 
 @dataclass(frozen=True)
@@ -63,14 +65,15 @@ class Timings:
 
     def detection_s(self, cause: Cause, shared: bool) -> float:
         return {Cause.NONE: 0, Cause.REQUEST: 0, Cause.EXIT: 0, Cause.COLD_START: 0, Cause.RECONNECT: RECONNECT_S,
-                Cause.LINK: 2 * self.membership_s, Cause.DAEMON: DAEMON_GRACE_S,
+                Cause.LINK: 2 * self.membership_s, Cause.DAEMON: DAEMON_GRACE_S, Cause.RESTORE: STALL_S,
                 Cause.STALL: self.health_timeout_s * 4 / 3 if shared else STALL_S}.get(cause, self.membership_s)
 
     def outage_s(self, cause: Cause, shared: bool) -> float:
         """The longest time without commits after one fault of the primary."""
         election_s = 0 if shared else ELECTION_WAIT_S
         waits = {Cause.REBOOT: election_s, Cause.COLD_START: POWER_OFF_S + DAEMON_GRACE_S + election_s,
-                 Cause.REBUILD: election_s + REBUILD_S, Cause.REQUEST: STOP_S}.get(cause, 0)
+                 Cause.REBUILD: election_s + REBUILD_S, Cause.REQUEST: STOP_S,
+                 Cause.RESTORE: STOP_S + RESTORE_S + REBUILD_S}.get(cause, 0)
         delay = 0 if cause in (Cause.NONE, Cause.REQUEST, Cause.EXIT, Cause.RECONNECT) else FAILOVER_DELAY_S
         return self.detection_s(cause, shared) + delay + waits + RECOVERY_S
 

@@ -28,6 +28,7 @@ THREE, PAIR, SHARED = Layout(required=1, quorum_commit=True), Layout(("db1", "db
 STRICT = Layout(("db1", "db2"), required=1)
 DEFAULT, TOLERANT, LIMITED = Timings(), Timings(tolerant=True), Timings(default_limits=True)
 START, FAULT, REPAIRED, END = 60, 100, 170, 250
+BRIEF = ("kill", "reset", "cold", "switch", "restore", "rebuild", "drift")       # faults that do not last
 PROMOTE = "holdfast promote orders@db2"
 
 
@@ -55,7 +56,7 @@ def played(faults, outage=0.1, then="db1", layout=THREE, timings=DEFAULT, at=FAU
 
     `faults` is like "power-cut/db1 kill-server/db2,db3". "db1'" stands for a new server process on db1.
     """
-    steps = [Step(name, tuple(nodes.split(",")), FAULT, not name.startswith(("kill", "reset", "cold", "switch")))
+    steps = [Step(name, tuple(nodes.split(",")), FAULT, not name.startswith(BRIEF))
              for name, nodes in (fault.split("/") for fault in faults.split())]
     back, node = at + outage, then.rstrip("'")
     written = span("db1", 0, 1, at) + span(node, int(then != "db1"), back, END)
@@ -180,6 +181,10 @@ class Service(Case):
                 self.accepts(played(f"{fault}/db1", right, "db2", timings=timings))
                 self.rejects(played(f"{fault}/db1", wrong, "db2", timings=timings), "no-service")
 
+    def test_an_election_may_wait_while_a_replica_is_unverified(self):
+        self.accepts(played("power-cut/db1", 22, "db2", unverified=True))
+        self.rejects(played("power-cut/db1", 24, "db2", unverified=True), "no-service")
+
     def test_a_repeated_stall_may_wait_for_the_delay_between_failovers(self):
         history = played("port-blocked/db1", 26, "db2")
         for at, check in ((START - 1, self.accepts), (START - 11, lambda one: self.rejects(one, "no-service"))):
@@ -240,17 +245,6 @@ class Advice(Case):
     def test_advice_to_promote_a_broken_member(self):
         for faults in ("hung-server/db2 power-cut/db1", "port-blocked/db2 hung-server/db1"):
             self.rejects(self.blocked(Remedy(105, PROMOTE), faults=faults), "bad-advice")
-
-    def test_a_member_is_rebuilt_by_hand_only_after_a_promotion_without_proof(self):
-        for faults in ("cold-start/db1,db2,db3", "reset/db2 reset/db1"):
-            history = played(faults, 12, "db2", remedies=[Remedy(180, "holdfast recopy orders@db1 --yes")])
-
-            def after(at, reason):
-                return replace(history, records=[record(at, "copy", "db2", reason), *history.records])
-            self.accepts(after(111, "promoted-unproved"))
-            self.accepts(after(111, "promoted-unsafe"))
-            self.rejects(after(111, "promoted"), "manual-repair")
-            self.rejects(after(START - 5, "promoted-unproved"), "manual-repair")
 
 
 class Address(Case):
@@ -504,7 +498,8 @@ class Jobs(unittest.TestCase):
             self.assertEqual((job.counted, job.tests), (True, plan.round_names(texts)))
             self.assertNotIn("--seed", job.argv)
             for draw in map(plan.Draw, texts):
-                self.assertTrue(draw.fits(plan.setup_of(engine, storage, "--zones" in job.argv)), draw)
+                setup = plan.setup_of(engine, storage, "--zones" in job.argv, "--backups" in job.argv)
+                self.assertTrue(draw.fits(setup), draw)
                 drawn |= {word.partition("/")[0] for word in draw.words}
         self.assertEqual(drawn, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
 
@@ -575,14 +570,15 @@ class Plan(unittest.TestCase):
         return list(itertools.islice(plan.draws(seed, plan.setup_of(*setup)), 150))
 
     def test_the_seed_determines_rounds_that_fit(self):
-        for setup in itertools.product(("postgresql", "mariadb", "mysql"), ("shared", "replicated"), (False, True)):
+        for setup in itertools.product(("postgresql", "mariadb", "mysql"), ("shared", "replicated"), (False, True),
+                                       (False, True)):
             self.assertEqual(self.draws(1, *setup), self.draws(1, *setup))
             self.assertNotEqual(self.draws(1, *setup), self.draws(2, *setup))
             self.assertTrue(all(draw.fits(plan.setup_of(*setup)) for draw in self.draws(1, *setup)))
 
     def test_a_run_draws_everything(self):
-        words = {word.partition("/")[0] for zones in (False, True)
-                 for draw in self.draws(1, "postgresql", "replicated", zones) for word in draw.words}
+        words = {word.partition("/")[0] for engine in ("postgresql", "mariadb") for zones in (False, True)
+                 for draw in self.draws(1, engine, "replicated", zones, True) for word in draw.words}
         self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
 
     def test_with_zones_each_round_has_a_site_fault(self):
@@ -590,8 +586,10 @@ class Plan(unittest.TestCase):
 
     def test_wrong_draws(self):
         for text in ("site-loss/primary", "storm", "reset", "reset/db1", "reset/primary+strom",
-                     "reset/primary+role-settings"):
+                     "reset/primary+role-settings", "restore/primary", "reset/primary+archive-outage"):
             self.assertFalse(plan.Draw(text).fits(plan.setup_of("mariadb", "replicated")), text)
+        for text in ("drift/replica", "restore/primary+archive-outage"):
+            self.assertFalse(plan.Draw(text).fits(plan.setup_of("postgresql", "replicated", backups=True)), text)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ FIXED = {
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
-        "snapshot-old-role/primary", "hung-server/primary"),
+        "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary"),
     "postgresql/replicated/pair/default-limits": (
         "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
         "power-cut/replica+port-blocked/primary", "full-root-disk/primary"),
@@ -31,6 +31,11 @@ FIXED = {
         "udp-blocked/primary+kill-server/primary+long", "replication-blocked/replica+power-cut/primary+required-0",
         "power-cut/replica+storm+required-1+unattended", "hung-holdfastd/primary+kill-server/primary+at-once",
         "stop-holdfastd/replica+udp-blocked/primary+required-1+very-long"),
+    "postgresql/replicated/backups": (
+        "power-cut/primary+archive-outage", "restore/primary", "restore-behind/replica",
+        "rebuild/replica+power-cut/primary+at-once"),
+    "mariadb/replicated/backups": (
+        "power-cut/primary+archive-outage", "drift/others+power-cut/primary", "restore-behind/replica"),
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
     "postgresql/shared/default-limits": (
@@ -63,11 +68,12 @@ def jobs(full: bool) -> Iterator[Job]:
 
 
 def fresh(seed: int) -> Iterator[Job]:
-    """A job of about three minutes for each engine and kind of storage. The seed also chooses layouts and limits."""
+    """A job of about three minutes for each engine and kind of storage. The seed also chooses layouts and options."""
     dice = random.Random(seed)
     for engine in ENGINES:
         for storage in ("replicated", "shared"):
             layout = dice.choice(("", "", "/pair", "/zones")) if storage == "replicated" else ""
-            setup = f"{engine}/{storage}{layout}{dice.choice(('', '', '/default-limits'))}"
+            backups = dice.choice(("", "/backups")) if storage == "replicated" else ""
+            setup = f"{engine}/{storage}{layout}{backups}{dice.choice(('', '', '/default-limits'))}"
             yield _job(f"fresh/{engine}/{storage}", setup, "--seed", str(dice.randrange(1, 10**9)),
                        "--minutes", str(FRESH_MINUTES))
