@@ -224,8 +224,9 @@ static void statements_that_end_after_the_target_are_left_out(void **state)
         {"INSERT INTO d.aria VALUES (1)", "SELECT COUNT(*) FROM d.aria JOIN d.early", "0"},
         {"DROP TABLE d.early", "SELECT COUNT(*) FROM d.early", "3"}};
     for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
-        json_t *start = job(shipper->point, json_pack("{s:{}}", "end"));
         in_session("SET timestamp = UNIX_TIMESTAMP() - 1000");
+        in_session("FLUSH LOCAL BINARY LOGS"); /* no transaction commits before its file begins */
+        json_t *start = job(shipper->point, json_pack("{s:{}}", "end"));
         in_session("INSERT INTO d.early VALUES (1)");
         in_session(cases[n][0]);
         in_session("SET timestamp = DEFAULT");
