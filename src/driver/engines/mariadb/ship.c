@@ -23,9 +23,8 @@
 #include "driver/engines/mariadb/shipper.h"
 
 #define RECORD HF_MARIADB_RECORD
-#define RECENT_S                                                                                   \
-    600 /* a new line begins with files of this age; no base backup needs older ones               \
-         */
+/* A new line begins with files of this age, because no base backup needs older ones. */
+#define RECENT_S 600
 #define OPEN_MS 60000u
 #define EMPTY 4u /* bytes before a file's first event */
 
