@@ -259,7 +259,8 @@ static void an_unproved_promotion_raises_an_alert(void **unused)
     decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNPROVED, 0);
     enter(DB2, HF_ONLINE);
     assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 10000);
-    assert_false(why_says("every acknowledged commit"));
+    assert_false(why_says("and has every acknowledged commit"));
+    assert_true(why_says("too few members were compared to prove"));
     hf_sight_begin(&sight, state, &book, input.wall_ms);
     assert_non_null(strstr(str(json_array_get(sight.items, 0), "text"), "too few members"));
     hf_sight_end(&sight);
@@ -360,6 +361,7 @@ static void the_former_primary_is_recommended_after_a_failed_promotion(void **un
     become_healthy();
     state->instances[slot(DB2)].copy.stand = state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
     lose(DB1);
+    decide(DB1, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, slot(DB2));
     decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNSAFE, 0);
     strand(DB2);
     state->nodes[DB1].up = true;
