@@ -29,8 +29,10 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
     bool member = hf_is_member(input->state, i);
     if (member && now->stamp.refused)
         return 0;
+    if (hf_remedy_is_superseded(input->state, i))
+        return now->copy.since_ms;
     if (now->copy.role == HF_COPY_KEPT)
-        return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
+        return 0;
     if (hf_copy_is_standby(input->state, i)) {
         uint64_t after_ms = hf_other_site_gap(input, i).after_ms;
         return after_ms ? after_ms : hf_json_uint(figures, "applied_ms");

@@ -108,13 +108,24 @@ static unsigned rank_of(const struct hf_state *state, uint16_t i)
     return rank;
 }
 
+/* Since format 5, such a member is not retained, but waits to be compared with its successor. */
+bool hf_remedy_is_superseded(const struct hf_state *state, uint16_t member)
+{
+    const struct hf_instance_state *one = &state->instances[member];
+    if (one->copy.role == HF_COPY_KEPT)
+        return one->reason.code == HF_REASON_SUPERSEDED;
+    return hf_is_member(state, member) && one->copy.data == HF_DATA_COMPARE && !one->copy.made &&
+           one->copy.history.term &&
+           node_of(state, member) == state->instances[hf_copy_root(state, member)].takeover.from;
+}
+
 /* After a forced promotion that has failed, the other member has only the former primary's log. */
 static bool was_last_primary_of(const struct hf_state *state, uint16_t member, uint16_t other)
 {
     const struct hf_instance_state *one = &state->instances[member];
     const struct hf_copy_state *replica = &state->instances[other].copy;
-    return one->copy.role == HF_COPY_KEPT && one->reason.code == HF_REASON_SUPERSEDED &&
-           !one->stamp.refused && replica->role == HF_COPY_FOLLOWS && replica->history.term &&
+    return hf_remedy_is_superseded(state, member) && !one->stamp.refused &&
+           replica->role == HF_COPY_FOLLOWS && replica->history.term &&
            replica->history.term == one->copy.history.term && !hf_remedy_is_lossless(state, other);
 }
 

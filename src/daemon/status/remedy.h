@@ -21,6 +21,9 @@ bool hf_remedy_has_majority(const struct hf_state *state);
 /* Whether the member is known to have every acknowledged commit, so that it needs no --lose. */
 bool hf_remedy_is_lossless(const struct hf_state *state, uint16_t member);
 
+/* Whether the member is a former primary whose data is unchanged since it lost that role. */
+bool hf_remedy_is_superseded(const struct hf_state *state, uint16_t member);
+
 /* Whether the member of a replicated instance runs, or will start without an administrator. */
 bool hf_remedy_can_run(const struct hf_state *state, uint16_t member);
 
