@@ -144,6 +144,18 @@ def _shutdown_loses_nothing(orders):
     expect("released" in orders.values(replicas[0]), "the replicas get the released commit")
 
 
+def _conflicting_replica_follows_a_switchover(orders):
+    """No election asks this replica, as when another one wins before it has answered."""
+    primary, (drifted, intact) = orders.wait_healthy(), orders.replicas()
+    _drift(orders, [drifted], "stranded")
+    _update(orders, primary, "stranded")
+    _warning(orders, primary, f"orders@{drifted}", "cannot apply")
+    orders.run("move", "orders", intact)
+    _set_aside(orders, drifted)
+    expect(orders.wait_healthy(deadline_s=2 * DEADLINE_S) == intact, "the drifted replica is rebuilt")
+    orders.wait_equal()
+
+
 def _elections(orders):
     _intact_replica_wins(orders)
     _former_primary_wins(orders)
@@ -155,6 +167,14 @@ def test_mariadb_drift_elections(world):
 
 def test_mysql_drift_elections(world):
     _elections(_begin(world, MYSQL))
+
+
+def test_mariadb_drift_switchover(world):
+    _conflicting_replica_follows_a_switchover(_begin(world, "mariadb"))
+
+
+def test_mysql_drift_switchover(world):
+    _conflicting_replica_follows_a_switchover(_begin(world, MYSQL))
 
 
 def test_mariadb_drift_last_resort(world):

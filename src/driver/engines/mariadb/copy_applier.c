@@ -42,6 +42,15 @@ bool hf_applier_fails_alone(const struct hf_replica *replica)
            hf_gtids_cover(&replica->applied, &replica->logged);
 }
 
+/* A replica can change its source only after it has applied its relay log. */
+bool hf_applier_give_up(const struct hf_driver_request *request, const struct hf_replica *replica)
+{
+    return request->copy.replicated && hf_applier_fails_alone(replica) &&
+           hf_applier_is_conflict(replica->apply_error) &&
+           strcmp(replica->source, request->copy.source) != 0 &&
+           hf_unmanaged_record(request, HF_DRIFT_CONFLICTS, &(struct hf_error){0}) == 0;
+}
+
 /* The server clears its error while it retries. A promotion ends the readers that hold locks. */
 void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *copies)
 {

@@ -339,6 +339,8 @@ static uint64_t restart(struct follow *f)
 /* The same error can stop every replica, and commits would block without their receivers. */
 static uint64_t repair(struct follow *f, const struct hf_replica *replica, bool receiver_is_right)
 {
+    if (hf_applier_give_up(f->request, replica))
+        return say(f, HF_SAID_UNMANAGED, HF_DRIFT_CONFLICTS);
     if (!receiver_is_right || f->catches_up || !hf_applier_fails_alone(replica))
         return restart(f);
     f->again_ms = hf_monotonic_ms() + AGAIN_MS;
