@@ -266,7 +266,8 @@ def _lose_primary_during_outage(world, kind):
                 _wait_archived(life, writers)
                 _wait_one_range(life)
         count, last = steps_of(life.shipped.restore(target))[0]
-        expect(least <= count == last <= most, f"a time during the outage is restored: {least}, {count}, {last}, {most}")
+        expect(least <= count == last <= most,
+               f"a time during the outage is restored: {least}, {count}, {last}, {most}")
         life.wait_healthy()
         life.switch_over()
         with life.writing() as writers:
@@ -277,12 +278,14 @@ def _lose_primary_during_outage(world, kind):
 def _recycle_wal(life):
     """A restartpoint removes the replica's WAL that no slot keeps."""
     node = life.replicas()[0]["owner"]
-    psql = ["runuser", "-u", "postgres", "--", f"{database.BIN}/psql", "-qAt", "-h", f"/run/holdfast/orders@{node}", "-c"]
+    psql = ["runuser", "-u", "postgres", "--", f"{database.BIN}/psql", "-qAt",
+            "-h", f"/run/holdfast/orders@{node}", "-c"]
     redo = life.sql("CHECKPOINT; SELECT redo_lsn FROM pg_control_checkpoint()").split()[-1]
 
     def restarts_there():
         life.world.in_node(node, [*psql, "CHECKPOINT"])
-        return life.world.in_node(node, [*psql, f"SELECT redo_lsn >= '{redo}' FROM pg_control_checkpoint()"]).out == "t\n"
+        query = f"SELECT redo_lsn >= '{redo}' FROM pg_control_checkpoint()"
+        return life.world.in_node(node, [*psql, query]).out == "t\n"
     wait_until(restarts_there, SERVED_S, "the replica has made a restartpoint")
 
 
