@@ -51,15 +51,21 @@ bool hf_applier_give_up(const struct hf_driver_request *request, const struct hf
            hf_unmanaged_record(request, HF_DRIFT_CONFLICTS, &(struct hf_error){0}) == 0;
 }
 
-/* The server clears its error while it retries. A promotion ends the readers that hold locks. */
+/* Only an administrator can remove such an error. A promotion ends the readers that hold locks. */
+static bool needs_repair(const struct hf_replica *replica)
+{
+    return hf_applier_fails_alone(replica) && !hf_applier_is_conflict(replica->apply_error) &&
+           replica->apply_error != ER_LOCK_WAIT_TIMEOUT;
+}
+
+/* The server clears its error while it retries. */
 void hf_applier_note(const struct hf_replica *replica, struct hf_driver_copies *copies)
 {
     if (replica->applies && copies->applied == hf_gtids_position(&replica->applied) &&
         !hf_gtids_cover(&replica->applied, &replica->received))
         return;
     copies->apply_fails = hf_applier_fails_alone(replica);
-    copies->apply_stuck = copies->apply_fails && !hf_applier_is_conflict(replica->apply_error) &&
-                          replica->apply_error != ER_LOCK_WAIT_TIMEOUT;
+    copies->apply_stuck = needs_repair(replica);
 }
 
 /* Only progress shows that an error is gone, because a retry can take long to fail again. */
@@ -101,8 +107,8 @@ bool hf_applier_vote(struct hf_mariadb *own, const struct hf_driver_request *req
                    !replica->applies && !hf_left_ms(vote->retry_ms);
     if (vote->position && !attached && !replica->reset && !retries)
         return true;
-    /* An administrator may be repairing the replica, so a retry leaves the sessions alone. */
-    if (!retries)
+    /* An administrator may be repairing the replica, and needs a session for that. */
+    if (!retries && !replica->reset && !needs_repair(replica))
         hf_mariadb_end_readers(own, request);
     bool tries = !replica->applies || !attached;
     bool done = hf_dialect(request)->detach(own, request, &vote->relay);
