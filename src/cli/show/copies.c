@@ -230,7 +230,9 @@ void hf_show_set_aside(const json_t *data, const struct hf_terminal *terminal,
         hf_strbuf_add(out, "\nData set aside (to inspect it, see docs/how-to/retained-data.md):\n");
     for (size_t n = 0; n < json_array_size(all); n++) {
         const json_t *one = json_array_get(all, n);
-        hf_strbuf_addf(out, "  %s: %s from before the %s. To remove it, run on %s:\n    ",
+        hf_strbuf_addf(out,
+                       "  %s: %s from before the %s. It may have rows that exist nowhere else. To "
+                       "remove it, run on %s:\n    ",
                        hf_json_text(one, "instance"),
                        hf_size((double)hf_json_int(one, "bytes")).text, hf_json_text(one, "before"),
                        hf_json_text(one, "node"));
