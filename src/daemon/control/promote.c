@@ -80,6 +80,14 @@ static void say_blocked_commits(struct hf_copy_ask *ask)
                                   "block until you rebuild them or lower replicas.required.");
 }
 
+/* What happens to a primary that is replaced while it does not serve. */
+static const char *former_fate(const struct hf_copy_ask *ask)
+{
+    return ask->state->format >= HF_FORMAT_FIFTH && ask->lead->wanted
+               ? "will rejoin as a replica, and set aside any data that cannot be proved expendable"
+               : "will stay stopped with its data retained";
+}
+
 static json_t *promote_unsafe(struct hf_copy_ask *ask)
 {
     uint16_t better = hf_remedy_candidate(ask->input, ask->i);
@@ -87,11 +95,12 @@ static json_t *promote_unsafe(struct hf_copy_ask *ask)
     hf_promote_say_condition(ask);
     ask->estimated = true;
     if (hf_is_member(ask->state, ask->i))
-        hf_strbuf_add(
-            &ask->text,
-            " Members that have those commits will stay stopped with their data retained.");
+        hf_strbuf_addf(&ask->text, " Members that have those commits will %s.",
+                       ask->state->format >= HF_FORMAT_FIFTH
+                           ? "set their data aside and be rebuilt"
+                           : "stay stopped with their data retained");
     else
-        hf_strbuf_addf(&ask->text, " %s will stay stopped with its data retained.", ask->lead_name);
+        hf_strbuf_addf(&ask->text, " %s %s.", ask->lead_name, former_fate(ask));
     if (better != HF_INSTANCE_NONE && hf_remedy_is_lossless(ask->state, better))
         hf_strbuf_addf(&ask->text, " %s is synchronized and can be promoted without data loss.",
                        ask->state->spec.instances[better].name);
@@ -217,10 +226,8 @@ static json_t *check_slots(struct hf_copy_ask *ask)
 
 static json_t *promote_crashed(struct hf_copy_ask *ask)
 {
-    hf_strbuf_addf(
-        &ask->text,
-        "%s is not running and might be missing %s. %s will stay stopped with its data retained.",
-        ask->name, ask->loss.typed, ask->lead_name);
+    hf_strbuf_addf(&ask->text, "%s is not running and might be missing %s. %s %s.", ask->name,
+                   ask->loss.typed, ask->lead_name, former_fate(ask));
     return NULL;
 }
 
@@ -390,7 +397,7 @@ static json_t *promote(struct hf_copy_ask *ask)
         &ask->text, "%s is synchronized and will replace %s as primary%s. %s %s.", ask->name,
         ask->lead_name, json_array_size(caveats) ? "" : ": nothing is lost", ask->lead_name,
         serves ? "will stop first, which disconnects its clients, and will then become a replica"
-               : "will stay stopped with its data retained");
+               : former_fate(ask));
     if (ask->request->force && !hf_remedy_has_majority(ask->state))
         hf_strbuf_add(
             &ask->text,
