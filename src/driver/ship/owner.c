@@ -114,13 +114,13 @@ static int judge(struct hf_ship *ship, reader *read, struct hf_ownership *found)
     if (r < 0 || hf_owner_admits(ship->order, found))
         return r;
     const char *node = hf_json_text(found->owner, "node");
-    (void)hf_ship_fail(ship,
-                       "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
-                       "test cluster, change backup.folder or remove the instance's `backup` key. "
-                       "If this cluster replaces the other one, run `holdfast backup %s "
-                       "--take-over`",
-                       ship->home, node[0] ? ", which has a node at " : "", node,
-                       basename(ship->home));
+    (void)hf_ship_fail(
+        ship,
+        "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
+        "test cluster, change backup.folder or remove the instance's `backup` key. "
+        "If it replaces the other one and has restored its latest commits, run `holdfast backup %s "
+        "--take-over`",
+        ship->home, node[0] ? ", which has a node at " : "", node, basename(ship->home));
     return -EPERM;
 }
 
