@@ -109,7 +109,7 @@ int hf_owner_check(struct hf_ship *ship);
 /* The same as the engine's user, before it writes. It also records this cluster as the owner. */
 int hf_owner_renew(struct hf_ship *ship);
 
-/* As the engine's user: makes this cluster the owner, whoever it is now. */
+/* As the engine's user: records this cluster as the repository's owner. */
 int hf_owner_take_over(struct hf_ship *ship);
 
 /* The files in a cluster's directory belong to the owner of the instance through which cluster.yaml
