@@ -11,8 +11,9 @@ static bool has_consent(const struct hf_data_case *data)
 /* Whether the commits that the source lacks may be lost. */
 static bool is_expendable(const struct hf_data_case *data)
 {
-    return has_consent(data) ||
-           (data->order == HF_DATA_REWIND && !data->unmanaged && !data->source_skipped);
+    bool proved =
+        data->order == HF_DATA_REWIND || (data->harmless && data->relation == HF_RELATION_DIVERGED);
+    return has_consent(data) || (proved && !data->unmanaged && !data->source_skipped);
 }
 
 /* The present data may go. It stays until the new copy is complete, if both fit. */

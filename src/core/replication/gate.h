@@ -52,6 +52,7 @@ struct hf_data_case {
     enum hf_data_space space;
     bool unmanaged; /* it may have acknowledged commits outside the commit rule */
     bool unusable;  /* it can neither follow nor be rewound, for example without the needed log */
+    bool harmless;  /* the commits that the source lacks change no rows, like FLUSH */
     bool source_skipped; /* the source has skipped changes, so its log proves nothing */
     bool source_silent;  /* the source is the other site, and does not answer */
     /* What the cluster knows. */

@@ -8,7 +8,7 @@
 
 #include "core/replication/gate.h"
 
-#define FLAGS 7U
+#define FLAGS 8U
 #define CASES ((unsigned)HF_CONTENTS_KINDS * HF_RELATIONS * HF_SPACES * HF_DATA_WAYS << FLAGS)
 
 static struct hf_data_case case_of(unsigned n)
@@ -19,7 +19,8 @@ static struct hf_data_case case_of(unsigned n)
                                 .source_silent = n & 8,
                                 .counted = n & 16,
                                 .contested = n & 32,
-                                .queued = n & 64};
+                                .queued = n & 64,
+                                .harmless = n & 128};
     n >>= FLAGS;
     data.contents = n % HF_CONTENTS_KINDS;
     data.relation = (n /= HF_CONTENTS_KINDS) % HF_RELATIONS;
@@ -50,6 +51,7 @@ static void test_data_is_destroyed_only_with_consent_or_proof(void **state)
         bool proved =
             data.order == HF_DATA_REWIND && !data.unmanaged &&
             (data.relation == HF_RELATION_UNKNOWN || data.relation == HF_RELATION_DIVERGED);
+        proved |= data.harmless && !data.unmanaged && data.relation == HF_RELATION_DIVERGED;
         assert_true(proved || data.relation == HF_RELATION_CONTAINED);
         assert_false(data.source_skipped);
         assert_int_not_equal(data.contents, HF_CONTENTS_FILES);
@@ -124,6 +126,7 @@ static void test_a_report_invites_no_rewind_that_the_node_would_refuse(void **st
 static void test_examples(void **state)
 {
 #define FORMER .contents = HF_CONTENTS_DATABASE, .relation = HF_RELATION_DIVERGED
+#define ERRANT .contents = HF_CONTENTS_CURRENT, .relation = HF_RELATION_DIVERGED
 #define OUTDATED .contents = HF_CONTENTS_EARLIER, .relation = HF_RELATION_CONTAINED
     static const struct {
         struct hf_data_case data;
@@ -141,6 +144,8 @@ static void test_examples(void **state)
         {{FORMER, .order = HF_DATA_COMPARE}, HF_VERDICT_SET_ASIDE},
         {{FORMER, .order = HF_DATA_COMPARE, .space = HF_SPACE_INSTEAD}, HF_VERDICT_RETAIN},
         {{FORMER, .order = HF_DATA_COMPARE, .contested = true}, HF_VERDICT_RETAIN},
+        {{ERRANT}, HF_VERDICT_SET_ASIDE},
+        {{ERRANT, .harmless = true}, HF_VERDICT_REWIND},
         {{OUTDATED, .order = HF_DATA_COMPARE}, HF_VERDICT_FOLLOW},
         {{OUTDATED, .space = HF_SPACE_BESIDE}, HF_VERDICT_REBUILD},
         {{OUTDATED, .space = HF_SPACE_INSTEAD}, HF_VERDICT_ERASE},

@@ -11,6 +11,7 @@
 #define HF_DRIVER_MARIADB_COPY_H
 
 #include "base/engine.h"
+#include "core/replication/gate.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/credentials.h"
@@ -236,10 +237,13 @@ bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_re
 /* Ends all client sessions, whose locks could block the SQL thread. */
 void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request);
 
-/* copy_errant.c. Both need stopped replication threads. The first empties the binary log and sets
- * the GTID position. The second returns false if it must be repeated. */
+/* copy_errant.c. These need stopped replication threads. The server refuses the first if its binary
+ * log has a transaction, and the second empties that log first. The third returns false if it must
+ * be repeated. */
+bool hf_mariadb_set_position(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *position);
 bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
-                          const char *position);
+                          struct hf_data_verdict verdict, const char *position);
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 /* Whether a logged statement changes no rows. */
 bool hf_mariadb_is_harmless(const char *statement);
@@ -257,7 +261,7 @@ struct hf_mariadb_log_end {
 };
 
 bool hf_mariadb_cut_log(struct hf_mariadb *own, const struct hf_driver_request *request,
-                        const struct hf_mariadb_log_end *end);
+                        struct hf_data_verdict verdict, const struct hf_mariadb_log_end *end);
 
 /* copy_history.c */
 enum hf_mariadb_history {

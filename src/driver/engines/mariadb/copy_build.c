@@ -287,7 +287,7 @@ bool hf_mariadb_load(struct hf_mariadb_start *start)
         done = hf_mariadb_do(&own, request, after_dump[t], hf_monotonic_ms() + ASK_MS);
     char position[HF_GTID_TEXT];
     hf_cut(position, sizeof(position), "%s", start->physical ? start->backup.position : own.value);
-    done = done && hf_mariadb_reset_log(&own, request, position);
+    done = done && hf_mariadb_reset_log(&own, request, start->verdict, position);
     done = done && end_load(start, &own, packet_bytes);
     hf_mariadb_close(&own);
     return done ? hf_copy_data_sync(request, &start->error) == 0 &&

@@ -96,8 +96,9 @@ static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
 }
 
 bool hf_mariadb_cut_log(struct hf_mariadb *own, const struct hf_driver_request *request,
-                        const struct hf_mariadb_log_end *end)
+                        struct hf_data_verdict verdict, const struct hf_mariadb_log_end *end)
 {
+    HF_ASSERT(hf_verdict_discards(verdict));
     const char *user = request->engine.user;
     struct cut cut = {.last = end->file, .length = end->offset};
     own->each = take_cell;

@@ -125,17 +125,24 @@ static struct hf_ship_path replicated_state(const struct history *history, const
     return hf_ship_path("%s%s", kept.text, position);
 }
 
-bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
-                          const char *position)
+bool hf_mariadb_set_position(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *position)
 {
     uint64_t until_ms = hf_monotonic_ms() + 6ull * ASK_MS;
-    return hf_mariadb_do(own, request, "RESET MASTER", until_ms) &&
-           hf_mariadb_do(own, request,
+    return hf_mariadb_do(own, request,
                          hf_ship_path("SET GLOBAL gtid_slave_pos = '%s'", position).text,
                          until_ms) &&
            hf_mariadb_do(own, request,
                          hf_ship_path("SET GLOBAL gtid_binlog_state = '%s'", position).text,
                          until_ms);
+}
+
+bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          struct hf_data_verdict verdict, const char *position)
+{
+    HF_ASSERT(hf_verdict_discards(verdict));
+    return hf_mariadb_do(own, request, "RESET MASTER", hf_monotonic_ms() + 6ull * ASK_MS) &&
+           hf_mariadb_set_position(own, request, position);
 }
 
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request)
@@ -149,7 +156,12 @@ bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_reque
     unsigned number = hf_mariadb_file_number(history.file.text);
     while (number && history.local < errant && count_local(own->client, &history, number))
         number--;
-    if (!errant || history.local != errant || history.harmless != errant)
+    const struct hf_data_case data = {
+        .contents = HF_CONTENTS_CURRENT,
+        .relation = errant ? HF_RELATION_DIVERGED : HF_RELATION_CONTAINED,
+        .harmless = history.local == errant && history.harmless == errant};
+    struct hf_data_verdict verdict = hf_data_judge(&data);
+    if (verdict.action != HF_VERDICT_REWIND)
         return true;
     if (!read_history(own, request, &later) || strcmp(history.state.text, later.state.text) != 0)
         return false;
@@ -157,6 +169,6 @@ bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_reque
     struct hf_ship_path state = replicated_state(&history, position);
     history.end.position = position;
     history.end.state = state.text;
-    return history.interleaved ? hf_mariadb_reset_log(own, request, position)
-                               : hf_mariadb_cut_log(own, request, &history.end);
+    return history.interleaved ? hf_mariadb_reset_log(own, request, verdict, position)
+                               : hf_mariadb_cut_log(own, request, verdict, &history.end);
 }

@@ -119,7 +119,7 @@ static bool restore_state(struct hf_mariadb *own, const struct hf_driver_request
     if (replica->logged.count || !replica->applied.count)
         return true;
     hf_gtids_text(&replica->applied, position);
-    return hf_mariadb_reset_log(own, request, position);
+    return hf_mariadb_set_position(own, request, position);
 }
 
 static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request *request,
