@@ -305,7 +305,7 @@
     X(SITE_PROMOTED, "site-promoted",                                                              \
       "an administrator promoted the instance to replace the primary at the other site")           \
     X(SUPERSEDED, "superseded",                                                                    \
-      "%i is now the primary; the former primary keeps its data and will not start automatically") \
+      "%i is now the primary; the former primary keeps its data until it can rejoin")              \
     X(FOLLOWS_NOW, "follows-now", "the former primary now replicates from %i")                     \
     X(DEMOTED, "demoted", "an administrator demoted the instance to a replica of the other site")  \
     X(OTHER_SITE_SERVES, "other-site-serves",                                                      \
