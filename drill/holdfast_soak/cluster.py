@@ -74,6 +74,7 @@ class SoakCluster:
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
         self.last_fault = dict.fromkeys(self.layout.nodes, 0.0)
         self.compared_row = 0       # all members had the same rows up to this one
+        self.announced = False                      # the last restore said that it omits unarchived commits
         self.drifted: dict[str, int] = {}           # in this round: by replica, the row that it cannot apply
 
     @contextmanager

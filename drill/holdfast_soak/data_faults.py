@@ -11,22 +11,18 @@ from support.replicated import DEADLINE_S
 from holdfast_lab import wait_until
 
 RESTORE_S = 300     # The command also waits for the replicas and for a base backup.
+ANNOUNCEMENT = "COMMITS THAT ARE NOT ARCHIVED LEAVE THE SERVED DATA"
 # Returns when the file $1 has been moved, deleted or replaced.
 UNTIL_REPLACED = 'while [ "$(stat -c %i "$1")" = "$2" ]; do sleep 0.05; done'
 
 
-def _restore(cluster: SoakCluster, node: str) -> None:
+def restore(cluster: SoakCluster, node: str) -> None:
+    """If the primary is running, `latest` must include every commit."""
     done = cluster.world.cluster.attempt(node, "restore", "orders", "--to", "latest", "--in-place", "--yes",
                                          timeout=RESTORE_S)
+    cluster.announced = ANNOUNCEMENT in done.err
     if done.rc:
         raise Finding(f"failed-restore: it exits with {done.rc}: {' '.join((done.err or done.out).split())}")
-
-
-def restore(cluster: SoakCluster, node: str) -> None:
-    """The primary is running, so `latest` must include every commit."""
-    assert cluster.repository
-    cluster.repository.catch_up(node)
-    _restore(cluster, node)
 
 
 def restore_behind(cluster: SoakCluster, node: str) -> None:
@@ -46,7 +42,7 @@ def restore_behind(cluster: SoakCluster, node: str) -> None:
             absence.enter_context(faults.powered_off(cluster.lab, node))
             cluster.lab[primary].run(f"find {cluster.data} -mindepth 1 -delete; kill -KILL {server}", check=False)
         wait_until(has_no_primary, DEADLINE_S, "status says that there is no primary")
-        _restore(cluster, primary)
+        restore(cluster, primary)
 
 
 def rebuild(cluster: SoakCluster, node: str) -> None:

@@ -102,6 +102,7 @@ class History:
     unverified: bool = False            # at the start, a replica had not been verified since its restart
 
     conflicting: Set[int] = frozenset()     # the rows that a drifted replica cannot apply
+    announced: bool = False             # a restore said beforehand that it omits unarchived commits
     set_aside: Sequence[SetAside] = ()
     found: Set[int] | None = None       # the rows in other places than the primary, once they have been searched
     restored: Set[int] | None = None    # after an archive outage: the rows of a restore to the first fault's time

@@ -43,8 +43,9 @@ def _may_leave(history: History, commit: Commit) -> bool:
     """Whether the manual lets the served data lack the row: a promotion has skipped it, or the archive lacked it."""
     if commit.row in history.conflicting and SKIPPING in _reasons(history):
         return True
-    return any(step.name == "restore-behind" and step.began < commit.acknowledged
-               and commit.timeline == between(history.served, 0, step.began)[-1].timeline for step in history.steps)
+    return history.announced and any(
+        step.name == "restore-behind" and step.began < commit.acknowledged
+        and commit.timeline == between(history.served, 0, step.began)[-1].timeline for step in history.steps)
 
 
 def _first(commits: Sequence[Commit]) -> str:

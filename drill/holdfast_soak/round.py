@@ -236,6 +236,7 @@ class Round:
         history, ask = self.history, self.cluster.world.cluster.ask
         self._note_servers()
         history.set_aside, history.conflicting = search.set_aside(self.cluster), set(self.cluster.drifted.values())
+        history.announced = self.cluster.announced
         self._close()
         while any(time.time() < incident.end + judge_reports.ALERT_S
                   for incident in judge_reports.unalerted(replace(history, alerts=self.cluster.alerts()))):

@@ -29,12 +29,15 @@ class Rule(Case):
 
     def behind(self, *seconds, found):
         history = played("restore-behind/db1,db2,db3", 30, "db1'", at=FAULT + 2, found={10 * one for one in found})
-        return without(history, *seconds)
+        return without(replace(history, announced=True), *seconds)
 
     def test_a_restore_must_keep_the_rows_that_the_archive_lacks(self):
         self.accepts(self.behind(101, 102, found=(101, 102)))
         self.rejects(self.behind(101, 102, found=(101,)), "erased-commits")
         self.rejects(self.behind(101, 102, found=()), "erased-commits")
+
+    def test_a_restore_must_announce_the_rows_that_it_omits(self):
+        self.rejects(replace(self.behind(101, found=(101,)), announced=False), "lost-commits")
 
     def test_a_restore_must_serve_the_archived_rows_and_the_later_ones(self):
         self.rejects(self.behind(99, found=(99,)), "lost-commits")
