@@ -20,7 +20,11 @@ int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 int hf_job_base(struct hf_ship *ship, json_t *ret);  /* of a replica, for the primary's tidy job */
 int hf_job_flush(struct hf_ship *ship, json_t *ret); /* archives the current log file */
-int hf_job_take_over(struct hf_ship *ship, json_t *ret); /* the directory from another cluster */
+
+/* Takes the directory over from another cluster. If the archive has changes that the data may lack,
+ * it sets "newer_ms" to their end, and acts only on a "confirmed" request. A "dry_run" only checks.
+ */
+int hf_job_take_over(struct hf_ship *ship, json_t *ret);
 
 /* replace_job.c. The order also has "cluster" and "request", whose "action" is "restore", "upgrade"
  * or "rollback". The first two come before an operation, and change nothing. */
@@ -90,6 +94,10 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret);
  * "from_base" names a base backup, and thereby chooses among several histories. */
 json_t *hf_range_target(struct hf_ship *cluster);
 
+/* Whether the "warnings" of a cut or a plan say that `latest` stops before the end of the archive.
+ */
+bool hf_range_ends_early(const json_t *plan);
+
 /* ---- histories.c, as the engine's user ---- */
 
 /* Describes the history of each base backup, and judges it. names: the archived log files. joined:
@@ -138,6 +146,7 @@ int hf_store_fail(struct hf_ship *ship, const char *path);
 
 /* Makes a folder that is not there, and syncs the one above. */
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode);
+int hf_store_make_home(struct hf_ship *ship); /* the instance's directory; as root */
 
 /* The oldest first. home: the cluster's part of the folder. A mark that cannot be read fails it,
  * unless unread is given, which gets the file's name then. */

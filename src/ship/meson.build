@@ -28,6 +28,7 @@ ship_lib_sources = files(
   'retention.c',
   'series.c',
   'store.c',
+  'take_over.c',
   'tidy.c',
   'verify.c',
 )

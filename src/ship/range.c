@@ -445,6 +445,15 @@ static void warn(json_t *cut, const char *code, json_t *text)
                               json_pack("[{s:s, s:o}]", "code", code, "text", text));
 }
 
+bool hf_range_ends_early(const json_t *plan)
+{
+    const json_t *warnings = json_object_get(plan, "warnings");
+    for (size_t n = 0; n < json_array_size(warnings); n++)
+        if (hf_json_is(json_array_get(warnings, n), "code", "newer-log"))
+            return true;
+    return false;
+}
+
 static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
 {
     struct hf_ship *ship = &archive->ship;

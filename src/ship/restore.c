@@ -382,7 +382,8 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
         r = hf_config_files_restore(ship, hf_json_text(task, "base"),
                                     latest ? HF_SHIP_LATEST : hf_json_uint(task, "time_ms"));
     if (r == 0)
-        r = hf_owner_mark_restored(ship, hf_ship_path("%s/data", ship->into).text);
+        r = hf_owner_mark_restored(ship, hf_ship_path("%s/data", ship->into).text,
+                                   hf_json_uint(task, "time_ms"));
     if (r < 0 || (r = write_start(ship, shipper->command(ship, cut, 0))) < 0 || !port)
         return r;
     if ((r = hf_ship_start_server(ship, shipper->command(ship, cut, port), true)) < 0 ||

@@ -22,6 +22,7 @@
 #include "base/theirs.h"
 #include "daemon/words/orders.h"
 #include "driver/engines/kind.h"
+#include "driver/process/process.h"
 #include "ship/jobs.h"
 
 #define RESTORING "restoring"
@@ -136,6 +137,24 @@ static void insert_by_time(json_t *list, json_t *one)
     while (at > 0 && is_later(json_array_get(list, at - 1), one))
         at--;
     (void)json_array_insert_new(list, at, one);
+}
+
+int hf_store_make_home(struct hf_ship *ship)
+{
+    struct hf_process_user user;
+    struct stat found;
+    if (hf_ship_is_remote(ship->home))
+        return 0;
+    int r = hf_ship_mounted(ship->folder, &ship->error);
+    if (r < 0 || (r = hf_store_make(ship, hf_json_text(ship->order, "cluster_home"), 0755)) < 0 ||
+        (r = hf_store_make(ship, ship->home, 0700)) < 0)
+        return r;
+    if ((r = hf_process_find_user(ship->user, &user)) < 0 ||
+        (lstat(ship->home, &found) == 0 && found.st_uid == 0 &&
+         (r = lchown(ship->home, user.uid, user.gid) < 0 ? -errno : 0) < 0))
+        return hf_ship_fail(ship, "cannot change the owner of %s to %s: %s", ship->home, ship->user,
+                            strerror(-r));
+    return 0;
 }
 
 json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)

@@ -14,7 +14,6 @@
 
 #include "base/clock.h"
 #include "driver/engines/server/server.h"
-#include "driver/process/process.h"
 #include "ship/jobs.h"
 
 #define NEXT_MS 300000u
@@ -24,24 +23,6 @@
 #define FULL_PASS_MAX_MS (7 * DAY_MS)
 #define REPORTED_FILES 10u
 #define DRAFT_S 86400 /* nobody writes at a log file for so long */
-
-static int make_home(struct hf_ship *ship)
-{
-    struct hf_process_user user;
-    struct stat found;
-    if (hf_ship_is_remote(ship->home))
-        return 0;
-    int r = hf_ship_mounted(ship->folder, &ship->error);
-    if (r < 0 || (r = hf_store_make(ship, hf_json_text(ship->order, "cluster_home"), 0755)) < 0 ||
-        (r = hf_store_make(ship, ship->home, 0700)) < 0)
-        return r;
-    if ((r = hf_process_find_user(ship->user, &user)) < 0 ||
-        (lstat(ship->home, &found) == 0 && found.st_uid == 0 &&
-         (r = lchown(ship->home, user.uid, user.gid) < 0 ? -errno : 0) < 0))
-        return hf_ship_fail(ship, "cannot change the owner of %s to %s: %s", ship->home, ship->user,
-                            strerror(-r));
-    return 0;
-}
 
 /* Runs as the engine's user. */
 static int make_writable(struct hf_ship *ship, const char *name)
@@ -385,7 +366,7 @@ static int tidy(struct hf_ship *ship, struct hf_delegate *delegate, json_t *ret,
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     struct hf_error fault = {""};
-    int r = make_home(ship);
+    int r = hf_store_make_home(ship);
     if (r < 0 || (r = hf_owner_check(ship)) < 0)
         return r;
     uint64_t since_ms = cutoff(ship, &fault);
@@ -406,20 +387,6 @@ static int tidy(struct hf_ship *ship, struct hf_delegate *delegate, json_t *ret,
             fault = ship->error;
     }
     return fault.text[0] ? hf_ship_fail(ship, "%s", fault.text) : 0;
-}
-
-int hf_job_take_over(struct hf_ship *ship, json_t *ret)
-{
-    const char *cluster = hf_json_text(ship->order, "cluster_home");
-    (void)ret;
-    if (!hf_owner_id(ship)[0])
-        return hf_ship_fail(ship,
-                            "some nodes run an older version of Holdfast; upgrade them first");
-    if (make_home(ship) < 0)
-        return -EIO;
-    /* Otherwise an instance that this cluster no longer has could hold on to cluster.yaml. */
-    (void)hf_repo_unlink(hf_ship_path("%s/" HF_OWNER_OF_CLUSTER, cluster).text);
-    return hf_ship_become(ship) < 0 ? -EIO : hf_owner_take_over(ship);
 }
 
 int hf_job_tidy(struct hf_ship *ship, json_t *ret)

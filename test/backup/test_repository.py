@@ -119,18 +119,35 @@ class Case(unittest.TestCase):
         return sorted((HOME / "base").glob("*/base.*.zst*"))
 
     @contextmanager
-    def other_cluster(self, **order):
+    def other_cluster(self, after_restore=lambda: None, **order):
         """Stops the server, and meanwhile runs one on restored data, as another cluster."""
         self.assertEqual(self.db.restore("latest").returncode, 0)
+        after_restore()
         data, extra = self.db.data, dict(self.db.extra)
         self.db.stop()
         self.db.data = ROOT / f"r{self.db.restores}/a/data"
         self.db.extra.update(order)
+        if self.engine is Postgres:     # Holdfast does this when it starts the server.
+            self.db.run("sh", "-c", f"cd {self.db.data}; touch $(ls pg_wal/*.history | tail -n 1 | "
+                                    "sed 's,/,/archive_status/,').ready")
         self.db.start()
         yield
         self.db.stop()
         self.db.data, self.db.extra = data, extra
         self.db.start()
+
+    def promote(self, before="true"):
+        """Starts a new PostgreSQL timeline."""
+        self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
+        self.db.stop()
+        self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; {before}")
+        self.db.start()
+        self.sql("SELECT pg_promote()")
+
+    def expect_no_takeover(self, words):
+        owner = (HOME / "writers.json").read_text()
+        self.assertIn(words, self.db.attempt("take-over", request={"confirmed": True})["fault"])
+        self.assertEqual((HOME / "writers.json").read_text(), owner)
 
     def follow_manual(self, heading, **values):
         """Runs the commands below a heading of the guide, and returns the directory that they filled."""
@@ -197,18 +214,39 @@ class Common:
                 self.sql("SELECT pg_switch_wal()")
                 wait_until(lambda: self.sql("SELECT failed_count > 0 FROM pg_stat_archiver") == "t", "archiving fails")
             self.assertEqual(stored(), before)
-            self.job("take-over")
+            self.assertNotIn("newer_ms", self.job("take-over"))
             self.db.back_up()
             self.expect("latest", 1)
         self.assertIn("belongs to another cluster", self.db.attempt("tidy")["fault"])
+
+    def test_takeover_with_outdated_data_needs_confirmation(self):
+        def commit():
+            if self.engine is MariaDB:      # The server is killed later.
+                self.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 1")
+            self.insert()
+            self.job("flush")
+        self.db.back_up()
+        with self.other_cluster(commit, cluster_id="2"):
+            for request in ({}, {"dry_run": True, "confirmed": True}):
+                self.assertIn("newer_ms", self.job("take-over", request=request))
+                self.assertIn("belongs to another cluster", self.db.attempt("tidy")["fault"])
+            self.job("take-over", request={"confirmed": True})
+            self.db.back_up()
+            self.expect("latest", 0)
+        if self.engine is Postgres:
+            self.expect_no_takeover("timeline 2, which this cluster needs for a later promotion")
+            HOME.rename(HOME.with_name("a.other"))
+        else:
+            self.assertIn("newer_ms", self.job("take-over"))
+            self.job("take-over", request={"confirmed": True})
+        self.db.back_up()
+        self.expect("latest", 1)
 
     def test_restore_follows_the_own_history_in_a_shared_directory(self):
         """Version 0.3.0 identified neither cluster."""
         self.db.extra["cluster_id"] = "sites"
         self.db.back_up()
         with self.other_cluster():
-            if self.engine is Postgres:     # Holdfast does this when it starts the server.
-                self.db.run("sh", "-c", f"cd {self.db.data}; touch pg_wal/archive_status/00000002.history.ready")
             self.sql("INSERT INTO d.t VALUES ('test'), ('test')")
             self.db.back_up()
         self.insert()
@@ -225,7 +263,35 @@ class Common:
         self.assertEqual(len(self.ranges()), 1)
 
 
-class RemotePostgres(Common, Case):
+class Timelines:
+    """For PostgreSQL."""
+
+    def test_no_takeover_on_a_timeline_that_the_owner_has_used(self):
+        def promote():
+            self.promote()
+            self.job("flush")
+        self.db.back_up()
+        with self.other_cluster(promote, cluster_id="2"):
+            self.expect_no_takeover("timeline 2, which this cluster needs now")
+            self.db.run("sh", "-c", f"rm {self.db.data}/pg_wal/archive_status/*.history.ready")    # as on a replica
+            self.expect_no_takeover("timeline 2, which this cluster needs now")
+        self.job("flush")
+
+    def test_members_archive_the_same_history_file(self):
+        """A member adds a comment to the parent's file before its promotion."""
+        self.db.back_up()
+        self.promote()
+        self.job("flush")
+        self.promote("echo '# 2.1 proved' >> pg_wal/00000002.history; cd pg_wal/archive_status; "
+                     "rm -f 00000002.history.done; touch 00000002.history.ready")
+        self.insert()
+        self.job("flush")
+        self.assertIn("# 2.1 proved", (self.db.data / "pg_wal/00000003.history").read_text())
+        self.assertEqual(self.sql("SELECT failed_count FROM pg_stat_archiver"), "0")
+        self.expect("latest", 1)
+
+
+class RemotePostgres(Common, Timelines, Case):
     def test_routine_checks_download_nothing(self):
         self.db.back_up()
         for _ in range(3):
@@ -391,7 +457,7 @@ class RemotePostgres(Common, Case):
         wait_until(lambda: self.db.run(*ask, check=False).stdout.strip() == "1", "the first row is restored")
 
 
-class DirectoryPostgres(Common, Case):
+class DirectoryPostgres(Common, Timelines, Case):
     remote = False
 
     def test_restore_spans_plain_and_encoded_files(self):
@@ -458,13 +524,8 @@ class DirectoryPostgres(Common, Case):
 
     def test_no_base_backup_on_a_timeline_of_another_server(self):
         self.db.back_up()
-        self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
-        self.db.stop()
-        self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; mkdir other; "
-                                "echo '1\t0/1\tother' > other/00000002.history; "
-                                + self.db.command.replace("%p", "other/00000002.history"))
-        self.db.start()
-        self.sql("SELECT pg_promote()")
+        self.promote("mkdir other; echo '1\t0/1\tother' > other/00000002.history; "
+                     + self.db.command.replace("%p", "other/00000002.history"))
         self.assertIn("different contents", self.db.attempt("tidy", request={"now": True})["fault"])
         self.assertEqual(len(self.bases()), 1)
 

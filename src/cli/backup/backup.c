@@ -28,6 +28,33 @@ static int take(struct hf_backup_cluster *cluster, const char *name)
     return code == HF_EXIT_OK ? hf_backup_on_primary(cluster, step, NULL) : code;
 }
 
+static int take_directory(struct hf_backup_cluster *cluster, const char *home, const char *name,
+                          struct hf_strbuf *out)
+{
+    bool dry_run = cluster->options->dry_run;
+    json_auto_t *request = json_pack("{s:b}", "dry_run", dry_run);
+    json_auto_t *output = json_object();
+    const struct hf_backup_step step = {.word = "take-over", .instance = name, .request = request};
+    int code = hf_backup_on_primary(cluster, step, output);
+    if (code == HF_EXIT_OK && json_object_get(output, "newer_ms")) {
+        struct hf_ship_path loss = hf_ship_path(
+            "%s: the other cluster has archived changes until %s that this cluster may lack\n"
+            "  AFTER THE TAKEOVER, `latest` OMITS THOSE CHANGES\n"
+            "  to get them, run `holdfast offline %s` here, and restore to `latest` first\n",
+            name, hf_time_zoned(hf_json_int(output, "newer_ms")).text, name);
+        (void)json_object_set(request, "confirmed", json_true());
+        if (dry_run)
+            hf_strbuf_add(out, loss.text);
+        else
+            code = hf_backup_confirm(cluster, loss.text);
+        if (code == HF_EXIT_OK && !dry_run)
+            code = hf_backup_on_primary(cluster, step, NULL);
+    }
+    hf_strbuf_addf(out, "%s/%s %s to this cluster\n", home, name,
+                   dry_run ? "would belong" : "now belongs");
+    return code;
+}
+
 static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
                    bool take_over, struct hf_strbuf *out)
 {
@@ -52,15 +79,8 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
         return hf_backup_fail(cluster->verb,
                               "cannot back up %s, because it has no primary that is online", name);
     bool dry_run = cluster->options->dry_run;
-    json_auto_t *request = json_object();
-    if (take_over && !dry_run)
-        code = hf_backup_on_primary(
-            cluster,
-            (struct hf_backup_step){.word = "take-over", .instance = name, .request = request},
-            NULL);
     if (take_over)
-        hf_strbuf_addf(out, "%s/%s %s to this cluster\n", hf_json_text(order, "home"), name,
-                       dry_run ? "would belong" : "now belongs");
+        code = take_directory(cluster, hf_json_text(order, "home"), name, out);
     if (code != HF_EXIT_OK || external)
         return code;
     hf_strbuf_addf(out, "%s %s backed up to %s/%s\n", name, dry_run ? "would be" : "was",
@@ -117,9 +137,10 @@ int verb_backup(int argc, char **argv)
     json_auto_t *order = NULL;
     bool take_over = false;
     const struct hf_own_option own_options[] = {{"take-over", &take_over, NULL}, {0}};
-    int code = hf_options_parse_own(
-        argc, argv, HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_LIST | HF_OPTION_FILE,
-        own_options, 0, 1, "", &options);
+    int code = hf_options_parse_own(argc, argv,
+                                    HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_LIST |
+                                        HF_OPTION_FILE | HF_OPTION_YES,
+                                    own_options, 0, 1, "", &options);
     if (code == HF_EXIT_OK && take_over && options.list)
         code = hf_answer_usage(argv[0], "--take-over cannot be combined with --list");
     if (code == HF_EXIT_OK && options.file && !options.list)

@@ -18,6 +18,9 @@ int hf_backup_cluster_order(const char *verb, const char *file, json_t **ret);
 json_t *hf_backup_names(const json_t *order); /* of the archived instances */
 int hf_backup_need_root(const char *verb);
 __attribute__((format(printf, 2, 3))) int hf_backup_fail(const char *verb, const char *format, ...);
+/* Prints the text, and asks at a terminal unless --yes was given. */
+struct hf_backup_cluster;
+int hf_backup_confirm(const struct hf_backup_cluster *cluster, const char *text);
 int hf_backup_print(const struct hf_options *options, bool changes, json_t *data,
                     const struct hf_strbuf *text);
 

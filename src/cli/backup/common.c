@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/cut.h"
@@ -62,6 +63,24 @@ int hf_backup_fail(const char *verb, const char *format, ...)
     json_auto_t *text = hf_ship_string(line);
     (void)fprintf(stderr, "holdfast %s: %s\n", verb, json_string_value(text));
     return HF_EXIT_REFUSED;
+}
+
+int hf_backup_confirm(const struct hf_backup_cluster *cluster, const char *text)
+{
+    char answer[16] = "";
+    if (!cluster->options->yes || !cluster->options->json)
+        (void)fputs(text, stderr);
+    if (cluster->options->yes)
+        return HF_EXIT_OK;
+    if (!cluster->options->json && isatty(STDIN_FILENO)) {
+        (void)fputs("Continue? [y/N] ", stderr);
+        if (fgets(answer, sizeof(answer), stdin))
+            answer[strcspn(answer, " \r\n")] = '\0';
+    }
+    if (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)
+        return HF_EXIT_OK;
+    (void)hf_backup_fail(cluster->verb, "nothing was changed. To confirm, add --yes");
+    return HF_EXIT_NOT_CONFIRMED;
 }
 
 int hf_backup_print(const struct hf_options *options, bool changes, json_t *data,

@@ -4,10 +4,7 @@
  *
  * A command that repeats an interrupted one reports that operation ("resumed") and starts no other.
  */
-#include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
-#include <unistd.h>
 
 #include "base/child.h"
 #include "cli/backup/backup.h"
@@ -282,22 +279,9 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
 static int confirm(const struct hf_backup_cluster *cluster, const json_t *plans)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
-    char answer[16] = "";
     hf_strbuf_init(&text);
     show(plans, false, &text);
-    if (!cluster->options->yes || !cluster->options->json)
-        (void)fputs(text.data, stderr);
-    if (cluster->options->yes)
-        return HF_EXIT_OK;
-    if (!cluster->options->json && isatty(STDIN_FILENO)) {
-        (void)fputs("Continue? [y/N] ", stderr);
-        if (fgets(answer, sizeof(answer), stdin))
-            answer[strcspn(answer, " \r\n")] = '\0';
-    }
-    if (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)
-        return HF_EXIT_OK;
-    (void)hf_backup_fail(cluster->verb, "nothing was changed. To confirm, add --yes");
-    return HF_EXIT_NOT_CONFIRMED;
+    return hf_backup_confirm(cluster, text.data);
 }
 
 static int check(struct hf_backup_cluster *cluster, json_t *plan, bool resumed)

@@ -117,7 +117,10 @@ int hf_owner_take_over(struct hf_ship *ship);
 int hf_owner_check_cluster(struct hf_ship *ship, const char *home);
 
 /* Records in a data directory that a restore has produced it. */
-int hf_owner_mark_restored(struct hf_ship *ship, const char *data);
+int hf_owner_mark_restored(struct hf_ship *ship, const char *data, uint64_t time_ms);
+
+/* The target time of that restore; 0 if there was none, or if the owner has archived its result. */
+uint64_t hf_owner_restored_ms(const struct hf_ship *ship);
 
 struct hf_ownership {
     json_t *owner, *writers; /* the files; NULL if missing */

@@ -4,7 +4,7 @@
  *   INSTANCE/writers.json  the cluster that wrote last, the addresses of its other site, and the
  *                          restores that its data has been through
  *   INSTANCE/owner.json    the same cluster, for version 0.3.0, which overwrites this file
- *   DATA/holdfast.restored identifies the restore that produced the data
+ *   DATA/holdfast.restored identifies the restore that produced the data, and has its target time
  *
  * A test cluster and a rebuilt cluster look the same: both have the saved configuration and
  * restored data. Neither writes until an administrator runs `holdfast backup --take-over`.
@@ -67,23 +67,38 @@ static const char *directory_name(const struct hf_ship *ship)
     return slash ? slash + 1 : ship->home;
 }
 
-int hf_owner_mark_restored(struct hf_ship *ship, const char *data)
+int hf_owner_mark_restored(struct hf_ship *ship, const char *data, uint64_t time_ms)
 {
     uint64_t id = 0;
     if (getrandom(&id, sizeof(id), 0) < 0)
         id = hf_wall_ms();
-    json_auto_t *record = json_pack("{s:o, s:s}", "id", json_sprintf("%016" PRIx64, id), "from",
-                                    directory_name(ship));
+    json_auto_t *record = json_pack("{s:o, s:s, s:I}", "id", json_sprintf("%016" PRIx64, id),
+                                    "from", directory_name(ship), "time_ms", (json_int_t)time_ms);
     return hf_ship_write(record, data, HF_OWNER_RESTORED, true, &ship->error);
 }
 
 /* A site with a directory of its own also receives the data that the other site has restored. */
-static struct hf_ship_path restore_of(const struct hf_ship *ship)
+static json_t *read_restore(const struct hf_ship *ship)
 {
     json_auto_t *record =
         hf_ship_read(ship->user, hf_ship_path("%s/" HF_OWNER_RESTORED, ship->data).text);
-    return hf_ship_path(
-        "%s", hf_json_is(record, "from", directory_name(ship)) ? hf_json_text(record, "id") : "");
+    return hf_json_is(record, "from", directory_name(ship)) ? json_incref(record) : NULL;
+}
+
+static struct hf_ship_path restore_of(const struct hf_ship *ship)
+{
+    json_auto_t *record = read_restore(ship);
+    return hf_ship_path("%s", hf_json_text(record, "id"));
+}
+
+uint64_t hf_owner_restored_ms(const struct hf_ship *ship)
+{
+    json_auto_t *record = read_restore(ship);
+    json_auto_t *writers =
+        hf_repo_read(ship->user, hf_ship_path("%s/" WRITERS_FILE, ship->home).text);
+    return hf_json_contains(json_object_get(writers, "restores"), hf_json_text(record, "id"))
+               ? 0
+               : hf_json_uint(record, "time_ms");
 }
 
 static void release(struct hf_ownership *found)
@@ -114,13 +129,12 @@ static int judge(struct hf_ship *ship, reader *read, struct hf_ownership *found)
     if (r < 0 || hf_owner_admits(ship->order, found))
         return r;
     const char *node = hf_json_text(found->owner, "node");
-    (void)hf_ship_fail(
-        ship,
-        "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
-        "test cluster, change backup.folder or remove the instance's `backup` key. "
-        "If it replaces the other one and has restored its latest commits, run `holdfast backup %s "
-        "--take-over`",
-        ship->home, node[0] ? ", which has a node at " : "", node, basename(ship->home));
+    (void)hf_ship_fail(ship,
+                       "%s belongs to another cluster%s%s, so this cluster does not archive. For a "
+                       "test cluster, change backup.folder or remove the instance's `backup` key. "
+                       "If it replaces the other one, run `holdfast backup %s --take-over`",
+                       ship->home, node[0] ? ", which has a node at " : "", node,
+                       basename(ship->home));
     return -EPERM;
 }
 

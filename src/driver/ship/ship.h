@@ -121,6 +121,10 @@ struct hf_shipper {
     int (*join)(struct hf_ship *ship, const json_t *end, const json_t *base, json_t *joined,
                 struct hf_ship_path *ret_missing);
 
+    /* Before a takeover, as the engine's user: fails if the server would need a name that another
+     * cluster has used for one of these archived files. May be NULL. */
+    int (*check_continuation)(struct hf_ship *ship, const json_t *archived_names);
+
     /* For a backup directory with the log of several databases; either may be NULL. The first
      * replaces the names of a point's log files by those under which they are stored. The second
      * returns whether a file belongs neither to this database nor to a kept base backup. */

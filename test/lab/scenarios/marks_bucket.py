@@ -301,6 +301,21 @@ def test_bucket_outage_leaves_one_range_mysql(world):
     _lose_primary_during_outage(world, "mysql")
 
 
+def test_bucket_latest_waits_for_the_new_primary(world):
+    """The new primary's log is useless until it has a base backup, which the outage has prevented."""
+    with Bucket(world) as bucket:
+        life = _create(world, "mariadb", "db1, db2, db3")
+        life.commit(1)
+        life.holdfast("backup")
+        bucket.stop()
+        life.commit(2)
+        life.holdfast("promote", life.replicas()[0]["name"])
+        life.commit(3)
+        bucket.start()
+        life.restore("latest")
+        expect(life.rows() == 3, "`latest` has every commit of the running primary")
+
+
 def test_bucket_third_primary_closes_the_first_gap(world):
     """As if the store had failed just before the second primary supplied the log of the first."""
     with Bucket(world) as bucket:

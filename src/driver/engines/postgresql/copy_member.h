@@ -89,6 +89,10 @@ void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request);
 /* Call before and after a promotion, to make the new history file unique. */
 void hf_postgresql_tag_timeline(const struct hf_driver_request *request);
 void hf_postgresql_untag_timeline(const struct hf_driver_request *request);
+/* Removes that comment from a parent's history file. Returns 0 or a negative errno. */
+int hf_postgresql_untag_history(const char *user, const char *path);
+/* Whether two history files with the same name describe different timelines. */
+bool hf_postgresql_histories_conflict(const char *first, const char *second);
 /* Whether the latest timeline began with a promotion that this node did not tag. */
 bool hf_postgresql_lacks_own_tag(const struct hf_driver_request *request);
 /* The end of the last complete record in pg_wal, or 0. */

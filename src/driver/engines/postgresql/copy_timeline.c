@@ -106,7 +106,7 @@ static uint64_t first_difference(const char *first, const char *second, uint32_t
 }
 
 /* Comments after the last entry belong to a later promotion. */
-static bool conflict(const char *first, const char *second)
+bool hf_postgresql_histories_conflict(const char *first, const char *second)
 {
     uint64_t unused = 0;
     size_t a = find_entry(first, 0, &unused), b = find_entry(second, 0, &unused);
@@ -144,7 +144,7 @@ enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fo
     (void)hf_copy_data_read(request, history_name(shared).text, &local);
     if (!hf_source_history(source, shared, &remote))
         return HF_LINEAGE_UNKNOWN;
-    if (conflict(local.data, remote.data)) {
+    if (hf_postgresql_histories_conflict(local.data, remote.data)) {
         *ret_fork = first_difference(local.data, remote.data, shared, *ret_fork);
         return HF_LINEAGE_AMBIGUOUS;
     }
@@ -284,6 +284,21 @@ void hf_postgresql_untag_timeline(const struct hf_driver_request *request)
 {
     if (request->copy.replicated)
         (void)hf_postgresql_remove_file(&request->engine, history_name(1).text);
+}
+
+int hf_postgresql_untag_history(const char *user, const char *path)
+{
+    static char history[1U << 18];
+    uint64_t unused = 0;
+    if (hf_theirs_text(user, path, history, sizeof(history)) < 0)
+        return -errno;
+    size_t length = find_entry(history, 0, &unused);
+    if (!length || strncmp(history + length, "\n#", 2) != 0)
+        return 0;
+    int fd = hf_theirs_open(user, path, O_WRONLY, 0);
+    int r = fd < 0 || ftruncate(fd, (off_t)length + 1) < 0 ? -errno : 0;
+    hf_ship_close(&fd);
+    return r;
 }
 
 uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request, uint64_t *ret_segment_bytes)

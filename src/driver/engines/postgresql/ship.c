@@ -357,6 +357,7 @@ const struct hf_shipper hf_postgresql_shipper = {
     .archive_received = hf_postgresql_archive_received,
     .archived = archived,
     .spool = HF_POSTGRESQL_SPOOL,
+    .check_continuation = hf_postgresql_check_continuation,
     .stored_names = hf_postgresql_stored_names,
     .is_orphan = hf_postgresql_is_orphan,
     .identify = hf_postgresql_identify,

@@ -7,6 +7,7 @@
 
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
@@ -120,7 +121,7 @@ static void add_ready(const char *path, uint64_t system, json_t *files)
         const char *suffix = strstr(name, ".ready");
         struct hf_ship_path next =
             hf_ship_path("%.*s%.*s", length, path, suffix ? (int)(suffix - name) : 0, name);
-        if (suffix && strcmp(next.text, path) > 0)
+        if (suffix && strcmp(next.text, path) > 0 && !strstr(name, ".history"))
             add_file(files, next.text, system);
     }
 }
@@ -136,6 +137,10 @@ int hf_postgresql_put(struct hf_ship *ship, const char *path)
     int r = hf_owner_renew(ship);
     if (r < 0)
         return r;
+    /* Every member must archive the same bytes, also one that has been promoted since. */
+    r = strstr(name, ".history") ? hf_postgresql_untag_history(ship->user, path) : 0;
+    if (r < 0)
+        return hf_ship_fail(ship, "%s: %s", path, strerror(-r));
     if (!hf_archive_encodes(ship) || is_plain(ship, name)) {
         r = hf_ship_put(path, hf_ship_path("%s/log", ship->home).text, name, &ship->error);
         hf_archive_forget();
@@ -148,6 +153,72 @@ int hf_postgresql_put(struct hf_ship *ship, const char *path)
     if (hf_ship_is_remote(ship->home))
         add_ready(path, system, files);
     return hf_archive_put(ship, HF_ARCHIVE_LOG, files, hf_postgresql_summarize);
+}
+
+/* Whether the archive has a history file of this database, under the name that it sets. */
+static bool has_history(const struct hf_ship *ship, uint32_t timeline, uint64_t system,
+                        struct hf_ship_path *ret_stored)
+{
+    *ret_stored = hf_ship_path("%08X.history.%" PRIu64, timeline, system);
+    if (hf_archive_has(ship, ret_stored->text))
+        return true;
+    *ret_stored = hf_ship_path("%08X.history", timeline);
+    return is_plain(ship, ret_stored->text) &&
+           has_timeline(ship, hf_ship_path("%s/log", ship->home).text, ret_stored->text, system);
+}
+
+/* Returns 1 if another server has archived that timeline, 0 if not, or a negative errno. Two
+ * restores to the same point have equal history files, but the second one is still queued. */
+static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
+{
+    static char local[1U << 18];
+    static char archived[sizeof(local)];
+    struct hf_ship_path stored;
+    struct hf_ship_path wal = hf_ship_path("%s/pg_wal", ship->data);
+    if (!has_history(ship, timeline, system, &stored))
+        return 0;
+    if (hf_theirs_access(
+            ship->user,
+            hf_ship_path("%s/archive_status/%08X.history.ready", wal.text, timeline).text,
+            F_OK) == 0)
+        return 1;
+    if (hf_theirs_text(ship->user, hf_ship_path("%s/%08X.history", wal.text, timeline).text, local,
+                       sizeof(local)) < 0)
+        return 0;
+    int fd = hf_archive_open(ship, HF_ARCHIVE_LOG, stored.text);
+    ssize_t length = fd < 0 ? -1 : pread(fd, archived, sizeof(archived) - 1, 0);
+    hf_ship_close(&fd);
+    if (length < 0)
+        return hf_ship_fail(ship, "cannot read %s in %s/log", stored.text, ship->home);
+    archived[length] = '\0';
+    return hf_postgresql_histories_conflict(local, archived);
+}
+
+/* A promotion takes the next timeline number without asking the archive. */
+int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names)
+{
+    struct hf_driver_engine engine = {0};
+    struct hf_ship_path stored;
+    hf_cut(engine.data, sizeof(engine.data), "%s", ship->data);
+    hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
+    uint32_t own = hf_postgresql_timelines(&engine).written;
+    uint64_t system = hf_postgresql_system_in(ship, ship->data);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        char *suffix = NULL;
+        uint32_t timeline =
+            (uint32_t)strtoul(json_string_value(json_array_get(names, n)), &suffix, 16);
+        if (strncmp(suffix, ".history", strlen(".history")) != 0)
+            continue;
+        int r = timeline > own ? has_history(ship, timeline, system, &stored)
+                               : is_taken(ship, timeline, system);
+        if (r != 0)
+            return r < 0 ? r
+                         : hf_ship_fail(ship,
+                                        "another cluster has archived timeline %u, which this "
+                                        "cluster needs %s",
+                                        timeline, timeline > own ? "for a later promotion" : "now");
+    }
+    return 0;
 }
 
 struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const json_t *cut)

@@ -109,6 +109,7 @@ int hf_postgresql_libraries_load(struct hf_ship *ship, const json_t *request);
 struct hf_postgresql_control;
 int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret);
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
+int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
 struct hf_ship_path hf_postgresql_identify(const json_t *base);
