@@ -23,7 +23,7 @@ int hf_job_flush(struct hf_ship *ship, json_t *ret); /* archives the current log
 
 /* Takes the directory over from another cluster. If the archive has changes that the data may lack,
  * it sets "newer_ms" to their end, and acts only on a "confirmed" request. A "dry_run" only checks.
- */
+ * "restored_ms" is the target of a restore whose data has not been archived yet. */
 int hf_job_take_over(struct hf_ship *ship, json_t *ret);
 
 /* replace_job.c. The order also has "cluster" and "request", whose "action" is "restore", "upgrade"
@@ -94,9 +94,8 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret);
  * "from_base" names a base backup, and thereby chooses among several histories. */
 json_t *hf_range_target(struct hf_ship *cluster);
 
-/* Whether the "warnings" of a cut or a plan say that `latest` stops before the end of the archive.
- */
-bool hf_range_ends_early(const json_t *plan);
+/* Whether a restore to `latest` would replay that log file of the instance. */
+bool hf_range_reaches(struct hf_ship *cluster, const char *name, const char *file);
 
 /* ---- histories.c, as the engine's user ---- */
 

@@ -415,6 +415,14 @@ static int choose_base(struct archive *archive, uint64_t target_ms)
                         utc_text(earliest_ms).text);
 }
 
+bool hf_range_reaches(struct hf_ship *cluster, const char *name, const char *file)
+{
+    __attribute__((cleanup(close_archive))) struct archive archive = {0};
+    int b = open_archive(cluster, name, &archive) < 0 ? -1 : choose_base(&archive, HF_SHIP_LATEST);
+    const json_t *base = b < 0 ? NULL : json_array_get(archive.bases, (size_t)b);
+    return base && reaches(&archive, base, base, file);
+}
+
 /* Names the last base backup of each history, up to the one at index b. */
 static int refuse_ambiguous(struct archive *archive, size_t b)
 {
@@ -443,15 +451,6 @@ static void warn(json_t *cut, const char *code, json_t *text)
 {
     (void)json_object_set_new(cut, "warnings",
                               json_pack("[{s:s, s:o}]", "code", code, "text", text));
-}
-
-bool hf_range_ends_early(const json_t *plan)
-{
-    const json_t *warnings = json_object_get(plan, "warnings");
-    for (size_t n = 0; n < json_array_size(warnings); n++)
-        if (hf_json_is(json_array_get(warnings, n), "code", "newer-log"))
-            return true;
-    return false;
 }
 
 static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)

@@ -119,10 +119,6 @@ static int restore(struct hf_replacement *job)
     json_auto_t *plan = plan_restore(job, job->request, true);
     if (!plan)
         return -EIO;
-    if (hf_json_bool(job->request, "whole") && hf_range_ends_early(plan))
-        return hf_ship_fail(job->ship,
-                            "`latest` no longer reaches the end of the archive, for example after "
-                            "a failover; repeat the command to see what it would restore");
     for (const char *const *key = HF_ARGV("base", "bytes", "layout"); *key; key++)
         (void)json_object_set(job->request, *key, json_object_get(plan, *key));
     if (!json_is_integer(json_object_get(job->request, "bytes")))

@@ -19,6 +19,11 @@ static uint64_t last_change_ms(struct hf_ship *ship, const json_t *names)
             strcmp(stored.note, HF_NOTE_ORDINARY) == 0)
             continue;
         uint64_t closed_ms = hf_histories_closed_ms(ship, name);
+        struct stat found;
+        if (!closed_ms && /* version 0.1 recorded no time */
+            hf_repo_stat(ship->user, hf_ship_path("%s/log/%s", ship->home, stored.file).text,
+                         &found) == 0)
+            closed_ms = (uint64_t)found.st_ctime * 1000;
         last_ms = closed_ms > last_ms ? closed_ms : last_ms;
     }
     return last_ms;
@@ -33,8 +38,7 @@ static bool has_written(struct hf_ship *ship)
     return false;
 }
 
-/* Restored data lacks what follows its target, and a former owner lacks what its successor wrote.
- * Any other data has not come from this archive, or is a replica of the owner's. */
+/* Only the record of a restore can prove that the data has every archived commit. */
 static int compare(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
@@ -47,9 +51,11 @@ static int compare(struct hf_ship *ship, json_t *ret)
                             "another backup.folder, or rename that directory",
                             ship->home, ship->error.text);
     uint64_t restored_ms = hf_owner_restored_ms(ship);
-    uint64_t last_ms = restored_ms || has_written(ship) ? last_change_ms(ship, names) : 0;
+    uint64_t last_ms = last_change_ms(ship, names);
     if (last_ms > restored_ms)
         hf_ship_set_number(ret, "newer_ms", last_ms);
+    if (restored_ms && !has_written(ship))
+        hf_ship_set_number(ret, "restored_ms", restored_ms);
     return 0;
 }
 

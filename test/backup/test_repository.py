@@ -230,6 +230,9 @@ class Common:
             for request in ({}, {"dry_run": True, "confirmed": True}):
                 self.assertIn("newer_ms", self.job("take-over", request=request))
                 self.assertIn("belongs to another cluster", self.db.attempt("tidy")["fault"])
+            self.assertIn("restored_ms", self.job("take-over"))
+            (self.db.data / "holdfast.restored").unlink()       # as on a replica that was rebuilt
+            self.assertIn("newer_ms", self.job("take-over"))
             self.job("take-over", request={"confirmed": True})
             self.db.back_up()
             self.expect("latest", 0)
@@ -237,7 +240,7 @@ class Common:
             self.expect_no_takeover("timeline 2, which this cluster needs for a later promotion")
             HOME.rename(HOME.with_name("a.other"))
         else:
-            self.assertIn("newer_ms", self.job("take-over"))
+            self.assertEqual({"newer_ms", "restored_ms"} & set(self.job("take-over")), {"newer_ms"})
             self.job("take-over", request={"confirmed": True})
         self.db.back_up()
         self.expect("latest", 1)
@@ -278,17 +281,16 @@ class Timelines:
         self.job("flush")
 
     def test_members_archive_the_same_history_file(self):
-        """A member adds a comment to the parent's file before its promotion."""
+        """A member adds a comment to the parent's file before its promotion. A restore's file has an empty line."""
         self.db.back_up()
-        self.promote()
-        self.job("flush")
-        self.promote("echo '# 2.1 proved' >> pg_wal/00000002.history; cd pg_wal/archive_status; "
-                     "rm -f 00000002.history.done; touch 00000002.history.ready")
-        self.insert()
-        self.job("flush")
-        self.assertIn("# 2.1 proved", (self.db.data / "pg_wal/00000003.history").read_text())
-        self.assertEqual(self.sql("SELECT failed_count FROM pg_stat_archiver"), "0")
-        self.expect("latest", 1)
+        with self.other_cluster():
+            for line in (2, 3):
+                self.job("flush")
+                self.promote(f"echo '# {line}.1 proved' >> pg_wal/0000000{line}.history; cd pg_wal/archive_status; "
+                             f"rm -f 0000000{line}.history.done; touch 0000000{line}.history.ready")
+                self.job("flush")
+                self.assertIn(f"# {line}.1 proved", (self.db.data / f"pg_wal/0000000{line + 1}.history").read_text())
+                self.assertEqual(self.sql("SELECT failed_count FROM pg_stat_archiver"), "0")
 
 
 class RemotePostgres(Common, Timelines, Case):

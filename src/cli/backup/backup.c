@@ -28,64 +28,73 @@ static int take(struct hf_backup_cluster *cluster, const char *name)
     return code == HF_EXIT_OK ? hf_backup_on_primary(cluster, step, NULL) : code;
 }
 
-static int take_directory(struct hf_backup_cluster *cluster, const char *home, const char *name,
-                          struct hf_strbuf *out)
+static bool is_external(const json_t *order, const char *name)
 {
-    bool dry_run = cluster->options->dry_run;
-    json_auto_t *request = json_pack("{s:b}", "dry_run", dry_run);
-    json_auto_t *output = json_object();
-    const struct hf_backup_step step = {.word = "take-over", .instance = name, .request = request};
-    int code = hf_backup_on_primary(cluster, step, output);
-    if (code == HF_EXIT_OK && json_object_get(output, "newer_ms")) {
-        struct hf_ship_path loss = hf_ship_path(
-            "%s: the other cluster has archived changes until %s that this cluster may lack\n"
-            "  AFTER THE TAKEOVER, `latest` OMITS THOSE CHANGES\n"
-            "  to get them, run `holdfast offline %s` here, and restore to `latest` first\n",
-            name, hf_time_zoned(hf_json_int(output, "newer_ms")).text, name);
-        (void)json_object_set(request, "confirmed", json_true());
-        if (dry_run)
-            hf_strbuf_add(out, loss.text);
-        else
-            code = hf_backup_confirm(cluster, loss.text);
-        if (code == HF_EXIT_OK && !dry_run)
-            code = hf_backup_on_primary(cluster, step, NULL);
-    }
-    hf_strbuf_addf(out, "%s/%s %s to this cluster\n", home, name,
-                   dry_run ? "would belong" : "now belongs");
-    return code;
+    return hf_json_is(json_object_get(json_object_get(order, "archived"), name), "way",
+                      "commands") &&
+           hf_json_text(order, "unpack")[0];
 }
 
-static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
-                   bool take_over, struct hf_strbuf *out)
+static int check(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
+                 bool take_over)
 {
-    const json_t *part = json_object_get(json_object_get(order, "archived"), name);
-    if (!part)
+    if (!json_object_get(json_object_get(order, "archived"), name))
         return hf_backup_fail(cluster->verb, "%s is not an instance with `backup` in cluster.yaml",
                               name);
-    bool external = hf_json_is(part, "way", "commands") && hf_json_text(order, "unpack")[0];
-    if (external && !take_over)
+    if (is_external(order, name) && !take_over)
         return hf_backup_fail(cluster->verb,
                               "backup.unpack is set, so use your backup tool to back up %s", name);
     int code = hf_backup_open(cluster);
     if (code != HF_EXIT_OK)
         return code;
-    bool online = hf_json_is(hf_backup_primary(cluster, name), "phase", "online");
     if (hf_json_bool(json_object_get(hf_backup_status(cluster, name), "copy"), "standby"))
         return hf_backup_fail(cluster->verb,
                               "cannot back up %s, because it is a standby; run the command at the "
                               "other site",
                               name);
-    if (!online)
+    if (!hf_json_is(hf_backup_primary(cluster, name), "phase", "online"))
         return hf_backup_fail(cluster->verb,
                               "cannot back up %s, because it has no primary that is online", name);
+    return HF_EXIT_OK;
+}
+
+/* newer: the result of hf_take_over_check, or NULL without --take-over. */
+static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
+                   const json_t *newer, struct hf_strbuf *out)
+{
     bool dry_run = cluster->options->dry_run;
-    if (take_over)
-        code = take_directory(cluster, hf_json_text(order, "home"), name, out);
-    if (code != HF_EXIT_OK || external)
+    int code = check(cluster, order, name, newer != NULL);
+    if (code == HF_EXIT_OK && newer && !dry_run)
+        code = hf_take_over(cluster, name, json_object_get(newer, name) != NULL);
+    if (code != HF_EXIT_OK)
         return code;
+    if (newer && dry_run)
+        hf_strbuf_addf(out, "%s/%s would belong to this cluster\n", hf_json_text(order, "home"),
+                       name);
+    else if (newer) /* now, because a later failure suppresses the report */
+        hf_backup_say(
+            cluster, name,
+            hf_ship_path("%s/%s now belongs to this cluster", hf_json_text(order, "home"), name)
+                .text);
+    if (is_external(order, name))
+        return HF_EXIT_OK;
     hf_strbuf_addf(out, "%s %s backed up to %s/%s\n", name, dry_run ? "would be" : "was",
                    hf_json_text(order, "home"), name);
     return dry_run ? HF_EXIT_OK : take(cluster, name);
+}
+
+/* Removes the names of the instances that cannot be backed up. Fails if there are any. */
+static int keep_ready(struct hf_backup_cluster *cluster, const json_t *order, json_t *names)
+{
+    int code = HF_EXIT_OK;
+    for (size_t n = json_array_size(names); n-- > 0;) {
+        int own = check(cluster, order, json_string_value(json_array_get(names, n)), true);
+        if (own != HF_EXIT_OK) {
+            code = own;
+            (void)json_array_remove(names, n);
+        }
+    }
+    return code;
 }
 
 static void show(const json_t *instance, struct hf_strbuf *out)
@@ -160,12 +169,21 @@ int verb_backup(int argc, char **argv)
     json_auto_t *report = json_pack("{s:[]}", "instances");
     if (!json_array_size(names))
         return hf_backup_fail(argv[0], "no instance has backups; set `backup` in cluster.yaml");
+    json_auto_t *newer = take_over ? json_object() : NULL;
+    if (take_over) {
+        code = keep_ready(&cluster, order, names);
+        int checked = hf_take_over_check(&cluster, names, newer, &out);
+        if (checked != HF_EXIT_OK)
+            return checked;
+    }
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
-        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, take_over, &out);
+        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, newer, &out);
         hf_repo_refresh();
         if (own == HF_EXIT_OK)
             own = list(argv[0], order, name, json_object_get(report, "instances"), &out);
+        (void)json_object_set(hf_json_named(json_object_get(report, "instances"), name), "newer_ms",
+                              json_object_get(newer, name));
         code = code == HF_EXIT_OK ? own : code;
     }
     return code == HF_EXIT_OK ? hf_backup_print(&options, !options.list, report, &out) : code;

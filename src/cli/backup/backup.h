@@ -60,6 +60,22 @@ int hf_backup_run(struct hf_backup_cluster *cluster, const struct hf_backup_step
 int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_step step,
                          json_t *ret);
 
+/* ---- latest.c ---- */
+
+/* For an instance whose primary is online. Fails unless `latest` then has all its commits. */
+int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, const char *name);
+/* Checks that again for an element of a confirmed report, without waiting for a base backup. */
+int hf_latest_recheck(struct hf_backup_cluster *cluster, const json_t *plan);
+
+/* ---- take_over.c ---- */
+
+/* Changes nothing. For each instance whose archive has changes that its data may lack, it sets the
+ * time of the last one in `newer`, and asks for confirmation. A dry run reports to `out` instead.
+ */
+int hf_take_over_check(struct hf_backup_cluster *cluster, const json_t *names, json_t *newer,
+                       struct hf_strbuf *out);
+int hf_take_over(struct hf_backup_cluster *cluster, const char *name, bool confirmed);
+
 /* ---- replace.c ---- */
 
 /* Replaces the data of instances and prints the report. Each element of report.instances has a

@@ -60,6 +60,16 @@ void hf_backup_show_unproved(const json_t *plan, struct hf_strbuf *out)
     }
 }
 
+/* Whether the restore will stop before the end of the archive, whatever the primary adds to it. */
+static bool ends_early(const json_t *plan)
+{
+    const json_t *warnings = json_object_get(plan, "warnings");
+    for (size_t n = 0; n < json_array_size(warnings); n++)
+        if (hf_json_is(json_array_get(warnings, n), "code", "newer-log"))
+            return true;
+    return false;
+}
+
 void hf_backup_show_loss(const json_t *plan, struct hf_strbuf *out)
 {
     const json_t *request = json_object_get(plan, "request");
@@ -70,7 +80,7 @@ void hf_backup_show_loss(const json_t *plan, struct hf_strbuf *out)
         hf_strbuf_addf(out, "  the archive reaches up to %s\n",
                        hf_time_zoned(hf_json_int(plan, "archived_ms")).text);
     if (unproved && hf_json_is(request, "action", "restore"))
-        hf_strbuf_add(out, !latest || hf_range_ends_early(plan)
+        hf_strbuf_add(out, !latest || ends_early(plan)
                                ? "  ALL COMMITS AFTER THE TARGET LEAVE THE SERVED DATA\n"
                            : hf_json_bool(plan, "checked")
                                ? "  the primary archives its last commits when it has stopped\n"

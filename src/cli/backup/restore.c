@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "cli/backup/backup.h"
+#include "cli/operation/operation.h"
 #include "cli/output/time_text.h"
 #include "cli/show/marks.h"
 #include "cli/time_parse.h"
@@ -170,56 +171,17 @@ static int take_name(json_t *order)
     return HF_EXIT_OK;
 }
 
-enum reach { FAILS, ENDS_EARLY, COMPLETE };
-
-/* How far `latest` gets in an instance's archive. The restore itself explains a failure. */
-static enum reach reach_of(const json_t *order, const char *name)
+/* Whether the command may only have to report an interrupted restore to `latest`. */
+static bool may_repeat(const json_t *order, const char *name)
 {
-    struct hf_ship ship;
-    json_auto_t *own = json_deep_copy(order);
-    (void)json_object_set_new(own, "only", json_pack("[s]", name));
-    hf_repo_refresh();
-    hf_ship_init(&ship, own);
-    json_auto_t *target = hf_range_target(&ship);
-    const json_t *cut = json_object_get(json_object_get(target, "instances"), name);
-    if (!cut)
-        return FAILS;
-    return hf_range_ends_early(cut) ? ENDS_EARLY : COMPLETE;
-}
-
-/* Makes `latest` include every commit of a running primary. After a failover, that can take a new
- * base backup, which the tidy job takes if it is due. */
-static bool archive_all(struct hf_backup_cluster *cluster, const json_t *order, const char *name)
-{
-    const struct hf_backup_step flush = {.word = "flush", .instance = name};
-    const struct hf_backup_step tidy = {.word = "tidy", .instance = name, .quiet = true};
-    const json_t *part = json_object_get(json_object_get(order, "archived"), name);
-    if (hf_backup_on_primary(cluster, flush, NULL) != HF_EXIT_OK)
-        return false;
-    if (json_object_get(order, "from_base") || hf_json_is(part, "way", "commands") ||
-        reach_of(order, name) == COMPLETE)
-        return true;
-    hf_backup_say(cluster, name, "waiting for a base backup that has the latest changes");
-    (void)hf_backup_on_primary(cluster, tidy, NULL);
-    return hf_backup_on_primary(cluster, flush, NULL) == HF_EXIT_OK &&
-           reach_of(order, name) != ENDS_EARLY;
-}
-
-static int refuse_latest(const char *name)
-{
-    return hf_backup_fail(
-        VERB,
-        "the latest changes of %s cannot be restored yet; see `holdfast status`. "
-        "To restore without them, give the last time from `holdfast backup --list`",
-        name);
-}
-
-/* Whether the target must include every commit of the instance's primary. */
-static bool needs_all(const struct hf_backup_cluster *cluster, const json_t *order,
-                      const char *name)
-{
-    return hf_json_int(order, "target_ms") == HF_SHIP_LATEST &&
-           hf_json_is(hf_backup_primary(cluster, name), "phase", "online");
+    struct hf_following following = {.verb = VERB};
+    bool repeats = hf_json_bool(order, "in-place") &&
+                   hf_json_int(order, "target_ms") == HF_SHIP_LATEST &&
+                   hf_operation_repeats(&following, "restore", name, true) &&
+                   hf_json_int(json_object_get(following.operation, "arguments"), "target_ms") ==
+                       HF_SHIP_LATEST;
+    json_decref(following.operation);
+    return repeats;
 }
 
 /* The target may be in the log file that the server is still writing. */
@@ -230,15 +192,19 @@ static int prepare_time(struct hf_backup_cluster *cluster, json_t *order)
     const json_t *names = json_object_get(order, "only");
     if (!json_array_size(names))
         return hf_backup_fail(VERB, "no instance has backups; set `backup` in cluster.yaml");
-    for (size_t n = 0; cluster->status && n < json_array_size(names); n++) {
+    if (!cluster->status || may_repeat(order, json_string_value(json_array_get(names, 0))))
+        return HF_EXIT_OK;
+    int code = HF_EXIT_OK;
+    for (size_t n = 0; code == HF_EXIT_OK && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
-        const struct hf_backup_step flush = {.word = "flush", .instance = name, .quiet = true};
-        if (!needs_all(cluster, order, name))
-            (void)hf_backup_on_primary(cluster, flush, NULL);
-        else if (!archive_all(cluster, order, name))
-            return refuse_latest(name);
+        const struct hf_backup_step step = {.word = "flush", .instance = name, .quiet = true};
+        if (hf_json_int(order, "target_ms") == HF_SHIP_LATEST &&
+            hf_json_is(hf_backup_primary(cluster, name), "phase", "online"))
+            code = hf_latest_prepare(cluster, order, name);
+        else
+            (void)hf_backup_on_primary(cluster, step, NULL);
     }
-    return HF_EXIT_OK;
+    return code;
 }
 
 static bool all_answered(const json_t *instances)
@@ -250,14 +216,6 @@ static bool all_answered(const json_t *instances)
                 return false;
     }
     return true;
-}
-
-static bool any_ends_early(const json_t *instances)
-{
-    for (size_t i = 0; i < json_array_size(instances); i++)
-        if (hf_range_ends_early(json_array_get(instances, i)))
-            return true;
-    return false;
 }
 
 static int restore(struct hf_backup_cluster *cluster, json_t *order)
@@ -292,8 +250,6 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
         json_auto_t *listed = hf_range_list(&ship, hf_json_text(one, "name"));
         (void)json_object_set(one, "archived_ms", json_object_get(listed, "to_ms"));
         (void)json_object_set(request, "from_base", json_object_get(order, "from_base"));
-        if (hf_json_int(order, "target_ms") == HF_SHIP_LATEST)
-            (void)json_object_set(request, "whole", json_boolean(!any_ends_early(instances)));
         (void)json_object_del(one, "folder");
         (void)json_object_update_new(
             one, json_pack("{s:o, s:o}", "request", request, "summary",

@@ -121,7 +121,7 @@ struct hf_shipper {
     int (*join)(struct hf_ship *ship, const json_t *end, const json_t *base, json_t *joined,
                 struct hf_ship_path *ret_missing);
 
-    /* Before a takeover, as the engine's user: fails if the server would need a name that another
+    /* Before a takeover: fails if the server would need a name that another
      * cluster has used for one of these archived files. May be NULL. */
     int (*check_continuation)(struct hf_ship *ship, const json_t *archived_names);
 

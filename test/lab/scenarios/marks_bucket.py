@@ -316,6 +316,28 @@ def test_bucket_latest_waits_for_the_new_primary(world):
         expect(life.rows() == 3, "`latest` has every commit of the running primary")
 
 
+def test_bucket_failover_during_the_confirmation(world):
+    with Bucket(world) as bucket:
+        life = _create(world, "mariadb", "db1, db2, db3")
+        life.holdfast("backup")
+        script = ("rm -f /run/asked /run/answer; (until [ -e /run/answer ]; do sleep 0.1; done; echo y) | "
+                  "script -qefc 'holdfast restore orders --to latest --in-place' /run/asked")
+        with ThreadPoolExecutor() as pool:
+            restore = pool.submit(world.in_node, NODE, script, check=False, timeout=COMMAND_S)
+            try:
+                wait_until(lambda: world.in_node(NODE, "grep -q Continue /run/asked", check=False).rc == 0, SERVED_S,
+                           "the command asks")
+                bucket.stop()
+                life.holdfast("promote", life.replicas()[0]["name"])
+                life.commit(1)
+                bucket.start()
+            finally:
+                world.in_node(NODE, "touch /run/answer")
+            print(restore.result(), flush=True)
+        life.wait_healthy()
+        expect(life.rows() == 1, "the commit on the new primary is served, whether or not the restore ran")
+
+
 def test_bucket_third_primary_closes_the_first_gap(world):
     """As if the store had failed just before the second primary supplied the log of the first."""
     with Bucket(world) as bucket:

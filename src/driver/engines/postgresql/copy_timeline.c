@@ -293,10 +293,11 @@ int hf_postgresql_untag_history(const char *user, const char *path)
     if (hf_theirs_text(user, path, history, sizeof(history)) < 0)
         return -errno;
     size_t length = find_entry(history, 0, &unused);
-    if (!length || strncmp(history + length, "\n#", 2) != 0)
+    const char *tag = length ? strstr(history + length, "\n#") : NULL;
+    if (!tag)
         return 0;
     int fd = hf_theirs_open(user, path, O_WRONLY, 0);
-    int r = fd < 0 || ftruncate(fd, (off_t)length + 1) < 0 ? -errno : 0;
+    int r = fd < 0 || ftruncate(fd, tag + 1 - history) < 0 ? -errno : 0;
     hf_ship_close(&fd);
     return r;
 }
