@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from support import faults
 from support.client import MariadbClient
 from support.marks import ID
-from support.world import expect, wait_until
+from support.world import expect, wait_until, wall_ms
 
 from .copies_family import REFUSED, refusal
 
@@ -69,6 +69,7 @@ def _yaml(world, names=(SOURCE, COPY), copies=""):
 
 
 def _prepare(world):
+    world.prepared_ms = wall_ms()
     for node in world.lab.nodes:
         node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
         node.put(f"copier\n{PASSWORD}\n", LOGIN, 0o600)
@@ -94,8 +95,10 @@ def _warnings(world, code, name):
 
 
 def _reasons(world, name):
+    """Without those of an earlier scenario, whose instances had the same names."""
     records = world.cluster.ask(world.cluster.any_member(), "history", "--instance", name)["records"]
-    return [(record["reason"]["code"], record["time_ms"]) for record in records if record["reason"]]
+    return [(record["reason"]["code"], record["time_ms"]) for record in records
+            if record["reason"] and record["time_ms"] >= world.prepared_ms]
 
 
 def _client(name, statement):
