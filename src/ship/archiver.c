@@ -53,19 +53,29 @@ static bool needs_settings(const struct hf_ship *ship)
            access(hf_ship_path("%s/" HF_OWNER_FILE, ship->home).text, F_OK) == 0;
 }
 
+/* The tidy job creates the instance's directory as root, and then changes its owner. */
+static bool is_being_created(const struct hf_ship *ship)
+{
+    struct stat home;
+    if (hf_ship_is_remote(ship->home))
+        return false;
+    if (stat(ship->home, &home) < 0)
+        return errno == ENOENT;
+    return access(hf_ship_path("%s/log", ship->home).text, F_OK) < 0 &&
+           (errno == ENOENT || home.st_uid == 0);
+}
+
 /* Shortly after the server has started, the jobs create a new archive's directories, and replace
  * settings that may be from the server's last time on this node. */
 static void wait_for_jobs(struct hf_ship *ship, const char *settings)
 {
-    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
     uint64_t until_ms = hf_monotonic_ms() + WAIT_MS;
     uint64_t started_ms = modified_ms("postmaster.opts");
     if (hf_ship_mounted(ship->folder, &ship->error) < 0)
         return;
     while (hf_left_ms(until_ms) &&
-           ((!hf_ship_is_remote(log.text) && access(log.text, F_OK) < 0 && errno == ENOENT) ||
-            (needs_settings(ship) && modified_ms(settings) < started_ms &&
-             hf_wall_ms() < started_ms + WAIT_MS)))
+           (is_being_created(ship) || (needs_settings(ship) && modified_ms(settings) < started_ms &&
+                                       hf_wall_ms() < started_ms + WAIT_MS)))
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);
 }
 

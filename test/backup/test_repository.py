@@ -479,6 +479,17 @@ class DirectoryPostgres(Common, Timelines, Case):
         self.assertTrue(Path(self.expect(target, 2)["base"], "base.tar").exists())
         self.assertEqual(self.job("tidy")["damaged"], [])
 
+    def test_archiver_waits_for_the_owner_of_a_new_directory(self):
+        def failures():
+            return int(self.sql("SELECT failed_count FROM pg_stat_archiver"))
+        HOME.parent.mkdir(exist_ok=True)
+        HOME.mkdir(0o700)
+        self.sql("SELECT pg_switch_wal()")
+        sleeps = ["pgrep", "--ns", str(os.getpid()), "--nslist=mnt", "--runstates=S", "--exact", "holdfast-ship"]
+        wait_until(lambda: subprocess.run(sleeps, capture_output=True).stdout or failures(), "the archiver has begun")
+        self.db.back_up()
+        self.assertEqual(failures(), 0)
+
     def test_second_writer_changes_nothing(self):
         self.db.back_up()
         before = {path: path.read_bytes() for path in HOME.glob("[bl]*/**/*") if path.is_file()}
