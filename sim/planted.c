@@ -218,6 +218,7 @@ static const struct directed {
     {HF_PLANT_REBUILDS_TOGETHER, sim_standby_stories},
     {HF_PLANT_ERASED_BEFORE_BUILT, sim_standby_stories},
     {HF_PLANT_VOTER_BARRED, sim_replicated_stories},
+    {HF_PLANT_LACK_OF_SPACE_FINAL, sim_replicated_stories},
     {HF_PLANT_SET_ASIDE_DELETED, sim_replicated_stories},
     {HF_PLANT_LAST_STANDBY_COPY_ERASED, sim_standby_stories},
     {HF_PLANT_COMPANIONS_ON_REPLICA, sim_placement_stories},

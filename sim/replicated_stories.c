@@ -106,6 +106,11 @@ static void primary_boots_last(struct sim_world *world, unsigned variant)
     expect(world, sim_replicated_is_whole(world) != former->tight,
            "the former primary rejoins if it has the space");
     expect(world, world->family->asides == !former->tight, "its data is set aside");
+    former->tight = false;
+    (void)sim_ask(world, 1, HF_VERB_ONLINE, 1, HF_NODE_NONE, NULL);
+    pass(world, 20000);
+    expect(world, sim_replicated_is_whole(world) && world->family->asides == 1,
+           "once it has the space, `online` sets its data aside");
 }
 
 static void role_changes_during_election(struct sim_world *world, unsigned variant)

@@ -91,7 +91,8 @@ enum hf_copy_data {
 /* With HF_SAID_FORKED: the other site's promotions since the fork kept every acknowledged commit.
  */
 #define HF_SAID_FORK_PROVED HF_SAID_DEFIED
-/* Its start waits for something, and makes no progress. */
+/* Its start waits for something, and makes no progress. With HF_SAID_FORKED: it has ended, because
+ * there is no space to set the data aside. */
 #define HF_SAID_BLOCKED HF_SAID_NO_DUMP
 /* With HF_SAID_DETACHED: it is still applying its relay log, and could yet meet a conflict. */
 #define HF_SAID_APPLYING HF_SAID_UNDELIVERED

@@ -265,6 +265,7 @@
     X(RECOPY_IGNORES_OFFER, 0, "recopy rebuilds the demoted primary during a switchover")          \
     X(RECOPY_REWINDS_DEMOTED, 0, "recopy of a standby rewinds the demoted primary")                \
     X(REBUILDS_TOGETHER, 0, "two running replicas are erased at the same time")                    \
+    X(LACK_OF_SPACE_FINAL, 0, "a member that lacked space can rejoin only by discarding its data") \
     X(SET_ASIDE_DELETED, 0, "data that is not proved to be expendable is rebuilt")                 \
     X(ERASED_BEFORE_BUILT, 0, "data is erased although the new copy fits beside it")               \
     X(VOTER_BARRED, 0, "a voter becomes never-promoted during an election")                        \

@@ -109,6 +109,7 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(4, I, 176, copy.offered),
     HF_U64_SINCE(4, I, 177, copy.demoted_at),
     HF_U8_SINCE(5, I, 190, part.previous),
+    HF_BOOL_SINCE(5, I, 191, copy.history.lacks_space),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

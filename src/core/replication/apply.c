@@ -45,7 +45,7 @@ void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state 
     copy->since_ms = g->wall_ms;
     bool had_data = copy->history.had_data || copy->made;
     copy->made = data == HF_DATA_ADOPT;
-    copy->was_safe = false;
+    copy->was_safe = copy->history.lacks_space = false;
     if (g->state->format < HF_FORMAT_FOURTH || data == HF_DATA_DISCARD)
         hf_history_clear(copy);
     /* The primary can fail before anything is erased, and this may then be the only copy. */
@@ -55,6 +55,7 @@ void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state 
 void hf_update_keep(const struct hf_group_update *g, struct hf_instance_state *instance)
 {
     instance->copy.role = HF_COPY_KEPT;
+    instance->copy.history.lacks_space = false;
     if (instance->copy.data == HF_DATA_REWIND)
         instance->copy.data = HF_DATA_SPARE;
     instance->copy.since_ms = g->wall_ms;
@@ -158,6 +159,8 @@ static bool retain(const struct hf_group_update *g)
         hf_history_doubt(g->state, copy);
         copy->history.had_data |= g->change->reason.code == HF_REASON_COPY_FORKED;
     }
+    copy->history.lacks_space =
+        g->state->format >= HF_FORMAT_FIFTH && g->change->flags & HF_FLAG_ON;
     memcpy(g->one->detail, g->change->text, sizeof(g->one->detail));
     return true;
 }

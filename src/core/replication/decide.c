@@ -137,6 +137,9 @@ bool hf_replication_keep(const struct hf_replication *g, uint16_t i, enum hf_rea
     const struct hf_report *report = hf_member_report(g->core, i);
     if (report)
         memcpy(change.text, report->text, sizeof(change.text));
+    if (report && code == HF_REASON_COPY_FORKED && report->phase == HF_FAILED &&
+        report->copy_said & HF_SAID_BLOCKED && g->core->state.format >= HF_FORMAT_FIFTH)
+        change.flags = HF_FLAG_ON;
     return hf_replication_propose(g, &change, true);
 }
 

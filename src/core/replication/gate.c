@@ -101,6 +101,15 @@ struct hf_data_verdict hf_data_judge(const struct hf_data_case *data)
     return (struct hf_data_verdict){judge(data)};
 }
 
+/* Adopted data is first compared on the coordinator's order. */
+static bool lacks_only_space(const struct hf_data_case *data)
+{
+    struct hf_data_case roomy = *data;
+    roomy.space = HF_SPACE_BESIDE;
+    return data->order != HF_DATA_ADOPT && judge(data) == HF_VERDICT_RETAIN &&
+           judge(&roomy) == HF_VERDICT_SET_ASIDE;
+}
+
 /* A coordinator may answer HF_SAID_FORKED alone with a rewind, so that is reported only for data
  * which the cluster knows. */
 uint64_t hf_data_said(const struct hf_data_case *data)
@@ -113,6 +122,7 @@ uint64_t hf_data_said(const struct hf_data_case *data)
         return HF_SAID_FOREIGN;
     known |= !data->contested; /* it has missed a promotion */
     bool comparable = data->relation != HF_RELATION_INCOMPARABLE || data->order == HF_DATA_COMPARE;
-    return known && comparable && !data->unmanaged && !data->source_skipped ? HF_SAID_FORKED
-                                                                            : HF_SAID_UNMANAGED;
+    bool rewindable = known && comparable && !data->unmanaged && !data->source_skipped;
+    return (rewindable ? HF_SAID_FORKED : HF_SAID_UNMANAGED) |
+           (lacks_only_space(data) ? HF_SAID_BLOCKED : 0);
 }

@@ -47,6 +47,7 @@ struct hf_data_history {
     uint64_t position; /* the new primary's log position at that promotion; 0 = unknown */
     bool unproved;     /* the member might have acknowledged commits that the primary lacks */
     bool had_data;     /* a pending rewind or rebuild may not have touched its database yet */
+    bool lacks_space;  /* it is retained only because a second copy did not fit. Since format 5. */
 };
 
 /* A delay that doubles while a failure recurs. Since format 4. */

@@ -274,7 +274,10 @@ bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
     if (g.lead->copy.turn == HF_TURN_GIVES_WAY || (own && g.lead->copy.turn != HF_TURN_NONE))
         return refuse(change, HF_REASON_PROMOTION_BUSY, g.members[0]);
     if (head->verb == HF_VERB_ONLINE && v->state->copy.role == HF_COPY_KEPT)
-        return refuse(change, HF_REASON_IS_KEPT, v->i);
+        return v->state->copy.history.lacks_space && !g.root->offered &&
+                       !HF_PLANTED(LACK_OF_SPACE_FINAL)
+                   ? decide(change, HF_COPY_COMPARE, HF_REASON_COPY_COMPARE, g.leader)
+                   : refuse(change, HF_REASON_IS_KEPT, v->i);
     if (head->verb == HF_VERB_FAILOVER)
         return fail_over(&g, v, change);
     if (g.replicated && decide_replicated(&g, v, head, change))

@@ -91,7 +91,17 @@ static void warn_kept(const struct of *of)
                                  "%s is stopped: %s%s", of->name, text, history.data);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
-    if (hf_copy_is_standby(of->state, of->i)) {
+    if (of->now->copy.history.lacks_space) {
+        (void)snprintf(text, sizeof(text),
+                       "Free space and run `holdfast online %s`, which sets the data aside and "
+                       "rebuilds the member. Or save any commits that you need "
+                       "(docs/how-to/retained-data.md), and discard the data: holdfast recopy %s",
+                       of->name,
+                       hf_copy_is_standby(of->state, of->i)
+                           ? of->state->spec.instances[of->members[0]].name
+                           : of->name);
+        hf_warning_hint(warning, text);
+    } else if (hf_copy_is_standby(of->state, of->i)) {
         (void)snprintf(text, sizeof(text),
                        "Save any commits that you need (docs/how-to/retained-data.md). To discard "
                        "them and replicate again, run: holdfast recopy %s",

@@ -251,6 +251,25 @@ def test_replicated_mariadb_retains_replica_writes(world):
     expect(_mariadb(world, replica, COUNT) == "101", "the rows are recovered")
 
 
+def test_replicated_rejoins_when_space_is_freed(world):
+    orders = Replicated(world).begin()
+    orders.sql(TABLE)
+    former = orders.primary()
+    _fail_over_and_hold(orders, former)
+    _commit_by_hand(world, former, promote=False)
+    world.in_node(former, f"cd /; {PG_CTL} stop", timeout=DEADLINE_S)
+    with set_aside.no_space_for_a_copy(world, former):
+        orders.run("online", f"orders@{former}", "--no-wait")
+        _expect_retained(orders, former)
+        done = orders.cluster.attempt(former, "online", f"orders@{former}", timeout=DEADLINE_S)
+        expect(done.rc == 1, f"without the space, the command fails: {done}")
+        _expect_retained(orders, former)
+    expect(f"holdfast online orders@{former}" in _wait_warning(world, "copy-kept")["hint"], "status names the command")
+    _follow_manual(world, "Set the retained data aside", former)
+    orders.wait_healthy()
+    expect(set_aside.query_postgresql(world, _expect_set_aside(orders, former), COUNT) == "100", "the rows are kept")
+
+
 def test_replicated_mariadb_sets_aside_replica_writes(world):
     """The replica is required, and commits resume without a command."""
     orders, _, primary, replica = _begin_mariadb(world, "    copies: {required: 1}\n")

@@ -117,7 +117,9 @@ static void test_a_report_invites_no_rewind_that_the_node_would_refuse(void **st
         uint64_t said = hf_data_said(&data);
         assert_int_equal(said == HF_SAID_LOG_GONE, data.contents == HF_CONTENTS_NONE &&
                                                        data.relation != HF_RELATION_UNRELATED);
-        if (said == HF_SAID_FORKED)
+        if (said & HF_SAID_BLOCKED)
+            assert_true(data.space == HF_SPACE_INSTEAD || data.space == HF_SPACE_NONE);
+        if ((said & HF_SAID_UNMANAGED) == HF_SAID_FORKED)
             assert_false(data.unmanaged || data.source_skipped ||
                          data.relation == HF_RELATION_UNRELATED);
     }
