@@ -254,7 +254,7 @@ static bool made_change(const struct client *client, const json_t *request, cons
         return false;
     ptrdiff_t verb = row - hf_control_verbs;
     if (row->effect == HF_VERB_READS || verb == HF_CONTROL_SUBSCRIBE || verb == HF_CONTROL_FACTS ||
-        verb == HF_CONTROL_TRIAL || verb == HF_CONTROL_TEST_ALERTS)
+        verb == HF_CONTROL_TRIAL || verb == HF_CONTROL_TEST_ALERTS || verb == HF_CONTROL_BACKUP_JOB)
         return false;
     if (hf_json_bool(reply, "ok"))
         return !json_is_false(json_object_get(json_object_get(reply, "data"), "changed"));

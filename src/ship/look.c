@@ -29,6 +29,8 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
 {
     struct hf_file_room room;
     json_auto_t *point = json_object();
+    if (hf_file_room(ship->data, &room) == 0)
+        hf_ship_set_number(ret, "source_free_bytes", room.free);
     int r = shipper->connect(ship);
     if (r == 0 && shipper->put)
         hf_archiver_publish(ship);
@@ -36,8 +38,6 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
         (r = shipper->point(ship, point)) < 0)
         return r;
     (void)json_object_set_new(ret, "history", hf_store_history(point));
-    if (hf_file_room(ship->data, &room) == 0)
-        hf_ship_set_number(ret, "source_free_bytes", room.free);
     hf_job_say(ret);
     r = look_at_folder(ship, ret);
     /* The archiver has reported the same outage. Two texts would alternate in the log. */

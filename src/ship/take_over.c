@@ -46,10 +46,13 @@ static int compare(struct hf_ship *ship, json_t *ret)
     if (!names && errno != ENOENT)
         return hf_store_fail(ship, ship->home);
     if (shipper->check_continuation && shipper->check_continuation(ship, names) < 0)
-        return hf_ship_fail(ship,
-                            "cannot archive to %s: %s. Nothing was changed. Give this cluster "
-                            "another backup.folder, or rename that directory",
-                            ship->home, ship->error.text);
+        return hf_ship_fail(
+            ship,
+            "cannot archive to %s: %s. Nothing was changed. To keep this cluster's data, give it "
+            "another backup.folder, or rename that directory. To replace that data with the "
+            "archive's, run "
+            "`holdfast offline %s` and restore to `latest`",
+            ship->home, ship->error.text, ship->name);
     uint64_t restored_ms = hf_owner_restored_ms(ship);
     uint64_t last_ms = last_change_ms(ship, names);
     if (last_ms > restored_ms)

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "cli/backup/backup.h"
+#include "cli/result.h"
 #include "cli/spec_text.h"
 #include "driver/process/process.h"
 
@@ -112,6 +114,14 @@ static json_t *await_node(const struct hf_backup_cluster *cluster, const char *n
     }
 }
 
+static bool makes_changes(const struct hf_backup_step *step)
+{
+    for (const char *const *word = HF_ARGV("check", "installed", "series", "flush"); *word; word++)
+        if (strcmp(step->word, *word) == 0)
+            return false;
+    return !hf_json_bool(step->request, "dry_run");
+}
+
 static bool launch(struct hf_backup_cluster *cluster, const struct hf_backup_step *step)
 {
     uint32_t id = 0;
@@ -125,6 +135,8 @@ static bool launch(struct hf_backup_cluster *cluster, const struct hf_backup_ste
                                         step->nodes, "request", step->request));
     if (!accepted)
         cluster->job = 0;
+    else if (makes_changes(step))
+        hf_result_changed();
     return accepted != NULL;
 }
 

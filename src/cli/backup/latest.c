@@ -39,10 +39,12 @@ int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, co
     }
     if (reach == REACHED)
         return HF_EXIT_OK;
-    return hf_backup_fail(cluster->verb,
-                          "the latest changes of %s cannot be restored; see `holdfast status`. To "
-                          "restore without them, give the last time from `holdfast backup --list`",
-                          name);
+    return hf_backup_fail(
+        cluster->verb,
+        "the latest changes of %s cannot be restored; see `holdfast status`. To "
+        "restore without them, give the last time from `holdfast backup --list`, or "
+        "first run `holdfast offline %s`",
+        name, name);
 }
 
 int hf_latest_recheck(struct hf_backup_cluster *cluster, const json_t *plan)

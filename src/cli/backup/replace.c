@@ -329,8 +329,9 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report)
     if (cluster->options->dry_run)
         hf_strbuf_add(&out, "dry run: nothing was changed.\n");
     for (size_t p = 0; p < json_array_size(plans); p++)
-        for (const char *const *key = HF_ARGV("request", "current", "done", "layout", "answers",
-                                              "source", "kept", "rolled_back", "libraries");
+        for (const char *const *key =
+                 HF_ARGV("request", "current", "done", "layout", "answers", "source", "kept",
+                         "rolled_back", "libraries", "offline");
              *key; key++)
             (void)json_object_del(json_array_get(plans, p), *key);
     return hf_backup_print(cluster->options, needed, report, &out);

@@ -45,6 +45,9 @@ void hf_backup_find_loss(const struct hf_backup_cluster *cluster, json_t *plan)
                                                  cluster->spec->instances[i].engine.data)));
     }
     (void)json_object_set_new(plan, "unproved", unproved);
+    const json_t *primary = hf_backup_primary(cluster, instance);
+    if (primary && !hf_json_bool(primary, "wanted"))
+        (void)json_object_set(plan, "offline", json_true());
 }
 
 void hf_backup_show_unproved(const json_t *plan, struct hf_strbuf *out)
@@ -88,8 +91,14 @@ void hf_backup_show_loss(const json_t *plan, struct hf_strbuf *out)
     for (size_t n = 0; n < json_array_size(unproved); n++)
         promotable |= hf_json_bool(json_array_get(unproved, n), "online");
     hf_backup_show_unproved(plan, out);
-    if (latest && !hf_json_bool(plan, "checked") && json_array_size(unproved) &&
-        json_array_size(json_object_get(plan, "replicas")))
+    if (latest && hf_json_bool(plan, "offline"))
+        hf_strbuf_addf(
+            out,
+            "  %s is offline. If its data has commits that you need, run `holdfast online "
+            "%s` first: `latest` waits only for the commits of a running primary\n",
+            hf_json_text(plan, "primary"), hf_json_text(plan, "name"));
+    else if (latest && !hf_json_bool(plan, "checked") && json_array_size(unproved) &&
+             json_array_size(json_object_get(plan, "replicas")))
         hf_strbuf_addf(out, "  %s may lose less than this restore; see `holdfast why %s`\n",
                        promotable ? "promoting a running replica, or starting the other members,"
                                   : "starting these members",

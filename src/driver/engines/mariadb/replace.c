@@ -121,7 +121,10 @@ int hf_mariadb_archive_rest(struct hf_ship *ship)
     unsigned line = (unsigned)hf_json_int(record, "line");
     const char *stem = hf_json_text(record, "stem");
     if (!hf_json_is(record, "to", ship->home))
-        return 0;
+        return hf_mariadb_classify_data(ship, ship->data) == HF_SHIP_NO_DATABASE
+                   ? 0
+                   : hf_ship_fail(ship,
+                                  "the server has not archived here since it became the primary");
     if (hf_mariadb_log_was_replaced(ship, record, stem))
         return hf_ship_fail(ship, "the binary log was reset after it was last archived");
     for (unsigned next = (unsigned)hf_json_int(record, "next");; next++) {
