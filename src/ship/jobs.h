@@ -94,8 +94,9 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret);
  * "from_base" names a base backup, and thereby chooses among several histories. */
 json_t *hf_range_target(struct hf_ship *cluster);
 
-/* Whether a restore to `latest` would replay that log file of the instance. */
-bool hf_range_reaches(struct hf_ship *cluster, const char *name, const char *file);
+/* Returns 1 if a restore of the instance to `latest` would replay the point's "file", or without
+ * one would end on its "line". Otherwise 0, or a negative errno if the archive cannot be read. */
+int hf_range_reaches(struct hf_ship *cluster, const char *name, const json_t *point);
 
 /* ---- histories.c, as the engine's user ---- */
 

@@ -415,12 +415,18 @@ static int choose_base(struct archive *archive, uint64_t target_ms)
                         utc_text(earliest_ms).text);
 }
 
-bool hf_range_reaches(struct hf_ship *cluster, const char *name, const char *file)
+int hf_range_reaches(struct hf_ship *cluster, const char *name, const json_t *point)
 {
     __attribute__((cleanup(close_archive))) struct archive archive = {0};
-    int b = open_archive(cluster, name, &archive) < 0 ? -1 : choose_base(&archive, HF_SHIP_LATEST);
-    const json_t *base = b < 0 ? NULL : json_array_get(archive.bases, (size_t)b);
-    return base && reaches(&archive, base, base, file);
+    if (open_archive(cluster, name, &archive) < 0)
+        return -EIO;
+    int b = choose_base(&archive, HF_SHIP_LATEST);
+    if (b < 0)
+        return 0;
+    const json_t *base = json_array_get(archive.bases, (size_t)b);
+    return json_object_get(point, "file")
+               ? reaches(&archive, base, base, hf_json_text(point, "file"))
+               : hf_json_int(base, "line") == hf_json_int(point, "line");
 }
 
 /* Names the last base backup of each history, up to the one at index b. */

@@ -82,10 +82,29 @@ static unsigned configured_version(const struct hf_replacement *job)
 static int archive_stopped(struct hf_replacement *job)
 {
     if (job->shipper->archive_rest(job->ship) < 0)
-        hf_ship_warn(job->ship, "log-unarchived",
-                     "the last changes of the previous data are not in the archive: %s",
-                     job->ship->error.text);
+        hf_ship_warn(
+            job->ship, "log-unarchived",
+            "the last changes of the previous data are only in that data, not in the archive: %s",
+            job->ship->error.text);
     return 0;
+}
+
+/* A restore to `latest` must not omit any commit of a primary that was serving. */
+static int archive_whole(struct hf_replacement *job)
+{
+    struct hf_ship cluster;
+    json_auto_t *order = restore_order(job, job->request);
+    json_auto_t *end = json_pack("{s:I}", "line", job->shipper->stopped_line(job->ship));
+    if (job->shipper->archive_rest(job->ship) < 0)
+        return hf_ship_fail(job->ship, "`latest` would omit the last commits: %s",
+                            job->ship->error.text);
+    hf_ship_init(&cluster, order);
+    int r = hf_range_reaches(&cluster, job->ship->name, end);
+    if (r < 0)
+        return hf_ship_fail(job->ship, "%s", cluster.error.text);
+    return r ? 0
+             : hf_ship_fail(job->ship, "`latest` would omit the commits since the last failover; "
+                                       "repeat the command, which then waits for a base backup");
 }
 
 static int build_restored(struct hf_replacement *job)
@@ -112,8 +131,11 @@ static int build_restored(struct hf_replacement *job)
 static int restore(struct hf_replacement *job)
 {
     const json_t *order = job->ship->order;
+    bool whole = hf_json_int(job->request, "target_ms") == HF_SHIP_LATEST &&
+                 hf_json_is(order, "previous", "served") &&
+                 !json_object_get(job->request, "from_base");
     if (hf_json_bool(order, "stopped") && hf_json_bool(order, "archives") &&
-        hf_replace_as_user(job, archive_stopped) < 0)
+        hf_replace_as_user(job, whole ? archive_whole : archive_stopped) < 0)
         return -EIO;
     hf_ship_set_text(job->request, "action", "restore");
     json_auto_t *plan = plan_restore(job, job->request, true);

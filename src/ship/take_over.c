@@ -50,9 +50,8 @@ static int compare(struct hf_ship *ship, json_t *ret)
             ship,
             "cannot archive to %s: %s. Nothing was changed. To keep this cluster's data, give it "
             "another backup.folder, or rename that directory. To replace that data with the "
-            "archive's, run "
-            "`holdfast offline %s` and restore to `latest`",
-            ship->home, ship->error.text, ship->name);
+            "archive's, take the primary offline and restore to `latest`",
+            ship->home, ship->error.text);
     uint64_t restored_ms = hf_owner_restored_ms(ship);
     uint64_t last_ms = last_change_ms(ship, names);
     if (last_ms > restored_ms)

@@ -83,20 +83,6 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
     return dry_run ? HF_EXIT_OK : take(cluster, name);
 }
 
-/* Removes the names of the instances that cannot be backed up. Fails if there are any. */
-static int keep_ready(struct hf_backup_cluster *cluster, const json_t *order, json_t *names)
-{
-    int code = HF_EXIT_OK;
-    for (size_t n = json_array_size(names); n-- > 0;) {
-        int own = check(cluster, order, json_string_value(json_array_get(names, n)), true);
-        if (own != HF_EXIT_OK) {
-            code = own;
-            (void)json_array_remove(names, n);
-        }
-    }
-    return code;
-}
-
 static void show(const json_t *instance, struct hf_strbuf *out)
 {
     const json_t *ranges = json_object_get(instance, "ranges");
@@ -170,12 +156,12 @@ int verb_backup(int argc, char **argv)
     if (!json_array_size(names))
         return hf_backup_fail(argv[0], "no instance has backups; set `backup` in cluster.yaml");
     json_auto_t *newer = take_over ? json_object() : NULL;
-    if (take_over) {
-        code = keep_ready(&cluster, order, names);
-        int checked = hf_take_over_check(&cluster, names, newer, &out);
-        if (checked != HF_EXIT_OK)
-            return checked;
-    }
+    for (size_t n = 0; take_over && code == HF_EXIT_OK && n < json_array_size(names); n++)
+        code = check(&cluster, order, json_string_value(json_array_get(names, n)), true);
+    if (take_over && code == HF_EXIT_OK)
+        code = hf_take_over_check(&cluster, names, newer, &out);
+    if (code != HF_EXIT_OK)
+        return code;
     for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
         const char *name = json_string_value(json_array_get(names, n));
         int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, newer, &out);

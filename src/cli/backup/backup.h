@@ -44,6 +44,8 @@ void hf_backup_say(const struct hf_backup_cluster *cluster, const char *name, co
  * valid until the next hf_backup_open. */
 json_t *hf_backup_status(const struct hf_backup_cluster *cluster, const char *name);
 json_t *hf_backup_primary(const struct hf_backup_cluster *cluster, const char *name);
+/* The name with which `online` and `offline` affect an instance's primary. */
+const char *hf_backup_subject(const struct hf_backup_cluster *cluster, const char *name);
 
 /* A job of holdfast-ship (daemon/modules/backup_jobs). */
 struct hf_backup_step {
@@ -64,8 +66,6 @@ int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_ste
 
 /* For an instance whose primary is online. Fails unless `latest` then has all its commits. */
 int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, const char *name);
-/* Checks that again for an element of a confirmed report, without waiting for a base backup. */
-int hf_latest_recheck(struct hf_backup_cluster *cluster, const json_t *plan);
 
 /* ---- take_over.c ---- */
 

@@ -78,6 +78,14 @@ json_t *hf_backup_primary(const struct hf_backup_cluster *cluster, const char *n
     return is_primary && !(member && primary == instance) ? primary : NULL;
 }
 
+const char *hf_backup_subject(const struct hf_backup_cluster *cluster, const char *name)
+{
+    const json_t *primary = hf_backup_primary(cluster, name);
+    return primary && !json_object_get(hf_backup_status(cluster, name), "members")
+               ? hf_json_text(primary, "name")
+               : name;
+}
+
 /* Consumes the message. */
 static json_t *send_message(const struct hf_backup_cluster *cluster, json_t *message)
 {

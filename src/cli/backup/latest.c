@@ -2,11 +2,12 @@
  * latest.c - makes `restore --to latest` include every commit of a running primary.
  *
  * The primary archives its current log file. After a failover, a restore may not reach that file
- * until there is a new base backup, which the tidy job takes if it is due.
+ * until there is a new base backup, which the tidy job takes if it is due. An in-place restore
+ * checks again when the primary has stopped (ship/replace_build.c).
  */
 #include "cli/backup/backup.h"
 
-enum reach { FAILED, PENDING, REACHED };
+enum reach { UNREADABLE, FAILED, PENDING, REACHED };
 
 static enum reach flush(struct hf_backup_cluster *cluster, const json_t *order, const char *name)
 {
@@ -20,7 +21,11 @@ static enum reach flush(struct hf_backup_cluster *cluster, const json_t *order, 
         return REACHED;
     hf_repo_refresh();
     hf_ship_init(&ship, order);
-    return hf_range_reaches(&ship, name, hf_json_text(output, "file")) ? REACHED : PENDING;
+    int r = hf_range_reaches(&ship, name, output);
+    if (r >= 0)
+        return r ? REACHED : PENDING;
+    (void)hf_backup_fail(cluster->verb, "%s", ship.error.text);
+    return UNREADABLE;
 }
 
 int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, const char *name)
@@ -37,31 +42,13 @@ int hf_latest_prepare(struct hf_backup_cluster *cluster, const json_t *order, co
         (void)hf_backup_on_primary(cluster, tidy, NULL);
         reach = flush(cluster, order, name);
     }
-    if (reach == REACHED)
-        return HF_EXIT_OK;
+    if (reach == REACHED || reach == UNREADABLE)
+        return reach == REACHED ? HF_EXIT_OK : HF_EXIT_REFUSED;
+    struct hf_ship_path offline =
+        hf_ship_path(", or first run `holdfast offline %s`", hf_backup_subject(cluster, name));
     return hf_backup_fail(
         cluster->verb,
         "the latest changes of %s cannot be restored; see `holdfast status`. To "
-        "restore without them, give the last time from `holdfast backup --list`, or "
-        "first run `holdfast offline %s`",
-        name, name);
-}
-
-int hf_latest_recheck(struct hf_backup_cluster *cluster, const json_t *plan)
-{
-    const char *name = hf_json_text(plan, "name");
-    const json_t *request = json_object_get(plan, "request");
-    json_auto_t *order = NULL;
-    if (hf_json_int(request, "target_ms") != HF_SHIP_LATEST || !hf_json_bool(plan, "checked") ||
-        json_object_get(request, "from_base"))
-        return HF_EXIT_OK;
-    int code = hf_backup_open(cluster);
-    if (code == HF_EXIT_OK)
-        code = hf_backup_cluster_order(cluster->verb, NULL, &order);
-    if (code != HF_EXIT_OK || flush(cluster, order, name) == REACHED)
-        return code;
-    return hf_backup_fail(cluster->verb,
-                          "`latest` no longer has every commit of %s, for example after a "
-                          "failover. Nothing was changed; repeat the command",
-                          name);
+        "restore without them, give the last time from `holdfast backup --list`%s",
+        name, hf_json_bool(order, "in-place") ? offline.text : "");
 }

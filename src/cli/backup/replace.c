@@ -316,8 +316,6 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report)
     bool acts = needed && !cluster->options->dry_run;
     if (code == HF_EXIT_OK && acts)
         code = confirm(cluster, plans);
-    for (size_t p = 0; code == HF_EXIT_OK && acts && !resumed && p < json_array_size(plans); p++)
-        code = hf_latest_recheck(cluster, json_array_get(plans, p));
     if (code == HF_EXIT_OK && acts && !resumed)
         code = start(&following, plans);
     if (code == HF_EXIT_OK && acts)

@@ -47,7 +47,7 @@ void hf_backup_find_loss(const struct hf_backup_cluster *cluster, json_t *plan)
     (void)json_object_set_new(plan, "unproved", unproved);
     const json_t *primary = hf_backup_primary(cluster, instance);
     if (primary && !hf_json_bool(primary, "wanted"))
-        (void)json_object_set(plan, "offline", json_true());
+        hf_ship_set_text(plan, "offline", hf_backup_subject(cluster, instance));
 }
 
 void hf_backup_show_unproved(const json_t *plan, struct hf_strbuf *out)
@@ -91,14 +91,14 @@ void hf_backup_show_loss(const json_t *plan, struct hf_strbuf *out)
     for (size_t n = 0; n < json_array_size(unproved); n++)
         promotable |= hf_json_bool(json_array_get(unproved, n), "online");
     hf_backup_show_unproved(plan, out);
-    if (latest && hf_json_bool(plan, "offline"))
+    if (latest && json_object_get(plan, "offline"))
         hf_strbuf_addf(
             out,
             "  %s is offline. If its data has commits that you need, run `holdfast online "
             "%s` first: `latest` waits only for the commits of a running primary\n",
-            hf_json_text(plan, "primary"), hf_json_text(plan, "name"));
-    else if (latest && !hf_json_bool(plan, "checked") && json_array_size(unproved) &&
-             json_array_size(json_object_get(plan, "replicas")))
+            hf_json_text(plan, "primary"), hf_json_text(plan, "offline"));
+    if (latest && !hf_json_bool(plan, "checked") && json_array_size(unproved) &&
+        json_array_size(json_object_get(plan, "replicas")))
         hf_strbuf_addf(out, "  %s may lose less than this restore; see `holdfast why %s`\n",
                        promotable ? "promoting a running replica, or starting the other members,"
                                   : "starting these members",

@@ -12,7 +12,8 @@ static int run_job(struct hf_backup_cluster *cluster, const char *name, const ch
 }
 
 /* Only restored data can be replaced without a loss. Any other may be production's. */
-static void describe(const char *name, const json_t *found, struct hf_strbuf *out)
+static void describe(const char *name, const char *subject, const json_t *found,
+                     struct hf_strbuf *out)
 {
     hf_strbuf_addf(out,
                    "%s: the archive has changes until %s, which this cluster may lack\n"
@@ -22,7 +23,7 @@ static void describe(const char *name, const json_t *found, struct hf_strbuf *ou
         hf_strbuf_addf(out,
                        "  the data was restored as of %s. To replace it with the newer data, run "
                        "`holdfast offline %s` and restore to `latest` again\n",
-                       hf_time_zoned(hf_json_int(found, "restored_ms")).text, name);
+                       hf_time_zoned(hf_json_int(found, "restored_ms")).text, subject);
 }
 
 int hf_take_over_check(struct hf_backup_cluster *cluster, const json_t *names, json_t *newer,
@@ -36,7 +37,8 @@ int hf_take_over_check(struct hf_backup_cluster *cluster, const json_t *names, j
         json_auto_t *found = json_object();
         code = run_job(cluster, name, "dry_run", found);
         if (json_object_set(newer, name, json_object_get(found, "newer_ms")) == 0)
-            describe(name, found, cluster->options->dry_run ? out : &text);
+            describe(name, hf_backup_subject(cluster, name), found,
+                     cluster->options->dry_run ? out : &text);
     }
     return code == HF_EXIT_OK && text.length ? hf_backup_confirm(cluster, text.data) : code;
 }

@@ -177,6 +177,7 @@ struct hf_shipper {
      * the stopped server, and fails if some of it stays unarchived. `keep_settings` copies the
      * current configuration files to the restored data. */
     int (*archive_rest)(struct hf_ship *ship);
+    json_int_t (*stopped_line)(struct hf_ship *ship); /* the "line" of that log; 0 = unknown */
     int (*keep_settings)(struct hf_ship *ship);
     enum hf_ship_data (*classify)(const struct hf_ship *ship, const char *data);
 

@@ -333,7 +333,7 @@ def test_bucket_failover_during_the_confirmation(world):
                 bucket.start()
             finally:
                 world.in_node(NODE, "touch /run/answer")
-            print(restore.result(), flush=True)
+            print(restore.result().out, flush=True)
         life.wait_healthy()
         expect(life.rows() == 1, "the commit on the new primary is served, whether or not the restore ran")
 

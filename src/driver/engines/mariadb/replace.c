@@ -137,6 +137,13 @@ int hf_mariadb_archive_rest(struct hf_ship *ship)
     }
 }
 
+json_int_t hf_mariadb_stopped_line(struct hf_ship *ship)
+{
+    json_auto_t *record =
+        hf_ship_read(NULL, hf_ship_path("%s/" HF_MARIADB_RECORD, ship->data).text);
+    return hf_json_int(record, "line");
+}
+
 int hf_mariadb_keep_settings(struct hf_ship *ship)
 {
     int r = 0;

@@ -546,6 +546,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .extend = hf_mariadb_extend,
     .locate = hf_mariadb_locate,
     .archive_rest = hf_mariadb_archive_rest,
+    .stopped_line = hf_mariadb_stopped_line,
     .keep_settings = hf_mariadb_keep_settings,
     .serves = hf_mariadb_serves,
     .classify = hf_mariadb_classify_data,

@@ -120,6 +120,7 @@ int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
 extern const struct hf_data_layout hf_mariadb_layout;
 int hf_mariadb_archive_rest(struct hf_ship *ship);
+json_int_t hf_mariadb_stopped_line(struct hf_ship *ship);
 int hf_mariadb_keep_settings(struct hf_ship *ship);
 enum hf_ship_data hf_mariadb_classify_data(const struct hf_ship *ship, const char *data);
 bool hf_mariadb_has_no_commits(struct hf_ship *ship, const json_t *fingerprint);

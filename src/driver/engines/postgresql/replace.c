@@ -182,6 +182,12 @@ int hf_postgresql_archive_rest(struct hf_ship *ship)
     return 0;
 }
 
+json_int_t hf_postgresql_stopped_line(struct hf_ship *ship)
+{
+    struct hf_postgresql_control control;
+    return hf_postgresql_ship_control(ship, &control) == 0 ? control.timeline : 0;
+}
+
 /* Other files are copied too, because the settings can refer to certificates and include files. */
 int hf_postgresql_copy_settings(struct hf_ship *ship)
 {

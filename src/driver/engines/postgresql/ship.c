@@ -376,6 +376,7 @@ const struct hf_shipper hf_postgresql_shipper = {
     .extend = hf_postgresql_extend,
     .locate = hf_postgresql_locate,
     .archive_rest = hf_postgresql_archive_rest,
+    .stopped_line = hf_postgresql_stopped_line,
     .keep_settings = hf_postgresql_keep_settings,
     .fingerprint = hf_postgresql_fingerprint,
     .serves = hf_postgresql_serves,

@@ -84,6 +84,7 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
 extern const struct hf_data_layout hf_postgresql_layout;
 int hf_postgresql_archive_rest(struct hf_ship *ship);
+json_int_t hf_postgresql_stopped_line(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
 uint64_t hf_postgresql_system_in(const struct hf_ship *ship, const char *data); /* 0 = unknown */
