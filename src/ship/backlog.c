@@ -99,9 +99,11 @@ int hf_job_backlog(struct hf_ship *ship, json_t *ret)
     int r = shipper && shipper->fill_spool ? archive_backlog(ship, shipper, ret) : 0;
     uint64_t next_ms = r < 0 ? RETRY_MS : IDLE_MS;
     /* The primary reports an unavailable repository, and a gap that remains. */
-    if (r == 0 && shipper && shipper->archive_received) {
+    if (geteuid() != 0 && shipper && shipper->archive_received) {
+        struct hf_error error = ship->error;
         int received = shipper->archive_received(ship);
-        next_ms = received < 0 && received != -EPERM ? RETRY_MS : CHECK_MS;
+        next_ms = r < 0 || (received < 0 && received != -EPERM) ? RETRY_MS : CHECK_MS;
+        ship->error = error;
     }
     hf_ship_set_number(ret, "next_ms", next_ms);
     return r;

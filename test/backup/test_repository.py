@@ -136,9 +136,9 @@ class Case(unittest.TestCase):
         self.db.data, self.db.extra = data, extra
         self.db.start()
 
-    def promote(self, before="true"):
+    def promote(self, before="true", mode="fast"):
         """Starts a new PostgreSQL timeline."""
-        self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
+        self.db.run(Postgres.bindir / "pg_ctl", "stop", "-m", mode, "-D", self.db.data)
         self.db.stop()
         self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; {before}")
         self.db.start()
@@ -279,6 +279,16 @@ class Timelines:
             self.db.run("sh", "-c", f"rm {self.db.data}/pg_wal/archive_status/*.history.ready")    # as on a replica
             self.expect_no_takeover("timeline 2, which this cluster needs now")
         self.job("flush")
+
+    def test_restore_passes_a_timeline_without_a_segment(self):
+        self.db.back_up()
+        for _ in range(2):
+            self.promote(mode="immediate")
+            self.insert()
+            wait_until(lambda: not list(self.db.data.glob("pg_wal/archive_status/*.ready")), "the history is archived")
+        self.job("flush")
+        self.assertEqual([path for path in HOME.glob("log/00000002????????????????.*") if "partial" not in path.name], [])
+        self.expect("latest", 2)
 
     def test_members_archive_the_same_history_file(self):
         """A member adds a comment to the parent's file before its promotion. A restore's file has an empty line."""

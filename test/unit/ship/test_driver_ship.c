@@ -89,6 +89,32 @@ static void an_unarchived_rest_is_an_error(void **state)
     assert_int_equal(hf_ship_remove(home), 0);
 }
 
+/* A job that began before a promotion must not release the WAL of the timeline that has ended. */
+static void each_timeline_holds_wal_until_it_is_checked(void **state)
+{
+    char data[] = "/tmp/holdfast-ship-XXXXXX";
+    struct hf_driver_engine engine;
+    (void)state;
+    assert_non_null(mkdtemp(data));
+    struct hf_ship ship = {.user = getpwuid(geteuid())->pw_name,
+                           .data = data,
+                           .folder = "",
+                           .home = data,
+                           .by_commands = true};
+    hf_postgresql_ship_engine(&ship, &engine);
+    assert_false(hf_postgresql_has_unarchived_history(&engine));
+    for (unsigned timeline = 2; timeline <= 3; timeline++) {
+        struct hf_ship_path promote =
+            hf_ship_path("mkdir -p pg_wal && touch pg_wal/%08X.history", timeline);
+        assert_int_equal(hf_ship_run(&ship, data, json_pack("[s, s, s]", "sh", "-c", promote.text)),
+                         0);
+        assert_true(hf_postgresql_has_unarchived_history(&engine));
+        assert_int_equal(hf_postgresql_shipper.archive_received(&ship), 0);
+        assert_false(hf_postgresql_has_unarchived_history(&engine));
+    }
+    assert_int_equal(hf_ship_remove(data), 0);
+}
+
 static void retention_spares_what_a_mark_needs(void **state)
 {
     json_auto_t *bases =
@@ -317,6 +343,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_never_replaced),
         cmocka_unit_test(an_unarchived_rest_is_an_error),
+        cmocka_unit_test(each_timeline_holds_wal_until_it_is_checked),
         cmocka_unit_test(retention_spares_what_a_mark_needs),
         cmocka_unit_test(a_damaged_backup_replaces_none),
         cmocka_unit_test(backups_of_other_databases_are_found),

@@ -102,7 +102,7 @@ static void advance_own_slot(const struct hf_driver_request *request, struct hf_
         copy->members[copy->self], __builtin_popcount(copy->awaited),
         archives ? UNARCHIVED_SQL : "NULL");
     make_slot(own, copy->members[copy->self], until_ms);
-    if (!archives || !hf_postgresql_has_file(&request->engine, HF_POSTGRESQL_RECEIVED))
+    if (!archives || !hf_postgresql_has_unarchived_history(&request->engine))
         (void)hf_postgresql_own_ask(own, statement.text, until_ms);
 }
 

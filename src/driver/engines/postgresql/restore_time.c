@@ -67,6 +67,31 @@ uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *histo
     return position;
 }
 
+static uint64_t promoted_from(const struct hf_ship *ship, const json_t *point, unsigned line,
+                              unsigned parent)
+{
+    struct hf_ship_path history =
+        hf_postgresql_stored_name(ship, point, hf_ship_path("%08X.history", line).text);
+    uint64_t fork = hf_postgresql_archived_promotion(ship, history.text, parent);
+    return fork >= hf_json_uint(point, "position") ? fork : 0;
+}
+
+/* Returns the forks of the promotions that lead from the point's timeline to `line`, or NULL. A
+ * timeline that ends within its first segment has a history file, but no segment of its own. */
+static json_t *find_forks(const struct hf_ship *ship, const json_t *point, unsigned line)
+{
+    json_auto_t *forks = json_object();
+    unsigned own = (unsigned)hf_json_int(point, "line");
+    for (unsigned parent = line - 1; line > own && parent >= own && parent; parent--) {
+        uint64_t fork = promoted_from(ship, point, line, parent);
+        if (fork) {
+            hf_ship_set_number(forks, hf_ship_path("%u", parent).text, fork);
+            line = parent;
+        }
+    }
+    return line == own && json_object_size(forks) ? json_incref(forks) : NULL;
+}
+
 void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *point)
 {
     /* Base backups of version 0.1 record neither. Replay fails if this limit is too low. */
@@ -79,14 +104,10 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
         unsigned line = (unsigned)strtoul(name, &suffix, 16);
         if (strncmp(suffix, ".history", strlen(".history")) != 0)
             continue;
-        struct hf_ship_path history =
-            hf_postgresql_stored_name(ship, point, hf_ship_path("%08X.history", line).text);
-        uint64_t fork =
-            hf_postgresql_archived_promotion(ship, history.text, hf_json_uint(point, "line"));
-        if (fork < hf_json_uint(point, "position") || !find_last(ship, names, line, point))
+        json_auto_t *forks = find_forks(ship, point, line);
+        if (!forks || !find_last(ship, names, line, point))
             continue;
-        hf_ship_set_number(json_object_get(point, "forks"),
-                           hf_ship_path("%u", (unsigned)hf_json_int(point, "line")).text, fork);
+        (void)json_object_update(json_object_get(point, "forks"), forks);
         hf_ship_set_number(point, "line", line);
     }
 }

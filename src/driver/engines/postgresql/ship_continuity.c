@@ -15,12 +15,18 @@
 #define TIMELINE_DIGITS 8
 #define SHARED_FILE ".shared" /* in log/: segment names of different systems have collided */
 
+void hf_postgresql_ship_engine(const struct hf_ship *ship, struct hf_driver_engine *ret)
+{
+    *ret = (struct hf_driver_engine){0};
+    hf_cut(ret->data, sizeof(ret->data), "%s", ship->data);
+    hf_cut(ret->user, sizeof(ret->user), "%s", ship->user);
+    hf_cut(ret->bindir, sizeof(ret->bindir), "%s", hf_json_text(ship->order, "bindir"));
+}
+
 int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret)
 {
-    struct hf_driver_engine engine = {0};
-    hf_cut(engine.data, sizeof(engine.data), "%s", ship->data);
-    hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
-    hf_cut(engine.bindir, sizeof(engine.bindir), "%s", hf_json_text(ship->order, "bindir"));
+    struct hf_driver_engine engine;
+    hf_postgresql_ship_engine(ship, &engine);
     return hf_postgresql_ask_control(&engine, ret);
 }
 
@@ -197,10 +203,9 @@ static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
 /* A promotion takes the next timeline number without asking the archive. */
 int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names)
 {
-    struct hf_driver_engine engine = {0};
+    struct hf_driver_engine engine;
     struct hf_ship_path stored;
-    hf_cut(engine.data, sizeof(engine.data), "%s", ship->data);
-    hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
+    hf_postgresql_ship_engine(ship, &engine);
     uint32_t own = hf_postgresql_timelines(&engine).written;
     uint64_t system = hf_postgresql_system_in(ship, ship->data);
     for (size_t n = 0; n < json_array_size(names); n++) {

@@ -3,8 +3,8 @@
  *
  * PostgreSQL assumes that the former primary has archived it. That is wrong if the repository was
  * unavailable or archiving was behind. Every member therefore supplies the missing files of earlier
- * timelines. Until the primary has done so, HF_POSTGRESQL_RECEIVED holds back the slot that keeps
- * those files on all members (copy_slots.c).
+ * timelines. It then records the timeline in SUPPLIED. Until the primary has done so for its
+ * current timeline, it holds back the slot that keeps those files on all members (copy_slots.c).
  * Failure modes: the repository cannot be read or written -> the backlog job tries again.
  */
 #include <fcntl.h>
@@ -17,6 +17,7 @@
 #include "driver/engines/postgresql/shipper.h"
 
 #define TIMELINE_DIGITS 8
+#define SUPPLIED "holdfast.supplied" /* in the data directory */
 
 static bool is_history(const char *name)
 {
@@ -81,10 +82,25 @@ static void touch(const struct hf_ship *ship, const char *path)
     hf_ship_close(&fd);
 }
 
+static bool is_supplied(const struct hf_driver_engine *engine, uint32_t timeline)
+{
+    json_auto_t *record =
+        hf_ship_read(engine->user, hf_ship_path("%s/" SUPPLIED, engine->data).text);
+    return timeline <= 1 || hf_json_uint(record, "timeline") == timeline;
+}
+
+bool hf_postgresql_has_unarchived_history(const struct hf_driver_engine *engine)
+{
+    return !is_supplied(engine, hf_postgresql_timelines(engine).known);
+}
+
 int hf_postgresql_archive_received(struct hf_ship *ship)
 {
     static char history[1U << 18];
-    struct hf_ship_path pending = hf_ship_path("%s/" HF_POSTGRESQL_RECEIVED, ship->data);
+    struct hf_driver_engine engine;
+    hf_postgresql_ship_engine(ship, &engine);
+    /* First, because the server may be promoted while this job runs. */
+    uint32_t timeline = hf_postgresql_timelines(&engine).known;
     json_auto_t *names = hf_ship_names(NULL, hf_ship_path("%s/pg_wal", ship->data).text);
     const char *newest = "";
     for (size_t n = 0; n < json_array_size(names); n++)
@@ -100,7 +116,6 @@ int hf_postgresql_archive_received(struct hf_ship *ship)
                             .text,
                         "received");
     if (history[0] && hf_theirs_access(ship->user, checked.text, F_OK) < 0) {
-        touch(ship, pending.text);
         int r = hf_ship_mounted(ship->folder, &ship->error);
         if (r == 0)
             r = put_missing(ship, names, history);
@@ -108,6 +123,8 @@ int hf_postgresql_archive_received(struct hf_ship *ship)
             return r;
         touch(ship, checked.text);
     }
-    (void)hf_theirs_unlink(ship->user, pending.text);
-    return 0;
+    json_auto_t *record = json_pack("{s:I}", "timeline", (json_int_t)timeline);
+    return is_supplied(&engine, timeline)
+               ? 0
+               : hf_ship_write(record, ship->data, SUPPLIED, true, &ship->error);
 }

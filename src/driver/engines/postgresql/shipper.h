@@ -34,7 +34,8 @@ int hf_postgresql_adopt_base(struct hf_ship *ship, const json_t *request, json_t
 
 /* ---- ship_received.c ---- */
 
-#define HF_POSTGRESQL_RECEIVED "holdfast.unarchived" /* in the data directory */
+/* Whether the member may still have files of earlier timelines that the archive lacks. */
+bool hf_postgresql_has_unarchived_history(const struct hf_driver_engine *engine);
 int hf_postgresql_archive_received(struct hf_ship *ship);
 
 /* ---- ship_summary.c ---- */
@@ -108,6 +109,7 @@ int hf_postgresql_libraries_load(struct hf_ship *ship, const json_t *request);
 /* ---- ship_continuity.c ---- */
 
 struct hf_postgresql_control;
+void hf_postgresql_ship_engine(const struct hf_ship *ship, struct hf_driver_engine *ret);
 int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret);
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
 int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names);
