@@ -162,7 +162,7 @@ def test_replicated_sets_aside_newer_than_snapshot(world):
 
 def test_replicated_sets_aside_manual_start(world):
     """A former primary commits after a proved election. It loses power before Holdfast sees it."""
-    orders = Replicated(world).begin()
+    orders = Replicated(world, more="quarantine: {failures: 0}\n").begin()     # earlier scenarios have failed db1 too
     orders.sql(TABLE)
     primary = _fail_over_and_hold(orders, "db1")
     _commit_by_hand(world, "db1", promote=False)
