@@ -290,6 +290,17 @@ class Timelines:
         self.assertEqual([path for path in HOME.glob("log/00000002????????????????.*") if "partial" not in path.name], [])
         self.expect("latest", 2)
 
+    def test_latest_has_the_commits_before_the_position_of_the_base_backup(self):
+        """A commit and a switch come between the end of the backup and the reading of its position."""
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+        manifest = self.bases()[0].parent / "holdfast.json"
+        position, file = self.sql("SELECT concat_ws(' ', at - '0/0', pg_walfile_name(at)) "
+                                  "FROM pg_current_wal_insert_lsn() AS at").split()
+        manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "position": int(position), "file": file}))
+        self.expect("latest", 1)
+
     def test_members_archive_the_same_history_file(self):
         """A member adds a comment to the parent's file before its promotion. A restore's file has an empty line."""
         self.db.back_up()

@@ -81,7 +81,7 @@ static int check_position(struct hf_ship *ship, const json_t *cut)
     if (hf_postgresql_ship_ask(ship, STOPPED_AT, rows) < 0)
         return -EIO;
     uint64_t position = strtoull(hf_ship_cell(rows, 0, 0), NULL, 10);
-    if (position == hf_json_uint(cut, "position"))
+    if (position == hf_json_uint(cut, json_object_get(cut, "stop") ? "stop" : "position"))
         return 0;
     return hf_ship_fail(ship,
                         "recovery ended at WAL position %X/%X instead of %s, so the archived WAL "

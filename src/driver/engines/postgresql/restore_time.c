@@ -228,6 +228,32 @@ static int run_scan(struct scan *scan)
                  : 0;
 }
 
+static bool note_last(void *context, const struct hf_wal_record *record)
+{
+    struct scan *scan = context;
+    scan->start = scan->wal.next;
+    scan->end = record->end;
+    scan->inclusive = true;
+    return true;
+}
+
+/* A base backup's position is read after the backup has ended, so commits can lie between the two.
+ * If the archive has no record after that position, the cut follows the last one before it. */
+static int scan_last_segment(struct scan *scan)
+{
+    const char *file = hf_json_text(scan->point, "file");
+    scan->origin = hf_postgresql_position_of(file, scan->wal.file_bytes);
+    json_array_clear(scan->names);
+    hf_ship_add(scan->names, "%s", hf_postgresql_stored_name(scan->ship, scan->point, file).text);
+    scan->wal.next = scan->origin;
+    scan->wal.on_record = note_last;
+    int r = begin_scan(scan);
+    scan->wal.next = r < 0 ? 0 : hf_wal_first_record(&scan->wal, scan->origin);
+    if (scan->wal.next)
+        (void)hf_wal_advance(&scan->wal);
+    return scan->failure;
+}
+
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
 {
     json_auto_t *names = json_array();
@@ -244,15 +270,21 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
     hf_postgresql_needs(point, segment_name(point, scan.origin).text, names);
     hf_postgresql_stored_names(ship, point, names);
     int r = run_scan(&scan);
+    uint64_t resume = scan.resume ? scan.resume : scan.wal.next;
+    bool idle = !scan.start;
+    if (r == 0 && idle)
+        r = scan_last_segment(&scan);
     if (r < 0)
         return r;
-    uint64_t position = scan.start ? scan.start : scan.wal.next;
+    uint64_t position = scan.start ? scan.start : resume;
     if (scan.found)
         hf_ship_set_text(point, "file", segment_name(point, scan.end - 1).text);
     if (scan.commit_ms)
         hf_ship_set_number(point, "commit_ms", scan.commit_ms);
-    hf_ship_set_number(point, "position", position);
-    hf_ship_set_number(point, "resume", scan.resume ? scan.resume : position);
+    /* "position" selects the base backup, so it cannot precede that. */
+    hf_ship_set_number(point, "position", idle ? resume : position);
+    hf_ship_set_number(point, "stop", position);
+    hf_ship_set_number(point, "resume", resume);
     (void)json_object_update_new(
         point, json_pack("{s:o, s:b, s:b}", "at",
                          json_sprintf("%X/%X", (unsigned)(position >> 32), (unsigned)position),
