@@ -287,7 +287,8 @@ class Timelines:
             self.insert()
             wait_until(lambda: not list(self.db.data.glob("pg_wal/archive_status/*.ready")), "the history is archived")
         self.job("flush")
-        self.assertEqual([path for path in HOME.glob("log/00000002????????????????.*") if "partial" not in path.name], [])
+        segments = HOME.glob("log/00000002????????????????.*")
+        self.assertEqual([path for path in segments if "partial" not in path.name], [])
         self.expect("latest", 2)
 
     def test_latest_has_the_commits_before_the_position_of_the_base_backup(self):
