@@ -134,6 +134,7 @@ class Case(unittest.TestCase):
         self.db.run("sh", "-c", f"cd {self.db.data}; touch standby.signal; {before}")
         self.db.start()
         self.sql("SELECT pg_promote()")
+        self.db.attempt("look")     # as the daemon does; otherwise the archiver waits 15 s for its settings
 
     def expect_no_takeover(self, words):
         owner = (HOME / "writers.json").read_text()
