@@ -26,6 +26,14 @@ def _reloads(world, node):
     return _log(world, node, "corosync").count("Config reload requested")
 
 
+def _wait_reloads_since_join(world, each, change):
+    """Every node requests one reload for each change of its file."""
+    def requested():
+        log = _log(world, "db1", "corosync").partition("Members[4]")[2]
+        return all(log.count(f"Config reload requested by node {number}") >= each for number in range(1, 5))
+    wait_until(requested, DEADLINE_S, f"each node has reloaded {change}")
+
+
 def _votes(world, node):
     status = world.cluster.status(node)
     return status and (status["cluster"]["votes"], status["cluster"]["expected"])
@@ -74,9 +82,9 @@ def _remove(world, removed, remaining, fault, seconds):
 
 
 def test_removal_waits_for_held_up_members(world):
-    before = _reloads(world, "db1")
+    _wait_reloads_since_join(world, 1, "the vote of db4")
     world.cluster.apply(world.yaml.replace("fencing:", FOURTH))
-    wait_until(lambda: _reloads(world, "db1") >= before + 4, DEADLINE_S, "each node has reloaded the new timings")
+    _wait_reloads_since_join(world, 2, "the new timings")
     _remove(world, "db4", ["db1", "db2", "db3"], _daemon_hung(world, "db3"), HELD_UP_S)
     _remove(world, "db3", ["db1", "db2"], _disk_hung(world, "db2"), HELD_UP_S)
     _remove(world, "db2", ["db1"], _read_only(world, "db1"), HELD_UP_LONG_S)       # db1 needs the vote of db2
