@@ -157,16 +157,15 @@ static void check_votes(struct hf_host *host)
 
 static void write_nodes(struct hf_host *host);
 
+/* An added node is reported at once too, or the old report would confirm that node's removal. */
 static void set_listed(struct hf_host *host, uint64_t nodes)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
-    bool fewer = corosync->nodes_listed & ~nodes;
+    bool changed = corosync->nodes_listed != nodes;
     corosync->nodes_listed = nodes;
     corosync->write_error = 0;
-    if (fewer)
+    if (changed)
         hf_report_send(host);
-    else
-        hf_report_changed(host);
 }
 
 static void written(void *user, int rc)
