@@ -131,9 +131,12 @@ static int build_restored(struct hf_replacement *job)
 static int restore(struct hf_replacement *job)
 {
     const json_t *order = job->ship->order;
-    bool whole = hf_json_int(job->request, "target_ms") == HF_SHIP_LATEST &&
-                 hf_json_is(order, "previous", "served") &&
+    bool served = hf_json_is(order, "previous", "served") || hf_json_bool(job->request, "served");
+    bool whole = hf_json_int(job->request, "target_ms") == HF_SHIP_LATEST && served &&
                  !json_object_get(job->request, "from_base");
+    if (whole && !hf_json_bool(order, "leads"))
+        return hf_ship_fail(job->ship, "`latest` would omit the last commits, because the primary "
+                                       "failed during the confirmation; repeat the command");
     if (hf_json_bool(order, "stopped") && hf_json_bool(order, "archives") &&
         hf_replace_as_user(job, whole ? archive_whole : archive_stopped) < 0)
         return -EIO;

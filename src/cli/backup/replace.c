@@ -153,6 +153,12 @@ static int start(struct hf_following *following, const json_t *plans)
 {
     json_auto_t *arguments = json_copy(json_object_get(json_array_get(plans, 0), "request"));
     (void)json_object_set_new(arguments, "only", digest_of(plans));
+    /* For running primaries, the confirmation has announced no loss. */
+    bool served = is_action(json_array_get(plans, 0), "restore");
+    for (size_t p = 0; p < json_array_size(plans); p++)
+        served &= hf_json_bool(json_array_get(plans, p), "checked");
+    if (served)
+        (void)json_object_set_new(arguments, "served", json_true());
     char *text = json_dumps(arguments, JSON_COMPACT);
     int code = hf_operation_start(following, json_pack("{s:s, s:o, s:s?}", "kind",
                                                        hf_json_text(arguments, "action"), "only",

@@ -179,7 +179,7 @@ def test_bucket_latest_waits_for_the_new_primary(world):
         expect(life.rows() == 3, "`latest` has every commit of the running primary")
 
 
-def test_bucket_failover_during_the_confirmation(world):
+def _fail_over_during_the_confirmation(world, then_stop):
     with Bucket(world) as bucket:
         life = _create(world, "mariadb", "db1, db2, db3")
         life.holdfast("backup")
@@ -193,12 +193,24 @@ def test_bucket_failover_during_the_confirmation(world):
                 bucket.stop()
                 life.holdfast("promote", life.replicas()[0]["name"])
                 life.commit(1)
+                if then_stop:       # no base backup can close the gap
+                    life.holdfast("offline", "orders", "--yes")
                 bucket.start()
             finally:
                 world.in_node(NODE, "touch /run/answer")
             print(restore.result().out, flush=True)
+        if then_stop:
+            life.holdfast("online", "orders")
         life.wait_healthy()
         expect(life.rows() == 1, "the commit on the new primary is served, whether or not the restore ran")
+
+
+def test_bucket_failover_during_the_confirmation(world):
+    _fail_over_during_the_confirmation(world, then_stop=False)
+
+
+def test_bucket_primary_stops_during_the_confirmation(world):
+    _fail_over_during_the_confirmation(world, then_stop=True)
 
 
 def test_bucket_third_primary_closes_the_first_gap(world):

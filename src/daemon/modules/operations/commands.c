@@ -150,7 +150,7 @@ static json_t *read_arguments(const struct hf_control_request *request,
         request->force ? json_true() : NULL, "anyway", request->anyway ? json_true() : NULL);
     for (const char *const *key =
              HF_ARGV("mark", "target_ms", "version", "bindir", "mode", "way_back", "instance",
-                     "only", "series", "synchronized", "from_base");
+                     "only", "series", "synchronized", "from_base", "served");
          *key; key++)
         (void)json_object_set(arguments, *key, json_object_get(given, *key));
     if (request->timeout_s)
