@@ -104,8 +104,12 @@ static void each_timeline_holds_wal_until_it_is_checked(void **state)
     hf_postgresql_ship_engine(&ship, &engine);
     assert_false(hf_postgresql_has_unarchived_history(&engine));
     for (unsigned timeline = 2; timeline <= 3; timeline++) {
-        struct hf_ship_path promote =
-            hf_ship_path("mkdir -p pg_wal && touch pg_wal/%08X.history", timeline);
+        struct hf_ship_path begin =
+            hf_ship_path("mkdir -p pg_wal && touch pg_wal/%08X0000000000000001", timeline);
+        struct hf_ship_path promote = hf_ship_path("touch pg_wal/%08X.history", timeline);
+        assert_int_equal(hf_ship_run(&ship, data, json_pack("[s, s, s]", "sh", "-c", begin.text)),
+                         0);
+        assert_int_equal(hf_postgresql_shipper.archive_received(&ship), 0);
         assert_int_equal(hf_ship_run(&ship, data, json_pack("[s, s, s]", "sh", "-c", promote.text)),
                          0);
         assert_true(hf_postgresql_has_unarchived_history(&engine));

@@ -57,7 +57,8 @@ void hf_postgresql_member_started(const struct hf_driver_request *request);
 
 struct hf_timelines {
     uint32_t written; /* the highest timeline with a WAL segment */
-    uint32_t known;   /* the highest with a segment or a history file */
+    uint32_t history; /* the highest with a history file */
+    uint32_t known;   /* the higher of the two */
 };
 struct hf_timelines hf_postgresql_timelines(const struct hf_driver_engine *engine);
 

@@ -32,8 +32,9 @@ static bool note_timeline(void *argument, const char *name)
     bool segment = hf_postgresql_is_segment(name);
     if (segment && timeline > found->written)
         found->written = timeline;
-    if ((segment || strcmp(strchrnul(name, '.'), ".history") == 0) && timeline > found->known)
-        found->known = timeline;
+    if (strcmp(strchrnul(name, '.'), ".history") == 0 && timeline > found->history)
+        found->history = timeline;
+    found->known = found->written > found->history ? found->written : found->history;
     return true;
 }
 

@@ -91,7 +91,7 @@ static bool is_supplied(const struct hf_driver_engine *engine, uint32_t timeline
 
 bool hf_postgresql_has_unarchived_history(const struct hf_driver_engine *engine)
 {
-    return !is_supplied(engine, hf_postgresql_timelines(engine).known);
+    return !is_supplied(engine, hf_postgresql_timelines(engine).history);
 }
 
 int hf_postgresql_archive_received(struct hf_ship *ship)
@@ -99,13 +99,13 @@ int hf_postgresql_archive_received(struct hf_ship *ship)
     static char history[1U << 18];
     struct hf_driver_engine engine;
     hf_postgresql_ship_engine(ship, &engine);
-    /* First, because the server may be promoted while this job runs. */
-    uint32_t timeline = hf_postgresql_timelines(&engine).known;
     json_auto_t *names = hf_ship_names(NULL, hf_ship_path("%s/pg_wal", ship->data).text);
     const char *newest = "";
     for (size_t n = 0; n < json_array_size(names); n++)
         if (is_history(json_string_value(json_array_get(names, n))))
             newest = json_string_value(json_array_get(names, n));
+    /* A promotion creates the new timeline's first segment before its history file. */
+    uint32_t timeline = (uint32_t)strtoul(newest, NULL, 16);
     history[0] = '\0';
     if (newest[0] && !ship->by_commands)
         (void)hf_theirs_text(ship->user, hf_ship_path("%s/pg_wal/%s", ship->data, newest).text,
