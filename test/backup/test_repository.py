@@ -158,10 +158,36 @@ class Timelines:
         self.db.back_up()
         self.insert()
         self.job("flush")
-        manifest = self.bases()[0].parent / "holdfast.json"
         position, file = self.sql("SELECT concat_ws(' ', at - '0/0', pg_walfile_name(at)) "
                                   "FROM pg_current_wal_insert_lsn() AS at").split()
-        manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "position": int(position), "file": file}))
+        self.edit_manifest(self.bases()[0], position=int(position), file=file)
+        self.expect("latest", 1)
+
+    def edit_manifest(self, base, **fields):
+        manifest = base.parent / "holdfast.json"
+        manifest.write_text(json.dumps({**json.loads(manifest.read_text()), **fields}))
+
+    def test_base_backup_whose_end_is_not_archived_is_not_used(self):
+        self.db.back_up()
+        self.insert()
+        self.db.back_up()
+        second = self.bases()[1]
+        point = json.loads((second.parent / "holdfast.json").read_text())
+        self.assertGreater(point["end_position"], point["start_position"])
+        later = 4 * point["file_bytes"]
+        self.edit_manifest(second, end_position=point["end_position"] + later, position=point["position"] + later,
+                           file=f"{point['file'][:16]}{int(point['file'][16:], 16) + 4:08X}")
+        self.assertIn(self.bases()[0].parent.name, self.expect("latest", 1)["base"])
+
+    def test_latest_follows_a_promotion_at_a_segment_boundary(self):
+        self.db.back_up()
+        self.job("flush")
+        position, file = self.sql("SELECT concat_ws(' ', at - '0/0', pg_walfile_name(at)) "
+                                  "FROM pg_current_wal_insert_lsn() AS at").split()
+        self.promote(mode="immediate")
+        self.edit_manifest(self.bases()[0], position=int(position), file=file)
+        self.insert()
+        self.job("flush")
         self.expect("latest", 1)
 
     def test_members_archive_the_same_history_file(self):

@@ -73,7 +73,12 @@ static uint64_t promoted_from(const struct hf_ship *ship, const json_t *point, u
     struct hf_ship_path history =
         hf_postgresql_stored_name(ship, point, hf_ship_path("%08X.history", line).text);
     uint64_t fork = hf_postgresql_archived_promotion(ship, history.text, parent);
-    return fork >= hf_json_uint(point, "position") ? fork : 0;
+    uint64_t position = hf_json_uint(point, "position");
+    /* An idle server's position lies behind a page header that it has not written yet. */
+    if (fork && fork < position && fork % DEFAULT_PAGE_BYTES == 0 &&
+        position - fork <= sizeof(struct hf_segment_header))
+        return position;
+    return fork >= position ? fork : 0;
 }
 
 /* Returns the forks of the promotions that lead from the point's timeline to `line`, or NULL. A
@@ -110,6 +115,10 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
         (void)json_object_update(json_object_get(point, "forks"), forks);
         hf_ship_set_number(point, "line", line);
     }
+    /* Without the WAL up to its end, the base backup never becomes consistent. */
+    uint64_t end = hf_json_uint(point, "end_position"), bytes = hf_json_uint(point, "file_bytes");
+    if (bytes && hf_postgresql_position_of(hf_json_text(point, "file"), bytes) + bytes < end)
+        hf_ship_set_text(point, "file", segment_name(point, end - 1).text);
 }
 
 struct scan {

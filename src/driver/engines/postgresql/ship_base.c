@@ -82,12 +82,16 @@ static int receive_untyped(struct backup *backup, const PGresult *tablespaces, i
     return r == 0 && tar ? write_stream(backup, end, sizeof(end)) : r;
 }
 
-static void note_start(const struct backup *backup, const PGresult *start)
+static uint64_t position_in(const PGresult *result)
 {
     char *low = NULL;
-    uint64_t high = strtoull(PQgetvalue(start, 0, 0), &low, 16);
-    hf_ship_set_number(backup->manifest, "start_position",
-                       high << 32 | strtoull(low + (*low == '/'), NULL, 16));
+    uint64_t high = strtoull(PQgetvalue(result, 0, 0), &low, 16);
+    return high << 32 | strtoull(low + (*low == '/'), NULL, 16);
+}
+
+static void note_start(const struct backup *backup, const PGresult *start)
+{
+    hf_ship_set_number(backup->manifest, "start_position", position_in(start));
     hf_ship_set_number(backup->manifest, "start_line", strtoull(PQgetvalue(start, 0, 1), NULL, 10));
 }
 
@@ -109,6 +113,8 @@ static int receive_archives(struct backup *backup, const PGresult *tablespaces)
     for (int n = 0; r == 0; n++) {
         PGresult *result = PQgetResult(backup->connection);
         ExecStatusType status = PQresultStatus(result);
+        if (status == PGRES_TUPLES_OK && PQntuples(result) == 1)
+            hf_ship_set_number(backup->manifest, "end_position", position_in(result));
         PQclear(result);
         if (!result)
             break;
