@@ -16,6 +16,7 @@
 
 #define INTERVAL_DEFAULT_MS 1000u
 #define FRESH_MS 3000u
+#define STUCK_MS 10000u       /* after that, the session may be at fault and not the server */
 #define ASK_MS 5000u          /* for a question beside the first one */
 #define LOG_INTERVAL_MS 8000u /* less than the usual interval, so that each one looks */
 #define LOG_PAUSE 6u          /* intervals, after a question about the log that was not answered */
@@ -55,10 +56,13 @@ static enum hf_answer ask_until(struct probe *probe, uint64_t until_ms)
     const struct hf_probe_kind *kind = probe->kind;
     void *of = probe->main.of;
     uint64_t now = hf_monotonic_ms();
-    if (kind->state(of) == HF_PROBE_IDLE && now >= probe->opened_ms + FRESH_MS)
-        kind->close(of);
     if (probe->asked_ms == 0)
         probe->asked_ms = now;
+    /* A question is repeated only once, so that connections do not pile up on a slow server. */
+    uint64_t stuck_ms = probe->asked_ms + STUCK_MS;
+    if (kind->state(of) == HF_PROBE_IDLE ? now >= probe->opened_ms + FRESH_MS
+                                         : now >= stuck_ms && probe->opened_ms < stuck_ms)
+        kind->close(of);
     if (kind->state(of) <= HF_PROBE_OPENING) {
         if (kind->state(of) == HF_PROBE_CLOSED)
             probe->opened_ms = now;

@@ -288,6 +288,31 @@ static void test_probe_of_a_starved_server(void **state)
     server_must_stop(&request);
 }
 
+static void test_probe_with_a_stuck_session(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    char text[32];
+    pid_t stuck = 0;
+    (void)state;
+    (void)server_must_start(&request);
+    struct server_probe probe = server_probe(&request);
+    /* The probe replaces its session every few seconds, so the first one may be the wrong one. */
+    while (!strstr(server_probe_next(&probe).text, "ms to SELECT 1")) {
+        server_query(&request,
+                     "SELECT coalesce(max(pid), 0) FROM pg_stat_activity WHERE state = 'idle'",
+                     text, sizeof(text));
+        pid_t session = (pid_t)strtol(text, NULL, 10);
+        if (stuck && stuck != session)
+            (void)kill(stuck, SIGCONT);
+        stuck = session && kill(session, SIGSTOP) == 0 ? session : 0;
+    }
+    (void)server_probe_expect(&probe, HF_DRV_OK);
+    assert_true(stuck > 0);
+    assert_int_equal(kill(stuck, SIGCONT), 0);
+    server_probe_end(&probe);
+    server_must_stop(&request);
+}
+
 #define SERVER(test) cmocka_unit_test_teardown(test, end_server)
 
 static int tests(void)
@@ -301,6 +326,7 @@ static int tests(void)
         cmocka_unit_test(test_pressure),
         cmocka_unit_test(test_work),
         SERVER(test_probe_of_a_starved_server),
+        SERVER(test_probe_with_a_stuck_session),
     };
     return cmocka_run_group_tests(all, NULL, NULL);
 }
