@@ -171,6 +171,18 @@ def hung(lab: Lab, node: str, program: str) -> Iterator[None]:
         yield
 
 
+def daemon_hung(lab: Lab, node: str) -> Fault:
+    """Also stops the monitor, which would have holdfastd restarted after 5 s."""
+    return together(*(hung(lab, node, program) for program in ("hf:hang", "holdfastd")))
+
+
+def daemon_down(lab: Lab, node: str) -> Fault:
+    """holdfastd is killed and not restarted, so its servers keep running."""
+    return _between(lab, node,
+                    "pkill -STOP -ox holdfastd && systemctl stop --no-block holdfastd && pkill -KILL -ox holdfastd",
+                    ["systemctl", "start", "holdfastd"])
+
+
 def server_frozen(lab: Lab, node: str, instance: str) -> Fault:
     """Like `hung`, but SIGCONT does not end it."""
     file = f"/sys/fs/cgroup/holdfast.slice/{instance}/cgroup.freeze"

@@ -48,11 +48,6 @@ def _read_only(world, node):
         world.in_node(node, f"umount {DIRECTORY}")
 
 
-def _daemon_hung(world, node):
-    """With its monitor, which would have it restarted after 5 s."""
-    return faults.together(*(faults.hung(world.lab, node, program) for program in ("hf:hang", "holdfastd")))
-
-
 def _disk_hung(world, node):
     device = world.lab.device(1)
     world.in_node(node, f"mkfs.ext4 -q {device} && mount {device} /mnt && cp -a {DIRECTORY}/. /mnt && "
@@ -85,6 +80,6 @@ def test_removal_waits_for_held_up_members(world):
     _wait_reloads_since_join(world, 1, "the vote of db4")
     world.cluster.apply(world.yaml.replace("fencing:", FOURTH))
     _wait_reloads_since_join(world, 2, "the new timings")
-    _remove(world, "db4", ["db1", "db2", "db3"], _daemon_hung(world, "db3"), HELD_UP_S)
+    _remove(world, "db4", ["db1", "db2", "db3"], faults.daemon_hung(world.lab, "db3"), HELD_UP_S)
     _remove(world, "db3", ["db1", "db2"], _disk_hung(world, "db2"), HELD_UP_S)
     _remove(world, "db2", ["db1"], _read_only(world, "db1"), HELD_UP_LONG_S)       # db1 needs the vote of db2
