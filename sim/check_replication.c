@@ -81,8 +81,11 @@ void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log)
 static bool only_other_site_needs(struct sim_family *family, const struct sim_log *log,
                                   const struct sim_log *primary)
 {
-    return family->site.split && sim_log_within(log, &sim_other_site(family)->log) &&
-           sim_log_within(&family->acknowledged, primary);
+    const struct sim_family *peer = family->site.peer;
+    bool there = family->site.split && sim_log_within(log, &sim_other_site(family)->log);
+    for (unsigned k = 1; peer && k < peer->count; k++)
+        there |= peer->site.chosen_us && sim_log_within(log, &peer->member[k].log);
+    return there && sim_log_within(&family->acknowledged, primary);
 }
 
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary)

@@ -17,14 +17,22 @@ static void note_rows(const struct sim_log *log, uint32_t held[SIM_WRITERS])
     }
 }
 
+/* With a real other site, the first slot only mirrors one of that site's members. */
+static void note_site(const struct sim_family *family, uint32_t held[SIM_WRITERS])
+{
+    for (unsigned i = family->site.peer != NULL; i < family->count; i++)
+        note_rows(&family->member[i].log, held);
+    for (unsigned n = 0; n < family->asides; n++)
+        note_rows(&family->aside[n], held);
+    note_rows(&family->archive, held);
+}
+
 static void find_rows(const struct sim_family *family, uint32_t ret[SIM_WRITERS])
 {
     memset(ret, 0, SIM_WRITERS * sizeof(ret[0]));
-    for (unsigned i = 0; i < family->count; i++)
-        note_rows(&family->member[i].log, ret);
-    for (unsigned n = 0; n < family->asides; n++)
-        note_rows(&family->aside[n], ret);
-    note_rows(&family->archive, ret);
+    note_site(family, ret);
+    if (family->site.peer)
+        note_site(family->site.peer, ret);
 }
 
 /* Returns SIM_WRITERS if no row is missing. */

@@ -6,6 +6,7 @@
  *   copies --seed S, --order N     one of these, with all printed; with --case, as a saved case
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
+ *   copies --pair ...              the same with two real clusters (pair.h)
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
  *   copies --single-ack [--trace]  the same for servers that wait for only one acknowledgement
  *   copies --placement             companions and placement rules (placement.h)
@@ -17,6 +18,7 @@
 #include <string.h>
 
 #include "operations.h"
+#include "pair.h"
 #include "placement.h"
 #include "standby.h"
 #include "story.h"
@@ -40,6 +42,7 @@ static int usage(void)
         "       copies ... --seed S --case\n"
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
+        "       copies --pair --seeds N [--first K] | --seed S\n"
         "       copies --zones [--trace]\n"
         "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
@@ -78,6 +81,7 @@ static const struct mode {
      sim_replicated_stories},
     {" --standby", &sim_standby_generator, sim_standby_draw, sim_standby_interrupt,
      sim_standby_stories},
+    {" --pair", &sim_pair_generator, sim_pair_draw, NULL, NULL},
     {" --operations", &sim_operation_generator, sim_operation_draw, NULL, NULL},
 };
 
@@ -85,6 +89,7 @@ union plan {
     struct sim_family_plan family;
     struct sim_replicated_plan replicated;
     struct sim_operation_plan operation;
+    struct sim_pair_plan pair;
 };
 
 struct range {

@@ -48,6 +48,7 @@ static uint64_t usual_us(struct sim_world *world, uint8_t n, uint8_t step)
     case HF_STEP_POWER_ON:
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
+    case HF_STEP_SITE:
     case HF_STEP_PROMOTE:
     case HF_STEP_STAMP:
     case HF_STEPS:
@@ -427,6 +428,7 @@ static void do_step(struct sim_world *world, struct sim_pending *pending)
     case HF_STEP_POWER_ON:
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
+    case HF_STEP_SITE:
     case HF_STEP_PROMOTE:
     case HF_STEPS:
         return;

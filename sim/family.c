@@ -77,13 +77,17 @@ static bool has_network(const struct sim_world *world, uint8_t n)
     return world->node[n].network != HF_NETWORK_GONE && world->node[n].network != HF_NETWORK_SILENT;
 }
 
+bool sim_reaches_site(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return !world->family->site_cut && !world->family->member[i].cut && has_network(world, n);
+}
+
 static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t copy,
                               uint16_t *ret_member)
 {
     if (world->family->server[n][copy].site.leads) { /* the other site has the group's slot */
-        bool cut = world->family->site_cut || world->family->member[copy].cut;
         *ret_member = 0;
-        return !cut && has_network(world, n) ? n : (uint8_t)HF_NODE_NONE;
+        return sim_reaches_site(world, n, copy) ? n : (uint8_t)HF_NODE_NONE;
     }
     uint16_t i = *ret_member = world->family->server[n][copy].source;
     uint8_t m = (uint8_t)(i - 1);

@@ -68,7 +68,8 @@ struct sim_member {
 struct sim_site_settings {
     bool standby, leads, offered, proved;
     uint32_t term;
-    uint64_t demoted_at, site_ms;
+    uint64_t demoted_at;
+    struct hf_site own;
 };
 
 /* The other site of standby.h. */
@@ -78,11 +79,25 @@ struct sim_site {
     bool split;               /* by mistake, so both sites serve until this one notices */
     bool rescues;             /* its administrator promotes it when this site is down */
     bool proved[SIM_WRITERS]; /* the promotion that began a writer's timeline, at either site */
-    uint64_t promoted_ms;
+    uint64_t site_term;
     uint64_t accepts_us,
         delay_us;       /* when it takes over on an offer; and how much later than usual */
     uint64_t chosen_us; /* an administrator has promoted this site; 0 = not lately */
     uint64_t served_us, quorum_us, commits, term; /* of this site, as last seen */
+    /* With a real cluster as the other site (pair.h). `newest` then says that this one has been a
+     * standby since it last served. */
+    struct sim_pair *pair;
+    const struct sim_family *peer;
+    const char *name; /* of this site, for traces */
+    bool old_format;
+};
+
+/* The stream that asks the other site. */
+struct sim_site_watch {
+    uint64_t id;
+    uint64_t asked_us, told_us; /* its first round ends; its last reply */
+    struct hf_site own;
+    struct hf_site_view view;
 };
 
 /* A member's server on one node. */
@@ -107,8 +122,8 @@ struct sim_server {
     uint16_t source, next_source; /* replicated: the member that it follows; 0 = none */
     uint64_t survey_id;
     bool made, contested;
-    bool unsure;
     struct sim_site_settings site, next_site;
+    struct sim_site_watch watch;
     struct hf_action waiting; /* a start that waits for the other site; id 0 = none */
     uint64_t waiting_incarnation;
 };
@@ -174,6 +189,7 @@ bool sim_is_member(const struct sim_world *world, uint16_t instance);
  */
 uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy,
                       uint16_t *ret_member);
+bool sim_reaches_site(const struct sim_world *world, uint8_t n, uint16_t i);
 /* Whether the primary admits no replica, because it cannot wait for as many as its rule needs. */
 bool sim_admits_none(const struct sim_family *family, const struct sim_server *server);
 bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i);
@@ -242,8 +258,8 @@ void sim_family_streams(struct sim_world *world);
 /* standby.c; without a modelled site these change nothing. Begin: true = the step has to wait. */
 bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);
 void sim_site_tick(struct sim_world *world);
-/* Whether a primary that asks the other site gets no answer that lets it decide. */
-bool sim_site_is_unclear(const struct sim_world *world, const struct sim_server *server);
+/* Lets the member's stream report what it sees of the other site. */
+void sim_site_watch(struct sim_world *world, uint8_t n, uint16_t i);
 /* The server begins to take writes. */
 void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i);
 /* With HF_SAID_FORKED, what a standby's member finds when it compares itself with its source. */

@@ -58,10 +58,17 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
 {
     struct sim_server *server = &world->family->server[n][action->instance];
     if (server->incarnation != world->node[n].incarnation)
-        server->id = server->source_id = 0;
+        server->id = server->source_id = server->watch.id = 0;
     server->incarnation = world->node[n].incarnation;
     if (action->step == HF_STEP_SOURCE_DISK) {
         server->source_id = action->id;
+        return;
+    }
+    if (action->step == HF_STEP_SITE) {
+        server->watch = (struct sim_site_watch){
+            .id = action->id,
+            .asked_us = world->now + sim_delay(world, 50, 2000) * SIM_MS,
+            .own = hf_copy_site(hf_core_state(world->node[n].core), action->instance)};
         return;
     }
     server->id = action->id;
@@ -106,7 +113,8 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     }
     if (sim_site_begin(world, n, action))
         return true;
-    if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK) {
+    if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK ||
+        action->step == HF_STEP_SITE) {
         stream_begins(world, n, action);
         return true;
     }
@@ -118,7 +126,6 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     server->main.awaited =
         sim_member_slots(hf_core_state(world->node[n].core), action->copy.awaited);
     server->survey_id = 0;
-    server->unsure = copy_at(world, n, 0)->unsure;
     server->term = copy_at(world, n, 0)->term;
     if (action->step == HF_STEP_PROMOTE && !sim_chance(&world->rng, 500))
         strike(world);
@@ -243,10 +250,6 @@ static void start(struct sim_world *world, struct sim_pending *pending)
     else if (family->member[pending->instance].half ||
              fails_as_primary(world, pending->node, pending->instance))
         refuse(world, pending, 0);
-    else if (server->unsure && sim_site_is_unclear(world, server))
-        refuse(world, pending, 0);
-    else if (server->unsure && family->site_serves)
-        refuse(world, pending, HF_SAID_OTHER_SITE);
     else
         take_writes(world, pending->node, pending->instance);
 }
@@ -327,7 +330,7 @@ static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
             said = (said | (streams && progresses ? HF_SAID_LAGS(k) : HF_SAID_SILENT(k))) &
                    ~HF_SAID_NEAR(k);
     }
-    return said | (family->site_serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
+    return said;
 }
 
 static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
@@ -406,6 +409,8 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     uint16_t leader = hf_copy_leader(&core->state, i);
     if (leader == i && hf_copy_rejoiner(&core->state, i) != HF_INSTANCE_NONE)
         leader = hf_copy_rejoiner(&core->state, i);
+    if (server->watch.id && server->watch.id == core->local[i].site.id)
+        sim_site_watch(world, n, i);
     if (server->survey_id && server->survey_id == core->local[i].main.id &&
         sim_chance(&world->rng, 300))
         answer(world, n, server->survey_id, HF_STEP_OK,

@@ -326,8 +326,13 @@ static void check_server(const struct work *w)
     if (!sim_server_runs(w->world, w->n, w->i) || !w->operation->replaced ||
         w->operation->reverted || is_new(w->operation, &family->member[w->i].log))
         return;
-    if (family->server[w->n][w->i].role == HF_COPY_PRIMARY &&
-        sim_disk_may_write(&w->world->disk[w->i], w->n))
+    /* Runs with two sites strike the primary before the operation, and can promote the other site
+     * afterwards. A deposed primary that waits for replicas acknowledges nothing (I2). */
+    const struct sim_server *server = &family->server[w->n][w->i];
+    if (family->site.pair && (__builtin_popcount(server->awaited) > server->slack ||
+                              (recorded && !hf_operation_is_open(recorded))))
+        return;
+    if (server->role == HF_COPY_PRIMARY && sim_disk_may_write(&w->world->disk[w->i], w->n))
         sim_violation(w->world, "I12: member %u serves the old data after its replacement", w->i);
 }
 

@@ -18,6 +18,7 @@
 
 #include "base/planted.h"
 #include "operations.h"
+#include "pair.h"
 #include "placement.h"
 #include "plan.h"
 #include "prefixes.h"
@@ -208,6 +209,13 @@ static const struct directed {
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_OUTAGE_NOT_DOUBTED, sim_standby_stories},
+    {HF_PLANT_FAILOVER_DOUBTED, sim_standby_stories},
+    {HF_PLANT_OFFLINE_NOT_DOUBTED, sim_standby_stories},
+    {HF_PLANT_CUT_OFF_LEADER_STAYS, sim_standby_stories},
+    {HF_PLANT_SITE_BY_CLOCK, sim_pair_hunt},
+    {HF_PLANT_SITE_BY_DATABASE, sim_pair_hunt},
+    {HF_PLANT_SITE_ONLY_ASKS, sim_pair_hunt},
+    {HF_PLANT_SITE_FAILSAFE_STAYS, sim_pair_hunt},
     {HF_PLANT_CHOICE_DOUBTED, sim_standby_stories},
     {HF_PLANT_OFFER_BEFORE_DURABLE, sim_standby_stories},
     {HF_PLANT_DEMOTED_NOT_LEADER, sim_standby_stories},

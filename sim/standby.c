@@ -4,12 +4,15 @@
  * A log's writers are its timelines. With replicated storage, the other site's data is in the slot
  * of the group, so a standby's leader follows it like any other source.
  */
-#include "standby.h"
+#include "pair.h"
+
+#include "core/replication/decide.h"
 
 #define UNACKNOWLEDGED 2U         /* rows that the other site sends before it acknowledges them */
 #define OUTAGE_US (45 * SIM_S)    /* then its administrator may promote it */
 #define NO_QUORUM_US (10 * SIM_S) /* the same for a site without quorum */
 #define COMMAND_US (20 * SIM_S)   /* a command has been decided or lost by then */
+#define OTHER_ID 1000U
 #define TERMS_PER_TICK 20U
 #define NO_VERDICT HF_SAID_VERIFIES /* fails a start without a statement about the data */
 
@@ -45,7 +48,7 @@ static void promote_other(struct sim_world *world, bool proved, const char *why)
     sim_trace(world, "the other site is promoted %s", why);
     family->site.newest = true;
     family->site.accepts_us = 0;
-    family->site.promoted_ms = sim_wall_ms(world, 0);
+    family->site.site_term = sim_wall_ms(world, 0);
     set_serving(family, true);
     if (!proved)
         sim_doubt_members(world);
@@ -186,7 +189,7 @@ static void accept_offer(struct sim_world *world)
     promote_other(world, true, "on this site's offer");
 }
 
-/* Whether a primary exists, even a frozen one, or is starting without asking the other site. */
+/* Whether a primary exists, even a frozen one, or is starting. */
 static bool may_serve(const struct sim_world *world)
 {
     const struct sim_family *family = world->family;
@@ -201,11 +204,23 @@ static bool may_serve(const struct sim_world *world)
             continue;
         const struct sim_server *server = &family->server[step->node][step->instance];
         if (step->step == HF_STEP_PROMOTE ||
-            (step->step == HF_STEP_ENGINE_START && server->main.role == HF_COPY_PRIMARY &&
-             !server->unsure))
+            (step->step == HF_STEP_ENGINE_START && server->main.role == HF_COPY_PRIMARY))
             return true;
     }
     return false;
+}
+
+/* An administrator does not promote the other site during a failover. */
+static bool fails_over(const struct sim_world *world)
+{
+    uint8_t n = sim_member(world);
+    if (n == HF_NODE_NONE)
+        return false;
+    struct hf_replication g = hf_replication_of(world->node[n].core, 0, NULL);
+    if (g.root->unsure || g.lead->copy.turn != HF_TURN_NONE)
+        return !g.root->unsure;
+    return hf_copy_is_vacant(&g.core->state, 0) ? hf_election_is_possible(&g)
+                                                : g.lead->phase == HF_RECOVERING;
 }
 
 static void watch_for_outage(struct sim_world *world)
@@ -215,7 +230,7 @@ static void watch_for_outage(struct sim_world *world)
         if (world->node[n].daemon && sim_quorate(world, n))
             site->quorum_us = world->now;
     }
-    if (site->newest || may_serve(world))
+    if (site->newest || may_serve(world) || fails_over(world))
         site->served_us = world->now;
     bool down = world->now > site->served_us + OUTAGE_US ||
                 (world->now > site->quorum_us + NO_QUORUM_US && !may_serve(world));
@@ -224,17 +239,15 @@ static void watch_for_outage(struct sim_world *world)
     promote_other(world, false, "in an emergency");
 }
 
-/* A start waits for the other site without a deadline. */
+/* A leader's build waits for the other site without a deadline. */
 static bool must_wait(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
     const struct sim_family *family = world->family;
     uint16_t i = action->instance, of = 0;
     const struct hf_state *state = hf_core_state(world->node[n].core);
-    const struct sim_server *server = &family->server[n][i];
-    if (action->copy.role == HF_COPY_PRIMARY)
-        return state->instances[0].copy.unsure && sim_site_is_unclear(world, server);
-    return server->site.leads && !state->instances[i].copy.made &&
-           sim_source_of(world, n, i, &of) == HF_NODE_NONE && sim_data_waits(world, n, i);
+    return action->copy.role != HF_COPY_PRIMARY && family->server[n][i].site.leads &&
+           !state->instances[i].copy.made && sim_source_of(world, n, i, &of) == HF_NODE_NONE &&
+           sim_data_waits(world, n, i);
 }
 
 static void resume_starts(struct sim_world *world)
@@ -269,6 +282,11 @@ void sim_site_tick(struct sim_world *world)
     uint16_t i = 0;
     if (!site->exists)
         return;
+    if (site->pair) {
+        check_terms(world);
+        resume_starts(world);
+        return;
+    }
     if (site->commits != family->commits && !site->newest) {
         const struct sim_server *leader = find_server(world, false, &i);
         if (leader && leader->site.term > family->term && family->term >= family->excused)
@@ -310,7 +328,7 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
                                    .proved = !root->lossy,
                                    .term = root->term,
                                    .demoted_at = root->demoted_at,
-                                   .site_ms = root->site_ms};
+                                   .own = hf_copy_site(state, i)};
     if (!starts)
         return false;
     server->site = server->next_site;
@@ -322,11 +340,44 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
     return true;
 }
 
-bool sim_site_is_unclear(const struct sim_world *world, const struct sim_server *server)
+/* The runs of family_plan.c know only whether the other site serves. */
+static struct hf_site_view scripted_view(const struct sim_family *family, const struct hf_site *own)
 {
-    const struct sim_site *site = &world->family->site;
-    return world->family->site_cut ||
-           (site->newest && !site->serves && site->promoted_ms > server->site.site_ms);
+    const struct sim_site *site = &family->site;
+    struct hf_site_answer answer = {.site = {own->id ? own->id ^ 1 : OTHER_ID, site->site_term,
+                                             site->newest ? HF_SITE_DEMOTED : HF_SITE_STANDBY},
+                                    .leads = true,
+                                    .same_database = true};
+    if (site->serves || family->site_serves)
+        answer.site.role = HF_SITE_SERVES;
+    if (!site->exists && family->site_serves)
+        answer.site.term = own->term + 1;
+    return hf_site_summarize(own, &answer, 1, 1);
+}
+
+void sim_site_watch(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct sim_family *family = world->family;
+    struct sim_site_watch *watch = &world->family->server[n][i].watch;
+    struct hf_site_view view = {0};
+    bool routed = !family->site_cut;
+    if (family->replicated && family->server[n][i].site.standby)
+        routed = sim_reaches_site(world, n, i);
+    if (world->now < watch->asked_us)
+        return;
+    if (family->site.pair)
+        view = sim_pair_view(world, i);
+    else if (routed)
+        view = scripted_view(family, &watch->own);
+    view.facts |= HF_SITE_ASKED;
+    if (view.facts == watch->view.facts && view.site.role == watch->view.site.role &&
+        view.site.term == watch->view.site.term && world->now < watch->told_us + SIM_S)
+        return;
+    struct hf_event event = {.type = HF_EVENT_STEP, .step = {.id = watch->id, .more = true}};
+    hf_site_view_put(&view, &event.step);
+    watch->view = view;
+    watch->told_us = world->now;
+    sim_step(world, n, &event);
 }
 
 static void take_from_other(struct sim_world *world, uint16_t i)
@@ -359,14 +410,17 @@ void sim_site_serve(struct sim_world *world, uint8_t n, uint16_t i)
     if (!site->exists)
         return;
     server->site = server->next_site;
-    if (site->newest && (!site->split || server->site.site_ms > site->promoted_ms))
+    if (site->pair)
+        sim_pair_serve(world, i);
+    else if (site->newest && (!site->split || server->site.own.term > site->site_term))
         take_from_other(world, i);
     if (site->chosen_us)
         site->accepts_us = 0;
     uint16_t parent = timeline_of(&member->log);
     if (!family->replicated || parent == member->writer)
         return;
-    if (server->site.proved && !site->split &&
+    bool split = site->split || (site->peer && site->peer->site.chosen_us);
+    if (server->site.proved && !split &&
         family->acknowledged_of[parent % SIM_WRITERS] > sim_log_rows(&member->log))
         sim_violation(world, "I16: the promotion of member %u loses commits, but counts as proved",
                       i);
@@ -385,13 +439,18 @@ static bool is_proved(const struct sim_site *site, const struct sim_log *log,
     return proved;
 }
 
-/* A source that is a replica itself may only be behind, unless it has a later timeline. */
+/* A source that is a replica itself may only be behind, unless it has a later timeline or the
+ * other site lacks the member's. */
 uint64_t sim_site_compare(const struct sim_family *family, uint16_t i, uint16_t of)
 {
     const struct sim_log *log = &family->member[i].log, *source = &family->member[of].log;
     if (sim_log_within(log, source))
         return 0;
-    if (of ? timeline_of(source) <= timeline_of(log) : !family->site.serves)
+    const struct sim_log *primary = &family->member[0].log;
+    bool abandoned =
+        family->site.serves && !family->site_cut &&
+        (primary->count < log->count || primary->part[log->count - 1].writer != timeline_of(log));
+    if (of ? timeline_of(source) <= timeline_of(log) && !abandoned : !family->site.serves)
         return NO_VERDICT;
     return HF_SAID_FORKED | (is_proved(&family->site, log, source) ? HF_SAID_FORK_PROVED : 0);
 }
@@ -415,7 +474,7 @@ uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64
     uint16_t of = 0;
     server->site = server->next_site;
     if (server->role == HF_COPY_PRIMARY)
-        return said | (site->serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
+        return said;
     if (!family->replicated)
         return server->site.leads && !family->site_cut ? of_other_site(family, server, i) : said;
     if (!server->site.standby || !(server->site.leads || server->source))

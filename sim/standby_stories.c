@@ -50,6 +50,12 @@ static void set_disks(struct sim_world *world, bool gone)
         world->family->member[i].gone = gone;
 }
 
+static void set_start_fault(struct sim_world *world, enum sim_start_fault fault)
+{
+    for (unsigned i = 1; i < world->family->count; i++)
+        world->family->member[i].start_fault = (uint8_t)fault;
+}
+
 static void set_tight(struct sim_world *world, bool tight)
 {
     for (unsigned i = 1; i < world->family->count; i++)
@@ -75,6 +81,34 @@ static void failover_without_other_site(struct sim_world *world, unsigned varian
     }
     sim_power_off(world, node_of(serves_after(world, 5000)));
     (void)serves_after(world, 15000);
+}
+
+/* I15: the only candidate takes longer than an outage to report its position. */
+static void slow_failover_without_other_site(struct sim_world *world, unsigned variant)
+{
+    struct sim_family *family = world->family;
+    (void)variant;
+    family->site_cut = true;
+    for (unsigned i = 1; i < family->count; i++)
+        family->member[i].slow_to_detach = true;
+    sim_power_off(world, node_of(leader(world)));
+    pass(world, 50000);
+    for (unsigned i = 1; i < family->count; i++)
+        family->member[i].slow_to_detach = false;
+    (void)serves_after(world, 15000);
+}
+
+/* The other site is promoted sooner than an outage would be noticed. */
+static void returns_from_offline(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    world->family->site_cut = true;
+    ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
+    uint64_t commits = world->family->commits;
+    pass(world, 20000);
+    expect(world, world->family->commits == commits, "this site waits for the other one");
 }
 
 static void returns_after_outage(struct sim_world *world, unsigned variant)
@@ -106,10 +140,10 @@ static void promoted_while_other_site_is_silent(struct sim_world *world, unsigne
     power_cycle(world, 7);
     pass(world, 40000);
     expect(world, root(world)->unsure, "this site waits for the other one");
+    set_start_fault(world, variant % 2 ? SIM_NEVER_STARTS : SIM_STARTS);
     promote(world, leader(world));
-    set_disks(world, variant % 2);
     pass(world, 40000);
-    set_disks(world, false);
+    set_start_fault(world, SIM_STARTS);
     (void)serves_after(world, 90000);
 }
 
@@ -224,6 +258,16 @@ static void leader_fails(struct sim_world *world, unsigned variant)
         ask(world, HF_VERB_OFFLINE, former, HF_NODE_NONE);
     world->family->taken_offline = true;
     pass(world, 15000);
+    expect(world, leader(world) != former && keeps_up(world, leader(world)),
+           "another member leads");
+}
+
+static void leader_loses_its_route(struct sim_world *world, unsigned variant)
+{
+    uint16_t former = leader(world);
+    (void)variant;
+    world->family->member[former].cut = true;
+    pass(world, 20000);
     expect(world, leader(world) != former && keeps_up(world, leader(world)),
            "another member leads");
 }
@@ -402,6 +446,8 @@ static void shared_demotion_is_lost(struct sim_world *world, unsigned variant)
 static const struct sim_story stories[] = {
     {"a failover without the other site", failover_without_other_site, {THREE}},
     {"the same with two nodes", failover_without_other_site, {PAIR}},
+    {"a slow failover without the other site", slow_failover_without_other_site, {THREE}},
+    {"the instance was offline", returns_from_offline, {THREE}},
     {"the site returns after an outage", returns_after_outage, {THREE}},
     {"the other site stays silent", promoted_while_other_site_is_silent, {THREE}},
     {"a retained site is promoted", retained_site_is_promoted, {THREE}},
@@ -411,6 +457,7 @@ static const struct sim_story stories[] = {
     {"the leader is moved during the demotion", moved_during_demotion, {THREE}},
     {"the demoted primary is lost", demoted_primary_is_lost, {THREE}},
     {"the leader fails", leader_fails, {STANDBY}},
+    {"the leader loses its route", leader_loses_its_route, {STANDBY}},
     {"the other site fails over", other_site_fails_over, {STANDBY}},
     {"the standby is patched", standby_is_patched, {STANDBY}},
     {"no member can start", no_member_can_start, {STANDBY}},

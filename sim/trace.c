@@ -1,5 +1,5 @@
 /* trace.c - what happens, as lines of text for people and for golden traces. */
-#include "world.h"
+#include "family.h"
 
 #include <stdarg.h>
 
@@ -27,6 +27,7 @@ static const char *const step_words[HF_STEPS] = {
     [HF_STEP_POWER_OFF] = "power-off",
     [HF_STEP_POWER_ON] = "power-on",
     [HF_STEP_COPIES] = "copies",
+    [HF_STEP_SITE] = "site",
     [HF_STEP_SOURCE_DISK] = "source-disk",
     [HF_STEP_PROMOTE] = "promote",
     [HF_STEP_STAMP] = "stamp",
@@ -87,6 +88,8 @@ void sim_trace(struct sim_world *world, const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     (void)fprintf(world->trace, "%9.3f  ", (double)world->now / (double)SIM_S);
+    if (world->family && world->family->site.name)
+        (void)fprintf(world->trace, "%s  ", world->family->site.name);
     (void)vfprintf(world->trace, format, arguments);
     (void)fputc('\n', world->trace);
     va_end(arguments);

@@ -55,6 +55,7 @@ unit_tests = {
   'core/test_core_request': [core],
   'core/test_core_shot': [core],
   'core/test_core_site': [core],
+  'core/test_core_site_table': [core],
   'core/test_core_size': [core],
   'core/test_core_state': [core],
   'daemon/checks/test_fence_files': [daemon_modules],

@@ -43,7 +43,7 @@ enum hf_copy_data {
 #define HF_SAID_SILENT(k) (HF_SAID_OF(k) << 8) /* it is awaited, behind, and makes no progress */
 #define HF_SAID_IN_FORCE (UINT64_C(1) << 12)   /* the server waits for exactly those it was told */
 #define HF_SAID_DEFIED (UINT64_C(1) << 13)     /* a setting of its own keeps it from waiting */
-#define HF_SAID_OTHER_SITE (UINT64_C(1) << 14) /* that one was promoted, and serves */
+#define HF_SAID_OTHER_SITE (UINT64_C(1) << 14) /* it serves, and this one must not */
 #define HF_SAID_CRASH_UNSAFE (UINT64_C(1) << 15) /* it has tables that can lose rows in a crash */
 #define HF_SAID_LOG_GONE                                                                           \
     (UINT64_C(1) << 16)                       /* of a copy: its source no longer has what it needs \

@@ -217,6 +217,14 @@
     X(OUTAGE_NOT_DOUBTED, 0, "a site serves after a long outage without asking the other site")    \
     X(OLD_REPORT_SERVES, 0, "a report from before a loss of quorum hides a site's outage")         \
     X(CHOICE_DOUBTED, 0, "a site that an administrator promoted waits for the other site")         \
+    X(FAILOVER_DOUBTED, 0, "a slow failover waits for an unreachable standby")                     \
+    X(OFFLINE_NOT_DOUBTED, 0, "an offline site starts without asking the other site")              \
+    X(SITE_BY_CLOCK, 0, "the wall clock decides which site was promoted later")                    \
+    X(SITE_BY_DATABASE, 0, "sites are comparable only while they have the same database")          \
+    X(SITE_ONLY_ASKS, 0, "a primary ignores what the other site tells it")                         \
+    X(SITE_ONE_ANSWER, 0, "one server's answer speaks for its site")                               \
+    X(SITE_FAILSAFE_STAYS, 0, "a superseded primary keeps running without quorum")                 \
+    X(CUT_OFF_LEADER_STAYS, 0, "a leader without a route to the other site stays the leader")      \
     X(OFFER_BEFORE_DURABLE, 0, "a site offers the primary role before its demotion is durable")    \
     X(DEMOTED_NOT_LEADER, 0, "the only member with the last commits does not make the offer")      \
     X(LOSS_PROVED, 0, "a promotion that lost commits lets the other site rewind")                  \

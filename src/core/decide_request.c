@@ -82,13 +82,15 @@ static void decide_on_instance(struct hf_core *core, const struct hf_head *head,
     change->generation = v.state->generation;
     /* A node that shuts down still needs offline and online. */
     bool only_wanted = head->verb == HF_VERB_OFFLINE || head->verb == HF_VERB_ONLINE;
-    if (!only_wanted && hf_operation_refuses(&core->state, i, change))
+    /* An operation cannot start its primary until `promote` ends the wait for the other site. */
+    bool confirms = head->verb == HF_VERB_PROMOTE && hf_site_is_awaited(core, i);
+    if (!only_wanted && !confirms && hf_operation_refuses(&core->state, i, change))
         return;
     if (head->verb == HF_VERB_RESTART) {
         hf_decide_restart(&v, change);
         return;
     }
-    if (hf_in_maintenance(&core->state, i) && !only_wanted) {
+    if (hf_in_maintenance(&core->state, i) && !only_wanted && !confirms) {
         change->reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
         change->reason.instance = i;
         return;

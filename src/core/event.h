@@ -231,6 +231,20 @@ struct hf_event {
     };
 };
 
+/* HF_STEP_SITE uses the general fields, which event logs keep. */
+static inline void hf_site_view_put(const struct hf_site_view *view, struct hf_event_step *step)
+{
+    step->found = view->site.id;
+    step->position = view->site.term;
+    step->generation = (uint32_t)view->site.role << 8 | view->facts;
+}
+
+static inline struct hf_site_view hf_site_view_of(const struct hf_event_step *step)
+{
+    return (struct hf_site_view){{step->found, step->position, (uint8_t)(step->generation >> 8)},
+                                 (uint8_t)step->generation};
+}
+
 enum hf_step {
     HF_STEP_INSPECT,
     HF_STEP_ACQUIRE,
@@ -261,6 +275,7 @@ enum hf_step {
     HF_STEP_SOURCE_DISK, /* a stream, of a copy: does the primary's disk answer here? */
     HF_STEP_PROMOTE,     /* a copy that runs takes writes from now on */
     HF_STEP_STAMP,       /* advances the data stamp (stamp.h) */
+    HF_STEP_SITE,        /* a stream: asks the other site (hf_site_view_of) */
     HF_STEPS
 };
 

@@ -148,11 +148,17 @@ static bool duty_to_stop(struct hf_core *core, uint16_t i)
     return true;
 }
 
+/* An operation must still be able to finish or undo its work on a member that it holds. */
+static bool is_superseded(const struct hf_core *core, uint16_t i)
+{
+    return hf_site_yields(core, i) && (core->local[i].engine_up || !hf_is_held(&core->state, i));
+}
+
 static enum want want_of(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
     const struct hf_instance_state *state = &core->state.instances[i];
-    if (local->fenced)
+    if (local->fenced || (is_superseded(core, i) && local->phase != HF_OFFLINE))
         return WANT_CLEAR;
     if (!(HF_PLANTED(MAINTENANCE_UNFENCED) && state->maintenance) && duty_to_stop(core, i))
         return WANT_DUTY;
@@ -225,6 +231,8 @@ static void engine_start(struct hf_core *core, uint16_t i)
     struct hf_local *local = &core->local[i];
     HF_ASSERT(local->phase == HF_RECOVERING && hf_may_act(core));
     if (!HF_PLANTED(HOLD_LOST_AT_START) && hf_local_hold(core, i))
+        return;
+    if (hf_site_holds(core, i, false))
         return;
     local->report |= !local->engine_up;
     local->engine_up = true;
@@ -349,7 +357,7 @@ static void run(struct hf_core *core, uint16_t i)
     struct hf_local *local = &core->local[i];
     switch ((enum hf_phase)local->phase) {
     case HF_OFFLINE:
-        if (hf_may_act(core) && !local->main.id && !local->side.id)
+        if (hf_may_act(core) && !local->main.id && !local->side.id && !is_superseded(core, i))
             begin(core, i);
         return;
     case HF_MOUNTING:
@@ -447,6 +455,7 @@ void hf_local_run(struct hf_core *core)
             core->unclean[i] = 0;
         if (!core->state.spec.instances[i].name[0] && !hf_local_holds(local)) {
             hf_heir_watch(core, i); /* there is none any more */
+            hf_emit_cancel(core, &local->site.id);
             if (local->inspected)
                 memset(local, 0, sizeof(*local));
             continue;
@@ -459,6 +468,7 @@ void hf_local_run(struct hf_core *core)
             continue;
         run_to(core, i, want_of(core, i));
         hf_local_maintenance(core, i);
+        hf_site_run(core, i);
         hf_heir_watch(core, i);
     }
 }

@@ -200,6 +200,7 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     case HF_STEP_POWER_ON:
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
+    case HF_STEP_SITE:
     case HF_STEPS:
         return;
     }
@@ -286,6 +287,8 @@ void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step)
         hf_heartbeat_said(core, i, step);
     } else if (step->id == local->heir.id) {
         hf_heir_said(core, i, step);
+    } else if (step->id == local->site.id) {
+        hf_site_said(core, i, step);
     } else {
         hf_local_copy_said(core, i, step);
     }

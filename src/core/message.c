@@ -56,6 +56,10 @@ static const struct hf_field report_rows[] = {
     HF_U64(R, 68, copy_position),
     HF_U64(R, 90, stamp),
     HF_BOOL(R, 91, stamp_older),
+    HF_U64(R, 192, site.site.id),
+    HF_U64(R, 193, site.site.term),
+    HF_U8(R, 194, site.site.role),
+    HF_U8(R, 195, site.facts),
 };
 HF_TABLE(hf_table_report, R, report_rows);
 #undef R

@@ -131,6 +131,7 @@ struct hf_report {
     uint64_t copy_position;     /* in a switchover: final (primary) or applied (replica) */
     uint64_t stamp;             /* data stamp that is on all of its disks */
     bool stamp_older;           /* this generation starts on older data */
+    struct hf_site_view site;   /* the other site, as this member's node sees it */
 };
 
 /* The first record of a snapshot. */

@@ -100,6 +100,15 @@ struct hf_local_copy {
     uint64_t answered_ms;  /* its primary last answered then; 0 = it still does, or never did */
     bool source_fails, source_gone, former_back;
     bool among_several; /* its stream began in a group with more than one replica */
+    uint64_t statement; /* hf_site_statement, which that stream makes the server publish */
+};
+
+/* The stream that watches the other site (replication/local_site.c). */
+struct hf_local_site {
+    uint64_t id, subject, retry_ms;
+    struct hf_site_view view;
+    uint64_t view_ms;
+    uint64_t yielded_term; /* with HF_SITE_YIELDS: the term of this site that is superseded */
 };
 
 /* Who has said that nothing of a leader that gives way serves there. */
@@ -111,9 +120,13 @@ struct hf_gave_way {
     uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
     uint64_t contact_ms;        /* until then the member replicated without its node (failsafe.c) */
     uint64_t reported_ms;       /* its owner's last report arrived then */
-    /* Root (other_site.c): until then the instance served; UINT64_MAX = it does, 0 = unknown. */
-    uint64_t served_ms;
-    uint64_t absent_ms; /* this node's last loss of quorum began to stop servers then */
+};
+
+/* What this node has seen of an instance that has another site (other_site.c). */
+struct hf_service {
+    uint64_t served_ms; /* until then the instance served; UINT64_MAX = it does, 0 = unknown */
+    uint64_t active_ms; /* the same, but a failover that is in progress counts too */
+    uint64_t absent_ms; /* this node's last loss of quorum became an outage of the site then */
     bool chosen;        /* an administrator has promoted this site, which has not served since */
 };
 
@@ -159,6 +172,7 @@ struct hf_local {
     struct hf_heir_watch heir; /* another node runs it, and this one is next */
     struct hf_early early;
     struct hf_local_copy copy;
+    struct hf_local_site site;
     struct hf_local_stamp stamp;
     uint64_t resize_id;        /* the engine is being told its size */
     uint64_t resize_ms;        /* not before then, 0 = at once */

@@ -334,8 +334,7 @@
       "the configuration, or remove the replicas too")                                             \
     X(CONFIG_NO_PRIMARY, "config-no-primary",                                                      \
       "cannot remove replicas.site while %i is not the primary; run 'holdfast promote %i' first")  \
-    X(ASKS_SITE, "asks-other-site",                                                                \
-      "the instance is restarting to check that the other site was not promoted")                  \
+    X(ASKS_SITE, "asks-other-site", "the other site must first confirm that it was not promoted")  \
     X(COPY_CRASH_UNSAFE, "copy-crash-unsafe",                                                      \
       "the replica stopped while it had tables that are not crash-safe, such as MyISAM tables")    \
     X(SWITCHOVER_UNDONE, "switchover-rolled-back",                                                 \

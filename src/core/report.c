@@ -60,8 +60,10 @@ static bool only_patience_differs(const struct hf_core *core, uint8_t node,
     same.copy_said = before->copy_said;
     same.copy_order = before->copy_order;
     same.stamp = before->stamp;
+    memcpy(&same.site, &before->site, sizeof(same.site));
     bool other = report->patience_ms != same.patience_ms || report->copy_said != same.copy_said ||
-                 report->copy_order != same.copy_order || report->stamp != same.stamp;
+                 report->copy_order != same.copy_order || report->stamp != same.stamp ||
+                 report->site.facts != same.site.facts;
     return core->report_node[report->instance] == node && other &&
            memcmp(&same, before, sizeof(same)) == 0;
 }

@@ -82,7 +82,7 @@ static const struct hf_field instance_rows[] = {
     HF_U8_SINCE(2, I, 77, copy.lead),
     HF_U32_SINCE(2, I, 78, copy.term),
     HF_U64_SINCE(2, I, 79, copy.order),
-    HF_U64_SINCE(2, I, 80, copy.site_ms),
+    HF_U64_SINCE(2, I, 80, copy.site_term),
     HF_U64_SINCE(2, I, 81, copy.cold_ms),
     HF_BOOL_SINCE(2, I, 82, copy.unsure),
     HF_U8_SINCE(3, I, 160, copy.proof),
@@ -110,6 +110,10 @@ static const struct hf_field instance_rows[] = {
     HF_U64_SINCE(4, I, 177, copy.demoted_at),
     HF_U8_SINCE(5, I, 190, part.previous),
     HF_BOOL_SINCE(5, I, 191, copy.history.lacks_space),
+    HF_U64_SINCE(5, I, 192, copy.site_id),
+    HF_U64_SINCE(5, I, 193, copy.site_seen),
+    HF_BOOL_SINCE(5, I, 194, copy.site_heard),
+    HF_BOOL_SINCE(5, I, 195, copy.site_followed),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/family.h"
+#include "core/replication/site.h"
 #include "driver/engines/server/copy_socket.h"
 
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
@@ -37,9 +38,7 @@ struct hf_driver_copy {
     bool leads;
     bool made;      /* the state takes its disk to hold a copy: it must hear that none is there */
     bool contested; /* see hf_data_case */
-    bool was_down;  /* long enough for the other site to have been promoted meanwhile */
-    bool unsure;    /* a primary starts only once the other site has said that it does not serve */
-    uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
+    struct hf_site own_site;
     char credentials[128]; /* "" = copies log in as the engine's user */
     char listens[2][48];   /* its own address, and the one that it has while it leads */
     char reader[48];       /* the group's reader address; "" = none, or leave it alone */
@@ -145,6 +144,7 @@ struct hf_driver_copies {
     char failover_slots[HF_COPY_LIST_MAX];
     bool slots_ready; /* the primary has such slots, and this server could serve them all */
     struct hf_socket links[HF_MEMBERS_MAX]; /* primary: each replica's replication connection */
+    struct hf_site_view other_site;         /* HF_OP_ENGINE_SITE */
     char sync_error[256]; /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {
         bool streams;

@@ -95,6 +95,8 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "storage-speed";
     case HF_OP_ENGINE_COPIES:
         return "engine-copies";
+    case HF_OP_ENGINE_SITE:
+        return "engine-site";
     case HF_OP_ENGINE_PROMOTE:
         return "engine-promote";
     case HF_OP_DISK_ANSWERS:
@@ -207,6 +209,8 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
         engine->start(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
         engine->copies(request, send_stamped, stamp);
+    } else if (engine && request->op == HF_OP_ENGINE_SITE && engine->watch_site) {
+        engine->watch_site(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_PROBE) {
         engine->probe(request, send_stamped, stamp);
     } else {
@@ -328,6 +332,7 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_HEARTBEAT:
     case HF_OP_HEARTBEAT_WATCH:
     case HF_OP_ENGINE_COPIES:
+    case HF_OP_ENGINE_SITE:
     case HF_OP_DISK_ANSWERS:
         return false;
     }

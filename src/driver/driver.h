@@ -72,6 +72,7 @@ enum hf_driver_op {
     HF_OP_STAMP,           /* advance the data stamp (disk/stamp.h) */
     HF_OP_ENGINE_RELOAD,   /* apply changed settings; the text lists those that need a restart */
     HF_OP_STORAGE_SPEED,   /* measure the storage of the data directory */
+    HF_OP_ENGINE_SITE,     /* stream: asks the other site; the text names an address that fails */
     HF_OP_ENGINE_MANUAL,   /* maintenance mode: inspect a server that may have been started manually
                             */
 };

@@ -21,7 +21,7 @@ AREAS = {
     "mariadb": ("mariadb mariadb_apparmor copies_mariadb*", "copy_of_mariadb"),
     "sqlserver": ("sqlserver*", "sqlserver_move_and_drain"),
     "replicas": ("copies* arrays sites*", "copy_takes_the_place_of_a_lost_disk"),
-    "replicated": ("replicated* regions", "replicated_power_cut members_mariadb_elections"),
+    "replicated": ("replicated* regions*", "replicated_power_cut members_mariadb_elections"),
     "zones": ("zones*", "zones_mariadb"),
     "backups": ("marks* life_cycle*", "marks_folder"),
     "differential": ("differential*", "differential_postgresql differential_mariadb"),

@@ -16,7 +16,7 @@ SERVERS = {
                             "layout_upgrade_postgresql operations_struck_upgrade operations_pause_the_pooler "
                             "operations_upgrade_checks_first operations_upgrade_finishes_on_a_replica "
                             "operations_upgrade_does_not_start "
-                            "ranges_across_an_upgrade regions_restore_and_upgrade site_follows_an_upgrade",
+                            "ranges_across_an_upgrade regions_*_upgrade site_follows_an_upgrade",
     "postgresql-17": "operations_upgrade_of_a_subscriber",
     "postgresql-18": "operations_upgrade_of_a_subscriber",
     "mariadb-11.8": "upgrade_mariadb_11_8_*",

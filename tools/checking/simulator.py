@@ -20,6 +20,7 @@ GENERATORS = [
     ("single-ack", ["copies", "--replicated"], SINGLE_ACK, 5000, 8000),
     ("placement", ["copies", "--replicated"], PLACEMENT, 2000, 8000),
     ("standby", ["copies", "--standby"], 0, 10000, 15000),
+    ("pair", ["copies", "--pair"], 0, 10000, 6000),
     ("operation", ["copies", "--operations"], 0, 2000, 8000),
     ("module", ["modules"], 0, 3000, 3000),
 ]
@@ -68,6 +69,7 @@ def jobs(full: bool) -> Iterator[Job]:
     yield job("restores", "copies", "--restores")
     yield job("replicated-stories", "copies", "--replicated", "--stories")
     yield job("fixed-standby-seeds", "copies", "--standby", "--seeds", 500)
+    yield job("fixed-pair-seeds", "copies", "--pair", "--seeds", 300)
     yield job("standby-stories", "copies", "--standby", "--stories")
     yield job("interrupted-site-switchovers", "copies", "--standby", "--orders")
     yield job("zones", "copies", "--zones")

@@ -209,7 +209,8 @@ static enum readiness leader_readiness(const struct hf_run *run, uint16_t root)
     bool leads = one->copy.role == HF_COPY_NONE || one->copy.role == HF_COPY_PRIMARY;
     if (leads && hf_member_runs(run->core, i))
         return READY;
-    bool starts = leads && one->owner != HF_NODE_NONE && one->phase == HF_RECOVERING;
+    bool starts = leads && one->owner != HF_NODE_NONE && one->phase == HF_RECOVERING &&
+                  !hf_site_is_awaited(run->core, i);
     return !starts && !awaits_report(run, i) && has_waited(run, i, HF_OPERATION_WAIT_MS) ? GONE
                                                                                          : COMING;
 }
@@ -318,6 +319,33 @@ static bool leader_job(const struct hf_run *run)
     return all && advance(run, false);
 }
 
+/* The data of a site that may have been replaced is not changed before the other site answers. */
+static bool sites_settled(const struct hf_run *run)
+{
+    EACH_GROUP (run, root) {
+        const struct hf_core *core = run->core;
+        uint16_t i = hf_copy_leader(&core->state, root);
+        if (state_of(run, i)->copy.role != HF_COPY_PRIMARY || !is_stopped(run, i) ||
+            hf_operation_is_committed(run->operation))
+            continue;
+        uint8_t facts = hf_member_report(core, i)->site.facts;
+        if (!facts && core->state.format < HF_FORMAT_FIFTH) /* version 0.3.0 asks at the start */
+            continue;
+        bool yields = facts & HF_SITE_YIELDS;
+        bool asked = hf_site_is_reached(core, i) || hf_site_is_cut_off(core, i);
+        if (!yields &&
+            (!state_of(run, root)->copy.unsure || (asked && !hf_site_is_awaited(core, i))))
+            continue;
+        struct hf_reason reason =
+            hf_reason_make(yields ? HF_REASON_OTHER_SITE_SERVES : HF_REASON_ASKS_SITE);
+        reason.instance = root;
+        if (yields || has_waited(run, i, HF_OPERATION_WAIT_MS))
+            (void)hf_run_stop(run, reason);
+        return false;
+    }
+    return true;
+}
+
 static bool hold(const struct hf_run *run, const struct hf_operation_step *step)
 {
     bool all = true;
@@ -336,7 +364,8 @@ static bool hold(const struct hf_run *run, const struct hf_operation_step *step)
         all &= one->part.role ? is_stopped(run, i)
                               : one->owner == HF_NODE_NONE || readiness_of(run, i) != COMING;
     }
-    return all && advance(run, false);
+    unsigned proposed = run->proposal->count;
+    return all && (sites_settled(run) ? advance(run, false) : run->proposal->count > proposed);
 }
 
 /* Returns the group's next primary once no member is still replacing its data. */

@@ -131,6 +131,10 @@ static uint64_t choose_parts(const struct hf_core *core, const struct hf_operati
     }
     if (source == count || (wish->options & HF_WITH_KEEPER && !keeper))
         return 0;
+    /* A replica can lack commits, and the primary may still be accepting more. */
+    if (wish->kind == HF_OPERATION_UPGRADE &&
+        members[source] != hf_copy_leader(&core->state, named))
+        return 0;
     return 1U << source | (replicas & ~keeper) << HF_MEMBERS_MAX | keeper << (2 * HF_MEMBERS_MAX);
 }
 
@@ -179,6 +183,8 @@ static struct hf_reason instance_obstacle(const struct hf_core *core,
         return hf_reason_make(HF_REASON_PATCH_OPEN);
     if (state->instances[hf_copy_leader(state, i)].copy.turn != HF_TURN_NONE)
         return because(HF_REASON_PROMOTION_BUSY, root);
+    if (hf_site_is_awaited(core, hf_copy_leader(state, i)))
+        return because(HF_REASON_ASKS_SITE, root);
     if (hf_copy_is_standby(state, i) ||
         (!hf_copy_is_replicated(state, i) && state->spec.instances[root].copies.site[0] &&
          state->instances[hf_copy_leader(state, i)].copy.role != HF_COPY_PRIMARY))

@@ -169,6 +169,8 @@ static bool retain(const struct hf_group_update *g)
 
 static bool fits_format(const struct hf_state *state, const struct hf_change *change)
 {
+    if (change->phase == HF_COPY_SITE_STATE)
+        return state->format >= HF_FORMAT_FIFTH;
     return state->format >= HF_FORMAT_FOURTH ||
            (change->phase < HF_COPY_COMPARE &&
             (change->phase != HF_COPY_STAND || change->number < HF_STAND_ADDED));
@@ -232,6 +234,9 @@ static bool apply(const struct hf_group_update *g)
         return hf_update_lead(g);
     case HF_COPY_REJOIN:
         return hf_update_rejoin(g);
+    case HF_COPY_SITE_STATE:
+        hf_update_site_state(g);
+        return true;
     case HF_COPY_CHANGES:
         break;
     }
@@ -258,7 +263,8 @@ bool hf_copy_apply(struct hf_state *state, const struct hf_change *change, uint6
     g.one = &state->instances[i];
     state->hash ^= hash_of(&g);
     bool valid = apply(&g);
-    if (valid && g.root->role != HF_COPY_NONE && change->phase != HF_COPY_FOLLOWED)
+    if (valid && g.root->role != HF_COPY_NONE && change->phase != HF_COPY_FOLLOWED &&
+        change->phase != HF_COPY_SITE_STATE)
         g.root->order = state->index;
     state->hash ^= hash_of(&g);
     if (valid && change->reason.code != HF_REASON_NONE)

@@ -48,6 +48,7 @@ void hf_update_end_demotion(struct hf_copy_state *copy);
 /* The other site serves, so every member of a replicated instance stops and retains its data. */
 void hf_update_supersede_site(const struct hf_group_update *g);
 void hf_update_doubt(const struct hf_group_update *g);
+void hf_update_site_state(const struct hf_group_update *g);
 void hf_update_sure(const struct hf_group_update *g);
 /* This site becomes the primary site, whatever the other site does. */
 void hf_update_take_from_site(const struct hf_group_update *g);

@@ -272,11 +272,11 @@ static void require_replicas(const struct hf_group_update *g)
 
 /* A promotion brings an offline instance online. Without its replicas, `required` would not hold.
  */
-static void want_replicas(const struct hf_group_update *g)
+static void want_replicas(const struct hf_group_update *g, bool alone)
 {
     for (unsigned k = 1; k < g->count; k++) {
         const struct hf_instance_state *one = &g->state->instances[g->members[k]];
-        if (one->wanted)
+        if (one->wanted && !(alone && one == g->one))
             return;
     }
     for (unsigned k = 1; k < g->count; k++) {
@@ -325,8 +325,11 @@ static bool elect(const struct hf_group_update *g)
         g->one->stamp.value = 0; /* the administrator has accepted older data */
         g->one->stamp.refused = false;
     }
-    if (offline && g->state->format >= HF_FORMAT_FOURTH)
-        want_replicas(g);
+    /* A rebuild or `online` may have started only this member of a standby. */
+    bool alone = standby && g->state->format >= HF_FORMAT_FIFTH &&
+                 g->state->spec.instances[g->members[0]].copies.required;
+    if ((offline || alone) && g->state->format >= HF_FORMAT_FOURTH)
+        want_replicas(g, alone);
     if (offline && HF_PLANTED(RETAINED_AWAITED))
         old->stand = HF_STAND_NAMED;
     hf_update_stand(g, &g->one->copy, HF_STAND_OUT);

@@ -40,7 +40,7 @@ bool hf_update_demote(const struct hf_group_update *g)
     hf_update_empty_set(g);
     hf_update_follow(g, g->one, HF_DATA_ADOPT);
     hf_update_want(g, g->one, true);
-    g->root->unsure = false;
+    g->root->unsure = g->root->site_followed = false;
     if (g->state->format < HF_FORMAT_FOURTH)
         return true;
     if (g->one->copy.turn == HF_TURN_GIVES_WAY)
@@ -71,18 +71,39 @@ void hf_update_doubt(const struct hf_group_update *g)
         g->root->unsure = lead->role == HF_COPY_PRIMARY || lead->turn == HF_TURN_GIVES_WAY;
 }
 
-/* A new term restarts the leader's stream, which withdraws the offer. */
+void hf_update_site_state(const struct hf_group_update *g)
+{
+    g->root->site_id = g->change->key;
+    g->root->site_seen = g->change->number;
+    g->root->site_heard = g->change->flags & HF_FLAG_ON;
+    g->root->site_followed = g->change->flags & HF_FLAG_PLANNED;
+}
+
+/* The clock is only a lower limit. Earlier releases use theirs as the term, and it orders two
+ * promotions of which neither site has heard. */
+static void take_term(const struct hf_group_update *g)
+{
+    struct hf_copy_state *root = g->root;
+    uint64_t highest = root->site_seen > root->site_term ? root->site_seen : root->site_term;
+    bool counts = g->state->format >= HF_FORMAT_FIFTH && !HF_PLANTED(SITE_BY_CLOCK);
+    root->site_term = counts && highest >= g->wall_ms ? highest + 1 : g->wall_ms;
+}
+
+/* A new term of the group restarts the leader's stream, which withdraws the offer. */
 void hf_update_sure(const struct hf_group_update *g)
 {
     g->root->unsure = false;
     g->root->term += g->root->offered;
     g->root->offered = false;
+    if (g->change->reason.code == HF_REASON_REQUESTED_PROMOTION &&
+        g->root->site_seen > g->root->site_term)
+        take_term(g);
 }
 
 void hf_update_take_from_site(const struct hf_group_update *g)
 {
-    g->root->site_ms = g->wall_ms;
-    g->root->unsure = g->root->standby = g->root->offered = false;
+    take_term(g);
+    g->root->unsure = g->root->standby = g->root->offered = g->root->site_followed = false;
     g->root->demoted_at = 0;
 }
 

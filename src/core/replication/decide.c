@@ -363,10 +363,10 @@ static bool decide_in_maintenance(const struct hf_replication *g)
 
 static bool decide(const struct hf_replication *g)
 {
-    if (g->core->state.instances[g->members[0]].part.flags & HF_PART_FROZEN)
-        return false;
     if (hf_decide_doubt(g))
         return true;
+    if (g->core->state.instances[g->members[0]].part.flags & HF_PART_FROZEN)
+        return false;
     if (g->lead->copy.turn != HF_TURN_NONE)
         return hf_decide_turn(g);
     if (hf_in_maintenance(&g->core->state, g->leader))

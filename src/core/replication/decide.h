@@ -68,6 +68,11 @@ uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i);
 /* other_site.c */
 /* After a cold start or a long outage, the other site has to confirm that it was not promoted. */
 bool hf_decide_doubt(const struct hf_replication *g);
+/* What the member's node reports: it cannot connect to the other site's leader; it can; and it
+ * keeps the primary from starting. */
+bool hf_site_is_cut_off(const struct hf_core *core, uint16_t i);
+bool hf_site_is_reached(const struct hf_core *core, uint16_t i);
+bool hf_site_is_awaited(const struct hf_core *core, uint16_t i);
 /* Acts on what the leader observes of the other site. */
 bool hf_decide_other_site(const struct hf_replication *g);
 /* Completes a demotion, after the primary has stopped cleanly at that log position. */

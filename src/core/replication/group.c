@@ -81,6 +81,17 @@ bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i)
                (hf_copy_is_standby(state, i) ? HF_COPY_FOLLOWS : HF_COPY_PRIMARY);
 }
 
+struct hf_site hf_copy_site(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *root = &state->instances[hf_copy_root(state, i)].copy;
+    bool primary = root->role == HF_COPY_GROUP
+                       ? !root->standby
+                       : state->instances[hf_copy_leader(state, i)].copy.role == HF_COPY_PRIMARY;
+    enum hf_site_role standby = root->site_followed ? HF_SITE_STANDBY : HF_SITE_DEMOTED;
+    return (struct hf_site){root->site_id, root->site_term,
+                            (uint8_t)(primary ? HF_SITE_PRIMARY : standby)};
+}
+
 bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copies_spec *spec = &state->spec.instances[i].copies;

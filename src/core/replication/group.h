@@ -15,6 +15,7 @@
 #include "base/family.h"
 #include "core/limits.h"
 #include "core/reason.h"
+#include "core/replication/site.h"
 
 _Static_assert(HF_MEMBERS_MAX == HF_COPIES_MAX + 1U, "the root and its replicas");
 
@@ -80,18 +81,23 @@ struct hf_copy_state {
     /* Root only. */
     uint8_t count;
     uint16_t copies[HF_COPIES_MAX];
-    uint8_t lead;     /* the leader: 0 = the root, 1 = copies[0] */
-    uint8_t slack;    /* n - k: how many voters may lack an acknowledged commit; since format 4 */
-    uint32_t term;    /* increases with each vacancy and promotion */
-    uint64_t order;   /* index of the group's latest decision */
-    uint64_t site_ms; /* when this site was promoted */
-    uint64_t cold_ms; /* the latest recorded cold start */
-    bool unsure;      /* since then, the other site has not confirmed that it is a standby */
+    uint8_t lead;       /* the leader: 0 = the root, 1 = copies[0] */
+    uint8_t slack;      /* n - k: how many voters may lack an acknowledged commit; since format 4 */
+    uint32_t term;      /* increases with each vacancy and promotion */
+    uint64_t order;     /* index of the group's latest decision */
+    uint64_t site_term; /* as in hf_site; before format 5, the wall clock of the promotion */
+    uint64_t cold_ms;   /* the latest recorded cold start */
+    bool unsure;        /* the other site may have been promoted since this one last served */
     /* Since format 4. */
     bool standby; /* replicated storage: the leader replicates from the other site */
     bool lossy;   /* an unproved promotion has happened, and no replica has followed it yet */
     bool offered; /* the other site takes over when it has applied demoted_at */
     uint64_t demoted_at; /* the last log position of this site as the primary; 0 = unknown */
+    /* Since format 5. */
+    uint64_t site_id;   /* as in hf_site */
+    uint64_t site_seen; /* the other site's highest term */
+    bool site_heard;    /* the other site has answered at least once */
+    bool site_followed; /* it has been seen to serve since this site last did */
 };
 
 /* The phase of HF_CHANGE_COPY. */
@@ -120,6 +126,8 @@ enum hf_copy_change {
     HF_COPY_DISTRUST, /* the primary might have run without the commit rule */
     HF_COPY_LEAD,     /* a standby's member replicates from the other site */
     HF_COPY_REJOIN,   /* a standby's retained members give up what the other site lacks */
+    /* key = site_id, number = site_seen; flags: on (heard), planned (followed). Needs format 5. */
+    HF_COPY_SITE_STATE,
     HF_COPY_CHANGES
 };
 
@@ -161,6 +169,8 @@ bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i);
 /* Whether a replicated instance replicates from another site. It then has no primary, but is not
  * vacant while it has a leader. */
 bool hf_copy_is_standby(const struct hf_state *state, uint16_t i);
+/* What this site's servers state to the other site. The role is never HF_SITE_SERVES. */
+struct hf_site hf_copy_site(const struct hf_state *state, uint16_t i);
 /* Whether this leader would accept the primary role from the other site. */
 bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i);
 /* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */

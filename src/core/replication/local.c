@@ -102,6 +102,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.subject = subject(core, i, ret.role);
         local->copy.switchover = hf_copy_switchover(&core->state, i);
         local->copy.among_several = has_several_replicas(core, i);
+        local->copy.statement = hf_site_statement(&core->state, i);
         local->copy.position = local->copy.answered_ms = 0;
         /* A failback must not overlook the slots while a primary's stream restarts. */
         say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS : 0);
@@ -138,7 +139,8 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
     }
     if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
         local->copy.switchover != hf_copy_switchover(&core->state, i) ||
-        local->copy.among_several != has_several_replicas(core, i))
+        local->copy.among_several != has_several_replicas(core, i) ||
+        local->copy.statement != hf_site_statement(&core->state, i))
         hf_emit_cancel(core, &local->copy.id);
     if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
         return;
@@ -195,7 +197,7 @@ static bool become(struct hf_core *core, uint16_t i, uint8_t role)
     struct hf_local *local = &core->local[i];
     if (role == HF_COPY_PRIMARY && local->copy.role == HF_COPY_FOLLOWS) {
         hf_local_copy_unwatch(core, i);
-        if (!local->main.id)
+        if (!local->main.id && !hf_site_holds(core, i, true))
             hf_local_submit(core, i, &local->main, HF_STEP_PROMOTE,
                             core->state.spec.instances[i].start_timeout_ms);
         return false;
@@ -354,6 +356,7 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
     report->copy_order = local->copy.subject;
     report->copy_said = local->copy.said | (local->copy.source_gone ? HF_SAID_SOURCE_GONE : 0);
     report->copy_said |= local->copy.former_back ? HF_SAID_FORMER_BACK : 0;
+    hf_site_report(core, i, report);
     if (local->copy.source_gone && !(report->flags & HF_REPORT_EARLY))
         report->noticed_ms = core->wall_ms;
     if (copy->turn == HF_TURN_GIVES_WAY && has_given_way(local)) {
@@ -373,7 +376,7 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
 {
     struct hf_gave_way *gave = &core->gave_way[report->instance];
     if (report->gave_way && report->gave_way != gave->order)
-        *gave = (struct hf_gave_way){.order = report->gave_way};
+        *gave = (struct hf_gave_way){.order = report->gave_way, .reported_ms = gave->reported_ms};
     gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
     if (!report->gave_way || report->copy_position == HF_POSITION_UNKNOWN)
         return;

@@ -6,6 +6,7 @@
 #include "core/message.h"
 
 struct hf_core;
+struct hf_state;
 
 /* Returns the role and commit rule for a driver step, and remembers the role. */
 struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf_step step);
@@ -30,6 +31,17 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
 void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_report *report);
 /* Called after a change to the group was applied. */
 void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change);
+
+/* local_site.c: keeps the stream that watches the other site, and takes its replies. */
+void hf_site_run(struct hf_core *core, uint16_t i);
+void hf_site_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
+/* Whether the member must not start as the primary now, or be promoted in place. */
+bool hf_site_holds(struct hf_core *core, uint16_t i, bool in_place);
+/* Whether the other site has superseded this primary. */
+bool hf_site_yields(const struct hf_core *core, uint16_t i);
+void hf_site_report(const struct hf_core *core, uint16_t i, struct hf_report *report);
+/* Changes whenever hf_copy_site does. */
+uint64_t hf_site_statement(const struct hf_state *state, uint16_t i);
 
 /* other_site.c: every node measures outages, because any of them can become the coordinator. */
 void hf_site_watch(struct hf_core *core);

@@ -66,7 +66,7 @@ static bool says_gone(const struct hf_replication *g, uint16_t i)
 
 bool hf_decide_promotion(const struct hf_replication *g)
 {
-    if (g->lead->copy.role != HF_COPY_PRIMARY || !g->lead->wanted || g->root->unsure)
+    if (g->lead->copy.role != HF_COPY_PRIMARY || !g->lead->wanted)
         return false;
     uint16_t best = HF_INSTANCE_NONE;
     for (unsigned k = 0; k < g->count; k++) {
@@ -153,12 +153,12 @@ static bool is_called_off(const struct hf_replication *g)
     return !g->lead->copy.asked && next != g->lead && (next->phase != HF_ONLINE || !next->wanted);
 }
 
-/* Only a start asks the other site, or abandons a pending rewind, so the server is stopped first.
- */
+/* Only a start waits for the other site or abandons a pending rewind, so the server is stopped. */
 static bool let_serve(const struct hf_replication *g, const struct hf_change *change)
 {
     struct hf_case v = hf_case_of(g->core, change->instance, g->proposal);
     struct hf_reason why = hf_reason_make(HF_REASON_ASKS_SITE);
+    why.instance = g->members[0];
     (void)hf_replication_propose(g, change, !v.state->copy.made);
     if (v.state->copy.made && g->root->unsure && v.state->owner != HF_NODE_NONE &&
         !HF_PLANTED(PROMOTED_UNASKED))

@@ -75,10 +75,14 @@ static bool demote(const struct hf_replication *g, bool offers, struct hf_change
         return refuse(change, HF_REASON_NO_SITE, g->members[0]);
     if (g->replicated ? g->root->standby : g->lead->copy.role == HF_COPY_FOLLOWS)
         return answer(change, HF_CHANGE_NOTED, HF_REASON_UNCHANGED, g->leader);
-    if (g->lead->phase != HF_ONLINE || hf_copy_is_vacant(&g->core->state, g->leader))
+    bool stuck = g->lead->copy.role == HF_COPY_PRIMARY && !offers &&
+                 (g->lead->phase == HF_STRANDED || hf_site_is_awaited(g->core, g->leader));
+    if (!stuck && (g->lead->phase != HF_ONLINE || hf_copy_is_vacant(&g->core->state, g->leader)))
         return refuse(change, g->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
                       g->leader);
     change->instance = g->leader;
+    if (stuck) /* it cannot hand over its last commits, so its data is retained */
+        return decide(change, HF_COPY_KEEP, HF_REASON_OTHER_SITE_SERVES, g->leader);
     if (!g->replicated && !offers)
         return decide(change, HF_COPY_DEMOTE, HF_REASON_DEMOTED, g->leader);
     change->number = g->leader;
@@ -299,7 +303,9 @@ void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
     struct hf_replication g = hf_replication_of(core, i, proposal);
     struct hf_case v = hf_case_of(core, i, proposal);
     proposal->full = true; /* the next command finds the group as this one leaves it */
-    if (change->type == HF_CHANGE_COPY && change->phase != HF_COPY_LEAD &&
+    /* A node with version 0.3.0 waits for the other site within the start. */
+    bool starts = change->phase == HF_COPY_SURE && core->state.format >= HF_FORMAT_FIFTH;
+    if (change->type == HF_CHANGE_COPY && change->phase != HF_COPY_LEAD && !starts &&
         (change->phase != HF_COPY_PROMOTE || !v.state->copy.made) && v.state->owner != HF_NODE_NONE)
         hf_case_stop(&v, &change->reason, HF_NODE_NONE, 0);
     bool all_rejoin = change->type == HF_CHANGE_COPY && change->phase == HF_COPY_REJOIN &&

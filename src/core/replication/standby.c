@@ -74,8 +74,10 @@ static unsigned rank(const struct hf_replication *g, uint16_t i)
     const struct hf_state *state = &g->core->state;
     if (hf_standby_obstacle(g, i) != HF_REASON_NONE)
         return 0;
-    return 1U + 8U * makes_offer(g, i) + 4U * hf_member_runs(g->core, i) +
-           2U * state->instances[i].copy.made + !state->spec.instances[i].copies.never_promoted;
+    bool runs = hf_member_runs(g->core, i);
+    return 1U + 16U * makes_offer(g, i) + 8U * (runs && hf_site_is_reached(g->core, i)) +
+           4U * runs + 2U * state->instances[i].copy.made +
+           !state->spec.instances[i].copies.never_promoted;
 }
 
 uint16_t hf_standby_successor(const struct hf_replication *g)
@@ -120,6 +122,10 @@ static bool should_yield(const struct hf_replication *g, uint16_t next)
         return hf_replication_waited(g, HF_WAIT_ABSENT, RESTART_MS);
     if (makes_offer(g, g->leader) || makes_offer(g, next))
         return makes_offer(g, next);
+    if (hf_site_is_cut_off(g->core, g->leader) && hf_site_is_reached(g->core, next) &&
+        !specs[next].copies.never_promoted)
+        return !HF_PLANTED(CUT_OFF_LEADER_STAYS) &&
+               hf_replication_waited(g, HF_WAIT_ABSENT, RESTART_MS);
     return specs[g->leader].copies.never_promoted && !specs[next].copies.never_promoted;
 }
 

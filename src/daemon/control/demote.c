@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "base/size.h"
+#include "base/warning_code.h"
 #include "daemon/control/promote.h"
 #include "daemon/status/other_site.h"
 
@@ -36,6 +37,7 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
 {
     const json_t *follower = hf_other_site_follower(ask->input, ask->i);
     const json_t *primary = hf_copies_now(ask->input, ask->leader);
+    struct hf_site_contact contact = hf_other_site_contact(ask->input, ask->i);
     uint64_t behind = hf_json_uint(follower, "behind");
     const char *code = "site-behind";
     char cause[HF_ERROR_TEXT_MAX], hint[HF_ERROR_TEXT_MAX];
@@ -51,6 +53,15 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
                        "cannot take over automatically. Its replica might be delayed, late in "
                        "applying the log, unable to log in, in maintenance mode or on an older "
                        "Holdfast version");
+    } else if (!(contact.view.facts & HF_SITE_REACHED) &&
+               (contact.view.facts || ask->state->format >= HF_FORMAT_FIFTH)) {
+        ask->settles = true;
+        return hf_control_errorf(hf_warning_name(HF_WARNING_SITE_UNREACHABLE),
+                                 "The primary was not stopped. Check replicas.site, the firewall, "
+                                 "replicas.credentials and certificate.ca at this site.",
+                                 "cannot switch over %s: this site could not replicate from the "
+                                 "other site: %s",
+                                 name, contact.failure[0] ? contact.failure : "no answer yet");
     } else {
         hf_strbuf_addf(&ask->text,
                        "%s will stop, which disconnects its clients, and restart as a replica. The "
@@ -70,6 +81,13 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
                              ask->site, cause);
 }
 
+static bool cannot_start(const struct hf_copy_ask *ask)
+{
+    return ask->lead->copy.role == HF_COPY_PRIMARY &&
+           (ask->lead->phase == HF_STRANDED ||
+            hf_other_site_contact(ask->input, ask->i).view.facts & HF_SITE_WAITS);
+}
+
 json_t *hf_demote_check(struct hf_copy_ask *ask)
 {
     const struct hf_state *state = ask->state;
@@ -83,6 +101,13 @@ json_t *hf_demote_check(struct hf_copy_ask *ask)
         return already_demoted(ask, name);
     if (ask->lead->copy.role == HF_COPY_KEPT)
         return hf_ask_refuse(ask, HF_REASON_IS_KEPT, ask->leader);
+    if (ask->request->anyway && !ask->request->switchover && cannot_start(ask)) {
+        hf_strbuf_addf(&ask->text,
+                       "%s will stay stopped and keep its data, as if the other site (%s) had "
+                       "replaced it.",
+                       name, ask->site);
+        return NULL;
+    }
     if (ask->lead->phase != HF_ONLINE || hf_copy_is_vacant(state, root))
         return hf_ask_refuse(
             ask, ask->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE, ask->leader);

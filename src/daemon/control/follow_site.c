@@ -11,6 +11,8 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define OFFER_MS 30000U /* the command ends then, but the offer stays */
+
 static const char *name_of(const struct hf_state *state, uint16_t i)
 {
     return state->spec.instances[hf_group_of(state, i)].name;
@@ -44,6 +46,19 @@ static json_t *not_demoted(const struct hf_control_follow *follow, const struct 
                                  : "it was promoted again in the meantime");
 }
 
+static json_t *not_taken_over(const struct hf_state *state, uint16_t leader)
+{
+    const char *name = name_of(state, leader);
+    char hint[HF_ERROR_TEXT_MAX];
+    (void)snprintf(hint, sizeof(hint),
+                   "The switchover still finishes if that site can. Run `holdfast status` there. "
+                   "Only if that site is off, cancel the switchover here: holdfast promote %s",
+                   name);
+    return hf_control_errorf(hf_warning_name(HF_WARNING_NO_PRIMARY), hint,
+                             "%s is demoted, but the other site (%s) is not known to accept writes",
+                             name, hf_other_site_addresses(state, leader).text);
+}
+
 /* A failed member starts again only with the decision that follows the command. */
 static json_t *failure_of(const struct hf_control_follow *follow,
                           const struct hf_status_input *input, uint16_t leader)
@@ -75,6 +90,13 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                                                            : now->copy.role == HF_COPY_PRIMARY;
     if (now->copy.turn != HF_TURN_NONE)
         return NULL;
+    if (now->copy.role == HF_COPY_KEPT && now->reason.code == HF_REASON_OTHER_SITE_SERVES)
+        return now->owner != HF_NODE_NONE
+                   ? NULL
+                   : done(state, leader,
+                          json_sprintf("%s is stopped and keeps its data. To replicate from the "
+                                       "other site, run: holdfast recopy %s",
+                                       name, state->spec.instances[root].name));
     if (primary_site)
         return runs(now) || !now->wanted || hf_gave_up(now) ? not_demoted(follow, state) : NULL;
     if (!runs(now) || hf_copy_is_vacant(state, root))
@@ -85,7 +107,7 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                                  "that site: holdfast promote %s",
                                  name, state->spec.instances[root].name));
     if (state->instances[root].copy.offered)
-        return NULL;
+        return input->wall_ms < now->since_ms + OFFER_MS ? NULL : not_taken_over(state, leader);
     return done(state, leader,
                 json_sprintf("%s switched over to the other site (%s), which now accepts writes; "
                              "this site is its read-only replica",

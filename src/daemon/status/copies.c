@@ -24,14 +24,19 @@ const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t i)
     return role && hf_json_uint(figures, "edition") == copy->edition ? figures : NULL;
 }
 
+bool hf_copies_are_current(const struct hf_status_input *input, uint16_t i, const json_t *figures)
+{
+    return hf_status_current(input) &&
+           hf_json_uint(figures, "generation") == input->state->instances[i].generation &&
+           hf_json_uint(figures, "at_ms") + STALE_MS > input->wall_ms;
+}
+
 const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t i)
 {
-    const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *figures = hf_copies_last(input, i);
-    bool holds = hf_status_current(input) && now->phase == HF_ONLINE &&
-                 hf_json_uint(figures, "generation") == now->generation &&
-                 hf_json_uint(figures, "at_ms") + STALE_MS > input->wall_ms;
-    return holds ? figures : NULL;
+    return input->state->instances[i].phase == HF_ONLINE && hf_copies_are_current(input, i, figures)
+               ? figures
+               : NULL;
 }
 
 const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)

@@ -14,6 +14,9 @@
 /* The figures of a member's data and role, however old; those that hold now. Borrowed; NULL = none.
  */
 const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t instance);
+/* Whether the figures are recent, and from the instance's current assignment. */
+bool hf_copies_are_current(const struct hf_status_input *input, uint16_t instance,
+                           const json_t *figures);
 const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t instance);
 
 /* What its driver says is amiss now; "" = nothing. */

@@ -417,28 +417,6 @@ static void warn_promoted(const struct of *of)
           of->now->copy.since_ms);
 }
 
-static void warn_unsure(const struct of *of)
-{
-    uint64_t site_ms = of->state->instances[of->members[0]].copy.site_ms,
-             now_ms = of->input->wall_ms;
-    char hint[HF_ERROR_TEXT_MAX], when[48] = "never";
-    if (site_ms)
-        (void)snprintf(when, sizeof(when), "%llu s ago",
-                       (unsigned long long)(now_ms > site_ms ? (now_ms - site_ms) / 1000 : 0));
-    (void)snprintf(hint, sizeof(hint),
-                   "Check the network connection to the other site. If that site is down and was "
-                   "not promoted, run `holdfast promote %s`. If both sites are waiting, promote "
-                   "the one that was promoted last (this site: %s).",
-                   of->name, when);
-    said(about(of,
-               hf_warning(of->list, HF_WARNING_SITE_UNHEARD,
-                          "%s is waiting for the other site (%s) to confirm that it was not "
-                          "promoted while this site was down",
-                          of->name, hf_other_site_addresses(of->state, of->i).text),
-               hint),
-         hf_copies_start_text(of->input, of->i));
-}
-
 static void warn_in_doubt(const struct of *of)
 {
     char text[HF_ERROR_TEXT_MAX];
@@ -476,7 +454,7 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
     else if (!of.now->wanted && of.now->reason.code == HF_REASON_COPY_IN_DOUBT)
         warn_in_doubt(&of);
     else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE)
-        warn_unsure(&of);
+        hf_warn_site_unheard(input, list, i);
     else
         warn_primary(&of);
     if (copy->role == HF_COPY_FOLLOWS)

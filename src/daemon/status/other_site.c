@@ -53,6 +53,31 @@ const json_t *hf_other_site_view(const struct hf_status_input *input, uint16_t i
     return outdated ? NULL : figures;
 }
 
+struct hf_contact_key hf_other_site_contact_key(const struct hf_state *state, uint16_t member)
+{
+    struct hf_contact_key key;
+    (void)snprintf(key.text, sizeof(key.text), "%s/site", state->spec.instances[member].name);
+    return key;
+}
+
+struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_state *state = input->state;
+    uint16_t leader = hf_copy_leader(state, instance);
+    const json_t *json =
+        json_object_get(input->figures, hf_other_site_contact_key(state, leader).text);
+    if (!state->spec.instances[hf_copy_root(state, instance)].copies.site[0] ||
+        state->instances[leader].owner == HF_NODE_NONE ||
+        !hf_copies_are_current(input, leader, json))
+        json = NULL;
+    const struct hf_site site = {hf_json_uint(json, "id"), hf_json_uint(json, "term"),
+                                 (uint8_t)hf_json_uint(json, "role")};
+    return (struct hf_site_contact){{site, (uint8_t)hf_json_uint(json, "facts")},
+                                    hf_json_text(json, "text"),
+                                    hf_json_uint(json, "failed_ms"),
+                                    hf_json_uint(json, "untold_ms")};
+}
+
 static const json_t *figures_of_follower(const struct hf_status_input *input, uint16_t member)
 {
     return input->state->instances[member].copy.role == HF_COPY_FOLLOWS

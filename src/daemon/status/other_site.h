@@ -21,6 +21,23 @@ const json_t *hf_other_site_follower(const struct hf_status_input *input, uint16
 /* The current figures of a leader that replicates from the other site. Borrowed; NULL = none. */
 const json_t *hf_other_site_view(const struct hf_status_input *input, uint16_t instance);
 
+/* The key of a member's contact with the other site among the figures. */
+struct hf_contact_key {
+    char text[HF_NAME_MAX + sizeof("/site")];
+};
+
+struct hf_contact_key hf_other_site_contact_key(const struct hf_state *state, uint16_t member);
+
+/* What the leader's node currently sees of the other site. Without a report, all is zero. */
+struct hf_site_contact {
+    struct hf_site_view view;
+    const char *failure;           /* an address that does not answer, and why; "" = none */
+    uint64_t failed_ms, untold_ms; /* since when that fails, and the other site has not connected */
+};
+
+struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input,
+                                             uint16_t instance);
+
 /* How far a member of a standby is behind the other site. 0 = not known. */
 struct hf_site_gap {
     uint64_t seen_ms;  /* wall clock: the other site last answered any member */
@@ -51,6 +68,9 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
 
 /* Adds the warnings of a leader about replication between the sites. */
 void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
+/* For a primary that may not start yet. */
+void hf_warn_site_unheard(const struct hf_status_input *input, json_t *list, uint16_t primary);
 
 /* Whether a standby has no leader and needs an administrator. One warning then covers all members.
  */

@@ -81,15 +81,111 @@ static void warn_no_primary(const struct hf_status_input *input, json_t *list, u
               json_sprintf("Run at one of the two sites: holdfast promote %s", name));
 }
 
+static bool warn_two_primaries(const struct hf_status_input *input, json_t *list, uint16_t leader,
+                               const struct hf_site_view *view)
+{
+    const struct hf_state *state = input->state;
+    const char *name = name_of(state, leader);
+    struct hf_site own = hf_copy_site(state, leader);
+    if (state->instances[leader].copy.role != HF_COPY_PRIMARY ||
+        state->instances[leader].phase != HF_ONLINE ||
+        hf_site_judge(&own, view, HF_SITE_RUNNING) != HF_SITE_CONFLICT)
+        return false;
+    bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term;
+    about(state, hf_group_of(state, leader),
+          hf_warning(list, HF_WARNING_TWO_PRIMARIES,
+                     "%s has two primaries: the other site (%s) accepts writes too", name,
+                     hf_other_site_addresses(state, leader).text),
+          later ? json_string("This site was promoted later. Stop the database server at the "
+                              "other site, or power that site off. Its writes are not merged.")
+                : json_sprintf(
+                      "Holdfast cannot tell which site is newer. Check replicas.site. "
+                      "Then, at the site that should not serve, run: holdfast demote %s --anyway",
+                      name));
+    return true;
+}
+
+static bool has_lasted(const struct hf_status_input *input, uint64_t since_ms)
+{
+    return since_ms && input->wall_ms >= since_ms + RECONNECT_MS;
+}
+
+/* While nothing replicates, copy-cut-off reports the link. Only a site with an identity connects.
+ */
+static void warn_unreachable(const struct hf_status_input *input, json_t *list, uint16_t leader,
+                             const struct hf_site_contact *contact)
+{
+    const struct hf_state *state = input->state;
+    const char *name = name_of(state, leader);
+    if (!hf_json_bool(hf_other_site_follower(input, leader), "streams") &&
+        !hf_json_bool(hf_other_site_view(input, leader), "streams"))
+        return;
+    if (has_lasted(input, contact->failed_ms))
+        about(state, leader,
+              hf_warning(list, HF_WARNING_SITE_UNREACHABLE,
+                         "%s cannot connect to the other site at %s", name, contact->failure),
+              json_string("A switchover or failover may need this connection. Check that server, "
+                          "replicas.site, the firewall, replicas.credentials and certificate.ca."));
+    else if (has_lasted(input, contact->untold_ms) && contact->view.site.id &&
+             hf_copy_site(state, leader).id)
+        about(state, leader,
+              hf_warning(list, HF_WARNING_SITE_UNREACHABLE, "the other site cannot connect to %s",
+                         name),
+              json_string("Run `holdfast status` at the other site to see the cause."));
+}
+
 void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     if (hf_copy_leader(input->state, i) != i)
         return;
+    struct hf_site_contact contact = hf_other_site_contact(input, i);
+    if (warn_two_primaries(input, list, i, &contact.view))
+        return;
+    warn_unreachable(input, list, i, &contact);
     if (hf_other_site_follower(input, i))
         warn_not_followed(input, list, i);
     if (hf_other_site_view(input, i))
         warn_no_primary(input, list, i);
     warn_behind(input, list, i);
+}
+
+static json_t *unheard_hint(const struct hf_site *own, const struct hf_site_view *view,
+                            const char *name)
+{
+    if (view->facts & HF_SITE_STRANGER || view->site.role == HF_SITE_SERVES)
+        return json_sprintf(
+            "A server at the other site accepts writes. If that is the primary, run "
+            "`holdfast demote %s --anyway` here. Otherwise stop that server.",
+            name);
+    if (view->site.term > own->term && view->site.role == HF_SITE_PRIMARY)
+        return json_string("The other site was promoted later, and is starting. Run `holdfast "
+                           "status` there.");
+    if (view->site.term > own->term && view->site.role == HF_SITE_DEMOTED)
+        return json_sprintf("The other site was promoted and then demoted, so it has newer data. "
+                            "Promote that site again, and then run here: holdfast recopy %s",
+                            name);
+    return json_sprintf("Check the network connection to the other site. If that site is down and "
+                        "was not promoted, run `holdfast promote %s`.",
+                        name);
+}
+
+/* A node with version 0.3.0 describes the wait as the progress of its start. */
+void hf_warn_site_unheard(const struct hf_status_input *input, json_t *list, uint16_t primary)
+{
+    const struct hf_state *state = input->state;
+    const char *name = state->spec.instances[hf_group_served(state, primary)].name;
+    struct hf_site own = hf_copy_site(state, primary);
+    struct hf_site_contact contact = hf_other_site_contact(input, primary);
+    const char *detail =
+        contact.failure[0] ? contact.failure : hf_copies_start_text(input, primary);
+    json_t *warning =
+        hf_warning(list, HF_WARNING_SITE_UNHEARD,
+                   "%s is waiting for the other site (%s) to confirm that it was not promoted "
+                   "while this site was down",
+                   name, hf_other_site_addresses(state, primary).text);
+    about(state, primary, warning, unheard_hint(&own, &contact.view, name));
+    if (detail[0])
+        (void)json_object_set_new(warning, "detail", hf_control_text(detail));
 }
 
 bool hf_other_site_is_stopped(const struct hf_status_input *input, uint16_t instance)

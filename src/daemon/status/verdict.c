@@ -137,7 +137,8 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
         if (i == HF_INSTANCE_NONE)
             continue;
         (void)worsen(&ret->instances[i], severity, warning);
-        if (row_of(hf_json_text(warning, "code"))->severity == HF_SEVERITY_CRITICAL)
+        if (row_of(hf_json_text(warning, "code"))->severity == HF_SEVERITY_CRITICAL &&
+            !hf_warning_is(warning, HF_WARNING_TWO_PRIMARIES)) /* this one serves */
             ret->instances[i].available = false;
     }
     /* An instance that is starting or moving has no warning, but clients cannot use it. */

@@ -46,28 +46,6 @@ static void fill_addresses(const struct hf_state *state, uint8_t self,
         name_former(state, i, copy);
 }
 
-/* False for an ordinary move or failover, which must not wait for another site. */
-static bool was_down(const struct hf_state *state, uint16_t i)
-{
-    uint16_t cause = state->instances[i].takeover.cause.code;
-    if (state->instances[i].takeover.online_ms)
-        return false; /* an early takeover, which the state does not show yet */
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
-        if (record->instance == i && record->type == HF_CHANGE_COPY &&
-            record->phase == HF_COPY_ADOPT)
-            return true;
-        if (record->instance != i || record->type != HF_CHANGE_PHASE)
-            continue;
-        if (record->phase == HF_STRANDED)
-            return true;
-        if (record->phase == HF_ONLINE)
-            break;
-    }
-    return cause == HF_REASON_REQUESTED_ONLINE || cause == HF_REASON_RETRY;
-}
-
 static void fill_replicated(const struct hf_state *state, uint16_t i, const uint16_t *members,
                             struct hf_driver_copy *copy)
 {
@@ -95,8 +73,7 @@ static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver
     (void)snprintf(copy->site, sizeof(copy->site), "%s%s%s", spec->site,
                    spec->site_more[0] ? "," : "", spec->site_more);
     copy->site_port = spec->site_port;
-    copy->site_ms = root->site_ms;
-    copy->unsure = root->unsure;
+    copy->own_site = hf_copy_site(state, i);
     copy->standby = root->standby;
     copy->proved = !root->lossy && state->format >= HF_FORMAT_FOURTH;
     copy->offered = root->offered;
@@ -135,7 +112,6 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->contested = hf_history_is_contested(state, i);
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
-    copy->was_down = action->step == HF_STEP_ENGINE_START && was_down(state, i);
     fill_site(state, i, copy);
     SET(copy->source, copy->leads && own->role == HF_COPY_FOLLOWS ? copy->site : root->address);
     SET(copy->credentials, root->copies.credentials);

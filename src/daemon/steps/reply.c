@@ -114,6 +114,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->found |= reply->copies.slots_ready ? HF_SAID_HAS_SLOTS : 0;
         ret->position =
             ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;
+    } else if (reply->op == HF_OP_ENGINE_SITE) {
+        hf_site_view_put(&reply->copies.other_site, ret);
     } else if (reply->op == HF_OP_ENGINE_STOP) {
         ret->position = reply->copies.applied;
     } else if (reply->op == HF_OP_HEARTBEAT) {

@@ -43,6 +43,7 @@ static const enum hf_driver_op ops[HF_STEPS] = {
     [HF_STEP_SOURCE_DISK] = HF_OP_DISK_ANSWERS,
     [HF_STEP_PROMOTE] = HF_OP_ENGINE_PROMOTE,
     [HF_STEP_STAMP] = HF_OP_STAMP,
+    [HF_STEP_SITE] = HF_OP_ENGINE_SITE,
 };
 
 static void copy(char *to, size_t size, const char *from)

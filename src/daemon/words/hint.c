@@ -108,6 +108,8 @@ static const struct hint hints[] = {
     {HF_REASON_JOIN_BUSY,
      "Wait until {node} is up. If it will not finish joining, run: holdfast node remove {node}"},
     {HF_REASON_WAITS_FOR, "To see the cause of the delay, run: holdfast why {other}"},
+    {HF_REASON_ASKS_SITE,
+     "If that site is down and was not promoted, run: holdfast promote {other}"},
     {HF_REASON_OPERATION_BUSY, "To wait for it, run: holdfast operation follow"},
     {HF_REASON_OPERATION_COMMITTED, "Let it finish. To stop it without an undo, add --force."},
     {HF_REASON_OPERATION_UNAVAILABLE, "For the state of its members, run: holdfast status"},

@@ -38,6 +38,8 @@ struct hf_engine_driver {
     const char *const *programs; /* process names of the server, for server/manual.h */
     /* Of a kind that is HF_CAN_COPY; its start goes by request->copy, too (server/copy.h). */
     void (*copies)(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
+    void (*watch_site)(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                       void *user);
     void (*promote)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     /* Why a stopped replica could not start as the primary, or NULL. Only reads its files. */
     const char *(*promotion_obstacle)(const struct hf_driver_request *request);

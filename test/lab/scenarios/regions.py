@@ -320,7 +320,7 @@ def test_regions_migrate_from_unmanaged_server(world):
         primary = west.wait_primary()
     expect(west.sql(primary, "SHOW work_mem") == "7MB", "the settings have moved too")
     world.in_node("db1", f"pg_ctlcluster --skip-systemctl-redirect {version} old start", timeout=DEADLINE_S)
-    wait_until(lambda: old in west.warnings().get("copy-amiss", ""), DEADLINE_S, "a second writer is reported")
+    wait_until(lambda: old in west.warnings().get("two-primaries", ""), DEADLINE_S, "a second writer is reported")
     west.configure("")
     west.holdfast("move", "orders")
     expect(west.wait_primary() != primary, "the instance works without the old server")

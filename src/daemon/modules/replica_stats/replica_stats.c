@@ -11,9 +11,11 @@
 
 #include "base/clock.h"
 #include "base/copy_differences.h"
+#include "base/cut.h"
 #include "config/member_settings.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/other_site.h"
 #include "daemon/words/reply.h"
 
 #define SETTLE_S 3u
@@ -242,6 +244,36 @@ static bool record(struct stats *stats, const struct hf_state *state, uint16_t i
     return other;
 }
 
+/* "failed_ms" and "untold_ms" are when a direction stopped working. Returns whether the text has
+ * changed. */
+static bool record_contact(struct stats *stats, const struct hf_state *state, uint16_t i,
+                           const struct hf_driver_reply *reply, uint64_t wall_ms)
+{
+    const struct hf_site_view *view = &reply->copies.other_site;
+    struct hf_contact_key key = hf_other_site_contact_key(state, i);
+    const json_t *received = json_object_get(stats->received, key.text);
+    const json_t *before = json_object_get(stats->pending, key.text);
+    before = before ? before : received;
+    bool same = hf_json_uint(before, "generation") == state->instances[i].generation &&
+                wall_ms < hf_json_uint(before, "at_ms") + 2 * HF_FIGURES_AGAIN_MS;
+    uint64_t failed_ms = same ? hf_json_uint(before, "failed_ms") : 0;
+    uint64_t untold_ms = same ? hf_json_uint(before, "untold_ms") : 0;
+    json_auto_t *json = json_pack("{s:o}", "text", hf_control_text(reply->text));
+    bool other = strcmp(hf_json_text(json, "text"), hf_json_text(before, "text")) != 0;
+    put(json, "id", view->site.id);
+    put(json, "term", view->site.term);
+    put(json, "role", view->site.role);
+    put(json, "facts", view->facts);
+    put(json, "failed_ms", !reply->text[0] ? 0 : failed_ms ? failed_ms : wall_ms);
+    bool untold = view->facts & HF_SITE_REACHED && !(view->facts & HF_SITE_TOLD);
+    put(json, "untold_ms", !untold ? 0 : untold_ms ? untold_ms : wall_ms);
+    put(json, "generation", state->instances[i].generation);
+    put(json, "at_ms", wall_ms);
+    if (json && (before != received || should_send(json, received)))
+        set(&stats->pending, key.text, json);
+    return other;
+}
+
 static void forget_others(json_t *all, const struct hf_state *state)
 {
     const char *name = NULL;
@@ -249,7 +281,9 @@ static void forget_others(json_t *all, const struct hf_state *state)
     void *next = NULL;
     json_object_foreach_safe(all, next, name, one)
     {
-        uint16_t i = hf_spec_find_instance(&state->spec, name);
+        char instance[HF_NAME_MAX];
+        hf_cut(instance, sizeof(instance), "%.*s", (int)strcspn(name, "/"), name);
+        uint16_t i = hf_spec_find_instance(&state->spec, instance);
         if (i == HF_INSTANCE_NONE || state->instances[i].copy.role == HF_COPY_NONE)
             (void)json_object_del(all, name);
     }
@@ -342,6 +376,11 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
 {
     struct stats *stats = HF_STATE(host, replica_stats);
     const struct hf_state *state = hf_core_state(host->core);
+    if (reply->op == HF_OP_ENGINE_SITE && reply->status == HF_DRV_OK &&
+        record_contact(stats, state, instance, reply, hf_wall_ms()))
+        hf_log_at(hf_warning_if(reply->text[0]), "%s: other site: %s",
+                  state->spec.instances[instance].name,
+                  reply->text[0] ? reply->text : "every address answers");
     if (reply->op != HF_OP_ENGINE_COPIES)
         return;
     struct hf_driver_reply shown = *reply;

@@ -235,7 +235,9 @@ struct hf_source {
     char conninfo[HF_CONNINFO_MAX + 128];
     unsigned asked;    /* questions of the look under way that are answered */
     uint64_t until_ms; /* that look is given up then; 0 = there is none */
-    uint64_t system, position, promoted_ms;
+    bool watches;      /* it is one of several, and only its statement is of interest */
+    uint64_t system, position;
+    struct hf_site site;
     unsigned timeline;
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */
@@ -250,6 +252,9 @@ struct hf_source {
 /* Rereads the credentials. For the other site, each failed query selects another address. */
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address);
+/* The same for one address of the other site, whether or not its server leads. */
+void hf_source_init_watch(struct hf_source *source, const struct hf_driver_request *request,
+                          struct hf_site_address address);
 /* HF_ANSWER_NOT_YET: the next call goes on. After HF_ANSWER_YES the connection is open. */
 enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms);
 void hf_source_close(struct hf_source *source);
@@ -271,9 +276,6 @@ int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t time
                       const char *bytes, size_t length);
 /* Whether a member that needs a rebuild can be copied from it. */
 bool hf_source_is_upstream(const struct hf_source *source);
-/* The other site was promoted after this one; and it serves. */
-bool hf_source_is_later(const struct hf_source *source, uint64_t own_system);
-bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);
 
 /* copy_slots.c: drops those that nobody needs or that keep too much; spared: set of members. */
 void hf_postgresql_tend_slots(const struct hf_driver_request *request,
@@ -296,6 +298,8 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
                         void *user);
 void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
                           void *user);
+void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                              void *user);
 void hf_postgresql_promote(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 
 #endif

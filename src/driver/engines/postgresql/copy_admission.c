@@ -32,7 +32,7 @@
  * is ended last. */
 #define END_SENDERS \
     "SELECT count(pg_terminate_backend(pid)) FROM (SELECT pid FROM pg_stat_replication " \
-    "WHERE application_name !~ '^holdfast' OR application_name = '" HF_SYNC_APPLICATION "' " \
+    "WHERE application_name !~ '^holdfast(?!-site )' OR application_name = '" HF_SYNC_APPLICATION "' " \
     "ORDER BY state = 'backup', backend_start DESC LIMIT greatest(0, " \
     "CASE WHEN EXISTS (SELECT " REQUESTS(NEEDS_SENDER) ") THEN 3 " \
     "WHEN %s AND " FREE("max_wal_senders", "walsender") " = 0 THEN 3 ELSE 0 END - " \

@@ -31,7 +31,6 @@
 #define STEADY_MS 300u /* it has kept up for so long before it is called near */
 #define TAKES_MS 3000u /* a reload */
 #define TELL_MS 1000u
-#define SITE_MS 2000u
 #define PROMOTED_MS 3000u /* for replicas to attach to a new primary */
 #define ACCESS_MS 5000u
 #define CLAIMED_MS 2500u /* longer than the pause between two claims of a slot */
@@ -60,15 +59,13 @@ struct proof {
 struct lead {
     const struct hf_driver_request *request;
     struct hf_connection main, probe;
-    struct hf_source site;
     struct hf_audit audit;
     struct hf_driver_reply reply;
     struct hf_strbuf question;
     uint64_t facts[FIRST_OTHER + EACH * HF_MEMBERS_MAX];
     struct other other[HF_MEMBERS_MAX];
-    uint64_t reloaded_ms, site_ms, access_ms, claimed_ms;
-    bool was_in_force, superseded;
-    bool rival;   /* a former primary that Holdfast does not manage is running again */
+    uint64_t reloaded_ms, access_ms, claimed_ms;
+    bool was_in_force;
     bool changed; /* this stream has given the server another set to wait for */
     char raised[HF_DRIVER_TEXT_MAX], unreadable[HF_DRIVER_TEXT_MAX];
     struct proof proof;
@@ -481,33 +478,6 @@ static bool site_streams(const struct lead *lead)
     return lead->reply.copies.of[HF_SITE_INDEX(lead->request->copy.replicated)].streams;
 }
 
-/* One that follows does not serve. */
-static uint64_t ask_site(struct lead *lead, uint64_t now_ms, bool all)
-{
-    if (all)
-        lead->reply.copies.site_ready =
-            site_streams(lead) && ask(lead, HF_SITE_READY_SQL) && lead->main.value[0];
-    if (lead->request->copy.site[0] && !site_streams(lead) && now_ms >= lead->site_ms) {
-        if (!lead->site.until_ms)
-            hf_source_init(&lead->site, lead->request, lead->request->copy.site);
-        enum hf_answer answer = hf_source_look(&lead->site, now_ms + 5);
-        if (answer == HF_ANSWER_YES)
-            lead->superseded = hf_source_supersedes(&lead->site, lead->facts[SYSTEM]);
-        if (answer != HF_ANSWER_NOT_YET) {
-            lead->rival = answer == HF_ANSWER_YES && lead->site.serves &&
-                          lead->site.system == lead->facts[SYSTEM] &&
-                          hf_site_is_unmanaged(&lead->site);
-            hf_source_close(&lead->site);
-            lead->site_ms = now_ms + SITE_MS;
-        }
-    }
-    if (lead->rival && !site_streams(lead))
-        hf_cut(lead->reply.text, sizeof(lead->reply.text),
-               "the former primary at %s accepts writes, which this instance does not get; stop it",
-               lead->site.address.text);
-    return lead->superseded ? HF_SAID_OTHER_SITE : 0;
-}
-
 static void maintain_access(struct lead *lead, uint64_t now_ms)
 {
     struct hf_error error;
@@ -562,7 +532,10 @@ static uint64_t one_round(struct lead *lead, bool all)
                lead->unreadable[0] ? lead->unreadable
                : lead->raised[0]   ? lead->raised
                                    : lead->audit.stale);
-    return said | ask_site(lead, now_ms, all);
+    if (all)
+        lead->reply.copies.site_ready =
+            site_streams(lead) && ask(lead, HF_SITE_READY_SQL) && lead->main.value[0];
+    return said;
 }
 
 void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -591,6 +564,5 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
     hf_connection_close(&lead.main);
     hf_connection_close(&lead.probe);
     hf_connection_close(&lead.audit.scan);
-    hf_source_close(&lead.site);
     hf_strbuf_release(&lead.question);
 }

@@ -3,8 +3,8 @@
  * configuration includes it (profile.c); it stands in /run, so nothing of it travels with the data.
  *
  * A primary tells two things to who follows it, as settings that SHOW reads over a replication
- * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, when its
- * site became the one that serves. The second is still told after that site was demoted.
+ * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, its
+ * site's statement (core/replication/site.h), which replicas make too.
  * holdfast.standby lets the other site find a standby's leader, and carries a switchover's offer.
  */
 #include <errno.h>
@@ -152,8 +152,8 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
 
 static void add_standby_leader(const struct hf_driver_copy *copy, struct hf_strbuf *out)
 {
-    hf_strbuf_addf(out, "holdfast.promoted = '%" PRIu64 "'\nholdfast.standby = '%" PRIu64 "%s'\n",
-                   copy->site_ms, copy->demoted_at, copy->offered ? " offered" : "");
+    hf_strbuf_addf(out, "holdfast.standby = '%" PRIu64 "%s'\n", copy->demoted_at,
+                   copy->offered ? " offered" : "");
 }
 
 /* Logical consumers with a failover slot get a change only when every awaited replica has it.
@@ -183,10 +183,9 @@ static void add_leading(const struct hf_driver_request *request, const char *beg
     }
     hf_catch_up_publish(request, out);
     /* No reader puts off its promotion. */
-    hf_strbuf_addf(out,
-                   "max_standby_streaming_delay = 0\nmax_standby_archive_delay = 0\n"
-                   "holdfast.promoted = '%" PRIu64 "'\n" BEGAN "%.*s'\n",
-                   request->copy.site_ms, (int)strspn(began, "0123456789 "), began);
+    hf_strbuf_addf(
+        out, "max_standby_streaming_delay = 0\nmax_standby_archive_delay = 0\n" BEGAN "%.*s'\n",
+        (int)strspn(began, "0123456789 "), began);
 }
 
 /* Commits wait only once the checkpointer has seen a value in synchronous_standby_names, which can
@@ -199,8 +198,7 @@ static void add_member(const struct hf_driver_request *request, bool attach, str
     hf_strbuf_add(out, "'\n");
     if (request->copy.role != HF_COPY_FOLLOWS)
         return;
-    hf_strbuf_add(out, "synchronous_standby_names = '" HF_COPY_PREFIX "none'\n"
-                       "holdfast.promoted = ''\n" BEGAN "'\n");
+    hf_strbuf_add(out, "synchronous_standby_names = '" HF_COPY_PREFIX "none'\n" BEGAN "'\n");
     if (!attach)
         hf_strbuf_addf(out, DETACHED, request->copy.delay_ms);
 }
@@ -229,7 +227,8 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         hf_strbuf_addf(&out, "%.*s\n", (int)strcspn(unreadable, "\n"), unreadable);
     const char *was = strstr(before, BEGAN);
     if (copy->role != HF_COPY_NONE)
-        hf_strbuf_add(&out, "hot_standby = on\n");
+        hf_strbuf_addf(&out, "hot_standby = on\nholdfast.promoted = '%s'\n",
+                       hf_site_format(&copy->own_site).text);
     if (copy->replicated)
         add_member(request, attach, &out);
     if (copy->role == HF_COPY_FOLLOWS && copy->leads)

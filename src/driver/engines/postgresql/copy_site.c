@@ -7,6 +7,8 @@
  * Failure mode: the file cannot be written -> the previous address stays in use, and the search
  * continues.
  */
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/cut.h"
@@ -19,7 +21,7 @@
 
 static unsigned misses; /* addresses that this process has tried since the last answer */
 
-static unsigned count_addresses(const char *list)
+unsigned hf_site_count(const char *list)
 {
     unsigned count = 1;
     for (const char *comma = strchr(list, ','); comma; comma = strchr(comma + 1, ','))
@@ -27,10 +29,10 @@ static unsigned count_addresses(const char *list)
     return count;
 }
 
-static struct hf_site_address address_at(const char *list, unsigned index)
+struct hf_site_address hf_site_address_at(const char *list, unsigned index)
 {
     struct hf_site_address ret = {""};
-    for (index %= count_addresses(list); index; index--)
+    for (index %= hf_site_count(list); index; index--)
         list += strcspn(list, ",") + 1;
     hf_cut(ret.text, sizeof(ret.text), "%.*s", (int)strcspn(list, ","), list);
     return ret;
@@ -40,13 +42,13 @@ static unsigned saved_index(const struct hf_driver_request *request)
 {
     char directory[HF_DRIVER_PATH_MAX];
     struct hf_site_address saved;
-    unsigned count = count_addresses(request->copy.site);
+    unsigned count = hf_site_count(request->copy.site);
     if (count == 1 || hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
         hf_server_read_file(request->engine.user, directory, ADDRESS_FILE, saved.text,
                             sizeof(saved.text)) < 0)
         return 0;
     for (unsigned index = 0; index < count; index++) {
-        if (strcmp(address_at(request->copy.site, index).text, saved.text) == 0)
+        if (strcmp(hf_site_address_at(request->copy.site, index).text, saved.text) == 0)
             return index;
     }
     return 0;
@@ -62,6 +64,25 @@ static void save(const struct hf_driver_request *request, const char *address)
         (void)hf_server_write_own(request->instance, &user, ADDRESS_FILE, &text);
 }
 
+struct hf_site_statement hf_site_format(const struct hf_site *site)
+{
+    struct hf_site_statement ret;
+    hf_cut(ret.text, sizeof(ret.text), "%" PRIu64 " %" PRIu64 " %u", site->term, site->id,
+           site->role);
+    return ret;
+}
+
+struct hf_site hf_site_parse(const char *text)
+{
+    char *rest = NULL;
+    uint64_t term = strtoull(text, &rest, 10);
+    uint64_t id = strtoull(rest, &rest, 10);
+    uint64_t role = strtoull(rest, NULL, 10);
+    if (term >= HF_SITE_NUMBER_MAX || id >= HF_SITE_NUMBER_MAX || role >= HF_SITE_ROLES)
+        return (struct hf_site){0};
+    return (struct hf_site){id, term, (uint8_t)role};
+}
+
 bool hf_site_is(const struct hf_driver_copy *copy, const char *address)
 {
     return copy->site[0] && strcmp(address, copy->site) == 0;
@@ -69,12 +90,13 @@ bool hf_site_is(const struct hf_driver_copy *copy, const char *address)
 
 struct hf_site_address hf_site_resolve(const struct hf_driver_request *request, const char *address)
 {
-    return address_at(address, hf_site_is(&request->copy, address) ? saved_index(request) : 0);
+    return hf_site_address_at(address,
+                              hf_site_is(&request->copy, address) ? saved_index(request) : 0);
 }
 
 struct hf_site_address hf_site_candidate(const struct hf_driver_request *request)
 {
-    return address_at(request->copy.site, saved_index(request) + misses);
+    return hf_site_address_at(request->copy.site, saved_index(request) + misses);
 }
 
 void hf_site_missed(void)
@@ -84,12 +106,16 @@ void hf_site_missed(void)
 
 /* A server that says nothing about its role is the only one, or one that Holdfast does not manage.
  */
+bool hf_site_leads(const struct hf_source *source)
+{
+    return source->serves || source->role == HF_SOURCE_STANDBY_LEADER ||
+           (source->role == HF_SOURCE_UNSTATED && hf_site_count(source->request->copy.site) == 1);
+}
+
 bool hf_site_accept(const struct hf_source *source)
 {
     const struct hf_driver_request *request = source->request;
-    bool leads = source->serves || source->role == HF_SOURCE_STANDBY_LEADER ||
-                 (source->role == HF_SOURCE_UNSTATED && count_addresses(request->copy.site) == 1);
-    if (!leads)
+    if (!hf_site_leads(source))
         return false;
     if (strcmp(source->address.text, hf_site_resolve(request, request->copy.site).text) != 0)
         save(request, source->address.text);

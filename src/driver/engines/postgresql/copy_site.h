@@ -11,13 +11,23 @@
 
 /* Whether `address` is that list. */
 bool hf_site_is(const struct hf_driver_copy *copy, const char *address);
+unsigned hf_site_count(const char *list);
+struct hf_site_address hf_site_address_at(const char *list, unsigned index);
+/* A site's statement is "TERM ID ROLE". Earlier releases write and read only the first number. */
+struct hf_site_statement {
+    char text[48];
+};
+struct hf_site_statement hf_site_format(const struct hf_site *site);
+struct hf_site hf_site_parse(const char *text);
+/* Whether the server that has just answered leads its site. */
+bool hf_site_leads(const struct hf_source *source);
 /* For the list, the address of the leader that answered last. Otherwise `address` itself. */
 struct hf_site_address hf_site_resolve(const struct hf_driver_request *request,
                                        const char *address);
 /* The address to ask next. It changes after each call of hf_site_missed. */
 struct hf_site_address hf_site_candidate(const struct hf_driver_request *request);
 void hf_site_missed(void);
-/* Whether the server that has just answered leads its site. hf_site_resolve then returns it. */
+/* Returns hf_site_leads. If that is true, hf_site_resolve returns this server from now on. */
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);

@@ -27,17 +27,15 @@ static const char *const questions[QUESTIONS] = {"SHOW in_hot_standby", "IDENTIF
                                                  "SHOW holdfast.promoted", "SHOW holdfast.began",
                                                  "SHOW holdfast.standby"};
 
-void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
-                    const char *address)
+static void init(struct hf_source *source, const struct hf_driver_request *request,
+                 const char *address, struct hf_site_address one)
 {
     struct hf_error error;
     char conninfo[HF_CONNINFO_MAX];
-    *source = (struct hf_source){.request = request};
+    *source = (struct hf_source){.request = request, .address = one};
     hf_connection_init(&source->connection);
     source->connection.conninfo = source->conninfo;
-    if (hf_site_is(&request->copy, address))
-        source->address = hf_site_candidate(request);
-    const char *host = source->address.text[0] ? source->address.text : address;
+    const char *host = one.text[0] ? one.text : address;
     source->refuses = hf_postgresql_conninfo_at(request, address, host, conninfo, &error) < 0;
     if (source->refuses)
         hf_cut(source->text, sizeof(source->text), "%s", error.text);
@@ -46,6 +44,21 @@ void hf_source_init(struct hf_source *source, const struct hf_driver_request *re
             source->conninfo, sizeof(source->conninfo),
             "%s replication=true application_name=holdfast keepalives_idle=5 keepalives_interval=2",
             conninfo);
+}
+
+void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
+                    const char *address)
+{
+    bool site = hf_site_is(&request->copy, address);
+    init(source, request, address,
+         site ? hf_site_candidate(request) : (struct hf_site_address){""});
+}
+
+void hf_source_init_watch(struct hf_source *source, const struct hf_driver_request *request,
+                          struct hf_site_address address)
+{
+    init(source, request, request->copy.site, address);
+    source->watches = true;
 }
 
 void hf_source_close(struct hf_source *source)
@@ -103,7 +116,7 @@ static void take(struct hf_source *source, const char *value)
     } else if (source->asked == STANDBY) {
         source->serves = strcmp(value, "on") != 0;
     } else if (source->asked == PROMOTED) {
-        source->promoted_ms = strtoull(value, NULL, 10);
+        source->site = hf_site_parse(value);
     } else if (source->asked == ROLE) {
         char *rest = NULL;
         source->demoted_at = strtoull(value, &rest, 10);
@@ -131,6 +144,10 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
     unsigned count = source->address.text[0] ? QUESTIONS : ROLE;
     enum hf_answer answer = reach(source, until_ms);
     for (; answer == HF_ANSWER_YES && source->asked < count; source->asked++) {
+        /* The other server logs an error for each setting that it lacks. */
+        if (source->watches &&
+            (source->asked == BEGAN || (source->asked == ROLE && source->serves)))
+            continue;
         answer = hf_connection_ask(connection, questions[source->asked], until_ms);
         if (answer == HF_ANSWER_NOT_YET)
             break;
@@ -142,7 +159,7 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
         return answer;
     if (answer != HF_ANSWER_YES)
         return failed(source, answer == HF_ANSWER_NOT_YET);
-    if (source->address.text[0] && !hf_site_accept(source)) {
+    if (source->address.text[0] && !source->watches && !hf_site_accept(source)) {
         hf_cut(connection->text, sizeof(connection->text),
                "%s is a replica at the other site, and no primary has answered",
                source->address.text);
@@ -342,14 +359,4 @@ int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t time
 bool hf_source_is_upstream(const struct hf_source *source)
 {
     return source->serves || (source->request->copy.standby && !source->request->copy.leads);
-}
-
-bool hf_source_is_later(const struct hf_source *source, uint64_t own_system)
-{
-    return source->system == own_system && source->promoted_ms > source->request->copy.site_ms;
-}
-
-bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system)
-{
-    return source->serves && hf_source_is_later(source, own_system);
 }

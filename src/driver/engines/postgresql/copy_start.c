@@ -3,10 +3,8 @@
  *
  * A replica: its data is described to the gate, and each verdict is carried out or answered with
  * the missing measurement. Nothing is moved or removed before the source has answered and can read
- * its files. A primary: it is whole; and after a cold start the other site has said that it was not
- * promoted, for however long that takes. Failure modes: the gate retains the data -> hf_data_said;
- * the other site serves -> HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it
- * waits, and says why.
+ * its files. A primary: it is whole. Failure modes: the gate retains the data -> hf_data_said; a
+ * source that does not answer, or refuses -> it waits, and says why.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -52,8 +50,6 @@ static bool fail(struct start *start, uint64_t said, const char *text)
     return false;
 }
 
-enum slot { NO_SLOT, ANY_SLOT, NEW_SLOT };
-
 /* Whether the member starts with its present data, because a new copy has no source. */
 static bool is_without_source(const struct start *start)
 {
@@ -61,22 +57,23 @@ static bool is_without_source(const struct start *start)
 }
 
 /* Another node would fare no better, and a file that is put right counts at once. */
-static bool wait_for(struct start *start, const char *address, const char *what, enum slot slot)
+static bool wait_for_source(struct start *start, bool new_slot)
 {
     struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_CONNECTING};
-    hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "connecting to %s", what);
+    hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "connecting to the primary");
     while (start->send(start->user, &reply) >= 0) {
-        hf_source_init(&start->source, start->request, address);
+        hf_source_init(&start->source, start->request, start->request->copy.source);
         bool answers = hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES;
         start->data.source_silent = !answers && start->request->copy.leads;
         if (is_without_source(start))
             return false;
-        if (answers && (slot != NEW_SLOT || hf_source_is_readable(&start->source, false)) &&
-            (slot == NO_SLOT || hf_source_slot(&start->source, slot == NEW_SLOT)))
+        if (answers && (!new_slot || hf_source_is_readable(&start->source, false)) &&
+            hf_source_slot(&start->source, new_slot))
             return true;
         hf_source_close(&start->source);
         reply.finding = HF_FINDING_START_BLOCKED;
-        hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for %s: %s", what, start->source.text);
+        hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for the primary: %s",
+                      start->source.text);
         uint64_t again_ms = hf_monotonic_ms() + AGAIN_MS;
         hf_source_request_sender(&start->source);
         hf_process_sleep(again_ms);
@@ -188,7 +185,7 @@ static bool may_be_other_database(const struct start *start)
 static bool measure(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
+    if (!is_on_its_disk(start) || !wait_for_source(start, true))
         return false;
     start->version = PQserverVersion(start->source.connection.pg) / 10000;
     start->from_unmanaged = hf_site_is_unmanaged(&start->source);
@@ -250,7 +247,7 @@ static bool build(struct start *start, struct hf_data_verdict verdict)
 /* False if the start was cancelled. Leaves the connection open. */
 static bool connect_to_source(struct start *start)
 {
-    if (!wait_for(start, start->request->copy.source, "the primary", ANY_SLOT))
+    if (!wait_for_source(start, false))
         return false;
     if (is_other_database(start))
         start->data.relation = HF_RELATION_UNRELATED;
@@ -445,47 +442,10 @@ static bool prepare_copy(struct start *start)
            (is_without_source(start) && become_copy(start));
 }
 
-/* One that was promoted and is demoted again has commits that this one lacks all the same, unless
- * it was made anew from this one: then it has no timeline of its own. */
-static bool ask_site(struct start *start, const struct hf_postgresql_control *own)
-{
-    const char *site = start->request->copy.site;
-    struct hf_source *source = &start->source;
-    for (bool heard = false;; heard = hf_source_look(source, UINT64_MAX) == HF_ANSWER_YES) {
-        if (!heard &&
-            !wait_for(start, site, "the other site, which may have been promoted", NO_SLOT))
-            return false;
-        hf_source_close(source);
-        if (!hf_source_is_later(source, own->system) ||
-            (!source->serves && source->timeline <= own->timeline))
-            return true;
-        if (source->serves)
-            return fail(start, HF_SAID_OTHER_SITE, "the other site is the primary");
-        if (hf_copy_tell(start->send, start->user, "%s",
-                         "the other site was promoted and then demoted, so it has newer data; "
-                         "promote that site again, then run `holdfast recopy` here") < 0)
-            return fail(start, 0, "the start was cancelled");
-        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
-    }
-}
-
-/* Asks once. Unlike a cold start, this start continues if the other site does not answer. */
-static bool site_was_promoted(struct start *start)
-{
-    const struct hf_driver_copy *copy = &start->request->copy;
-    if (!copy->site[0])
-        return false;
-    hf_source_init(&start->source, start->request, copy->site);
-    bool answers = hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES;
-    hf_source_close(&start->source);
-    return answers && start->source.promoted_ms > copy->site_ms;
-}
-
 static bool prepare_primary(struct start *start, bool *ret_promote)
 {
     const struct hf_driver_request *request = start->request;
     enum hf_copy_found found = hf_copy_data_look(request);
-    struct hf_postgresql_control control;
     if (request->copy.data == HF_DATA_CREATE &&
         (found == HF_FOUND_NOTHING || found == HF_FOUND_HALF))
         return (hf_ship_check_unused(request->engine.backups, &start->error) == 0 &&
@@ -504,17 +464,7 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
         (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
     if (*ret_promote && hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE))
         return fail(start, 0, HF_WAL_DAMAGED_TEXT);
-    bool asks = request->copy.unsure || (request->copy.was_down && site_was_promoted(start));
-    /* A site that was never promoted finds the original of a replica that it is to adopt. */
-    if (*ret_promote && !request->copy.site_ms && start->source.serves && !is_other_database(start))
-        return fail(start, HF_SAID_OTHER_SITE, "the other site is the primary");
-    if (!asks)
-        return true;
-    if (hf_postgresql_ask_control(&request->engine, &control) < 0)
-        return fail(
-            start, 0,
-            "cannot read pg_control, which is needed to check whether the other site was promoted");
-    return ask_site(start, &control);
+    return true;
 }
 
 /* A failure would make the next member copy the database too, with the same result. */

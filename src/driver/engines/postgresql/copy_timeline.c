@@ -17,6 +17,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
+#define ASK_SITE_MS 1000U
 #define PAGE_ADDRESS 8U  /* offset in the page header */
 #define PROVED " proved" /* ends the comment of a promotion that kept every acknowledged commit */
 
@@ -185,11 +186,33 @@ bool hf_postgresql_promotions_proved(struct hf_source *source)
            all_proved(history.data, hf_postgresql_timelines(&source->request->engine).written);
 }
 
+/* Whether the other site's primary lacks the local timeline. Callers poll, so the answer is kept.
+ */
+static bool is_abandoned(const struct hf_driver_request *request)
+{
+    static struct hf_source site;
+    static uint64_t next_ms;
+    static bool abandoned;
+    uint64_t fork = 0;
+    if (hf_monotonic_ms() < next_ms)
+        return abandoned;
+    hf_source_init(&site, request, request->copy.site);
+    bool serves = hf_source_look(&site, UINT64_MAX) == HF_ANSWER_YES && site.serves;
+    enum hf_lineage lineage = serves ? hf_postgresql_lineage(&site, &fork) : HF_LINEAGE_UNKNOWN;
+    hf_source_close(&site);
+    abandoned = lineage == HF_LINEAGE_BRANCH || lineage == HF_LINEAGE_AMBIGUOUS;
+    next_ms = hf_monotonic_ms() + ASK_SITE_MS;
+    return abandoned;
+}
+
+/* A standby's leader never reaches a timeline that this site created while it was promoted. */
 bool hf_source_can_reject(const struct hf_source *source)
 {
-    return source->serves ||
-           (hf_source_is_upstream(source) &&
-            source->timeline > hf_postgresql_timelines(&source->request->engine).written);
+    const struct hf_driver_request *request = source->request;
+    if (source->serves || !hf_source_is_upstream(source))
+        return source->serves;
+    uint32_t own = hf_postgresql_timelines(&request->engine).written;
+    return source->timeline > own || (own > 1 && is_abandoned(request));
 }
 
 struct timeline_switch {

@@ -31,6 +31,7 @@ driver_sources += files(
   'copy_senders.c',
   'copy_settings.c',
   'copy_site.c',
+  'copy_site_watch.c',
   'copy_slots.c',
   'copy_source.c',
   'copy_space.c',

@@ -48,6 +48,7 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .remember = hf_postgresql_remember,
     .warm = hf_postgresql_warm,
     .copies = copies,
+    .watch_site = hf_postgresql_watch_site,
     .promote = hf_postgresql_promote,
     .promotion_obstacle = promotion_obstacle,
     .inspect = hf_server_inspect,

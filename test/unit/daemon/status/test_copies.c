@@ -353,7 +353,6 @@ static void a_primary_that_waits_for_the_other_site(void **unused)
     decide(MSGBOX, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE, 1, 0);
     state->instances[MSGBOX].phase = HF_RECOVERING;
     HAS(warning("site-unheard"), "hint", "holdfast promote msgbox");
-    HAS(warning("site-unheard"), "hint", "this site: never");
     assert_string_equal(typed(MSGBOX), "seconds and transactions not known");
 }
 

@@ -41,6 +41,19 @@ static void tell(uint8_t node, struct hf_driver_copies copies)
     HF_NOTIFY(host, describe, host, &input);
 }
 
+static void see(enum hf_site_role role, uint64_t term, uint8_t facts, const char *failure)
+{
+    struct hf_driver_reply reply = {.op = HF_OP_ENGINE_SITE, .more = true};
+    reply.copies.other_site =
+        (struct hf_site_view){{0, term, (uint8_t)role}, facts | HF_SITE_ASKED};
+    (void)snprintf(reply.text, sizeof(reply.text), "%s", failure);
+    fake.wall_ms = input.wall_ms;
+    HF_NOTIFY(host, observe, host, slot(DB1), &reply);
+    fake_tick(host);
+    (void)fake_deliver(DB1);
+    HF_NOTIFY(host, describe, host, &input);
+}
+
 static const json_t *ask(enum hf_control_verb verb, uint16_t i, struct hf_control_request request)
 {
     request.verb = verb;
@@ -176,8 +189,35 @@ static void a_switchover_needs_a_ready_site(void **unused)
     assert_null(ASK(DEMOTE, ORDERS, 0));
     assert_int_equal(event.verb, HF_VERB_DEMOTE);
     TELL(DB1, .position = 100 * MIB, .site_ready = true, .of[0].streams = true);
+    see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: certificate verify failed");
+    expect_text(ASK(DEMOTE, ORDERS, .switchover = true), "text", "certificate verify failed");
+    see(HF_SITE_STANDBY, 0, HF_SITE_REACHED, "");
     assert_null(ASK(DEMOTE, ORDERS, .switchover = true));
     assert_int_equal(event.verb, HF_VERB_HAND_OVER);
+}
+
+static void a_broken_direction_is_a_warning(void **unused)
+{
+    (void)unused;
+    for (unsigned second = 0; second <= 10; second++, input.wall_ms += 1000) {
+        TELL(DB1, .position = 100 * MIB, .of[0].streams = true);
+        see(HF_SITE_STANDBY, 0, HF_SITE_REACHED, "10.9.0.3: connection refused");
+        assert_int_equal(warns("site-unreachable"), second == 10);
+    }
+    assert_non_null(strstr(advice("site-unreachable", "text"), "10.9.0.3: connection refused"));
+}
+
+static void two_primaries_are_critical(void **unused)
+{
+    (void)unused;
+    state->instances[ORDERS].copy.site_term = 2;
+    see(HF_SITE_STANDBY, 1, HF_SITE_REACHED, "");
+    assert_false(warns("two-primaries"));
+    see(HF_SITE_SERVES, 1, HF_SITE_REACHED, "");
+    assert_int_equal(hf_code_severity("two-primaries"), HF_SEVERITY_CRITICAL);
+    assert_non_null(strstr(advice("two-primaries", "hint"), "This site was promoted later"));
+    see(HF_SITE_UNKNOWN, 0, HF_SITE_STRANGER, "");
+    assert_non_null(strstr(advice("two-primaries", "hint"), "cannot tell"));
 }
 
 static void a_switchover_ends_when_the_other_site_serves(void **unused)
@@ -190,6 +230,8 @@ static void a_switchover_ends_when_the_other_site_serves(void **unused)
     demote();
     expect_text(end_of(&follow), "text", "run at that site: holdfast promote orders");
     follow.hands_over = state->instances[ORDERS].copy.offered = true;
+    expect_text(end_of(&follow), "text", "is not known to accept writes");
+    state->instances[slot(DB1)].since_ms = input.wall_ms - 29000;
     assert_null(end_of(&follow));
     TELL(DB1, .streams = true, .source_rests = true, .rested_ms = input.wall_ms, .position = 1000,
          .source_position = 1000);
@@ -211,6 +253,19 @@ static void a_demotion_that_is_rolled_back_fails(void **unused)
     enter(DB1, HF_ONLINE);
     assert_string_equal(str(end_of(&follow), "code"), "not-demoted");
     expect_text(end_of(&follow), "text", "rolled back");
+}
+
+static void a_primary_that_cannot_start_is_demoted_anyway(void **unused)
+{
+    struct hf_control_follow follow;
+    (void)unused;
+    state->instances[slot(DB1)].phase = HF_STRANDED;
+    state->instances[slot(DB1)].owner = HF_NODE_NONE;
+    assert_string_equal(str(ASK(DEMOTE, ORDERS, 0), "code"), "in-transition");
+    expect_text(ASK(DEMOTE, ORDERS, .anyway = true, .dry_run = true), "text", "keep its data");
+    hf_control_follow_begin(&follow, HF_CONTROL_DEMOTE, ORDERS, HF_NODE_NONE, state);
+    decide(DB1, HF_COPY_KEEP, HF_REASON_OTHER_SITE_SERVES, 0);
+    expect_text(end_of(&follow), "text", "holdfast recopy orders");
 }
 
 static void promote_needs_no_confirmation_after_a_demotion(void **unused)
@@ -386,8 +441,11 @@ int main(void)
         SITE_TEST(the_standby_warns_of_lag_and_of_a_broken_link),
         SITE_TEST(the_primary_site_warns_too),
         SITE_TEST(a_switchover_needs_a_ready_site),
+        SITE_TEST(a_broken_direction_is_a_warning),
+        SITE_TEST(two_primaries_are_critical),
         SITE_TEST(a_switchover_ends_when_the_other_site_serves),
         SITE_TEST(a_demotion_that_is_rolled_back_fails),
+        SITE_TEST(a_primary_that_cannot_start_is_demoted_anyway),
         SITE_TEST(promote_needs_no_confirmation_after_a_demotion),
         SITE_TEST(promote_chooses_the_eligible_member_with_the_most_log),
         SITE_TEST(the_loss_survives_a_change_of_leader),

@@ -212,20 +212,6 @@ static void data_that_the_primary_has_lost_is_retained(void **unused)
     }
 }
 
-static void a_replica_is_not_adopted_while_its_original_serves(void **unused)
-{
-    (void)unused;
-    start_members(2);
-    crash(B);
-    assign(B, 0);
-    members[B].copy.was_down = true;
-    (void)snprintf(members[B].copy.site, sizeof(members[B].copy.site), "%s", members[A].address);
-    assert_false(try_start(B, HF_DATA_SPARE));
-    assert_int_equal(last.copies.said, HF_SAID_OTHER_SITE);
-    crash(A);
-    start(B, HF_DATA_SPARE);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -240,7 +226,6 @@ static int tests(void)
         TEST(data_is_erased_first_only_without_space),
         TEST(a_full_wal_volume_is_emptied_first),
         TEST(data_that_the_primary_has_lost_is_retained),
-        TEST(a_replica_is_not_adopted_while_its_original_serves),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
     int failed = cmocka_run_group_tests(list, NULL, NULL);

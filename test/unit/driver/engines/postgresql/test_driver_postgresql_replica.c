@@ -233,11 +233,10 @@ static int keep_reply(void *user, const struct hf_driver_reply *reply)
     return 0;
 }
 
-static void an_unknown_control_file_does_not_skip_the_site_check(void **unused)
+static void an_unknown_control_file_is_read_with_pg_controldata(void **unused)
 {
     (void)unused;
     struct hf_postgresql_control known, asked;
-    bool promote;
     server_must_stop(&primary);
     assert_int_equal(hf_postgresql_read_control(&primary.engine, &known), 0);
     overwrite(&primary, "global/pg_control", 8, 9900);
@@ -257,9 +256,6 @@ static void an_unknown_control_file_does_not_skip_the_site_check(void **unused)
     hf_postgresql_start(&newer, keep_reply, &last);
     assert_int_equal(last.status, HF_DRV_NO_ENGINE);
     assert_int_equal(last.error, EPROTONOSUPPORT);
-    server_remove(&primary, "global/pg_control");
-    primary.copy.unsure = true;
-    assert_false(hf_postgresql_copy_prepare(&primary, forward, &(int){-1}, &promote, &last));
 }
 
 static void old_minor_versions_start_unprotected(void **unused)
@@ -288,7 +284,7 @@ static int tests(void)
         TEST(the_age_of_a_prepared_transaction_is_reported),
         TEST(a_stuck_consumer_does_not_block_a_stop),
         TEST(a_stuck_archiver_does_not_block_a_stop),
-        TEST(an_unknown_control_file_does_not_skip_the_site_check),
+        TEST(an_unknown_control_file_is_read_with_pg_controldata),
         cmocka_unit_test(old_minor_versions_start_unprotected),
     };
     return cmocka_run_group_tests(all, NULL, NULL);

@@ -1,0 +1,261 @@
+/* pair.c - the connections between two real clusters, and what must hold between them (I19). */
+#include "pair.h"
+
+#define SLICE_US (50 * SIM_MS)
+#define YIELD_US (5 * SIM_S)
+
+static struct sim_side *side_of(const struct sim_world *world)
+{
+    struct sim_pair *pair = world->family->site.pair;
+    return &pair->side[pair->side[1].world == world];
+}
+
+static struct sim_side *other_than(const struct sim_side *side)
+{
+    struct sim_pair *pair = side->family.site.pair;
+    return &pair->side[side == pair->side];
+}
+
+static const struct sim_server *server_of(const struct sim_side *side, uint16_t i)
+{
+    return &side->family.server[i - 1][i];
+}
+
+static bool runs(const struct sim_side *side, uint16_t i)
+{
+    return sim_server_runs(side->world, (uint8_t)(i - 1), i);
+}
+
+static bool has_daemon(const struct sim_side *side, uint16_t i)
+{
+    return side->world->node[i - 1].daemon && !side->world->node[i - 1].frozen;
+}
+
+static bool answers(const struct sim_side *side, uint16_t i)
+{
+    return other_than(side)->dials && runs(side, i) && !(side->unreached >> i & 1);
+}
+
+uint16_t sim_pair_primary(const struct sim_side *side)
+{
+    uint16_t best = 0;
+    for (uint16_t i = 1; i < (uint16_t)side->family.count; i++) {
+        if (runs(side, i) && server_of(side, i)->role == HF_COPY_PRIMARY &&
+            (!best || server_of(side, i)->term > server_of(side, best)->term))
+            best = i;
+    }
+    return best;
+}
+
+void sim_pair_doubt(struct sim_pair *pair)
+{
+    sim_doubt_members(pair->side[0].world);
+    sim_doubt_members(pair->side[1].world);
+}
+
+/* ---- What one site sees of the other ---- */
+
+static bool is_upgraded(const struct sim_side *side, uint16_t i)
+{
+    const struct sim_operation *operation = &side->family.site.pair->operation;
+    return operation->kind == HF_OPERATION_UPGRADE && operation->new_data.count &&
+           sim_log_within(&operation->new_data, &side->family.member[i].log);
+}
+
+static struct hf_site statement(const struct sim_side *side, uint16_t i, struct hf_site site)
+{
+    if (runs(side, i) && server_of(side, i)->role == HF_COPY_PRIMARY)
+        site.role = HF_SITE_SERVES;
+    return site;
+}
+
+static uint32_t timeline_of(const struct sim_side *side, uint16_t i)
+{
+    const struct sim_log *log = &side->family.member[i].log;
+    return log->count ? log->part[log->count - 1].writer : 0;
+}
+
+static bool watches(const struct sim_side *side, uint16_t i)
+{
+    const struct sim_node *node = &side->world->node[i - 1];
+    const struct sim_server *server = server_of(side, i);
+    return has_daemon(side, i) && server->incarnation == node->incarnation && server->watch.id &&
+           server->watch.id == node->core->local[i].site.id && !side->family.member[i].cut;
+}
+
+struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
+{
+    const struct sim_side *own = side_of(world), *other = other_than(own);
+    struct hf_site_answer found[2 * HF_MEMBERS_MAX];
+    unsigned count = 0;
+    for (uint16_t k = 1; k < (uint16_t)other->family.count; k++) {
+        const struct sim_server *server = server_of(other, k);
+        if (answers(other, k) && !own->family.member[i].cut)
+            found[count++] = (struct hf_site_answer){
+                .site = statement(other, k, server->site.own),
+                .timeline = timeline_of(other, k),
+                .not_ahead = timeline_of(other, k) <= timeline_of(own, i),
+                .leads = server->role == HF_COPY_PRIMARY || server->site.leads,
+                .same_database = is_upgraded(own, i) == is_upgraded(other, k)};
+        if (answers(own, i) && watches(other, k))
+            found[count++] = (struct hf_site_answer){.site = statement(other, k, server->watch.own),
+                                                     .inbound = true};
+    }
+    return hf_site_summarize(&server_of(own, i)->watch.own, found, count, other->family.count - 1);
+}
+
+static uint16_t find_source(const struct sim_side *side)
+{
+    uint16_t best = sim_pair_primary(side);
+    if (best && answers(side, best))
+        return best;
+    best = 0;
+    for (uint16_t i = 1; i < (uint16_t)side->family.count; i++) {
+        if (answers(side, i) && server_of(side, i)->site.leads &&
+            server_of(side, i)->role != HF_COPY_PRIMARY &&
+            (!best || server_of(side, i)->site.term > server_of(side, best)->site.term))
+            best = i;
+    }
+    return best;
+}
+
+/* Writers and their acknowledged rows belong to the database, and not to one site. */
+static void share_history(struct sim_family *to, const struct sim_family *from)
+{
+    to->writers = from->writers > to->writers ? from->writers : to->writers;
+    for (unsigned w = 0; w <= to->writers && w < SIM_WRITERS; w++) {
+        if (from->acknowledged_of[w] > to->acknowledged_of[w])
+            to->acknowledged_of[w] = from->acknowledged_of[w];
+        if (from->excused_of[w] > to->excused_of[w])
+            to->excused_of[w] = from->excused_of[w];
+        to->site.proved[w] |= from->site.proved[w];
+    }
+}
+
+/* A standby's leader finds the other site's log in the slot of the group (standby.c). */
+static void mirror(struct sim_side *own, const struct sim_side *other)
+{
+    struct sim_family *family = &own->family;
+    uint16_t source = find_source(other);
+    share_history(family, &other->family);
+    family->site_cut = !source;
+    family->site.serves = family->site.offers = false;
+    if (!source)
+        return;
+    const struct sim_server *server = server_of(other, source);
+    sim_other_site(family)->log = other->family.member[source].log;
+    family->site.serves = server->role == HF_COPY_PRIMARY;
+    family->site.offers = !family->site.serves && server->site.offered &&
+                          server->site.demoted_at == sim_log_rows(&sim_other_site(family)->log) + 1;
+}
+
+/* ---- Checks ---- */
+
+void sim_pair_serve(struct sim_world *world, uint16_t i)
+{
+    struct sim_side *own = side_of(world), *other = other_than(own);
+    const struct sim_log *log = &own->family.member[i].log;
+    if (own->replaced)
+        sim_violation(world, "I19: member %u serves although its site was replaced", i);
+    own->down = false;
+    /* A history proves nothing about a timeline that it lacks. */
+    bool skips = log->count && log->part[log->count - 1].writer != own->writer;
+    if (!server_of(own, i)->site.proved || (skips && !own->family.site.newest))
+        sim_pair_doubt(own->family.site.pair);
+    own->writer = own->family.member[i].writer;
+    if (!own->family.site.newest)
+        return;
+    bool accepted = own->family.site.chosen_us || other->family.site.chosen_us;
+    if (!accepted && !sim_log_within(&other->family.acknowledged, log))
+        sim_violation(world, "I2: a site takes over with %u of %u acknowledged rows",
+                      sim_log_rows(log), sim_log_rows(&other->family.acknowledged));
+    own->family.site.newest = false;
+    own->family.acknowledged = *log;
+}
+
+static bool is_superseded(const struct hf_state *state)
+{
+    return state->instances[hf_copy_leader(state, 0)].reason.code == HF_REASON_OTHER_SITE_SERVES;
+}
+
+static void follow_state(struct sim_side *own, struct sim_side *other)
+{
+    if (sim_member(own->world) == HF_NODE_NONE)
+        return;
+    const struct hf_state *state = sim_state_of(own->world);
+    const struct hf_copy_state *root = &state->instances[0].copy;
+    if (root->site_term != own->term) {
+        own->term = root->site_term;
+        own->later = state->format >= HF_FORMAT_FIFTH && root->site_seen >= other->term;
+        own->replaced = other->later = false;
+    }
+    if (root->standby && !own->standby && is_superseded(state) && own->later)
+        sim_violation(own->world, "I19: the site with the later promotion has yielded");
+    if (root->standby && !own->standby &&
+        (own->family.site.chosen_us || other->family.site.chosen_us))
+        sim_pair_doubt(own->family.site.pair);
+    own->standby = root->standby;
+    own->family.site.newest |= root->standby;
+    own->replaced &= !root->standby;
+    /* Until its replicas have followed it, they can still state what they did before. */
+    if (own->later && other->down && !other->standby && sim_pair_primary(own) &&
+        own->family.commits > own->commits && own->family.required)
+        other->replaced = true;
+    own->commits = own->family.commits;
+}
+
+static bool reaches(const struct sim_side *from, uint16_t i, const struct sim_side *to, uint16_t k)
+{
+    return has_daemon(from, i) && !from->family.member[i].cut && answers(to, k);
+}
+
+/* Without a common identity, only an answer from a configured address counts. */
+static bool must_resolve(const struct sim_pair *pair, uint16_t first, uint16_t second)
+{
+    const struct sim_side *a = &pair->side[0], *b = &pair->side[1];
+    bool forth = reaches(a, first, b, second), back = reaches(b, second, a, first);
+    if (a->family.site.old_format || b->family.site.old_format)
+        return forth && back && is_upgraded(a, first) == is_upgraded(b, second);
+    return (forth || back) && has_daemon(a, first) && has_daemon(b, second);
+}
+
+static void check_one_writer(struct sim_pair *pair)
+{
+    struct sim_world *world = pair->side[0].world;
+    uint16_t first = sim_pair_primary(&pair->side[0]), second = sim_pair_primary(&pair->side[1]);
+    bool hindered = false;
+    for (unsigned s = 0; s < 2; s++)
+        hindered |= pair->side[s].world->mood.hang || pair->side[s].world->mood.fail;
+    if (!first || !second || hindered || !must_resolve(pair, first, second))
+        pair->apart_us = world->now;
+    if (world->now > pair->apart_us + YIELD_US)
+        sim_violation(world, "I19: both sites accept writes although they are in contact");
+}
+
+/* ---- Time ---- */
+
+static void advance(struct sim_pair *pair, struct sim_side *side, uint64_t until)
+{
+    struct sim_world *world = side->world;
+    mirror(side, other_than(side));
+    if (world->now >= until)
+        return;
+    if (pair->operating == side)
+        sim_operation_pass(world, &pair->operation, until - world->now);
+    else
+        sim_run(world, until);
+    follow_state(side, other_than(side));
+}
+
+void sim_pair_pass(struct sim_pair *pair, uint64_t us)
+{
+    struct sim_world *world = pair->side[0].world, *second = pair->side[1].world;
+    for (uint64_t until = world->now + us; world->now < until && !world->violation[0];) {
+        uint64_t end = world->now + SLICE_US;
+        advance(pair, &pair->side[0], end);
+        advance(pair, &pair->side[1], end);
+        if (second->violation[0])
+            sim_violation(world, "%s", second->violation);
+        check_one_writer(pair);
+    }
+}

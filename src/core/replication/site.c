@@ -1,0 +1,88 @@
+/* site.c - the table that keeps two sites from both accepting writes. */
+#include "core/replication/site.h"
+
+#include "base/planted.h"
+
+/* A copy of the cluster has the same database, so only a configured address may rely on that. */
+static bool is_comparable(const struct hf_site *own, const struct hf_site_answer *answer)
+{
+    bool paired = own->id && (own->id ^ answer->site.id) == 1 && !HF_PLANTED(SITE_BY_DATABASE);
+    return paired || (answer->same_database && !answer->inbound);
+}
+
+static bool is_newer(const struct hf_site *one, const struct hf_site *than)
+{
+    return one->term > than->term || (one->term == than->term && one->role > than->role);
+}
+
+/* Before format 5, a standby cannot state that it has followed this site since its demotion. */
+static struct hf_site statement_of(const struct hf_site_answer *answer)
+{
+    struct hf_site site = answer->site;
+    if (!site.id && site.role == HF_SITE_DEMOTED && answer->not_ahead)
+        site.role = HF_SITE_STANDBY;
+    return site;
+}
+
+/* A former leader without a daemon repeats an old statement, so it takes a majority to confirm that
+ * there was no promotion. Replicas that state no term need a leader on their timeline as well. */
+struct hf_site_view hf_site_summarize(const struct hf_site *own,
+                                      const struct hf_site_answer *answers, unsigned count,
+                                      unsigned addresses)
+{
+    struct hf_site_view view = {0};
+    unsigned answered = 0, stated = 0;
+    uint32_t timeline = 0, led_timeline = 0;
+    for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
+        bool serves = one->site.role == HF_SITE_SERVES;
+        if (!is_comparable(own, one)) {
+            view.facts |= serves && !one->inbound ? HF_SITE_STRANGER : 0;
+            continue;
+        }
+        bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
+        struct hf_site site = statement_of(one);
+        if (counts && site.role != HF_SITE_UNKNOWN && is_newer(&site, &view.site))
+            view.site = site;
+        view.facts |= one->inbound ? HF_SITE_TOLD : one->leads ? HF_SITE_REACHED : 0;
+        if (one->inbound)
+            continue;
+        answered++;
+        stated += one->site.role != HF_SITE_UNKNOWN;
+        timeline = one->timeline > timeline ? one->timeline : timeline;
+        if (one->leads && one->timeline > led_timeline)
+            led_timeline = one->timeline;
+    }
+    bool led = view.facts & HF_SITE_REACHED && led_timeline == timeline;
+    if (2 * (led ? answered : stated) > addresses || (led && HF_PLANTED(SITE_ONE_ANSWER)))
+        view.facts |= HF_SITE_CONFIRMED;
+    return view;
+}
+
+/* Two promotions can take the same term if neither site has heard of the other's. A release without
+ * identities never yields then. */
+static bool wins_tie(const struct hf_site *own, const struct hf_site *other)
+{
+    return own->term && own->term == other->term && (!other->id || other->id > own->id);
+}
+
+enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_site_view *other,
+                                   enum hf_site_situation situation)
+{
+    const struct hf_site *site = &other->site;
+    bool later = site->term > own->term;
+    bool serves = site->role == HF_SITE_SERVES;
+    bool stranger = other->facts & HF_SITE_STRANGER;
+    if (serves && (later || wins_tie(own, site)))
+        return HF_SITE_YIELD;
+    /* One server without a daemon can repeat that role after its site was demoted again. */
+    bool agreed = other->facts & HF_SITE_ASKED && other->facts & HF_SITE_CONFIRMED;
+    if (situation == HF_SITE_RUNNING && later && site->role == HF_SITE_PRIMARY && agreed)
+        return HF_SITE_YIELD;
+    if (situation == HF_SITE_RUNNING)
+        return serves || stranger ? HF_SITE_CONFLICT : HF_SITE_SERVE;
+    if (!(other->facts & HF_SITE_ASKED) || stranger || (serves && site->term == own->term) ||
+        (later && site->role != HF_SITE_STANDBY))
+        return HF_SITE_WAIT;
+    return situation == HF_SITE_UNSURE && !(other->facts & HF_SITE_CONFIRMED) ? HF_SITE_WAIT
+                                                                              : HF_SITE_SERVE;
+}

@@ -1,0 +1,80 @@
+/*
+ * site.h - compares two sites, and decides whether this one may accept writes (I19).
+ *
+ * Every server states its site's identity, term and role. A driver collects the other site's
+ * statements, and these pure functions judge them. README.md, "Sites", explains the protocol.
+ */
+#ifndef HF_CORE_REPLICATION_SITE_H
+#define HF_CORE_REPLICATION_SITE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define HF_SITE_NUMBER_MAX (UINT64_C(1) << 62) /* of an identity or a term */
+
+/* Within one term, a later value replaces an earlier one. The numbers travel between the sites. */
+enum hf_site_role {
+    HF_SITE_UNKNOWN, /* no answer, or a replica of version 0.3.0, which states no term */
+    HF_SITE_PRIMARY, /* the primary site, but no server is known to accept writes */
+    HF_SITE_DEMOTED, /* a standby that may have the newest commits */
+    HF_SITE_STANDBY, /* a standby that has seen the other site serve */
+    HF_SITE_SERVES,
+    HF_SITE_ROLES
+};
+
+struct hf_site {
+    uint64_t id;   /* the two sites of a pair differ only in the lowest bit; 0 = none yet */
+    uint64_t term; /* of the site's latest promotion; 0 = it was never promoted */
+    uint8_t role;  /* enum hf_site_role */
+};
+
+/* One server's statement. */
+struct hf_site_answer {
+    struct hf_site site;
+    uint32_t timeline;
+    bool leads;         /* it is its site's primary or standby leader */
+    bool same_database; /* it has this member's system identifier */
+    bool not_ahead;     /* its timeline is not above this member's */
+    bool inbound;       /* it opened the connection, so its address proves nothing */
+};
+
+enum {
+    HF_SITE_ASKED = 1U << 0,     /* every address has answered or failed */
+    HF_SITE_CONFIRMED = 1U << 1, /* a majority of the addresses has given comparable answers */
+    HF_SITE_STRANGER = 1U << 2,  /* a server that cannot be compared accepts writes */
+    HF_SITE_REACHED = 1U << 3,   /* this node can connect to the other site's leader */
+    HF_SITE_TOLD = 1U << 4,      /* the other site has connected to this server */
+    /* The node's core adds these two to its report. */
+    HF_SITE_WAITS = 1U << 5,
+    HF_SITE_YIELDS = 1U << 6,
+};
+
+/* What a node knows of the other site: its latest comparable statement, and HF_SITE_* facts. */
+struct hf_site_view {
+    struct hf_site site;
+    uint8_t facts;
+};
+
+/* `addresses` is the number of configured addresses. The caller sets HF_SITE_ASKED. */
+struct hf_site_view hf_site_summarize(const struct hf_site *own,
+                                      const struct hf_site_answer *answers, unsigned count,
+                                      unsigned addresses);
+
+enum hf_site_situation {
+    HF_SITE_RUNNING,  /* the primary accepts writes, or takes over from one that just did */
+    HF_SITE_STARTING, /* it starts after a pause */
+    HF_SITE_UNSURE,   /* it starts, and this site may have been replaced */
+};
+
+enum hf_site_verdict {
+    HF_SITE_SERVE,
+    HF_SITE_WAIT,     /* do not start yet */
+    HF_SITE_YIELD,    /* stop, and retain the data */
+    HF_SITE_CONFLICT, /* continue, and report two primaries */
+};
+
+/* For the primary of a primary site. */
+enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_site_view *other,
+                                   enum hf_site_situation situation);
+
+#endif

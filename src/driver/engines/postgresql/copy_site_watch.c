@@ -1,0 +1,227 @@
+/*
+ * copy_site_watch.c - collects the other site's statements, and makes this site's
+ * (HF_OP_ENGINE_SITE).
+ *
+ * Each address has a replication connection of its own, which asks once a second. Its
+ * application_name carries this site's statement, so one direction is enough for both sites to
+ * learn of each other. Only a login with the REPLICATION attribute appears in pg_stat_replication.
+ * Failure mode: an address does not answer or refuses the login -> the reply's text says why.
+ */
+#include <poll.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/postgresql/copy_site.h"
+#include "driver/engines/server/tls.h"
+
+#define NAME "holdfast-site "
+#define ADDRESSES_MAX HF_MEMBERS_MAX
+#define INBOUND_MAX 8U
+#define OWN_MS 500U
+#define POLL_MS 100
+
+static const char own_question[] =
+    "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, (SELECT string_agg(replace("
+    "application_name, '" NAME "', ''), ',') FROM pg_stat_replication WHERE "
+    "starts_with(application_name, '" NAME "')))";
+
+struct peer {
+    struct hf_source source;
+    struct hf_connection former; /* carries the statement until the new connection does */
+    struct hf_site_answer answer;
+    uint64_t system;
+    uint64_t next_ms, login_ms; /* when to ask again, and to log in again */
+    bool asked, answers;
+    char failure[HF_DRIVER_TEXT_MAX];
+};
+
+struct watch {
+    const struct hf_driver_request *request;
+    struct peer peers[ADDRESSES_MAX];
+    unsigned count, inbound_count;
+    struct hf_site_answer inbound[INBOUND_MAX];
+    struct hf_site own;
+    struct hf_connection session;
+    struct hf_postgresql_control control;
+    uint64_t files;
+};
+
+static void log_in_again(struct watch *watch)
+{
+    for (unsigned k = 0; k < watch->count; k++)
+        watch->peers[k].login_ms = watch->peers[k].next_ms = 0;
+}
+
+static uint64_t version_of(const char *path)
+{
+    struct stat about;
+    if (!path[0] || stat(path, &about) < 0)
+        return 0;
+    return about.st_ino + (uint64_t)about.st_ctim.tv_sec * 1000000000U +
+           (uint64_t)about.st_ctim.tv_nsec;
+}
+
+static void check_files(struct watch *watch)
+{
+    const struct hf_driver_request *request = watch->request;
+    uint64_t files = 1 + version_of(request->tls.ca) + version_of(request->copy.credentials);
+    if (files != watch->files) {
+        hf_tls_trust(request);
+        log_in_again(watch);
+    }
+    watch->files = files;
+    /* A rebuild can replace the database while its server is stopped. */
+    if (!watch->session.pg && hf_postgresql_ask_control(&request->engine, &watch->control) < 0)
+        watch->control = (struct hf_postgresql_control){0};
+}
+
+static void ask_own_server(struct watch *watch)
+{
+    uint64_t until_ms = hf_monotonic_ms() + OWN_MS;
+    watch->inbound_count = 0;
+    if (!watch->session.pg)
+        (void)hf_postgresql_own_session(watch->request, &watch->session, until_ms);
+    bool answered = hf_postgresql_own_ask(&watch->session, own_question, until_ms);
+    char *rest = answered ? watch->session.value : NULL;
+    bool serves = rest && strcmp(strsep(&rest, ","), "1") == 0;
+    while (rest && watch->inbound_count < INBOUND_MAX)
+        watch->inbound[watch->inbound_count++] =
+            (struct hf_site_answer){.site = hf_site_parse(strsep(&rest, ",")), .inbound = true};
+    uint8_t role = serves ? (uint8_t)HF_SITE_SERVES : watch->request->copy.own_site.role;
+    if (role != watch->own.role)
+        log_in_again(watch);
+    watch->own.role = role;
+}
+
+/* The other server's keepalives withdraw the statement of a node that has lost power. */
+static void log_in(struct watch *watch, unsigned k, uint64_t now_ms)
+{
+    struct peer *peer = &watch->peers[k];
+    struct hf_source *source = &peer->source;
+    peer->former = source->connection;
+    peer->login_ms = now_ms + HF_COPY_LOGIN_MS;
+    hf_source_init_watch(source, watch->request, hf_site_address_at(watch->request->copy.site, k));
+    size_t used = strlen(source->conninfo);
+    if (used)
+        hf_cut(source->conninfo + used, sizeof(source->conninfo) - used,
+               " application_name='" NAME "%s' options='-ctcp_keepalives_idle=2 "
+               "-ctcp_keepalives_interval=1 -ctcp_keepalives_count=2'",
+               hf_site_format(&watch->own).text);
+}
+
+/* Earlier releases and unmanaged servers state no role. */
+static struct hf_site_answer answer_of(const struct hf_source *source)
+{
+    struct hf_site_answer answer = {
+        .site = source->site, .timeline = source->timeline, .leads = hf_site_leads(source)};
+    if (source->serves)
+        answer.site.role = HF_SITE_SERVES;
+    else if (answer.leads && answer.site.role == HF_SITE_UNKNOWN)
+        answer.site.role = HF_SITE_DEMOTED;
+    return answer;
+}
+
+/* Returns whether the address has just answered or failed. */
+static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
+{
+    struct peer *peer = &watch->peers[k];
+    struct hf_source *source = &peer->source;
+    if (!source->until_ms && now_ms < peer->next_ms)
+        return false;
+    if (!source->until_ms && (!source->connection.pg || now_ms >= peer->login_ms))
+        log_in(watch, k, now_ms);
+    enum hf_answer answer = hf_source_look(source, 0);
+    if (answer == HF_ANSWER_NOT_YET)
+        return false;
+    hf_connection_close(&peer->former);
+    peer->asked = true;
+    peer->answers = answer == HF_ANSWER_YES;
+    peer->answer = answer_of(source);
+    peer->system = source->system;
+    peer->next_ms = peer->login_ms ? now_ms + watch->request->interval_ms : 0;
+    hf_cut(peer->failure, sizeof(peer->failure), "%s: %s", source->address.text, source->text);
+    return true;
+}
+
+static void summarize(const struct watch *watch, struct hf_driver_reply *reply)
+{
+    struct hf_site_answer answers[ADDRESSES_MAX + INBOUND_MAX];
+    unsigned count = watch->inbound_count;
+    bool asked = true;
+    memcpy(answers, watch->inbound, count * sizeof(answers[0]));
+    reply->text[0] = '\0';
+    for (const struct peer *peer = watch->peers; peer < watch->peers + watch->count; peer++) {
+        asked &= peer->asked;
+        if (peer->answers) {
+            answers[count] = peer->answer;
+            answers[count].not_ahead = peer->answer.timeline <= watch->control.timeline;
+            answers[count++].same_database = peer->system == watch->control.system;
+        } else if (peer->asked && !reply->text[0]) {
+            hf_cut(reply->text, sizeof(reply->text), "%s", peer->failure);
+        }
+    }
+    reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
+    reply->copies.other_site.facts |= asked ? HF_SITE_ASKED : 0;
+}
+
+static void wait_for_peers(const struct watch *watch, uint64_t until_ms)
+{
+    struct pollfd waits[ADDRESSES_MAX];
+    nfds_t count = 0;
+    for (const struct peer *peer = watch->peers; peer < watch->peers + watch->count; peer++) {
+        const struct hf_connection *connection = &peer->source.connection;
+        bool writes = connection->state == HF_CONNECTION_OPENING &&
+                      connection->wants == PGRES_POLLING_WRITING;
+        if (peer->source.until_ms)
+            waits[count++] =
+                (struct pollfd){PQsocket(connection->pg), writes ? POLLOUT : POLLIN, 0};
+        else if (peer->next_ms < until_ms)
+            until_ms = peer->next_ms;
+    }
+    if (count)
+        (void)poll(waits, count, POLL_MS);
+    else
+        hf_process_sleep(until_ms);
+}
+
+static bool differs(const struct hf_site_view *one, const struct hf_site_view *other)
+{
+    return one->facts != other->facts || one->site.term != other->site.term ||
+           one->site.role != other->site.role;
+}
+
+void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                              void *user)
+{
+    static struct watch watch;
+    struct hf_driver_reply reply = {.more = true};
+    watch = (struct watch){.request = request, .own = request->copy.own_site};
+    watch.count = hf_site_count(request->copy.site);
+    watch.count = watch.count < ADDRESSES_MAX ? watch.count : ADDRESSES_MAX;
+    hf_connection_init(&watch.session);
+    uint64_t own_ms = 0;
+    for (bool heard = true; heard;) {
+        bool due = hf_monotonic_ms() >= own_ms;
+        if (due) {
+            check_files(&watch);
+            ask_own_server(&watch);
+            own_ms = hf_monotonic_ms() + request->interval_ms;
+        }
+        bool news = due;
+        for (unsigned k = 0; k < watch.count; k++)
+            news |= ask_peer(&watch, k, hf_monotonic_ms());
+        struct hf_site_view before = reply.copies.other_site;
+        if (news)
+            summarize(&watch, &reply);
+        if (due || differs(&before, &reply.copies.other_site))
+            heard = send(user, &reply) >= 0;
+        wait_for_peers(&watch, own_ms);
+    }
+    for (unsigned k = 0; k < watch.count; k++) {
+        hf_source_close(&watch.peers[k].source);
+        hf_connection_close(&watch.peers[k].former);
+    }
+    hf_connection_close(&watch.session);
+}

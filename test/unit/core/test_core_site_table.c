@@ -1,0 +1,147 @@
+/* The table that compares two sites, over all of its inputs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/replication/site.h"
+
+#define TERMS 3U
+#define FACTS (2U * HF_SITE_TOLD)
+
+static const struct hf_site own = {.id = 10, .term = 1, .role = HF_SITE_PRIMARY};
+
+static enum hf_site_verdict running(struct hf_site one, struct hf_site other)
+{
+    other.role = HF_SITE_SERVES;
+    return hf_site_judge(&one, &(struct hf_site_view){other, 0}, HF_SITE_RUNNING);
+}
+
+static void exactly_one_of_two_primaries_yields(void **unused)
+{
+    (void)unused;
+    for (uint64_t n = 1; n < (uint64_t)TERMS * TERMS; n++) {
+        struct hf_site one = {.id = 10, .term = n / TERMS}, other = {.id = 11, .term = n % TERMS};
+        enum hf_site_verdict first = running(one, other), second = running(other, one);
+        assert_true((first == HF_SITE_YIELD && second == HF_SITE_CONFLICT) ||
+                    (first == HF_SITE_CONFLICT && second == HF_SITE_YIELD));
+        assert_true(one.term <= other.term || second == HF_SITE_YIELD);
+    }
+    /* A release without identities does not yield to an equal term. */
+    assert_int_equal(running(own, (struct hf_site){.term = own.term}), HF_SITE_YIELD);
+    assert_int_equal(running((struct hf_site){.id = 10}, (struct hf_site){.id = 11}),
+                     HF_SITE_CONFLICT);
+}
+
+static void check(const struct hf_site_view *view, enum hf_site_situation situation)
+{
+    enum hf_site_verdict verdict = hf_site_judge(&own, view, situation);
+    uint8_t role = view->site.role;
+    bool newer_data = view->site.term > own.term && role != HF_SITE_STANDBY;
+    if (verdict == HF_SITE_YIELD)
+        assert_true(view->site.term >= own.term &&
+                    (role == HF_SITE_SERVES || role == HF_SITE_PRIMARY));
+    assert_int_not_equal(verdict, situation == HF_SITE_RUNNING ? HF_SITE_WAIT : HF_SITE_CONFLICT);
+    if (situation == HF_SITE_RUNNING || verdict != HF_SITE_SERVE)
+        return;
+    assert_false(newer_data || view->facts & HF_SITE_STRANGER);
+    assert_true(view->facts & HF_SITE_ASKED);
+    assert_true(situation == HF_SITE_STARTING || view->facts & HF_SITE_CONFIRMED);
+}
+
+static void only_a_later_site_stops_or_delays_a_primary(void **unused)
+{
+    (void)unused;
+    for (unsigned n = 0; n < TERMS * HF_SITE_ROLES * FACTS; n++) {
+        const struct hf_site_view view = {{11, n % TERMS, (uint8_t)(n / TERMS % HF_SITE_ROLES)},
+                                          (uint8_t)(n / TERMS / HF_SITE_ROLES)};
+        check(&view, HF_SITE_RUNNING);
+        check(&view, HF_SITE_STARTING);
+        check(&view, HF_SITE_UNSURE);
+    }
+    const struct hf_site_view standby = {{11, 2, HF_SITE_STANDBY},
+                                         HF_SITE_ASKED | HF_SITE_CONFIRMED};
+    assert_int_equal(hf_site_judge(&own, &standby, HF_SITE_UNSURE), HF_SITE_SERVE);
+    assert_int_equal(
+        hf_site_judge(&own, &(struct hf_site_view){.facts = HF_SITE_ASKED}, HF_SITE_STARTING),
+        HF_SITE_SERVE);
+}
+
+static void a_confirmation_needs_a_majority(void **unused)
+{
+    (void)unused;
+    struct hf_site_answer answers[] = {{.site = {11, 0, HF_SITE_STANDBY}, .leads = true},
+                                       {.site = {11, 2, HF_SITE_PRIMARY}}};
+    assert_int_equal(hf_site_summarize(&own, answers, 1, 3).facts, HF_SITE_REACHED);
+    struct hf_site_view view = hf_site_summarize(&own, answers, 2, 3);
+    assert_int_equal(view.facts, HF_SITE_REACHED | HF_SITE_CONFIRMED);
+    assert_int_equal(view.site.term, 2);
+    /* A replica of version 0.3.0 shows a promotion only by its timeline. */
+    answers[1] = (struct hf_site_answer){.same_database = true};
+    assert_true(hf_site_summarize(&own, answers, 2, 3).facts & HF_SITE_CONFIRMED);
+    answers[1].timeline = 2;
+    assert_false(hf_site_summarize(&own, answers, 2, 3).facts & HF_SITE_CONFIRMED);
+}
+
+static void one_stale_server_cannot_stop_the_primary(void **unused)
+{
+    (void)unused;
+    const struct hf_site_answer stale[] = {{.site = {11, 2, HF_SITE_PRIMARY}},
+                                           {.site = {11, 2, HF_SITE_PRIMARY}}};
+    for (unsigned count = 1; count <= 2; count++) {
+        struct hf_site_view view = hf_site_summarize(&own, stale, count, 3);
+        assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
+        view.facts |= HF_SITE_ASKED;
+        assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING),
+                         count == 1 ? HF_SITE_SERVE : HF_SITE_YIELD);
+    }
+}
+
+static void an_earlier_release_shows_newer_data_by_its_timeline(void **unused)
+{
+    (void)unused;
+    struct hf_site_answer rehearsed = {
+        .site = {0, 2, HF_SITE_DEMOTED}, .leads = true, .same_database = true};
+    assert_int_equal(hf_site_summarize(&own, &rehearsed, 1, 1).site.role, HF_SITE_DEMOTED);
+    rehearsed.not_ahead = true;
+    assert_int_equal(hf_site_summarize(&own, &rehearsed, 1, 1).site.role, HF_SITE_STANDBY);
+}
+
+static void a_copy_of_the_cluster_cannot_stop_the_primary(void **unused)
+{
+    (void)unused;
+    struct hf_site_answer answer = {
+        .site = {20, 2, HF_SITE_SERVES}, .same_database = true, .inbound = true};
+    struct hf_site_view view = hf_site_summarize(&own, &answer, 1, 1);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
+    answer.site.id = 11;
+    view = hf_site_summarize(&own, &answer, 1, 1);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+}
+
+static void a_replica_is_not_adopted_while_its_original_serves(void **unused)
+{
+    (void)unused;
+    const struct hf_site fresh = {.id = 10, .role = HF_SITE_PRIMARY};
+    const struct hf_site_answer original = {
+        .site.role = HF_SITE_SERVES, .leads = true, .same_database = true};
+    struct hf_site_view view = hf_site_summarize(&fresh, &original, 1, 1);
+    view.facts |= HF_SITE_ASKED;
+    assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_STARTING), HF_SITE_WAIT);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(exactly_one_of_two_primaries_yields),
+        cmocka_unit_test(only_a_later_site_stops_or_delays_a_primary),
+        cmocka_unit_test(a_confirmation_needs_a_majority),
+        cmocka_unit_test(one_stale_server_cannot_stop_the_primary),
+        cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),
+        cmocka_unit_test(a_copy_of_the_cluster_cannot_stop_the_primary),
+        cmocka_unit_test(a_replica_is_not_adopted_while_its_original_serves),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
