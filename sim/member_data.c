@@ -82,12 +82,12 @@ static void give_up_data(const struct start *start, enum hf_data_action action)
 {
     struct sim_family *family = start->world->family;
     bool consent = start->data.order == HF_DATA_DISCARD || start->data.order == HF_DATA_REJOIN;
-    if (action == HF_VERDICT_SET_ASIDE) {
-        sim_trace(start->world, "member %u sets its data aside", start->i);
-        sim_set_aside(family, &start->member->log);
-    } else if (!consent && start->member->precious) {
+    if (!consent && start->member->precious) {
         sim_violation(start->world, "I2: member %u is rebuilt, and had rows that its source lost",
                       start->i);
+    } else if (action == HF_VERDICT_SET_ASIDE) {
+        sim_trace(start->world, "member %u sets its data aside", start->i);
+        sim_set_aside(family, &start->member->log);
     } else if (!consent) {
         sim_check_discard(start->world, start->i, start->source);
     }
