@@ -270,6 +270,9 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
     const struct hf_state *state = input->state;
     if (follow->verb == HF_CONTROL_DEMOTE)
         return hf_follow_demote_end(follow, input);
+    json_t *unheard = hf_follow_site_unheard(follow, input);
+    if (unheard)
+        return unheard;
     if (hf_follow_is_of_group(follow, state))
         return hf_follow_group_end(follow, input);
     if (follow->verb == HF_CONTROL_MOVE)

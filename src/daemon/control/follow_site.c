@@ -11,7 +11,7 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define OFFER_MS 30000U /* the command ends then, but the offer stays */
+#define ANSWER_MS 30000U /* the command ends then, but the instance keeps waiting for the site */
 
 static const char *name_of(const struct hf_state *state, uint16_t i)
 {
@@ -107,11 +107,30 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                                  "that site: holdfast promote %s",
                                  name, state->spec.instances[root].name));
     if (state->instances[root].copy.offered)
-        return input->wall_ms < now->since_ms + OFFER_MS ? NULL : not_taken_over(state, leader);
+        return input->wall_ms < now->since_ms + ANSWER_MS ? NULL : not_taken_over(state, leader);
     return done(state, leader,
                 json_sprintf("%s switched over to the other site (%s), which now accepts writes; "
                              "this site is its read-only replica",
                              name, hf_other_site_addresses(state, root).text));
+}
+
+json_t *hf_follow_site_unheard(const struct hf_control_follow *follow,
+                               const struct hf_status_input *input)
+{
+    if ((follow->verb != HF_CONTROL_ONLINE && follow->verb != HF_CONTROL_MOVE) ||
+        input->state->instances[follow->instance].copy.role == HF_COPY_NONE)
+        return NULL;
+    uint16_t leader = hf_copy_leader(input->state, follow->instance);
+    if (!(hf_other_site_contact(input, leader).view.facts & HF_SITE_WAITS) ||
+        input->wall_ms < input->state->instances[leader].since_ms + ANSWER_MS)
+        return NULL;
+    json_t *list = json_array();
+    hf_warn_site_unheard(input, list, leader);
+    const json_t *warning = json_array_get(list, 0);
+    json_t *error = hf_control_error(hf_warning_name(HF_WARNING_SITE_UNHEARD),
+                                     hf_json_text(warning, "text"), hf_json_text(warning, "hint"));
+    json_decref(list);
+    return error;
 }
 
 /* A member that cannot run now rejoins when it can. */

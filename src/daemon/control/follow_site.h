@@ -8,7 +8,11 @@
 json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                              const struct hf_status_input *input);
 
-/* The same for online, move, promote and recopy, while a replicated instance is a standby. */
+/* The error for a command whose primary has long been waiting for the other site, or NULL. */
+json_t *hf_follow_site_unheard(const struct hf_control_follow *follow,
+                               const struct hf_status_input *input);
+
+/* The final answer of online, move, promote and recopy while a replicated instance is a standby. */
 json_t *hf_follow_standby_end(const struct hf_control_follow *follow,
                               const struct hf_status_input *input);
 

@@ -157,9 +157,8 @@ def test_regions_restore_without_the_other_site(world):
     east.sql(east.wait_primary(), "CREATE TABLE mistake ()")
     world.lab.power_off_site("west")
     east.holdfast("offline", "orders", "--yes")
-    east.holdfast("online", "orders", "--no-wait")
-    east.wait(lambda: "holdfast promote orders" in east.warnings().get("site-unheard", "") and
-              "detail" in east.warnings()["site-unheard"], "the primary waits")
+    waits = east.attempt("db1", "online", "orders")
+    expect(waits.rc != 0 and "holdfast promote orders" in waits.err, f"the command names the way out: {waits}")
     refusal = east.attempt("db1", "restore", "orders", "--in-place", "--yes", "--to", "latest")
     expect(refusal.rc != 0 and "holdfast promote orders" in refusal.err, f"the restore does not begin: {refusal}")
     _promote(east)
