@@ -465,6 +465,8 @@ uint64_t sim_ask(struct sim_world *world, uint8_t n, enum hf_verb verb, uint16_t
     event.request.force = world->force;
     world->force = false;
     event.request.text[0] = verb == HF_VERB_PROMOTE ? '!' : '\0'; /* any loss is accepted */
+    if (verb == HF_VERB_DEMOTE && event.request.force)
+        strcpy(event.request.text, "anyway");
     if (verb == HF_VERB_RECOPY && world->request_count % 2)
         strcpy(event.request.text, HF_REJOIN_ALL);
     if (verb == HF_VERB_REMOVE && target < SIM_NODES)

@@ -69,13 +69,16 @@ static bool promote(const struct hf_replication *g, const struct hf_case *v,
 }
 
 /* A clean stop gives the log position that the other site must reach. */
-static bool demote(const struct hf_replication *g, bool offers, struct hf_change *change)
+/* A text in the command accepts that a primary which cannot start is retained. */
+static bool demote(const struct hf_replication *g, const struct hf_head *head,
+                   struct hf_change *change)
 {
+    bool offers = head->verb == HF_VERB_HAND_OVER;
     if (!g->spec->site[0])
         return refuse(change, HF_REASON_NO_SITE, g->members[0]);
     if (g->replicated ? g->root->standby : g->lead->copy.role == HF_COPY_FOLLOWS)
         return answer(change, HF_CHANGE_NOTED, HF_REASON_UNCHANGED, g->leader);
-    bool stuck = g->lead->copy.role == HF_COPY_PRIMARY && !offers &&
+    bool stuck = g->lead->copy.role == HF_COPY_PRIMARY && head->text[0] &&
                  (g->lead->phase == HF_STRANDED || hf_site_is_awaited(g->core, g->leader));
     if (!stuck && (g->lead->phase != HF_ONLINE || hf_copy_is_vacant(&g->core->state, g->leader)))
         return refuse(change, g->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
@@ -289,7 +292,7 @@ bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
     if (head->verb == HF_VERB_PROMOTE)
         return promote(&g, v, head, change);
     if (demotes(head))
-        return demote(&g, head->verb == HF_VERB_HAND_OVER, change);
+        return demote(&g, head, change);
     return head->verb == HF_VERB_RECOPY && rebuild(&g, v, change);
 }
 

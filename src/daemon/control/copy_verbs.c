@@ -220,8 +220,9 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
     json_t *answer = judge(&ask);
     hf_strbuf_release(&ask.text);
     (void)snprintf(event->text, sizeof(event->text), "%s",
-                   ask.swaps_sites     ? "nothing"
-                   : rejoins_all(&ask) ? HF_REJOIN_ALL
-                                       : ask.loss.typed);
+                   ask.swaps_sites                                    ? "nothing"
+                   : rejoins_all(&ask)                                ? HF_REJOIN_ALL
+                   : event->verb == HF_VERB_DEMOTE && request->anyway ? "anyway"
+                                                                      : ask.loss.typed);
     return answer ? with_loss(&ask, answer) : NULL;
 }

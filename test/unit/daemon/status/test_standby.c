@@ -263,6 +263,8 @@ static void a_primary_that_cannot_start_is_demoted_anyway(void **unused)
     state->instances[slot(DB1)].owner = HF_NODE_NONE;
     assert_string_equal(str(ASK(DEMOTE, ORDERS, 0), "code"), "in-transition");
     expect_text(ASK(DEMOTE, ORDERS, .anyway = true, .dry_run = true), "text", "keep its data");
+    assert_null(ASK(DEMOTE, ORDERS, .anyway = true));
+    assert_string_equal(event.text, "anyway");
     hf_control_follow_begin(&follow, HF_CONTROL_DEMOTE, ORDERS, HF_NODE_NONE, state);
     decide(DB1, HF_COPY_KEEP, HF_REASON_OTHER_SITE_SERVES, 0);
     expect_text(end_of(&follow), "text", "holdfast recopy orders");
