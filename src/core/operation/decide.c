@@ -323,23 +323,12 @@ static bool leader_job(const struct hf_run *run)
 static bool sites_settled(const struct hf_run *run)
 {
     EACH_GROUP (run, root) {
-        const struct hf_core *core = run->core;
-        uint16_t i = hf_copy_leader(&core->state, root);
-        if (state_of(run, i)->copy.role != HF_COPY_PRIMARY || !is_stopped(run, i) ||
-            hf_operation_is_committed(run->operation))
+        uint16_t i = hf_copy_leader(&run->core->state, root);
+        struct hf_reason reason = hf_reason_make(hf_site_obstacle(run->core, i));
+        if (!reason.code || !is_stopped(run, i) || hf_operation_is_committed(run->operation))
             continue;
-        uint8_t facts = hf_member_report(core, i)->site.facts;
-        if (!facts && core->state.format < HF_FORMAT_FIFTH) /* version 0.3.0 asks at the start */
-            continue;
-        bool yields = facts & HF_SITE_YIELDS;
-        bool asked = hf_site_is_reached(core, i) || hf_site_is_cut_off(core, i);
-        if (!yields &&
-            (!state_of(run, root)->copy.unsure || (asked && !hf_site_is_awaited(core, i))))
-            continue;
-        struct hf_reason reason =
-            hf_reason_make(yields ? HF_REASON_OTHER_SITE_SERVES : HF_REASON_ASKS_SITE);
         reason.instance = root;
-        if (yields || has_waited(run, i, HF_OPERATION_WAIT_MS))
+        if (reason.code != HF_REASON_ASKS_SITE || has_waited(run, i, HF_OPERATION_WAIT_MS))
             (void)hf_run_stop(run, reason);
         return false;
     }

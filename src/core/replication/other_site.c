@@ -55,6 +55,20 @@ bool hf_site_is_awaited(const struct hf_core *core, uint16_t i)
     return reported_view(core, i).facts & HF_SITE_WAITS;
 }
 
+enum hf_reason_code hf_site_obstacle(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_state *state = &core->state;
+    uint8_t facts = reported_view(core, i).facts;
+    bool asks_at_start = !facts && state->format < HF_FORMAT_FIFTH; /* as version 0.3.0 does */
+    if (state->instances[i].copy.role != HF_COPY_PRIMARY || asks_at_start)
+        return HF_REASON_NONE;
+    if (facts & HF_SITE_YIELDS)
+        return HF_REASON_OTHER_SITE_SERVES;
+    bool permitted = facts & (HF_SITE_ASKED | HF_SITE_REACHED) && !(facts & HF_SITE_WAITS);
+    return state->instances[hf_copy_root(state, i)].copy.unsure && !permitted ? HF_REASON_ASKS_SITE
+                                                                              : HF_REASON_NONE;
+}
+
 /* ---- Outages ---- */
 
 /* Ignores reports from before since_ms. Only its replicas see a primary in failsafe mode. */

@@ -66,7 +66,7 @@ static void save(const struct hf_driver_request *request, const char *address)
 
 struct hf_site_statement hf_site_format(const struct hf_site *site)
 {
-    struct hf_site_statement ret;
+    struct hf_site_statement ret = {0};
     hf_cut(ret.text, sizeof(ret.text), "%" PRIu64 " %" PRIu64 " %u", site->term, site->id,
            site->role);
     return ret;

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/theirs.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/server/tls.h"
 
@@ -57,7 +58,7 @@ static void log_in_again(struct watch *watch)
 static uint64_t version_of(const char *path)
 {
     struct stat about;
-    if (!path[0] || stat(path, &about) < 0)
+    if (!path[0] || hf_theirs_stat("root", path, &about) < 0)
         return 0;
     return about.st_ino + (uint64_t)about.st_ctim.tv_sec * 1000000000U +
            (uint64_t)about.st_ctim.tv_nsec;
