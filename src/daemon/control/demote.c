@@ -84,8 +84,7 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
 static bool cannot_start(const struct hf_copy_ask *ask)
 {
     return ask->lead->copy.role == HF_COPY_PRIMARY &&
-           (ask->lead->phase == HF_STRANDED ||
-            hf_other_site_contact(ask->input, ask->i).view.facts & HF_SITE_WAITS);
+           (ask->lead->phase == HF_STRANDED || hf_other_site_is_awaited(ask->input, ask->leader));
 }
 
 json_t *hf_demote_check(struct hf_copy_ask *ask)

@@ -121,7 +121,7 @@ json_t *hf_follow_site_unheard(const struct hf_control_follow *follow,
         input->state->instances[follow->instance].copy.role == HF_COPY_NONE)
         return NULL;
     uint16_t leader = hf_copy_leader(input->state, follow->instance);
-    if (!(hf_other_site_contact(input, leader).view.facts & HF_SITE_WAITS) ||
+    if (!hf_other_site_is_awaited(input, leader) ||
         input->wall_ms < input->state->instances[leader].since_ms + ANSWER_MS)
         return NULL;
     json_t *list = json_array();

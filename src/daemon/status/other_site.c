@@ -78,6 +78,17 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
                                     hf_json_uint(json, "untold_ms")};
 }
 
+bool hf_other_site_is_awaited(const struct hf_status_input *input, uint16_t leader)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[leader];
+    struct hf_site own = hf_copy_site(state, leader);
+    struct hf_site_view view = hf_other_site_contact(input, leader).view;
+    return now->copy.role == HF_COPY_PRIMARY && now->phase == HF_RECOVERING &&
+           state->instances[hf_copy_root(state, leader)].copy.unsure &&
+           view.facts & HF_SITE_ASKED && hf_site_judge(&own, &view, HF_SITE_UNSURE) == HF_SITE_WAIT;
+}
+
 static const json_t *figures_of_follower(const struct hf_status_input *input, uint16_t member)
 {
     return input->state->instances[member].copy.role == HF_COPY_FOLLOWS

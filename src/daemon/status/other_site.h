@@ -38,6 +38,9 @@ struct hf_site_contact {
 struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input,
                                              uint16_t instance);
 
+/* Whether this leader is a primary that does not start without an answer from the other site. */
+bool hf_other_site_is_awaited(const struct hf_status_input *input, uint16_t leader);
+
 /* How far a member of a standby is behind the other site. 0 = not known. */
 struct hf_site_gap {
     uint64_t seen_ms;  /* wall clock: the other site last answered any member */

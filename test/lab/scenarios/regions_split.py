@@ -148,6 +148,22 @@ def test_regions_rejoin_after_a_rehearsal(world):
     east.holdfast("online", "orders")       # the rehearsal's later promotion does not make it wait
 
 
+def test_regions_demote_a_primary_that_waits(world):
+    east, west = world.east, world.west
+    world.begin()
+    east.holdfast("offline", "orders", "--yes")
+    with world.cut_link():
+        _promote(west)
+        west.sql(west.wait_primary(), "CREATE TABLE promoted AS SELECT 1 AS n")
+        east.holdfast("online", "orders", "--no-wait")
+        east.wait(lambda: "not responding" in east.warnings().get("site-unheard", ""), "the primary waits")
+        expect(east.attempt("db1", "demote", "orders").rc != 0, "the demotion needs --anyway")
+        east.holdfast("demote", "orders", "--anyway")
+        east.wait_retained()
+    east.holdfast("recopy", "orders", "--yes")
+    east.wait_value("SELECT n FROM promoted", "1")
+
+
 def test_regions_restore_without_the_other_site(world):
     east = world.east
     world.begin(backups=True)
