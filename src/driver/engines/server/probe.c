@@ -33,9 +33,10 @@ struct probe {
     const struct hf_probe_kind *kind;
     struct hf_probe_connection main, checks;
     uint32_t interval_ms;
-    uint64_t opened_ms; /* when the connection was begun */
-    uint64_t asked_ms;  /* when the question that is not answered yet was begun, 0 = none */
-    uint64_t turn_ms;   /* when this interval ends */
+    uint64_t opened_ms;   /* when the connection was begun */
+    uint64_t asked_ms;    /* when the question that is not answered yet was begun, 0 = none */
+    uint64_t turn_ms;     /* when this interval ends */
+    uint64_t compared_ms; /* when a second session was last tried */
     uint64_t log_due_ms;
     bool log_known; /* at the last look */
     uint64_t log_bytes;
@@ -56,13 +57,10 @@ static enum hf_answer ask_until(struct probe *probe, uint64_t until_ms)
     const struct hf_probe_kind *kind = probe->kind;
     void *of = probe->main.of;
     uint64_t now = hf_monotonic_ms();
+    if (kind->state(of) == HF_PROBE_IDLE && now >= probe->opened_ms + FRESH_MS)
+        kind->close(of);
     if (probe->asked_ms == 0)
         probe->asked_ms = now;
-    /* A question is repeated only once, so that connections do not pile up on a slow server. */
-    uint64_t stuck_ms = probe->asked_ms + STUCK_MS;
-    if (kind->state(of) == HF_PROBE_IDLE ? now >= probe->opened_ms + FRESH_MS
-                                         : now >= stuck_ms && probe->opened_ms < stuck_ms)
-        kind->close(of);
     if (kind->state(of) <= HF_PROBE_OPENING) {
         if (kind->state(of) == HF_PROBE_CLOSED)
             probe->opened_ms = now;
@@ -71,6 +69,23 @@ static enum hf_answer ask_until(struct probe *probe, uint64_t until_ms)
             return answer;
     }
     return kind->ask(of, "SELECT 1", until_ms);
+}
+
+/* The session stays unless another one gets an answer, because a hung server can still refuse a new
+ * connection promptly. */
+static void replace_stuck_session(struct probe *probe)
+{
+    const struct hf_probe_kind *kind = probe->kind;
+    void *other = probe->checks.of;
+    uint64_t now = hf_monotonic_ms(), until_ms = probe->turn_ms - probe->interval_ms / 2;
+    if (!probe->asked_ms || now < probe->asked_ms + STUCK_MS || now < probe->compared_ms + STUCK_MS)
+        return;
+    probe->compared_ms = now;
+    kind->restrain(other, "");
+    if (kind->open(other, probe->request, until_ms) == HF_ANSWER_YES &&
+        kind->ask(other, "SELECT 1", until_ms) == HF_ANSWER_YES)
+        kind->close(probe->main.of);
+    kind->close(other);
 }
 
 /* When half of the interval brings nothing, the other half shows whether it is at work. */
@@ -424,6 +439,7 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
     hf_process_sleep(hf_monotonic_ms() + hf_process_first_ms(probe.interval_ms));
     do {
         probe.turn_ms = hf_turns_again(hf_monotonic_ms(), probe.interval_ms);
+        replace_stuck_session(&probe);
         fill(&probe, ask(&probe), &reply);
         judge_silence(&probe, &reply);
         r = send(user, &reply);
