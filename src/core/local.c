@@ -451,8 +451,11 @@ void hf_local_run(struct hf_core *core)
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         struct hf_local *local = &core->local[i];
         /* No node reports on a removed instance, so the next one in this slot would never start. */
-        if (!core->state.spec.instances[i].name[0] && core->synced_self)
+        if (!core->state.spec.instances[i].name[0] && core->synced_self) {
             core->unclean[i] = 0;
+            core->reports[i].site = (struct hf_site_view){0};
+            core->service[i] = (struct hf_service){0};
+        }
         if (!core->state.spec.instances[i].name[0] && !hf_local_holds(local)) {
             hf_heir_watch(core, i); /* there is none any more */
             hf_emit_cancel(core, &local->site.id);

@@ -15,15 +15,6 @@ static bool is_newer(const struct hf_site *one, const struct hf_site *than)
     return one->term > than->term || (one->term == than->term && one->role > than->role);
 }
 
-/* Before format 5, a standby cannot state that it has followed this site since its demotion. */
-static struct hf_site statement_of(const struct hf_site_answer *answer)
-{
-    struct hf_site site = answer->site;
-    if (!site.id && site.role == HF_SITE_DEMOTED && answer->not_ahead)
-        site.role = HF_SITE_STANDBY;
-    return site;
-}
-
 /* A former leader without a daemon repeats an old statement, so it takes a majority to confirm that
  * there was no promotion. Replicas that state no term need a leader on their timeline as well. */
 struct hf_site_view hf_site_summarize(const struct hf_site *own,
@@ -33,6 +24,7 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
     struct hf_site_view view = {0};
     unsigned answered = 0, stated = 0;
     uint32_t timeline = 0, led_timeline = 0;
+    bool ahead = false;
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         bool serves = one->site.role == HF_SITE_SERVES;
         if (!is_comparable(own, one)) {
@@ -40,18 +32,21 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
             continue;
         }
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
-        struct hf_site site = statement_of(one);
-        if (counts && site.role != HF_SITE_UNKNOWN && is_newer(&site, &view.site))
-            view.site = site;
+        if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
+            view.site = one->site;
         view.facts |= one->inbound ? HF_SITE_TOLD : one->leads ? HF_SITE_REACHED : 0;
         if (one->inbound)
             continue;
         answered++;
+        ahead |= !one->not_ahead;
         stated += one->site.role != HF_SITE_UNKNOWN;
         timeline = one->timeline > timeline ? one->timeline : timeline;
         if (one->leads && one->timeline > led_timeline)
             led_timeline = one->timeline;
     }
+    /* Before format 5, a standby cannot state that it has followed this site since its demotion. */
+    if (!view.site.id && view.site.role == HF_SITE_DEMOTED && !ahead)
+        view.site.role = HF_SITE_STANDBY;
     bool led = view.facts & HF_SITE_REACHED && led_timeline == timeline;
     if (2 * (led ? answered : stated) > addresses || (led && HF_PLANTED(SITE_ONE_ANSWER)))
         view.facts |= HF_SITE_CONFIRMED;

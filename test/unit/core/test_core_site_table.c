@@ -102,11 +102,12 @@ static void one_stale_server_cannot_stop_the_primary(void **unused)
 static void an_earlier_release_shows_newer_data_by_its_timeline(void **unused)
 {
     (void)unused;
-    struct hf_site_answer rehearsed = {
-        .site = {0, 2, HF_SITE_DEMOTED}, .leads = true, .same_database = true};
-    assert_int_equal(hf_site_summarize(&own, &rehearsed, 1, 1).site.role, HF_SITE_DEMOTED);
-    rehearsed.not_ahead = true;
-    assert_int_equal(hf_site_summarize(&own, &rehearsed, 1, 1).site.role, HF_SITE_STANDBY);
+    struct hf_site_answer answers[] = {
+        {.site = {0, 2, HF_SITE_DEMOTED}, .leads = true, .same_database = true},
+        {.site = {0, 2, HF_SITE_DEMOTED}, .not_ahead = true, .same_database = true}};
+    assert_int_equal(hf_site_summarize(&own, answers, 2, 2).site.role, HF_SITE_DEMOTED);
+    answers[0].not_ahead = true;
+    assert_int_equal(hf_site_summarize(&own, answers, 2, 2).site.role, HF_SITE_STANDBY);
 }
 
 static void a_copy_of_the_cluster_cannot_stop_the_primary(void **unused)
