@@ -78,8 +78,10 @@ static bool demote(const struct hf_replication *g, const struct hf_head *head,
         return refuse(change, HF_REASON_NO_SITE, g->members[0]);
     if (g->replicated ? g->root->standby : g->lead->copy.role == HF_COPY_FOLLOWS)
         return answer(change, HF_CHANGE_NOTED, HF_REASON_UNCHANGED, g->leader);
-    bool stuck = g->lead->copy.role == HF_COPY_PRIMARY && head->text[0] &&
-                 (g->lead->phase == HF_STRANDED || hf_site_is_awaited(g->core, g->leader));
+    bool given_up = g->lead->phase == HF_FAILED && g->lead->owner == HF_NODE_NONE;
+    bool stuck =
+        g->lead->copy.role == HF_COPY_PRIMARY && head->text[0] &&
+        (g->lead->phase == HF_STRANDED || given_up || hf_site_is_awaited(g->core, g->leader));
     if (!stuck && (g->lead->phase != HF_ONLINE || hf_copy_is_vacant(&g->core->state, g->leader)))
         return refuse(change, g->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
                       g->leader);

@@ -83,8 +83,10 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
 
 static bool cannot_start(const struct hf_copy_ask *ask)
 {
+    bool given_up = ask->lead->phase == HF_FAILED && ask->lead->owner == HF_NODE_NONE;
     return ask->lead->copy.role == HF_COPY_PRIMARY &&
-           (ask->lead->phase == HF_STRANDED || hf_other_site_is_awaited(ask->input, ask->leader));
+           (ask->lead->phase == HF_STRANDED || given_up ||
+            hf_other_site_is_awaited(ask->input, ask->leader));
 }
 
 json_t *hf_demote_check(struct hf_copy_ask *ask)

@@ -79,6 +79,21 @@ static json_t *failure_of(const struct hf_control_follow *follow,
                                                          : NULL;
 }
 
+static json_t *end_of_retention(const struct hf_state *state, uint16_t root, uint16_t leader)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, root, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        if (one->copy.role == HF_COPY_KEPT && one->owner != HF_NODE_NONE)
+            return NULL;
+    }
+    return done(state, leader,
+                json_sprintf("%s is stopped and keeps its data. If neither site accepts writes, "
+                             "promote one of them. To replicate from the other site once it "
+                             "does, run: holdfast recopy %s",
+                             name_of(state, leader), state->spec.instances[root].name));
+}
+
 json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                              const struct hf_status_input *input)
 {
@@ -91,12 +106,7 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
     if (now->copy.turn != HF_TURN_NONE)
         return NULL;
     if (now->copy.role == HF_COPY_KEPT && now->reason.code == HF_REASON_OTHER_SITE_SERVES)
-        return now->owner != HF_NODE_NONE
-                   ? NULL
-                   : done(state, leader,
-                          json_sprintf("%s is stopped and keeps its data. To replicate from the "
-                                       "other site, run: holdfast recopy %s",
-                                       name, state->spec.instances[root].name));
+        return end_of_retention(state, root, leader);
     if (primary_site)
         return runs(now) || !now->wanted || hf_gave_up(now) ? not_demoted(follow, state) : NULL;
     if (!runs(now) || hf_copy_is_vacant(state, root))
@@ -121,8 +131,10 @@ json_t *hf_follow_site_unheard(const struct hf_control_follow *follow,
         input->state->instances[follow->instance].copy.role == HF_COPY_NONE)
         return NULL;
     uint16_t leader = hf_copy_leader(input->state, follow->instance);
-    if (!hf_other_site_is_awaited(input, leader) ||
-        input->wall_ms < input->state->instances[leader].since_ms + ANSWER_MS)
+    if ((follow->instance != leader && !hf_is_group(input->state, follow->instance)) ||
+        !hf_other_site_is_awaited(input, leader) ||
+        input->wall_ms < input->state->instances[leader].since_ms + ANSWER_MS ||
+        input->wall_ms < hf_other_site_contact(input, leader).failed_ms + ANSWER_MS)
         return NULL;
     json_t *list = json_array();
     hf_warn_site_unheard(input, list, leader);

@@ -67,7 +67,7 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
                            "update timeout in seconds"},
     [HF_GIVEN_ANYWAY] = {"anyway", HF_VALUE_FLAG, 0,
                          "proceed even if a connection pooler cannot be paused or, for demote, the "
-                         "other site is not replicating"},
+                         "other site is not replicating or the primary cannot start"},
     [HF_GIVEN_LOSE] = {"lose", HF_VALUE_TEXT, 0,
                        "the data loss to accept, exactly as returned by a dry run"},
     [HF_GIVEN_REFUSE_OLDER] = {"refuse_older", HF_VALUE_FLAG, 0,

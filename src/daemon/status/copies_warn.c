@@ -453,7 +453,7 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_following(&of);
     else if (!of.now->wanted && of.now->reason.code == HF_REASON_COPY_IN_DOUBT)
         warn_in_doubt(&of);
-    else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE)
+    else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE && of.now->phase != HF_STRANDED)
         hf_warn_site_unheard(input, list, i);
     else
         warn_primary(&of);

@@ -267,6 +267,8 @@ static void a_primary_that_cannot_start_is_demoted_anyway(void **unused)
     assert_string_equal(event.text, "anyway");
     hf_control_follow_begin(&follow, HF_CONTROL_DEMOTE, ORDERS, HF_NODE_NONE, state);
     decide(DB1, HF_COPY_KEEP, HF_REASON_OTHER_SITE_SERVES, 0);
+    assert_null(end_of(&follow));
+    state->instances[slot(DB2)].owner = state->instances[slot(DB3)].owner = HF_NODE_NONE;
     expect_text(end_of(&follow), "text", "holdfast recopy orders");
 }
 
