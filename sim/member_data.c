@@ -60,6 +60,9 @@ static enum hf_data_action ask_gate(struct start *ret, struct sim_world *world, 
         .order = server->data,
         .counted = server->made,
         .contested = server->contested};
+    if ((server->site.standby || server->site.leads) && server->data == HF_DATA_REWIND &&
+        !member->half)
+        ret->data.order = HF_DATA_COMPARE;
     if (member->unmanaged && server->data == HF_DATA_ADOPT) /* a real one reports this later */
         ret->data.relation = HF_RELATION_DIVERGED;
     for (;;) {

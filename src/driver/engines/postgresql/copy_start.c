@@ -435,6 +435,10 @@ static bool prepare_copy(struct start *start)
 {
     const struct hf_driver_copy *copy = &start->request->copy;
     start->data = hf_copy_data_case(start->request, contents_of(start->request));
+    /* The other site may have been restored since the order, so compare() repeats the proof. */
+    if ((copy->standby || copy->leads) && copy->data == HF_DATA_REWIND &&
+        !hf_postgresql_is_rewinding(start->request))
+        start->data.order = HF_DATA_COMPARE;
     bool expected = start->data.contents == HF_CONTENTS_CURRENT || copy->data == HF_DATA_ADOPT;
     json_auto_t *tablespaces = json_object();
     start->tablespaces = tablespaces;
