@@ -58,7 +58,7 @@ static void votes_expected(votequorum_handle_t handle, uint64_t context, uint32_
 void hf_group_check_votes(struct hf_group *group, uint32_t votes)
 {
     struct votequorum_info info;
-    if (group->votequorum && group->statement.expected_votes < votes &&
+    if (group->votequorum && group->statement.expected_votes != votes &&
         votequorum_getinfo(group->votequorum, group->node, &info) == CS_OK)
         votes_expected(group->votequorum, (uint64_t)(uintptr_t)group, info.highest_expected);
 }

@@ -139,8 +139,8 @@ int hf_group_recount(struct hf_group *group, uint32_t votes, uint64_t nodes, boo
  * node, once the token is lost. Nothing says whether it worked. */
 void hf_group_hurry(struct hf_group *group, uint32_t consensus_ms);
 
-/* A corosync that takes the expected votes from other nodes, as after a join, does not announce it.
- * It is asked while fewer are known than votes; news comes by the quorum callback, at once. */
+/* Corosync does not announce expected votes that it takes from other nodes after a join or removal.
+ * This asks for them while they differ from `votes`. The quorum callback reports a change. */
 void hf_group_check_votes(struct hf_group *group, uint32_t votes);
 
 #endif

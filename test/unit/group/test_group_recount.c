@@ -75,9 +75,19 @@ static void test_votes_that_rose_in_silence(void **state)
     hf_group_check_votes(&group, 3);
 }
 
+static void test_votes_that_fell_in_silence(void **state)
+{
+    struct hf_group group = {.votequorum = 1, .statement = {.votes = 3, .expected_votes = 4}};
+    (void)state;
+    expect_function_call(votequorum_getinfo);
+    hf_group_check_votes(&group, 3);
+    assert_int_equal(group.statement.expected_votes, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_failure_is_not_repeated_at_once),
-                                       cmocka_unit_test(test_votes_that_rose_in_silence)};
+                                       cmocka_unit_test(test_votes_that_rose_in_silence),
+                                       cmocka_unit_test(test_votes_that_fell_in_silence)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
