@@ -124,6 +124,7 @@ static void install(const struct work *w)
     member->log = staging->log;
     member->edition = 0;
     member->half = false;
+    member->accepted = family->site.newest = false; /* its next start is no promotion */
     member->start_fault = w->operation->start_fault;
     member->writer = ++family->writers;
 }

@@ -162,11 +162,8 @@ static void administer(struct sim_side *side, bool overdue)
 static void release_operation(void)
 {
     const struct hf_state *state = pair.operating ? state_of(pair.operating) : NULL;
-    for (unsigned i = 0; pair.operation.replaced && pair.operating && i < HF_MEMBERS_MAX; i++) {
-        pair.operating->family.member[i].accepted = false; /* its next start is no promotion */
-        pair.operating->family.site.newest = false;
+    if (pair.operation.replaced && pair.operating)
         sim_pair_doubt(&pair);
-    }
     if (!state || !state->operations[0].id || hf_operation_is_open(&state->operations[0]))
         return;
     for (uint16_t i = 0; i < (uint16_t)pair.operating->family.count; i++) {
