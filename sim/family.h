@@ -67,6 +67,7 @@ struct sim_member {
 /* What a server was told about the other site. */
 struct sim_site_settings {
     bool standby, leads, offered, proved;
+    bool replaced; /* for the checker: the other site had already replaced this one */
     uint32_t term;
     uint64_t demoted_at;
     struct hf_site own;

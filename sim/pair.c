@@ -151,13 +151,19 @@ static void mirror(struct sim_side *own, const struct sim_side *other)
 
 /* ---- Checks ---- */
 
+bool sim_pair_is_replaced(const struct sim_world *world)
+{
+    return world->family->site.pair && side_of(world)->replaced;
+}
+
+/* A site that is replaced during its start is like one that already runs: it yields on contact. */
 void sim_pair_serve(struct sim_world *world, uint16_t i)
 {
     struct sim_side *own = side_of(world), *other = other_than(own);
     const struct sim_log *log = &own->family.member[i].log;
-    if (own->replaced)
+    if (own->replaced && server_of(own, i)->site.replaced)
         sim_violation(world, "I19: member %u serves although its site was replaced", i);
-    own->down = false;
+    own->down = own->replaced = false;
     /* A history proves nothing about a timeline that it lacks. */
     bool skips = log->count && log->part[log->count - 1].writer != own->writer;
     if (!server_of(own, i)->site.proved || (skips && !own->family.site.newest))

@@ -38,6 +38,7 @@ void sim_pair_pass(struct sim_pair *pair, uint64_t us);
 uint16_t sim_pair_primary(const struct sim_side *side);
 /* What a member's stream sees of the other site. */
 struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i);
+bool sim_pair_is_replaced(const struct sim_world *world);
 /* The member begins to take writes. */
 void sim_pair_serve(struct sim_world *world, uint16_t i);
 void sim_pair_doubt(struct sim_pair *pair);

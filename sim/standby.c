@@ -326,6 +326,7 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
                                             (root->standby || !world->family->replicated),
                                    .offered = root->offered,
                                    .proved = !root->lossy,
+                                   .replaced = sim_pair_is_replaced(world),
                                    .term = root->term,
                                    .demoted_at = root->demoted_at,
                                    .own = hf_copy_site(state, i)};
