@@ -140,13 +140,13 @@ static void administer(struct sim_side *side, bool overdue)
     const struct sim_side *other = other_than(side);
     if (!state || !there)
         return;
-    sim_replicated_administer(side->world, false);
+    /* A promotion fails if the member's data was being rewound or copied. */
+    bool broken = !side->standby && side->family.member[hf_copy_leader(state, 0)].half;
+    sim_replicated_administer(side->world, overdue && broken && !sim_pair_primary(other));
     if (side->standby && side->family.site.serves && side->family.doubted &&
         !sim_wrongly_retained(side->world, state))
         ask(side, HF_VERB_RECOPY, 0);
-    /* A promotion fails for good if the member's data was being rewound or copied. */
-    if (!side->standby && !other->standby && sim_pair_primary(other) &&
-        side->family.member[hf_copy_leader(state, 0)].half)
+    if (broken && !other->standby && sim_pair_primary(other))
         demote(side);
     if (!overdue || sim_pair_primary(side) || sim_pair_primary(other))
         return;
