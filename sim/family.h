@@ -122,7 +122,7 @@ struct sim_server {
     uint8_t data;
     uint16_t source, next_source; /* replicated: the member that it follows; 0 = none */
     uint64_t survey_id;
-    bool made, contested;
+    bool made, contested, forked;
     struct sim_site_settings site, next_site;
     struct sim_site_watch watch;
     struct hf_action waiting; /* a start that waits for the other site; id 0 = none */

@@ -109,6 +109,7 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
         server->edition = copy_at(world, n, i)->edition;
         server->data = copy_at(world, n, i)->data;
         server->made = copy_at(world, n, i)->made;
+        server->forked = copy_at(world, n, i)->forked;
         server->contested = hf_history_is_contested(hf_core_state(world->node[n].core), i);
     }
     if (sim_site_begin(world, n, action))

@@ -28,17 +28,17 @@ static enum hf_data_contents contents_of(const struct sim_member *member,
 }
 
 /* Returns false if the source cannot say yet. */
-static bool compare(struct start *start, bool standby)
+static bool compare(struct start *start, const struct sim_server *server)
 {
     const struct sim_family *family = start->world->family;
     bool contained = sim_log_within(&start->member->log, &family->member[start->source].log) &&
                      !start->member->incomparable;
     start->data.unmanaged |= start->member->incomparable;
     start->data.relation = contained ? HF_RELATION_CONTAINED : HF_RELATION_DIVERGED;
-    if (contained || !standby)
+    if (contained || !server->site.standby)
         return true;
     uint64_t said = sim_site_compare(family, start->i, start->source);
-    if (said & HF_SAID_FORK_PROVED)
+    if (said & HF_SAID_FORK_PROVED || server->forked)
         start->data.order = HF_DATA_REWIND;
     return said & HF_SAID_FORKED;
 }
@@ -70,7 +70,7 @@ static enum hf_data_action ask_gate(struct start *ret, struct sim_world *world, 
         if (verdict.action != HF_VERDICT_COMPARE && !hf_verdict_discards(verdict))
             return verdict.action;
         if (!answers ||
-            (verdict.action == HF_VERDICT_COMPARE && !compare(ret, server->site.standby)))
+            (verdict.action == HF_VERDICT_COMPARE && !compare(ret, server)))
             return HF_VERDICT_WAIT;
         if (verdict.action == HF_VERDICT_COMPARE)
             continue;

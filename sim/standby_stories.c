@@ -361,6 +361,24 @@ static void recopy_after_demotion(struct sim_world *world, unsigned variant)
            "the demoted primary keeps its data");
 }
 
+/* The other site is promoted without the last commits, and the demoted primary follows it. */
+static void former_primary_outlives_proof(struct sim_world *world, unsigned variant)
+{
+    uint16_t former = leader(world);
+    (void)variant;
+    set_tight(world, false);
+    world->family->site_cut = true;
+    pass(world, 2000);
+    sim_power_off(world, node_of(former));
+    (void)serves_after(world, 15000);
+    ask(world, HF_VERB_DEMOTE, 0, HF_NODE_NONE);
+    pass(world, 8000);
+    expect(world, member(world, former)->copy.forked, "the demotion keeps the proof");
+    sim_site_happens(world, SIM_SITE_PROMOTED);
+    world->family->site_cut = false;
+    pass(world, 30000);
+}
+
 static void no_member_can_start(struct sim_world *world, unsigned variant)
 {
     if (variant % 2)
@@ -437,6 +455,15 @@ static void shared_power_cut(struct sim_world *world, unsigned variant)
     expect(world, !family->site.newest, "only this site serves");
 }
 
+static void shared_failover_without_other_site(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    add_site(world);
+    world->family->site_cut = true;
+    sim_power_off(world, member(world, leader(world))->owner);
+    (void)serves_after(world, 40000);
+}
+
 static void shared_demotion_is_lost(struct sim_world *world, unsigned variant)
 {
     add_site(world);
@@ -465,12 +492,14 @@ static const struct sim_story stories[] = {
     {"all members are rebuilt", all_are_rebuilt, {STANDBY}},
     {"the source goes during a rebuild", source_goes_during_rebuild, {STANDBY}},
     {"recopy follows a demotion", recopy_after_demotion, {THREE}},
+    {"a former primary outlives its proof", former_primary_outlives_proof, {THREE}},
     {"the other site has a new address", other_site_has_new_address, {STANDBY}},
     {0},
 };
 static const struct sim_story shared[] = {
     {"there and back", shared_there_and_back, {0}},
     {"the demotion is lost", shared_demotion_is_lost, {0}},
+    {"a failover without the other site", shared_failover_without_other_site, {0}},
     {0},
 };
 static const struct sim_story power_cuts[] = {{"a power cut", shared_power_cut, {0}}, {0}};

@@ -272,6 +272,8 @@
     X(COMPANIONS_BEFORE_PROMOTION, 0, "companions start before the promotion has finished")        \
     X(RECOPY_IGNORES_OFFER, 0, "recopy rebuilds the demoted primary during a switchover")          \
     X(RECOPY_REWINDS_DEMOTED, 0, "recopy of a standby rewinds the demoted primary")                \
+    X(DEMOTION_ENDS_PROOF, 0, "a former primary is not rewound after a site switchover")           \
+    X(PROOF_OUTLIVES_LEADER, 0, "a standby's member is rewound on a proof about another leader")   \
     X(REBUILDS_TOGETHER, 0, "two running replicas are erased at the same time")                    \
     X(LACK_OF_SPACE_FINAL, 0, "a member that lacked space can rejoin only by discarding its data") \
     X(SET_ASIDE_DELETED, 0, "data that is not proved to be expendable is rebuilt")                 \

@@ -32,6 +32,7 @@ struct hf_driver_copy {
     uint16_t site_port;                 /* 0 = engine.port */
     bool standby; /* replicated storage: the leader replicates from the other site */
     bool proved;  /* a promotion keeps every acknowledged commit */
+    bool forked;  /* a standby's leader has every commit that this member acknowledged */
     bool offered; /* this and demoted_at are as in hf_copy_state */
     uint64_t demoted_at;
     bool may_take_over; /* a leader would accept the primary role from the other site */

@@ -39,6 +39,8 @@ void hf_update_follow(const struct hf_group_update *g, struct hf_instance_state 
                       enum hf_copy_data data)
 {
     struct hf_copy_state *copy = &instance->copy;
+    if (g->root->standby && instance == &g->state->instances[g->members[g->root->lead]])
+        hf_update_end_proofs(g);
     copy->role = HF_COPY_FOLLOWS;
     copy->data = (uint8_t)data;
     copy->edition = g->wall_ms << 16 | (g->state->index & 0xffff);

@@ -9,16 +9,27 @@ static struct hf_instance_state *member(const struct hf_group_update *g, unsigne
     return &g->state->instances[g->members[k]];
 }
 
-/* This site's promotions prove nothing about the data that the other site will serve. */
-static void become_standby(const struct hf_group_update *g)
+/* This site's promotions prove nothing about the data that the other site will serve. They still
+ * justify a rewind to the demoted primary, for as long as that leads with the same data. */
+static void become_standby(const struct hf_group_update *g, bool keeps_proofs)
 {
     g->root->standby = true;
     g->root->unsure = false;
     g->root->slack = 0;
     g->root->term++;
     hf_update_end_turn(g->root);
-    for (unsigned k = 1; k < g->count; k++)
-        hf_history_doubt(g->state, &member(g, k)->copy);
+    for (unsigned k = 1; k < g->count; k++) {
+        struct hf_copy_state *copy = &member(g, k)->copy;
+        bool proved = keeps_proofs && copy->forked;
+        hf_history_doubt(g->state, copy);
+        copy->forked = proved;
+    }
+}
+
+void hf_update_end_proofs(const struct hf_group_update *g)
+{
+    for (unsigned k = 1; k < g->count && !HF_PLANTED(PROOF_OUTLIVES_LEADER); k++)
+        member(g, k)->copy.forked = false;
 }
 
 /* Either outcome could be lost in a restart and replaced by the other. The other site might then
@@ -48,13 +59,13 @@ bool hf_update_demote(const struct hf_group_update *g)
     g->root->demoted_at = g->change->key;
     g->root->offered = g->change->flags & HF_FLAG_ON;
     if (replicated)
-        become_standby(g);
+        become_standby(g, g->state->format >= HF_FORMAT_FIFTH && !HF_PLANTED(DEMOTION_ENDS_PROOF));
     return true;
 }
 
 void hf_update_supersede_site(const struct hf_group_update *g)
 {
-    become_standby(g);
+    become_standby(g, false);
     for (unsigned k = 1; k < g->count; k++) {
         hf_update_end_turn(&member(g, k)->copy);
         hf_update_keep(g, member(g, k));
@@ -127,6 +138,7 @@ bool hf_update_lead(const struct hf_group_update *g)
         if (copy->data == HF_DATA_REWIND) /* the new leader may lack what the proof was about */
             copy->data = HF_DATA_COMPARE;
     }
+    hf_update_end_proofs(g);
     g->root->term++;
     return true;
 }

@@ -76,6 +76,7 @@ static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver
     copy->own_site = hf_copy_site(state, i);
     copy->standby = root->standby;
     copy->proved = !root->lossy && state->format >= HF_FORMAT_FOURTH;
+    copy->forked = root->standby && state->instances[i].copy.forked;
     copy->offered = root->offered;
     copy->demoted_at = root->demoted_at;
     copy->may_take_over = hf_copy_may_take_over(state, i);

@@ -313,7 +313,7 @@ static bool compare(struct start *start)
         data->contested |=
             hf_postgresql_timelines(&request->engine).written >= start->source.timeline;
     bool added = data->order == HF_DATA_SPARE && data->contents == HF_CONTENTS_STANDBY;
-    if (!added && hf_postgresql_fork_proof(&start->source))
+    if (!added && (request->copy.forked || hf_postgresql_fork_proof(&start->source)))
         data->order = HF_DATA_REWIND;
     return true;
 }

@@ -212,6 +212,30 @@ static void data_that_the_primary_has_lost_is_retained(void **unused)
     }
 }
 
+/* B's promotion is not recorded as proved, so only the cluster can justify the rewind. */
+static size_t set_aside_by_standby(bool forked)
+{
+    start_members(2);
+    diverge();
+    members[A].copy.standby = true;
+    members[A].copy.forked = forked;
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    return count_set_aside(A);
+}
+
+static void a_standby_is_not_rewound_on_an_old_order(void **unused)
+{
+    (void)unused;
+    assert_int_equal(set_aside_by_standby(false), 1);
+}
+
+static void a_standby_is_rewound_with_the_proof_of_its_cluster(void **unused)
+{
+    (void)unused;
+    assert_int_equal(set_aside_by_standby(true), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -226,6 +250,8 @@ static int tests(void)
         TEST(data_is_erased_first_only_without_space),
         TEST(a_full_wal_volume_is_emptied_first),
         TEST(data_that_the_primary_has_lost_is_retained),
+        TEST(a_standby_is_not_rewound_on_an_old_order),
+        TEST(a_standby_is_rewound_with_the_proof_of_its_cluster),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
     int failed = cmocka_run_group_tests(list, NULL, NULL);
