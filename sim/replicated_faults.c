@@ -285,7 +285,8 @@ static void cut_off_permanently(struct sim_world *world, const struct sim_replic
         left = state && state->instances[0].copy.term != term ? 60 : left - 1;
         term = state ? state->instances[0].copy.term : term;
     }
-    if (family->commits < commits + 10)
+    if (family->commits < commits + 10 &&
+        (!sim_state_of(world) || others_can_confirm(sim_state_of(world), plan->layout.members, i)))
         sim_violation(world, "I15: commits wait for member %u although others could confirm", i);
 }
 
