@@ -129,9 +129,11 @@ static void warn_unreachable(const struct hf_status_input *input, json_t *list, 
     else if (has_lasted(input, contact->untold_ms) && contact->view.site.id &&
              hf_copy_site(state, leader).id)
         about(state, leader,
-              hf_warning(list, HF_WARNING_SITE_UNREACHABLE, "the other site cannot connect to %s",
+              hf_warning(list, HF_WARNING_SITE_UNREACHABLE,
+                         "the other site does not connect to %s with this site's replication login",
                          name),
-              json_string("Run `holdfast status` at the other site to see the cause."));
+              json_string("Run `holdfast status` at the other site to see the cause. Both sites "
+                          "need the same user name in replicas.credentials."));
 }
 
 void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t i)

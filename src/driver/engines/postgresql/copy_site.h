@@ -4,10 +4,14 @@
 
 #include "driver/engines/postgresql/copy.h"
 
-/* The application_name of a connection that a standby's leader holds while it could take over. */
+/* The application_name of a connection that a standby's leader holds while it could take over.
+ * It counts only with the login that the standby replicates with. */
 #define HF_SITE_READY "holdfast-standby"
 #define HF_SITE_READY_SQL                                                                          \
-    "SELECT 1 FROM pg_stat_replication WHERE application_name = '" HF_SITE_READY "' LIMIT 1"
+    "SELECT 1 FROM pg_stat_replication WHERE application_name = '" HF_SITE_READY "' AND "          \
+    "usesysid = (SELECT usesysid FROM pg_get_replication_slots(), "                                \
+    "pg_stat_get_activity(active_pid) "                                                            \
+    "WHERE slot_name = '" HF_COPY_SITE "' AND pid = active_pid) LIMIT 1"
 
 /* Whether `address` is that list. */
 bool hf_site_is(const struct hf_driver_copy *copy, const char *address);

@@ -4,8 +4,9 @@
  *
  * Each address has a replication connection of its own, which asks once a second. Its
  * application_name carries this site's statement, so one direction is enough for both sites to
- * learn of each other. Only a login with the REPLICATION attribute appears in pg_stat_replication.
- * Failure mode: an address does not answer or refuses the login -> the reply's text says why.
+ * learn of each other. Only connections with the login that this site itself uses count.
+ * Failure modes: an address does not answer or refuses the login -> the reply's text says why; the
+ * credentials cannot be read, so no address can be asked -> every replication login counts.
  */
 #include <poll.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/server/tls.h"
 
@@ -23,10 +25,10 @@
 #define OWN_MS 500U
 #define POLL_MS 100
 
-static const char own_question[] =
-    "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, (SELECT string_agg(replace("
-    "application_name, '" NAME "', ''), ',') FROM pg_stat_replication WHERE "
-    "starts_with(application_name, '" NAME "')))";
+#define OWN_SQL                                                                                    \
+    "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, (SELECT string_agg(replace("            \
+    "application_name, '" NAME "', ''), ',') FROM pg_stat_replication WHERE "                      \
+    "starts_with(application_name, '" NAME "') AND %s::name IN (usename, '')))"
 
 struct peer {
     struct hf_source source;
@@ -47,6 +49,7 @@ struct watch {
     struct hf_connection session;
     struct hf_postgresql_control control;
     uint64_t files;
+    struct hf_ship_path login; /* "" = not known */
 };
 
 static void log_in_again(struct watch *watch)
@@ -64,12 +67,25 @@ static uint64_t version_of(const char *path)
            (uint64_t)about.st_ctim.tv_nsec;
 }
 
+static struct hf_ship_path login_of(const struct hf_driver_request *request)
+{
+    struct hf_credentials credentials;
+    struct hf_error error;
+    if (!request->copy.credentials[0])
+        return hf_ship_path("%s", request->engine.user);
+    bool known = hf_copy_login(request, &credentials, &error) == 0;
+    struct hf_ship_path login = hf_ship_path("%s", known ? credentials.login : "");
+    explicit_bzero(&credentials, sizeof(credentials));
+    return login;
+}
+
 static void check_files(struct watch *watch)
 {
     const struct hf_driver_request *request = watch->request;
     uint64_t files = 1 + version_of(request->tls.ca) + version_of(request->copy.credentials);
     if (files != watch->files) {
         hf_tls_trust(request);
+        watch->login = login_of(request);
         log_in_again(watch);
     }
     watch->files = files;
@@ -84,7 +100,10 @@ static void ask_own_server(struct watch *watch)
     watch->inbound_count = 0;
     if (!watch->session.pg)
         (void)hf_postgresql_own_session(watch->request, &watch->session, until_ms);
-    bool answered = hf_postgresql_own_ask(&watch->session, own_question, until_ms);
+    char *login = PQescapeLiteral(watch->session.pg, watch->login.text, strlen(watch->login.text));
+    bool answered = hf_postgresql_own_ask(
+        &watch->session, hf_ship_path(OWN_SQL, login ? login : "''").text, until_ms);
+    PQfreemem(login);
     char *rest = answered ? watch->session.value : NULL;
     bool serves = rest && strcmp(strsep(&rest, ","), "1") == 0;
     while (rest && watch->inbound_count < INBOUND_MAX)
