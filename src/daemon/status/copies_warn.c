@@ -453,7 +453,8 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_following(&of);
     else if (!of.now->wanted && of.now->reason.code == HF_REASON_COPY_IN_DOUBT)
         warn_in_doubt(&of);
-    else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE && of.now->phase != HF_STRANDED)
+    else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE &&
+             of.now->phase != HF_STRANDED && !hf_other_site_permits_start(input, i))
         hf_warn_site_unheard(input, list, i);
     else
         warn_primary(&of);

@@ -75,7 +75,15 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
     return (struct hf_site_contact){{site, (uint8_t)hf_json_uint(json, "facts")},
                                     hf_json_text(json, "text"),
                                     hf_json_uint(json, "failed_ms"),
-                                    hf_json_uint(json, "untold_ms")};
+                                    hf_json_uint(json, "untold_ms"),
+                                    hf_json_bool(json, "started")};
+}
+
+bool hf_other_site_permits_start(const struct hf_status_input *input, uint16_t primary)
+{
+    struct hf_site own = hf_copy_site(input->state, primary);
+    struct hf_site_contact contact = hf_other_site_contact(input, primary);
+    return contact.started || hf_site_judge(&own, &contact.view, HF_SITE_UNSURE) == HF_SITE_SERVE;
 }
 
 bool hf_other_site_is_awaited(const struct hf_status_input *input, uint16_t leader)
@@ -83,10 +91,11 @@ bool hf_other_site_is_awaited(const struct hf_status_input *input, uint16_t lead
     const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[leader];
     struct hf_site own = hf_copy_site(state, leader);
-    struct hf_site_view view = hf_other_site_contact(input, leader).view;
+    struct hf_site_contact contact = hf_other_site_contact(input, leader);
     return now->copy.role == HF_COPY_PRIMARY && now->phase == HF_RECOVERING &&
-           state->instances[hf_copy_root(state, leader)].copy.unsure &&
-           view.facts & HF_SITE_ASKED && hf_site_judge(&own, &view, HF_SITE_UNSURE) == HF_SITE_WAIT;
+           state->instances[hf_copy_root(state, leader)].copy.unsure && !contact.started &&
+           contact.view.facts & HF_SITE_ASKED &&
+           hf_site_judge(&own, &contact.view, HF_SITE_UNSURE) == HF_SITE_WAIT;
 }
 
 static const json_t *figures_of_follower(const struct hf_status_input *input, uint16_t member)

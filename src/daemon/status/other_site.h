@@ -33,10 +33,14 @@ struct hf_site_contact {
     struct hf_site_view view;
     const char *failure;           /* an address that does not answer, and why; "" = none */
     uint64_t failed_ms, untold_ms; /* since when that fails, and the other site has not connected */
+    bool started;                  /* the server is starting or running */
 };
 
 struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input,
                                              uint16_t instance);
+
+/* Whether the other site's answer permits this primary's start, or the start has already begun. */
+bool hf_other_site_permits_start(const struct hf_status_input *input, uint16_t primary);
 
 /* Whether this leader is a primary that does not start without an answer from the other site. */
 bool hf_other_site_is_awaited(const struct hf_status_input *input, uint16_t leader);

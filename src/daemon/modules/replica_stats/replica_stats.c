@@ -264,6 +264,9 @@ static bool record_contact(struct stats *stats, const struct hf_state *state, ui
     put(json, "term", view->site.term);
     put(json, "role", view->site.role);
     put(json, "facts", view->facts);
+    struct hf_local_view here;
+    hf_core_local_view(stats->host->core, i, &here);
+    (void)json_object_set_new(json, "started", json_boolean(here.engine_up));
     put(json, "failed_ms", !reply->text[0] ? 0 : failed_ms ? failed_ms : wall_ms);
     bool untold = view->facts & HF_SITE_REACHED && !(view->facts & HF_SITE_TOLD);
     put(json, "untold_ms", !untold ? 0 : untold_ms ? untold_ms : wall_ms);

@@ -387,6 +387,35 @@ static void promote_ends_the_wait_for_the_other_site(void **unused)
     expect_text(ASK(PROMOTE, ORDERS, 0), "hint", "No primary has been elected yet");
 }
 
+static void engine_is_up(uint8_t node, uint16_t instance, struct hf_local_view *ret)
+{
+    (void)node;
+    (void)instance;
+    ret->engine_up = true;
+}
+
+static void a_permitted_start_does_not_wait_for_the_other_site(void **unused)
+{
+    struct hf_control_follow follow;
+    (void)unused;
+    decide(DB1, HF_COPY_DOUBT, HF_REASON_NONE, 1);
+    enter(DB1, HF_RECOVERING);
+    hf_control_follow_begin(&follow, HF_CONTROL_ONLINE, ORDERS, HF_NODE_NONE, state);
+    see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: connection refused");
+    assert_true(warns("site-unheard"));
+    see(HF_SITE_STANDBY, 0, HF_SITE_REACHED | HF_SITE_CONFIRMED, "");
+    assert_false(warns("site-unheard"));
+    fake.local_view = engine_is_up;
+    for (unsigned second = 0; second <= 40; second++, input.wall_ms += 1000) {
+        see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: connection refused");
+        assert_false(warns("site-unheard"));
+        assert_null(end_of(&follow));
+    }
+    fake.local_view = NULL; /* the next start needs a new answer */
+    see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: connection refused");
+    assert_string_equal(str(end_of(&follow), "code"), "site-unheard");
+}
+
 static void a_superseded_site_rejoins_with_recopy(void **unused)
 {
     struct hf_control_follow follow;
@@ -457,6 +486,7 @@ int main(void)
         SITE_TEST(a_member_that_lags_does_not_inherit_the_leaders_time),
         SITE_TEST(a_clean_shutdown_needs_only_a_confirmation),
         SITE_TEST(promote_ends_the_wait_for_the_other_site),
+        SITE_TEST(a_permitted_start_does_not_wait_for_the_other_site),
         SITE_TEST(a_superseded_site_rejoins_with_recopy),
         SITE_TEST(move_and_drain_do_not_wait_for_a_primary),
         SITE_TEST(removing_the_site_names_the_instance),
