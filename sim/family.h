@@ -69,7 +69,7 @@ struct sim_site_settings {
     bool standby, leads, offered, proved;
     bool replaced; /* for the checker: the other site had already replaced this one */
     uint32_t term;
-    uint64_t demoted_at;
+    uint64_t demoted_at, leadership;
     struct hf_site own;
 };
 

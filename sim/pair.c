@@ -85,7 +85,8 @@ static bool watches(const struct sim_side *side, uint16_t i)
 
 struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
 {
-    const struct sim_side *own = side_of(world), *other = other_than(own);
+    struct sim_side *own = side_of(world), *other = other_than(own);
+    const struct hf_site *stated = &server_of(own, i)->watch.own;
     struct hf_site_answer found[2 * HF_MEMBERS_MAX];
     unsigned count = 0;
     for (uint16_t k = 1; k < (uint16_t)other->family.count; k++) {
@@ -93,6 +94,7 @@ struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
         if (answers(other, k) && !own->family.member[i].cut)
             found[count++] = (struct hf_site_answer){
                 .site = statement(other, k, server->site.own),
+                .leadership = server->site.leadership,
                 .timeline = timeline_of(other, k),
                 .not_ahead = timeline_of(other, k) <= timeline_of(own, i),
                 .leads = server->role == HF_COPY_PRIMARY || server->site.leads,
@@ -101,22 +103,61 @@ struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
             found[count++] = (struct hf_site_answer){.site = statement(other, k, server->watch.own),
                                                      .inbound = true};
     }
-    return hf_site_summarize(&server_of(own, i)->watch.own, found, count, other->family.count - 1);
+    own->latest[i] = hf_site_latest(stated, own->latest[i], found, count, other->family.count - 1);
+    return hf_site_summarize(stated, found, count, other->family.count - 1);
 }
 
-static uint16_t find_source(const struct sim_side *side)
+/* The member that replicates from the other site, or would. */
+static uint16_t leader_of(const struct sim_side *side)
 {
-    uint16_t best = sim_pair_primary(side);
-    if (best && answers(side, best))
-        return best;
-    best = 0;
+    uint16_t best = 0;
     for (uint16_t i = 1; i < (uint16_t)side->family.count; i++) {
-        if (answers(side, i) && server_of(side, i)->site.leads &&
-            server_of(side, i)->role != HF_COPY_PRIMARY &&
-            (!best || server_of(side, i)->site.term > server_of(side, best)->site.term))
+        const struct sim_server *server = server_of(side, i);
+        if (watches(side, i) && (!best || (server->site.leads &&
+                                           server->site.term >= server_of(side, best)->site.term)))
             best = i;
     }
     return best;
+}
+
+/* Like the driver, a site stays with its source for as long as it accepts that server. */
+static uint16_t find_source(struct sim_side *own, const struct sim_side *other)
+{
+    unsigned addresses = other->family.count - 1;
+    uint16_t leader = leader_of(own);
+    for (unsigned i = 1; i < own->family.count; i++)
+        own->latest[i] = own->world->node[i - 1].powered ? own->latest[i] : 0;
+    for (unsigned misses = 0; misses < addresses; misses++) {
+        uint16_t i = (uint16_t)((own->source + addresses - 1 + misses) % addresses + 1);
+        const struct sim_server *server = server_of(other, i);
+        if (answers(other, i) && (server->role == HF_COPY_PRIMARY || server->site.leads) &&
+            !hf_site_is_deposed(server->site.leadership, own->latest[leader]))
+            return own->source = i;
+    }
+    return 0;
+}
+
+/* A node that has not seen the successor cannot recognize a deposed primary, and may then retain
+ * the newer data. */
+static void check_source(struct sim_side *own, const struct sim_side *other, uint16_t source)
+{
+    struct sim_world *world = own->world;
+    uint16_t primary = sim_pair_primary(other), leader = leader_of(own);
+    bool current =
+        primary && source != primary && sim_member(other->world) != HF_NODE_NONE &&
+        server_of(other, primary)->term == sim_state_of(other->world)->instances[0].copy.term;
+    if (!current || !leader || !own->standby || !answers(other, primary) ||
+        is_upgraded(own, leader) != is_upgraded(other, primary))
+        own->followed_us = world->now;
+    if (world->now > own->followed_us + YIELD_US)
+        sim_violation(world, "I4: the standby does not follow the other site's primary");
+    if (!source || server_of(other, source)->role != HF_COPY_PRIMARY ||
+        server_of(other, source)->term >= other->family.term)
+        return;
+    for (uint16_t i = 1; i < (uint16_t)own->family.count; i++) {
+        if (timeline_of(own, i) > timeline_of(other, source))
+            sim_doubt_members(world);
+    }
 }
 
 /* Writers and their acknowledged rows belong to the database, and not to one site. */
@@ -136,7 +177,8 @@ static void share_history(struct sim_family *to, const struct sim_family *from)
 static void mirror(struct sim_side *own, const struct sim_side *other)
 {
     struct sim_family *family = &own->family;
-    uint16_t source = find_source(other);
+    uint16_t source = find_source(own, other);
+    check_source(own, other, source);
     share_history(family, &other->family);
     family->site_cut = !source;
     family->site.serves = family->site.offers = false;

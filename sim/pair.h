@@ -23,6 +23,9 @@ struct sim_side {
     bool standby;      /* as its state last said */
     uint16_t writer;   /* of its latest primary */
     uint64_t commits;
+    uint16_t source;                 /* the other site's member that was followed last */
+    uint64_t followed_us;            /* that was last the primary, or no primary answered */
+    uint64_t latest[HF_MEMBERS_MAX]; /* the other site's leadership, as each node knows it */
 };
 
 struct sim_pair {

@@ -329,6 +329,7 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
                                    .replaced = sim_pair_is_replaced(world),
                                    .term = root->term,
                                    .demoted_at = root->demoted_at,
+                                   .leadership = hf_copy_leadership(state, i),
                                    .own = hf_copy_site(state, i)};
     if (!starts)
         return false;

@@ -92,6 +92,12 @@ struct hf_site hf_copy_site(const struct hf_state *state, uint16_t i)
                             (uint8_t)(primary ? HF_SITE_PRIMARY : standby)};
 }
 
+/* A forced quorum can go back to an earlier term. */
+uint64_t hf_copy_leadership(const struct hf_state *state, uint16_t i)
+{
+    return (uint64_t)state->forced << 32 | state->instances[hf_copy_root(state, i)].copy.term;
+}
+
 bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copies_spec *spec = &state->spec.instances[i].copies;

@@ -171,6 +171,8 @@ bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i);
 bool hf_copy_is_standby(const struct hf_state *state, uint16_t i);
 /* What this site's servers state to the other site. The role is never HF_SITE_SERVES. */
 struct hf_site hf_copy_site(const struct hf_state *state, uint16_t i);
+/* As in hf_site_answer. */
+uint64_t hf_copy_leadership(const struct hf_state *state, uint16_t i);
 /* Whether this leader would accept the primary role from the other site. */
 bool hf_copy_may_take_over(const struct hf_state *state, uint16_t i);
 /* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */

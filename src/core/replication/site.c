@@ -53,6 +53,25 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
     return view;
 }
 
+/* A majority can lower the number, because a restart can lose the decision that raised it. */
+uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
+                        const struct hf_site_answer *answers, unsigned count, unsigned addresses)
+{
+    uint64_t latest = 0;
+    unsigned answered = 0;
+    for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
+        answered += !one->inbound;
+        if (is_comparable(own, one) && one->leadership > latest)
+            latest = one->leadership;
+    }
+    return 2 * answered > addresses || latest > known ? latest : known;
+}
+
+bool hf_site_is_deposed(uint64_t leadership, uint64_t latest)
+{
+    return leadership && leadership < latest && !HF_PLANTED(SITE_FOLLOWS_DEPOSED);
+}
+
 /* Two promotions can take the same term if neither site has heard of the other's. A release without
  * identities never yields then. */
 static bool wins_tie(const struct hf_site *own, const struct hf_site *other)

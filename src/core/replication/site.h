@@ -31,6 +31,7 @@ struct hf_site {
 /* One server's statement. */
 struct hf_site_answer {
     struct hf_site site;
+    uint64_t leadership; /* rises with each change of its site's leader; 0 = not stated */
     uint32_t timeline;
     bool leads;         /* it is its site's primary or standby leader */
     bool same_database; /* it has this member's system identifier */
@@ -59,6 +60,12 @@ struct hf_site_view {
 struct hf_site_view hf_site_summarize(const struct hf_site *own,
                                       const struct hf_site_answer *answers, unsigned count,
                                       unsigned addresses);
+
+/* The other site's latest leadership, given the one that was `known` before these answers. */
+uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
+                        const struct hf_site_answer *answers, unsigned count, unsigned addresses);
+/* Whether a server that claims to lead has been replaced, so that a standby must not follow it. */
+bool hf_site_is_deposed(uint64_t leadership, uint64_t latest);
 
 enum hf_site_situation {
     HF_SITE_RUNNING,  /* the primary accepts writes, or takes over from one that just did */

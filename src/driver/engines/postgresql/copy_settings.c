@@ -4,7 +4,7 @@
  *
  * A primary tells two things to who follows it, as settings that SHOW reads over a replication
  * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, its
- * site's statement (core/replication/site.h), which replicas make too.
+ * site's statement and leadership (core/replication/site.h), which replicas make too.
  * holdfast.standby lets the other site find a standby's leader, and carries a switchover's offer.
  */
 #include <errno.h>
@@ -227,8 +227,8 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         hf_strbuf_addf(&out, "%.*s\n", (int)strcspn(unreadable, "\n"), unreadable);
     const char *was = strstr(before, BEGAN);
     if (copy->role != HF_COPY_NONE)
-        hf_strbuf_addf(&out, "hot_standby = on\nholdfast.promoted = '%s'\n",
-                       hf_site_format(&copy->own_site).text);
+        hf_strbuf_addf(&out, "hot_standby = on\nholdfast.promoted = '%s %" PRIu64 "'\n",
+                       hf_site_format(&copy->own_site).text, copy->leadership);
     if (copy->replicated)
         add_member(request, attach, &out);
     if (copy->role == HF_COPY_FOLLOWS && copy->leads)

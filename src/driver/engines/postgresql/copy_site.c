@@ -16,6 +16,7 @@
 #include "driver/engines/postgresql/wal.h"
 
 #define ADDRESS_FILE "site.address"
+#define LEADERSHIP_FILE "site.leadership"
 #define WAL_ALIGNMENT 8U
 #define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
 
@@ -38,14 +39,20 @@ struct hf_site_address hf_site_address_at(const char *list, unsigned index)
     return ret;
 }
 
-static unsigned saved_index(const struct hf_driver_request *request)
+/* With one address there is nothing to choose. */
+static bool load(const struct hf_driver_request *request, const char *name, char *ret, size_t size)
 {
     char directory[HF_DRIVER_PATH_MAX];
+    return hf_site_count(request->copy.site) > 1 &&
+           hf_server_directory(request->instance, directory, sizeof(directory)) >= 0 &&
+           hf_server_read_file(request->engine.user, directory, name, ret, size) >= 0;
+}
+
+static unsigned saved_index(const struct hf_driver_request *request)
+{
     struct hf_site_address saved;
     unsigned count = hf_site_count(request->copy.site);
-    if (count == 1 || hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
-        hf_server_read_file(request->engine.user, directory, ADDRESS_FILE, saved.text,
-                            sizeof(saved.text)) < 0)
+    if (!load(request, ADDRESS_FILE, saved.text, sizeof(saved.text)))
         return 0;
     for (unsigned index = 0; index < count; index++) {
         if (strcmp(hf_site_address_at(request->copy.site, index).text, saved.text) == 0)
@@ -54,14 +61,25 @@ static unsigned saved_index(const struct hf_driver_request *request)
     return 0;
 }
 
-static void save(const struct hf_driver_request *request, const char *address)
+static void save(const struct hf_driver_request *request, const char *name, const char *value)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_process_user user;
     hf_strbuf_init(&text);
-    hf_strbuf_add(&text, address);
+    hf_strbuf_add(&text, value);
     if (hf_process_find_user(request->engine.user, &user) == 0)
-        (void)hf_server_write_own(request->instance, &user, ADDRESS_FILE, &text);
+        (void)hf_server_write_own(request->instance, &user, name, &text);
+}
+
+uint64_t hf_site_known_leadership(const struct hf_driver_request *request)
+{
+    char text[24];
+    return load(request, LEADERSHIP_FILE, text, sizeof(text)) ? strtoull(text, NULL, 10) : 0;
+}
+
+void hf_site_note_leadership(const struct hf_driver_request *request, uint64_t leadership)
+{
+    save(request, LEADERSHIP_FILE, hf_ship_path("%" PRIu64, leadership).text);
 }
 
 struct hf_site_statement hf_site_format(const struct hf_site *site)
@@ -115,10 +133,12 @@ bool hf_site_leads(const struct hf_source *source)
 bool hf_site_accept(const struct hf_source *source)
 {
     const struct hf_driver_request *request = source->request;
-    if (!hf_site_leads(source))
+    /* Only the leader's node keeps that number up to date. */
+    uint64_t latest = request->copy.leads ? hf_site_known_leadership(request) : 0;
+    if (!hf_site_leads(source) || hf_site_is_deposed(source->leadership, latest))
         return false;
     if (strcmp(source->address.text, hf_site_resolve(request, request->copy.site).text) != 0)
-        save(request, source->address.text);
+        save(request, ADDRESS_FILE, source->address.text);
     misses = 0;
     return true;
 }

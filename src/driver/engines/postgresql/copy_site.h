@@ -31,7 +31,10 @@ struct hf_site_address hf_site_resolve(const struct hf_driver_request *request,
 /* The address to ask next. It changes after each call of hf_site_missed. */
 struct hf_site_address hf_site_candidate(const struct hf_driver_request *request);
 void hf_site_missed(void);
-/* Returns hf_site_leads. If that is true, hf_site_resolve returns this server from now on. */
+/* The latest leadership that this node has seen at the other site. */
+uint64_t hf_site_known_leadership(const struct hf_driver_request *request);
+void hf_site_note_leadership(const struct hf_driver_request *request, uint64_t leadership);
+/* Whether the server leads and is not deposed. If so, hf_site_resolve returns it from now on. */
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);

@@ -48,7 +48,7 @@ struct watch {
     struct hf_site own;
     struct hf_connection session;
     struct hf_postgresql_control control;
-    uint64_t files;
+    uint64_t files, leadership;
     struct hf_ship_path login; /* "" = not known */
 };
 
@@ -134,8 +134,10 @@ static void log_in(struct watch *watch, unsigned k, uint64_t now_ms)
 /* Earlier releases and unmanaged servers state no role. */
 static struct hf_site_answer answer_of(const struct hf_source *source)
 {
-    struct hf_site_answer answer = {
-        .site = source->site, .timeline = source->timeline, .leads = hf_site_leads(source)};
+    struct hf_site_answer answer = {.site = source->site,
+                                    .leadership = source->leadership,
+                                    .timeline = source->timeline,
+                                    .leads = hf_site_leads(source)};
     if (source->serves)
         answer.site.role = HF_SITE_SERVES;
     else if (answer.leads && answer.site.role == HF_SITE_UNKNOWN)
@@ -165,7 +167,7 @@ static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
     return true;
 }
 
-static void summarize(const struct watch *watch, struct hf_driver_reply *reply)
+static void summarize(struct watch *watch, struct hf_driver_reply *reply)
 {
     struct hf_site_answer answers[ADDRESSES_MAX + INBOUND_MAX];
     unsigned count = watch->inbound_count;
@@ -184,6 +186,10 @@ static void summarize(const struct watch *watch, struct hf_driver_reply *reply)
     }
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
     reply->copies.other_site.facts |= asked ? HF_SITE_ASKED : 0;
+    uint64_t latest = hf_site_latest(&watch->own, watch->leadership, answers, count, watch->count);
+    if (latest != watch->leadership)
+        hf_site_note_leadership(watch->request, latest);
+    watch->leadership = latest;
 }
 
 static void wait_for_peers(const struct watch *watch, uint64_t until_ms)
@@ -220,6 +226,7 @@ void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver
     watch = (struct watch){.request = request, .own = request->copy.own_site};
     watch.count = hf_site_count(request->copy.site);
     watch.count = watch.count < ADDRESSES_MAX ? watch.count : ADDRESSES_MAX;
+    watch.leadership = hf_site_known_leadership(request);
     hf_connection_init(&watch.session);
     uint64_t own_ms = 0;
     for (bool heard = true; heard;) {

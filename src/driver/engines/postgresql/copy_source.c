@@ -117,6 +117,8 @@ static void take(struct hf_source *source, const char *value)
         source->serves = strcmp(value, "on") != 0;
     } else if (source->asked == PROMOTED) {
         source->site = hf_site_parse(value);
+        if (sscanf(value, "%*s %*s %*s %" SCNu64, &source->leadership) != 1)
+            source->leadership = 0;
     } else if (source->asked == ROLE) {
         char *rest = NULL;
         source->demoted_at = strtoull(value, &rest, 10);
@@ -161,8 +163,8 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
         return failed(source, answer == HF_ANSWER_NOT_YET);
     if (source->address.text[0] && !source->watches && !hf_site_accept(source)) {
         hf_cut(connection->text, sizeof(connection->text),
-               "%s is a replica at the other site, and no primary has answered",
-               source->address.text);
+               "%s is a %s at the other site, and no primary has answered", source->address.text,
+               hf_site_leads(source) ? "former leader" : "replica");
         connection->sqlstate[0] = '\0';
         return failed(source, false);
     }
