@@ -14,6 +14,7 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/wal.h"
+#include "driver/ship/ship.h"
 
 #define ADDRESS_FILE "site.address"
 #define LEADERSHIP_FILE "site.leadership"
