@@ -309,8 +309,8 @@
     X(FOLLOWS_NOW, "follows-now", "the former primary now replicates from %i")                     \
     X(DEMOTED, "demoted", "an administrator demoted the instance to a replica of the other site")  \
     X(OTHER_SITE_SERVES, "other-site-serves",                                                      \
-      "the other site was promoted; the former primary keeps its data and will not start "         \
-      "automatically")                                                                             \
+      "the other site was promoted, or this one demoted; the former primary keeps its data and "   \
+      "will not start automatically")                                                              \
     X(REQUESTED_ANEW, "requested-anew",                                                            \
       "an administrator requested a rebuild of the replica, which discards its data")              \
     X(NO_COPY, "no-copy", "%i is not a replica and has no replicas")                               \

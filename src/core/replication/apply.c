@@ -150,6 +150,7 @@ static bool rebuild(const struct hf_group_update *g)
 static bool retain(const struct hf_group_update *g)
 {
     struct hf_copy_state *copy = &g->one->copy;
+    g->root->site_followed &= copy->role != HF_COPY_PRIMARY;
     if (copy->role == HF_COPY_PRIMARY)
         hf_update_empty_set(g);
     else if (!withdraw_voter(g) && copy->stand != HF_STAND_OUT)

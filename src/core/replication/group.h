@@ -97,7 +97,7 @@ struct hf_copy_state {
     uint64_t site_id;   /* as in hf_site */
     uint64_t site_seen; /* the other site's highest term */
     bool site_heard;    /* the other site has answered at least once */
-    bool site_followed; /* it has been seen to serve since this site last did */
+    bool site_followed; /* it has been seen in the opposite role since this site took its own */
 };
 
 /* The phase of HF_CHANGE_COPY. */

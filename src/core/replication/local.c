@@ -86,6 +86,8 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     /* A member can be retained just before its server starts, and is stopped only afterwards. */
     if (ret.role == HF_COPY_KEPT && step == HF_STEP_ENGINE_START && !HF_PLANTED(RETAINED_STARTS))
         ret.role = HF_COPY_FOLLOWS;
+    if (step == HF_STEP_ENGINE_KILL && hf_site_yields(core, i))
+        ret.role = HF_COPY_KEPT;
     if (step == HF_STEP_ADDRESS_UP)
         local->copy.addressed = ret.role;
     if (step == HF_STEP_ENGINE_START)

@@ -224,6 +224,8 @@ static bool record_site(const struct hf_replication *g)
     struct hf_site other = reported_view(g->core, g->leader).site;
     bool primary = hf_copy_site(&g->core->state, g->leader).role == HF_SITE_PRIMARY;
     bool follows = !primary && other.role == HF_SITE_SERVES;
+    bool opposite =
+        follows || (primary && (other.role == HF_SITE_DEMOTED || other.role == HF_SITE_STANDBY));
     bool heard = root->site_heard || other.role != HF_SITE_UNKNOWN;
     struct hf_change change =
         hf_replication_change(g->leader, HF_COPY_SITE_STATE, HF_REASON_NONE, HF_INSTANCE_NONE);
@@ -234,9 +236,9 @@ static bool record_site(const struct hf_replication *g)
     bool higher = other.term > root->site_seen && other.term < HF_SITE_NUMBER_MAX / 2;
     change.number = higher ? other.term : root->site_seen;
     change.flags =
-        (heard ? HF_FLAG_ON : 0) | (follows || root->site_followed ? HF_FLAG_PLANNED : 0);
+        (heard ? HF_FLAG_ON : 0) | (opposite || root->site_followed ? HF_FLAG_PLANNED : 0);
     bool news = change.key != root->site_id || change.number != root->site_seen ||
-                heard != root->site_heard || (follows && !root->site_followed);
+                heard != root->site_heard || (opposite && !root->site_followed);
     return news && g->core->state.format >= HF_FORMAT_FIFTH &&
            hf_replication_propose(g, &change, false);
 }

@@ -48,6 +48,7 @@ enum {
     /* The node's core adds these two to its report. */
     HF_SITE_WAITS = 1U << 5,
     HF_SITE_YIELDS = 1U << 6,
+    HF_SITE_REJECTS = 1U << 7, /* from the driver: a server runs there, and rejects the login */
 };
 
 /* What a node knows of the other site: its latest comparable statement, and HF_SITE_* facts. */
@@ -56,7 +57,7 @@ struct hf_site_view {
     uint8_t facts;
 };
 
-/* `addresses` is the number of configured addresses. The caller sets HF_SITE_ASKED. */
+/* `addresses` is the number of configured addresses. The caller adds ASKED and REJECTS. */
 struct hf_site_view hf_site_summarize(const struct hf_site *own,
                                       const struct hf_site_answer *answers, unsigned count,
                                       unsigned addresses);

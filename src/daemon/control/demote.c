@@ -53,7 +53,7 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
                        "cannot take over automatically. Its replica might be delayed, late in "
                        "applying the log, unable to log in, in maintenance mode or on an older "
                        "Holdfast version");
-    } else if (!(contact.view.facts & HF_SITE_REACHED) &&
+    } else if ((!(contact.view.facts & HF_SITE_REACHED) || contact.outdated) &&
                (contact.view.facts || ask->state->format >= HF_FORMAT_FIFTH)) {
         ask->settles = true;
         return hf_control_errorf(hf_warning_name(HF_WARNING_SITE_UNREACHABLE),
@@ -62,6 +62,10 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
                                  "cannot switch over %s: this site could not replicate from the "
                                  "other site: %s",
                                  name, contact.failure[0] ? contact.failure : "no answer yet");
+    } else if (hf_other_site_is_mute(ask->state, ask->i, &contact.view)) {
+        code = hf_warning_name(HF_WARNING_SITE_UNREACHABLE);
+        (void)snprintf(cause, sizeof(cause),
+                       "does not log in here with this site's replication login");
     } else {
         hf_strbuf_addf(&ask->text,
                        "%s will stop, which disconnects its clients, and restart as a replica. The "
@@ -73,7 +77,8 @@ static json_t *check_switchover(struct hf_copy_ask *ask, const char *name)
     (void)snprintf(hint, sizeof(hint),
                    "The primary was not stopped. Run `holdfast status` at the other site to see "
                    "the cause.%s",
-                   hf_json_bool(follower, "streams")
+                   hf_json_bool(follower, "streams") &&
+                           !hf_other_site_is_mute(ask->state, ask->i, &contact.view)
                        ? " To switch in two steps instead, run `holdfast demote` without "
                          "--switchover here, and then `holdfast promote` at the other site."
                        : "");
@@ -109,6 +114,13 @@ json_t *hf_demote_check(struct hf_copy_ask *ask)
                        name, ask->site);
         return NULL;
     }
+    if (cannot_start(ask))
+        return hf_control_errorf(hf_reason_word(HF_REASON_IN_TRANSITION),
+                                 "To retain its data and give up the primary role, run `holdfast "
+                                 "demote` with only --anyway.",
+                                 "cannot demote %s: its primary cannot start, so the other site "
+                                 "may lack its last commits",
+                                 name);
     if (ask->lead->phase != HF_ONLINE || hf_copy_is_vacant(state, root))
         return hf_ask_refuse(
             ask, ask->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE, ask->leader);

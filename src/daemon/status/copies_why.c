@@ -165,9 +165,12 @@ static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *s
         tell_copy(input, i, story);
         return;
     }
-    if (role == HF_COPY_KEPT)
+    if (role == HF_COPY_KEPT && leader == i)
+        hf_strbuf_add(&text,
+                      "The instance is stopped with its data retained; this site has no primary");
+    else if (role == HF_COPY_KEPT)
         hf_strbuf_addf(&text, "The instance is stopped with its data retained; %s is the primary",
-                       leader == i ? "the other site" : state->spec.instances[leader].name);
+                       state->spec.instances[leader].name);
     else
         hf_strbuf_addf(&text, "%s is the primary; synchronized replicas: %u of %u",
                        hf_is_member(state, i) ? state->spec.instances[i].name : "The instance",

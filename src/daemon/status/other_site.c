@@ -76,7 +76,14 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
                                     hf_json_text(json, "text"),
                                     hf_json_uint(json, "failed_ms"),
                                     hf_json_uint(json, "untold_ms"),
-                                    hf_json_bool(json, "started")};
+                                    hf_json_bool(json, "started"),
+                                    hf_json_uint(json, "config") != state->config_version};
+}
+
+bool hf_other_site_is_mute(const struct hf_state *state, uint16_t instance,
+                           const struct hf_site_view *view)
+{
+    return view->site.id && hf_copy_site(state, instance).id && !(view->facts & HF_SITE_TOLD);
 }
 
 bool hf_other_site_permits_start(const struct hf_status_input *input, uint16_t primary)
@@ -229,7 +236,7 @@ json_t *hf_other_site_json(const struct hf_status_input *input, uint16_t instanc
 static void say_retained(const struct hf_state *state, uint16_t member, struct hf_strbuf *text)
 {
     const struct hf_reason *reason = &state->instances[member].reason;
-    char why[HF_ERROR_TEXT_MAX] = "the other site was promoted";
+    char why[HF_ERROR_TEXT_MAX] = "the other site was promoted, or this one demoted";
     if (reason->code != HF_REASON_OTHER_SITE_SERVES)
         (void)hf_reason_text(reason, &state->spec, why, sizeof(why));
     hf_strbuf_addf(text, "%s is stopped: %s. Members:",
@@ -263,8 +270,9 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
         return false;
     if (retained != HF_INSTANCE_NONE)
         hf_strbuf_addf(hint,
-                       "Save any commits that the other site lacks (docs/how-to/retained-data.md). "
-                       "To discard them and replicate from that site, run: holdfast recopy %s",
+                       "If neither site has a primary, promote one first. Save any commits that "
+                       "the other site lacks (docs/how-to/retained-data.md). To discard them and "
+                       "replicate from that site, run: holdfast recopy %s",
                        name);
     else
         hf_strbuf_addf(hint,

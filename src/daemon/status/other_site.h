@@ -34,10 +34,15 @@ struct hf_site_contact {
     const char *failure;           /* an address that does not answer, and why; "" = none */
     uint64_t failed_ms, untold_ms; /* since when that fails, and the other site has not connected */
     bool started;                  /* the server is starting or running */
+    bool outdated;                 /* the configuration has changed since */
 };
 
 struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input,
                                              uint16_t instance);
+
+/* Whether the other site answers, but does not connect here although its version would. */
+bool hf_other_site_is_mute(const struct hf_state *state, uint16_t instance,
+                           const struct hf_site_view *view);
 
 /* Whether the other site's answer permits this primary's start, or the start has already begun. */
 bool hf_other_site_permits_start(const struct hf_status_input *input, uint16_t primary);

@@ -110,14 +110,32 @@ static bool has_lasted(const struct hf_status_input *input, uint64_t since_ms)
     return since_ms && input->wall_ms >= since_ms + RECONNECT_MS;
 }
 
-/* While nothing replicates, copy-cut-off reports the link. Only a site with an identity connects.
- */
+/* The former primary's site runs, and has not been heard since this site was promoted. */
+static void warn_locked_out(const struct hf_status_input *input, json_t *list, uint16_t leader,
+                            const struct hf_site_contact *contact)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_copy_state *root = &state->instances[hf_copy_root(state, leader)].copy;
+    if (state->instances[leader].copy.role != HF_COPY_PRIMARY || !root->site_heard ||
+        !root->site_term || root->site_followed || !(contact->view.facts & HF_SITE_REJECTS))
+        return;
+    about(state, hf_group_of(state, leader),
+          hf_warning(list, HF_WARNING_TWO_PRIMARIES,
+                     "%s may have two primaries: the former primary's site is running, and rejects "
+                     "the login at %s",
+                     name_of(state, leader), contact->failure),
+          json_string("Copy the file in replicas.credentials to the nodes of that site. It then "
+                      "learns of the promotion and stops."));
+}
+
+/* A standby that does not exist yet is no fault. */
 static void warn_unreachable(const struct hf_status_input *input, json_t *list, uint16_t leader,
                              const struct hf_site_contact *contact)
 {
     const struct hf_state *state = input->state;
     const char *name = name_of(state, leader);
-    if (!hf_json_bool(hf_other_site_follower(input, leader), "streams") &&
+    if (!state->instances[hf_copy_root(state, leader)].copy.site_heard &&
+        !hf_json_bool(hf_other_site_follower(input, leader), "streams") &&
         !hf_json_bool(hf_other_site_view(input, leader), "streams"))
         return;
     if (has_lasted(input, contact->failed_ms))
@@ -126,8 +144,8 @@ static void warn_unreachable(const struct hf_status_input *input, json_t *list, 
                          "%s cannot connect to the other site at %s", name, contact->failure),
               json_string("A switchover or failover may need this connection. Check that server, "
                           "replicas.site, the firewall, replicas.credentials and certificate.ca."));
-    else if (has_lasted(input, contact->untold_ms) && contact->view.site.id &&
-             hf_copy_site(state, leader).id)
+    else if (has_lasted(input, contact->untold_ms) &&
+             hf_other_site_is_mute(state, leader, &contact->view))
         about(state, leader,
               hf_warning(list, HF_WARNING_SITE_UNREACHABLE,
                          "the other site does not connect to %s with this site's replication login",
@@ -143,6 +161,7 @@ void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint1
     struct hf_site_contact contact = hf_other_site_contact(input, i);
     if (warn_two_primaries(input, list, i, &contact.view))
         return;
+    warn_locked_out(input, list, i, &contact);
     warn_unreachable(input, list, i, &contact);
     if (hf_other_site_follower(input, i))
         warn_not_followed(input, list, i);

@@ -157,8 +157,9 @@ static const struct hint hints[] = {
                            "needed, run `holdfast recopy {instance}`. To switch back once it is "
                            "synchronized, run: holdfast promote {instance}"},
     {HF_REASON_OTHER_SITE_SERVES,
-     "Recover from the disk any writes that did not reach the other site. Then, to rebuild the "
-     "instance as a replica of that site, run: holdfast recopy {instance}"},
+     "If neither site has a primary, promote one first. Recover from the disk any writes that did "
+     "not reach the other site. Then, to rebuild the instance as a replica of that site, run: "
+     "holdfast recopy {instance}"},
     {HF_REASON_NO_COPY,
      "`holdfast status` lists the replicas. To add one, set engine.follows in cluster.yaml."},
     {HF_REASON_IS_STANDBY,

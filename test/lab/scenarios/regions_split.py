@@ -5,7 +5,8 @@ import unittest
 
 from support import faults
 from support.life_cycle import NEW_VERSION, next_second
-from support.regions import OTHER_CA
+from support.regions import LOGIN_FILE, OTHER_CA
+from support.replicated import DATA
 from support.world import expect
 
 CLUSTER = "regions"
@@ -71,6 +72,43 @@ def test_regions_former_leader_does_not_speak_for_its_site(world):
                           "one answer does not end the wait")
         east.wait_retained()
     expect(before == _starts_as_primary(world, east), "the former primary never accepted writes")
+
+
+def test_regions_standby_leaves_a_deposed_primary(world):
+    east, west = world.east, world.west
+    world.begin()
+    orphan = east.wait_primary()
+    other = next(node for node in east.nodes if node != orphan)
+    with faults.daemon_down(world.lab, orphan):
+        east.run(other, "promote", "orders", "--failover", "--yes", timeout=120)
+        east.sql(east.wait_primary(1), "CREATE TABLE after_failover AS SELECT 1 AS n")
+        west.wait_value("SELECT n FROM after_failover", "1")
+        expect(_accepts_writes(east, orphan), "the former primary was running all the time")
+
+
+def _set_password(world, region, password):
+    for node in region.nodes:
+        world.lab[node].put(f"replicator\n{password}\n", LOGIN_FILE, 0o600)
+
+
+def test_regions_meet_with_different_passwords(world):
+    east, west = world.east, world.west
+    world.begin()
+    primary = east.wait_primary()
+    east.holdfast("maintenance", "on", "orders")
+    with world.cut_link():
+        _promote(west)
+        promoted = west.wait_primary()
+        _set_password(world, west, "changed")
+        west.sql(promoted, "ALTER ROLE replicator PASSWORD 'changed'")
+    west.wait(lambda: "rejects the login" in west.warnings().get("two-primaries", ""), "the risk is reported")
+    _set_password(world, east, "changed")
+    east.wait_retained()
+    west.wait(lambda: "two-primaries" not in west.warnings(), "the warning ends")
+    by_hand = world.in_node(primary, ["runuser", "-u", "postgres", "--", "/usr/lib/postgresql/15/bin/pg_ctl",
+                                      "restart", "-D", DATA, "-l", "/dev/null"], check=False)
+    expect("could not start server" in by_hand.err and not _accepts_writes(east, primary),
+           f"the retained data does not serve again: {by_hand}")
 
 
 def test_regions_primary_in_failsafe_mode_steps_down(world):

@@ -258,16 +258,20 @@ static bool record_contact(struct stats *stats, const struct hf_state *state, ui
                 wall_ms < hf_json_uint(before, "at_ms") + 2 * HF_FIGURES_AGAIN_MS;
     uint64_t failed_ms = same ? hf_json_uint(before, "failed_ms") : 0;
     uint64_t untold_ms = same ? hf_json_uint(before, "untold_ms") : 0;
-    json_auto_t *json = json_pack("{s:o}", "text", hf_control_text(reply->text));
+    /* A restarted stream has no result yet. */
+    bool pending = failed_ms && !reply->text[0] && !(view->facts & HF_SITE_ASKED);
+    const char *text = pending ? hf_json_text(before, "text") : reply->text;
+    json_auto_t *json = json_pack("{s:o}", "text", hf_control_text(text));
     bool other = strcmp(hf_json_text(json, "text"), hf_json_text(before, "text")) != 0;
     put(json, "id", view->site.id);
     put(json, "term", view->site.term);
     put(json, "role", view->site.role);
     put(json, "facts", view->facts);
+    put(json, "config", state->config_version);
     struct hf_local_view here;
     hf_core_local_view(stats->host->core, i, &here);
     (void)json_object_set_new(json, "started", json_boolean(here.engine_up));
-    put(json, "failed_ms", !reply->text[0] ? 0 : failed_ms ? failed_ms : wall_ms);
+    put(json, "failed_ms", !text[0] ? 0 : failed_ms ? failed_ms : wall_ms);
     bool untold = view->facts & HF_SITE_REACHED && !(view->facts & HF_SITE_TOLD);
     put(json, "untold_ms", !untold ? 0 : untold_ms ? untold_ms : wall_ms);
     put(json, "generation", state->instances[i].generation);

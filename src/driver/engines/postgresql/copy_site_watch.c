@@ -9,6 +9,7 @@
  * credentials cannot be read, so no address can be asked -> every replication login counts.
  */
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -25,10 +26,12 @@
 #define OWN_MS 500U
 #define POLL_MS 100
 
+/* Whether the server accepts writes, the version of the login's role, and the statements. */
 #define OWN_SQL                                                                                    \
-    "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, (SELECT string_agg(replace("            \
-    "application_name, '" NAME "', ''), ',') FROM pg_stat_replication WHERE "                      \
-    "starts_with(application_name, '" NAME "') AND %s::name IN (usename, '')))"
+    "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, concat((SELECT xmin FROM pg_authid "    \
+    "WHERE rolname = login)), (SELECT string_agg(replace(application_name, '" NAME "', ''), ',') " \
+    "FROM pg_stat_replication WHERE starts_with(application_name, '" NAME "') AND "                \
+    "login IN (usename, ''))) FROM CAST(%s AS name) AS login"
 
 struct peer {
     struct hf_source source;
@@ -36,7 +39,7 @@ struct peer {
     struct hf_site_answer answer;
     uint64_t system;
     uint64_t next_ms, login_ms; /* when to ask again, and to log in again */
-    bool asked, answers;
+    bool asked, answers, rejects;
     char failure[HF_DRIVER_TEXT_MAX];
 };
 
@@ -48,7 +51,7 @@ struct watch {
     struct hf_site own;
     struct hf_connection session;
     struct hf_postgresql_control control;
-    uint64_t files, leadership;
+    uint64_t files, login_version, leadership;
     struct hf_ship_path login; /* "" = not known */
 };
 
@@ -106,12 +109,14 @@ static void ask_own_server(struct watch *watch)
     PQfreemem(login);
     char *rest = answered ? watch->session.value : NULL;
     bool serves = rest && strcmp(strsep(&rest, ","), "1") == 0;
+    uint64_t version = rest ? strtoull(strsep(&rest, ","), NULL, 10) : watch->login_version;
     while (rest && watch->inbound_count < INBOUND_MAX)
         watch->inbound[watch->inbound_count++] =
             (struct hf_site_answer){.site = hf_site_parse(strsep(&rest, ",")), .inbound = true};
     uint8_t role = serves ? (uint8_t)HF_SITE_SERVES : watch->request->copy.own_site.role;
-    if (role != watch->own.role)
+    if (role != watch->own.role || (watch->login_version && version != watch->login_version))
         log_in_again(watch);
+    watch->login_version = version;
     watch->own.role = role;
 }
 
@@ -160,6 +165,7 @@ static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
     hf_connection_close(&peer->former);
     peer->asked = true;
     peer->answers = answer == HF_ANSWER_YES;
+    peer->rejects = !peer->answers && source->refuses && source->conninfo[0];
     peer->answer = answer_of(source);
     peer->system = source->system;
     peer->next_ms = peer->login_ms ? now_ms + watch->request->interval_ms : 0;
@@ -171,11 +177,12 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
 {
     struct hf_site_answer answers[ADDRESSES_MAX + INBOUND_MAX];
     unsigned count = watch->inbound_count;
-    bool asked = true;
+    bool asked = true, rejects = false;
     memcpy(answers, watch->inbound, count * sizeof(answers[0]));
     reply->text[0] = '\0';
     for (const struct peer *peer = watch->peers; peer < watch->peers + watch->count; peer++) {
         asked &= peer->asked;
+        rejects |= peer->rejects;
         if (peer->answers) {
             answers[count] = peer->answer;
             answers[count].not_ahead = peer->answer.timeline <= watch->control.timeline;
@@ -185,7 +192,7 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
         }
     }
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
-    reply->copies.other_site.facts |= asked ? HF_SITE_ASKED : 0;
+    reply->copies.other_site.facts |= (asked ? HF_SITE_ASKED : 0) | (rejects ? HF_SITE_REJECTS : 0);
     uint64_t latest = hf_site_latest(&watch->own, watch->leadership, answers, count, watch->count);
     if (latest != watch->leadership)
         hf_site_note_leadership(watch->request, latest);

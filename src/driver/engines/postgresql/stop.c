@@ -241,6 +241,11 @@ void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_drive
                     ? hf_server_main_process(request->instance, 0)
                     : hf_postgresql_find_pid(&request->engine, request->instance);
     hf_server_stop(request, pid, rungs, reply);
+    /* Without this file, `pg_ctl restart` cannot make retained data serve the clients again. */
+    char profile[HF_DRIVER_PATH_MAX];
+    if (request->copy.role == HF_COPY_KEPT &&
+        hf_postgresql_profile_path(request->instance, profile, sizeof(profile)) == 0)
+        (void)unlink(profile);
     if (request->stop_mode == HF_STOP_KILL || request->copy.role != HF_COPY_PRIMARY)
         return;
     /* The shutdown checkpoint is the last record, and it starts at its own redo position. */

@@ -44,8 +44,9 @@ static void tell(uint8_t node, struct hf_driver_copies copies)
 static void see(enum hf_site_role role, uint64_t term, uint8_t facts, const char *failure)
 {
     struct hf_driver_reply reply = {.op = HF_OP_ENGINE_SITE, .more = true};
-    reply.copies.other_site =
-        (struct hf_site_view){{0, term, (uint8_t)role}, facts | HF_SITE_ASKED};
+    uint64_t own_id = state->instances[ORDERS].copy.site_id;
+    reply.copies.other_site = (struct hf_site_view){{own_id ? own_id ^ 1 : 0, term, (uint8_t)role},
+                                                    facts | HF_SITE_ASKED};
     (void)snprintf(reply.text, sizeof(reply.text), "%s", failure);
     fake.wall_ms = input.wall_ms;
     HF_NOTIFY(host, observe, host, slot(DB1), &reply);
@@ -205,6 +206,43 @@ static void a_broken_direction_is_a_warning(void **unused)
         assert_int_equal(warns("site-unreachable"), second == 10);
     }
     assert_non_null(strstr(advice("site-unreachable", "text"), "10.9.0.3: connection refused"));
+}
+
+static void a_switchover_needs_both_directions(void **unused)
+{
+    (void)unused;
+    state->instances[ORDERS].copy.site_id = 2;
+    TELL(DB1, .position = 100 * MIB, .site_ready = true, .of[0].streams = true);
+    see(HF_SITE_STANDBY, 0, HF_SITE_REACHED, "");
+    assert_string_equal(str(ASK(DEMOTE, ORDERS, .switchover = true), "code"), "site-unreachable");
+    see(HF_SITE_STANDBY, 0, HF_SITE_REACHED | HF_SITE_TOLD, "");
+    assert_null(ASK(DEMOTE, ORDERS, .switchover = true));
+    state->config_version++; /* the addresses may have changed */
+    assert_string_equal(str(ASK(DEMOTE, ORDERS, .switchover = true), "code"), "site-unreachable");
+}
+
+static void the_cause_is_shown_while_nothing_replicates(void **unused)
+{
+    (void)unused;
+    for (unsigned second = 0; second <= 10; second++, input.wall_ms += 1000)
+        see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: connection refused");
+    assert_false(warns("site-unreachable")); /* the standby does not exist yet */
+    state->instances[ORDERS].copy.site_heard = true;
+    assert_non_null(strstr(advice("site-unreachable", "text"), "connection refused"));
+}
+
+static void a_former_primary_that_rejects_the_login_is_critical(void **unused)
+{
+    struct hf_copy_state *root = &state->instances[ORDERS].copy;
+    (void)unused;
+    root->site_term = 2;
+    root->site_heard = true;
+    see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: connection refused");
+    assert_false(warns("two-primaries"));
+    see(HF_SITE_UNKNOWN, 0, HF_SITE_REJECTS, "10.9.0.1: password authentication failed");
+    assert_non_null(strstr(advice("two-primaries", "text"), "password authentication failed"));
+    root->site_followed = true;
+    assert_false(warns("two-primaries"));
 }
 
 static void two_primaries_are_critical(void **unused)
@@ -475,6 +513,9 @@ int main(void)
         SITE_TEST(the_primary_site_warns_too),
         SITE_TEST(a_switchover_needs_a_ready_site),
         SITE_TEST(a_broken_direction_is_a_warning),
+        SITE_TEST(a_switchover_needs_both_directions),
+        SITE_TEST(the_cause_is_shown_while_nothing_replicates),
+        SITE_TEST(a_former_primary_that_rejects_the_login_is_critical),
         SITE_TEST(two_primaries_are_critical),
         SITE_TEST(a_switchover_ends_when_the_other_site_serves),
         SITE_TEST(a_demotion_that_is_rolled_back_fails),
