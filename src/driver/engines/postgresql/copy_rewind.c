@@ -137,17 +137,45 @@ static int run_pg_rewind(const struct rewind *r)
     }
 }
 
-static bool list_segment(void *segments, const char *name)
+/* The source's timelines. */
+struct history {
+    const struct hf_driver_engine *engine;
+    const char *text;
+    uint32_t current;
+};
+
+/* pg_rewind keeps some segments of a timeline that it has undone. They would count as local WAL. */
+static bool drop_if_abandoned(void *argument, const char *name)
 {
-    return !hf_postgresql_is_segment(name) ||
-           json_object_set_new(segments, name + 8, json_true()) == 0;
+    const struct history *history = argument;
+    uint32_t timeline = (uint32_t)strtoul(hf_ship_path("%.8s", name).text, NULL, 16);
+    if (hf_postgresql_is_segment(name) && timeline != history->current &&
+        !hf_postgresql_timeline_end(history->text, timeline))
+        (void)hf_postgresql_remove_file(history->engine, hf_ship_path("pg_wal/%s", name).text);
+    return true;
+}
+
+/* A segment with a switch point is complete only on the later timeline. */
+static uint32_t timeline_before(const struct history *history, uint64_t position)
+{
+    uint32_t timeline = 1;
+    while (timeline < history->current &&
+           hf_postgresql_timeline_end(history->text, timeline) < position)
+        timeline++;
+    return timeline;
 }
 
 /* With a gap, the server would wait for WAL for ever. */
-static int check_wal(const struct rewind *r, uint64_t end, uint64_t segment_bytes)
+static int check_wal(const struct rewind *r, const struct hf_source *source, uint64_t segment_bytes)
 {
     const struct hf_driver_engine *engine = &r->request->engine;
-    json_auto_t *segments = json_object();
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (source->timeline > 1 &&
+        hf_copy_data_read(r->request, hf_ship_path("pg_wal/%08X.history", source->timeline).text,
+                          &text) < 0)
+        return refuse(r->error, "the primary has no timeline history");
+    struct history history = {engine, text.data, source->timeline};
     char label[256] = "", name[HF_WAL_NAME_MAX];
     (void)hf_server_read_file(engine->user, engine->data, "backup_label", label, sizeof(label));
     char *rest = strchr(label, ':'); /* START WAL LOCATION: X/X */
@@ -156,10 +184,10 @@ static int check_wal(const struct rewind *r, uint64_t end, uint64_t segment_byte
     uint64_t at = strtoull(rest + 1, &rest, 16) << 32;
     at |= strtoull(rest + 1, NULL, 16);
     (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_wal", engine->data).text,
-                                   list_segment, segments);
-    for (at -= at % segment_bytes; at < end; at += segment_bytes) {
-        hf_wal_name(0, at, segment_bytes, name);
-        if (!json_object_get(segments, name + 8))
+                                   drop_if_abandoned, &history);
+    for (at -= at % segment_bytes; at < source->position; at += segment_bytes) {
+        hf_wal_name(timeline_before(&history, at + segment_bytes), at, segment_bytes, name);
+        if (!hf_postgresql_has_file(engine, hf_ship_path("pg_wal/%s", name).text))
             return refuse(r->error, "the primary no longer has the required WAL");
     }
     return 0;
@@ -205,7 +233,7 @@ int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdic
         return -EAGAIN;
     if (prepare_tablespaces(&r, tablespaces) < 0 || hf_postgresql_mark_rewind(request, error) < 0 ||
         finish_recovery(&r) < 0 || run_pg_rewind(&r) < 0 ||
-        check_wal(&r, source->position, segment_bytes) < 0)
+        check_wal(&r, source, segment_bytes) < 0)
         return -EIO;
     (void)hf_postgresql_remove_file(engine, HF_STAMP_FILE);
     hf_postgresql_restore_files(request);

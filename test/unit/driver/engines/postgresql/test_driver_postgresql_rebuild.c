@@ -236,6 +236,35 @@ static void a_standby_is_rewound_with_the_proof_of_its_cluster(void **unused)
     assert_int_equal(set_aside_by_standby(true), 0);
 }
 
+static void a_rewind_needs_the_first_segment_of_the_new_timeline(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    sql(B, "SELECT pg_switch_wal(); INSERT INTO t VALUES (4)");
+    sql(B, "CHECKPOINT");
+    SHELL("rm $(ls %s/pg_wal/000000020* | head -n 1)", data(B));
+    start(A, HF_DATA_REWIND);
+    assert_non_null(strstr(last.text, "no longer has the required WAL"));
+    expect_sum(A, 7);
+}
+
+static void a_rewind_leaves_nothing_of_an_abandoned_timeline(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    sql(A, "INSERT INTO t VALUES (2)");
+    detach(B);
+    promote(B, 0);
+    sql(B, "INSERT INTO t VALUES (100)");
+    crash(B);
+    assign(A, 0);
+    start(B, HF_DATA_REJOIN);
+    assert_non_null(strstr(last.text, "rewound"));
+    expect_sum(B, 3);
+    assert_int_equal(hf_postgresql_timelines(&members[B].engine).written, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -250,6 +279,8 @@ static int tests(void)
         TEST(data_is_erased_first_only_without_space),
         TEST(a_full_wal_volume_is_emptied_first),
         TEST(data_that_the_primary_has_lost_is_retained),
+        TEST(a_rewind_needs_the_first_segment_of_the_new_timeline),
+        TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
         TEST(a_standby_is_not_rewound_on_an_old_order),
         TEST(a_standby_is_rewound_with_the_proof_of_its_cluster),
     };
