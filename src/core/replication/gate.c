@@ -86,6 +86,9 @@ static enum hf_data_action judge(const struct hf_data_case *data)
     /* The other site does not start until a server here says that this site was not promoted. */
     if (is_outdated(data) && data->source_silent)
         return HF_VERDICT_FOLLOW;
+    /* The consent was for following a primary. Until there is one, this data is the newest. */
+    if (database && data->source_follows && has_consent(data))
+        return HF_VERDICT_WAIT;
     bool foreign = data->relation == HF_RELATION_UNRELATED && !has_consent(data);
     if (data->contents == HF_CONTENTS_NONE)
         return foreign ? HF_VERDICT_RETAIN : HF_VERDICT_ERASE;

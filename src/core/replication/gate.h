@@ -55,6 +55,7 @@ struct hf_data_case {
     bool harmless;  /* the commits that the source lacks change no rows, like FLUSH */
     bool source_skipped; /* the source has skipped changes, so its log proves nothing */
     bool source_silent;  /* the source is the other site, and does not answer */
+    bool source_follows; /* the source is the other site, which is still this one's standby */
     /* What the cluster knows. */
     enum hf_copy_data order; /* HF_DATA_REWIND is a proof; DISCARD and REJOIN are consent */
     bool counted;            /* the cluster relies on this data, and must hear of a change first */

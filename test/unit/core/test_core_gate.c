@@ -8,7 +8,7 @@
 
 #include "core/replication/gate.h"
 
-#define FLAGS 8U
+#define FLAGS 9U
 #define CASES ((unsigned)HF_CONTENTS_KINDS * HF_RELATIONS * HF_SPACES * HF_DATA_WAYS << FLAGS)
 
 static struct hf_data_case case_of(unsigned n)
@@ -20,7 +20,8 @@ static struct hf_data_case case_of(unsigned n)
                                 .counted = n & 16,
                                 .contested = n & 32,
                                 .queued = n & 64,
-                                .harmless = n & 128};
+                                .harmless = n & 128,
+                                .source_follows = n & 256};
     n >>= FLAGS;
     data.contents = n % HF_CONTENTS_KINDS;
     data.relation = (n /= HF_CONTENTS_KINDS) % HF_RELATIONS;
@@ -102,7 +103,7 @@ static void test_a_member_with_space_rejoins_unless_its_data_is_in_dispute(void 
                        data.relation == HF_RELATION_UNRELATED ||
                        (data.contents == HF_CONTENTS_DATABASE && data.order == HF_DATA_SPARE);
         bool disputed = data.relation == HF_RELATION_AHEAD || (data.contested && !data.unmanaged);
-        if (data.space == HF_SPACE_BESIDE && !data.counted &&
+        if (data.space == HF_SPACE_BESIDE && !data.counted && !data.source_follows &&
             (has_consent(&data) || !(foreign || disputed)))
             assert_true(action != HF_VERDICT_RETAIN && action != HF_VERDICT_WAIT);
     }
@@ -138,6 +139,8 @@ static void test_examples(void **state)
         {{.contents = HF_CONTENTS_DATABASE, .order = HF_DATA_ADOPT}, HF_VERDICT_FOLLOW},
         {{.contents = HF_CONTENTS_DATABASE, .order = HF_DATA_COMPARE}, HF_VERDICT_COMPARE},
         {{.contents = HF_CONTENTS_DATABASE}, HF_VERDICT_RETAIN},
+        {{FORMER, .order = HF_DATA_DISCARD, .source_follows = true}, HF_VERDICT_WAIT},
+        {{FORMER, .order = HF_DATA_REJOIN, .source_follows = true}, HF_VERDICT_WAIT},
         {{.contents = HF_CONTENTS_STANDBY, .relation = HF_RELATION_CONTAINED}, HF_VERDICT_FOLLOW},
         {{FORMER, .order = HF_DATA_REWIND}, HF_VERDICT_REWIND},
         {{FORMER, .order = HF_DATA_REWIND, .unusable = true}, HF_VERDICT_REBUILD},

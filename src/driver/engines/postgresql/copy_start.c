@@ -56,6 +56,19 @@ static bool is_without_source(const struct start *start)
     return start->data.source_silent && hf_data_judge(&start->data).action == HF_VERDICT_FOLLOW;
 }
 
+static bool awaits_promotion(struct start *start)
+{
+    struct hf_source *source = &start->source;
+    start->data.source_follows = !source->serves && source->role == HF_SOURCE_STANDBY_LEADER &&
+                                 source->site.role == HF_SITE_STANDBY;
+    bool waits =
+        start->data.source_follows && hf_data_judge(&start->data).action == HF_VERDICT_WAIT;
+    if (waits)
+        (void)snprintf(source->text, sizeof(source->text),
+                       "the other site is not promoted, and this data may be newer");
+    return waits;
+}
+
 /* Another node would fare no better, and a file that is put right counts at once. */
 static bool wait_for_source(struct start *start, bool new_slot)
 {
@@ -67,7 +80,8 @@ static bool wait_for_source(struct start *start, bool new_slot)
         start->data.source_silent = !answers && start->request->copy.leads;
         if (is_without_source(start))
             return false;
-        if (answers && (!new_slot || hf_source_is_readable(&start->source, false)) &&
+        if (answers && !awaits_promotion(start) &&
+            (!new_slot || hf_source_is_readable(&start->source, false)) &&
             hf_source_slot(&start->source, new_slot))
             return true;
         hf_source_close(&start->source);
