@@ -330,8 +330,9 @@ static void check_server(const struct work *w)
     /* Runs with two sites strike the primary before the operation, and can promote the other site
      * afterwards. A deposed primary that waits for replicas acknowledges nothing (I2). */
     const struct sim_server *server = &family->server[w->n][w->i];
-    if (family->site.pair && (__builtin_popcount(server->awaited) > server->slack ||
-                              (recorded && !hf_operation_is_open(recorded))))
+    if (family->site.pair &&
+        (__builtin_popcount(server->awaited) > server->slack || w->operation->demoted ||
+         (recorded && !hf_operation_is_open(recorded))))
         return;
     if (server->role == HF_COPY_PRIMARY && sim_disk_may_write(&w->world->disk[w->i], w->n))
         sim_violation(w->world, "I12: member %u serves the old data after its replacement", w->i);

@@ -43,6 +43,7 @@ struct sim_operation {
     struct sim_staging staging[HF_MEMBERS_MAX];
     struct sim_log new_data; /* ends with a row that the old data never has */
     bool replaced;           /* on some member */
+    bool demoted;            /* its site has followed the other one since then */
     bool reverted;           /* likewise */
     struct sim_log promised; /* the rows that were acknowledged before the replacement */
     uint8_t condition, start_fault;

@@ -198,6 +198,13 @@ bool sim_pair_is_replaced(const struct sim_world *world)
     return world->family->site.pair && side_of(world)->replaced;
 }
 
+void sim_pair_start(struct sim_world *world, uint16_t i)
+{
+    const struct sim_side *own = side_of(world), *other = other_than(own);
+    if (own->down && other->last && world->now > other->silent_us + SIM_S)
+        sim_violation(world, "I14: member %u starts beside the site that was promoted last", i);
+}
+
 /* A site that is replaced during its start is like one that already runs: it yields on contact. */
 void sim_pair_serve(struct sim_world *world, uint16_t i)
 {
@@ -228,6 +235,8 @@ static bool is_superseded(const struct hf_state *state)
 
 static void follow_state(struct sim_side *own, struct sim_side *other)
 {
+    if (!sim_pair_primary(own) || !answers(own, sim_pair_primary(own)))
+        own->silent_us = own->world->now;
     if (sim_member(own->world) == HF_NODE_NONE)
         return;
     const struct hf_state *state = sim_state_of(own->world);
@@ -235,8 +244,13 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
     if (root->site_term != own->term) {
         own->term = root->site_term;
         own->later = state->format >= HF_FORMAT_FIFTH && root->site_seen >= other->term;
-        own->replaced = other->later = false;
+        own->replaced = other->later = other->last = false;
+        own->last = true;
+        own->promoted_us = own->world->now;
     }
+    if (root->standby && !own->standby && is_superseded(state) && own->last && other->down &&
+        other->down_us < own->promoted_us)
+        sim_violation(own->world, "I14: the site has yielded to one that has only booted");
     if (root->standby && !own->standby && is_superseded(state) && own->later)
         sim_violation(own->world, "I19: the site with the later promotion has yielded");
     if (root->standby && !own->standby &&
@@ -245,6 +259,8 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
     own->standby = root->standby;
     own->family.site.newest |= root->standby;
     own->replaced &= !root->standby;
+    struct sim_pair *pair = own->family.site.pair;
+    pair->operation.demoted |= pair->operating == own && pair->operation.replaced && root->standby;
     /* Until its replicas have followed it, they can still state what they did before. */
     if (own->later && other->down && !other->standby && sim_pair_primary(own) &&
         own->family.commits > own->commits && own->family.required)

@@ -18,11 +18,13 @@ struct sim_side {
     uint8_t unreached; /* set of its members that the other site cannot connect to */
     uint64_t term;     /* of its latest promotion */
     bool later;        /* it had heard of the other site's latest promotion before its own */
+    bool last;         /* its promotion was the latest one in real time */
     bool down;         /* it has lost all power, and has not served since */
     bool replaced;     /* the other site had a later promotion meanwhile */
     bool standby;      /* as its state last said */
     uint16_t writer;   /* of its latest primary */
-    uint64_t commits;
+    uint64_t commits, promoted_us, down_us;
+    uint64_t silent_us;              /* it last had no primary that the other site could reach */
     uint16_t source;                 /* the other site's member that was followed last */
     uint64_t followed_us;            /* that was last the primary, or no primary answered */
     uint64_t latest[HF_MEMBERS_MAX]; /* the other site's leadership, as each node knows it */
@@ -42,6 +44,8 @@ uint16_t sim_pair_primary(const struct sim_side *side);
 /* What a member's stream sees of the other site. */
 struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i);
 bool sim_pair_is_replaced(const struct sim_world *world);
+/* The member begins to start as the primary. */
+void sim_pair_start(struct sim_world *world, uint16_t i);
 /* The member begins to take writes. */
 void sim_pair_serve(struct sim_world *world, uint16_t i);
 void sim_pair_doubt(struct sim_pair *pair);

@@ -66,7 +66,7 @@ static void promote(struct sim_side *side)
 /* The administrator gives up the site's promotion. */
 static void demote(struct sim_side *side)
 {
-    side->later = false;
+    side->later = side->last = false;
     side->world->force = state_of(side) != NULL;
     ask(side, HF_VERB_DEMOTE, 0);
 }
@@ -119,6 +119,7 @@ static bool is_settled(void)
         const struct hf_state *state = state_of(side);
         if (!state || side->standby == other_than(side)->standby ||
             state->instances[0].copy.unsure || state->instances[0].copy.offered ||
+            hf_operation_is_open(&state->operations[0]) ||
             !(side->standby ? has_caught_up(side, state) : sim_replicated_is_whole(side->world)))
             return false;
     }
@@ -146,7 +147,9 @@ static void administer(struct sim_side *side, bool overdue)
     if (side->standby && side->family.site.serves && side->family.doubted &&
         !sim_wrongly_retained(side->world, state))
         ask(side, HF_VERB_RECOPY, 0);
-    if (broken && !other->standby && sim_pair_primary(other))
+    bool waits = overdue && hf_site_is_awaited(side->world->node[sim_member(side->world)].core,
+                                               hf_copy_leader(state, 0));
+    if ((broken || waits) && !other->standby && sim_pair_primary(other))
         demote(side);
     if (!overdue || sim_pair_primary(side) || sim_pair_primary(other))
         return;
@@ -263,6 +266,8 @@ static void disturb_all(struct sim_side *side, uint8_t kind, bool begins)
     for (; fault.a < side->world->nodes; fault.a++)
         (begins ? sim_fault_start : sim_fault_end)(side->world, &fault);
     side->down |= begins && kind == SITE_OFF;
+    if (begins && kind == SITE_OFF)
+        side->down_us = side->world->now;
 }
 
 static void inject(struct sim_side *side, const struct sim_fault *fault, bool begins)

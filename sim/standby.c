@@ -335,6 +335,8 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
         return false;
     server->site = server->next_site;
     server->waiting = (struct hf_action){0};
+    if (world->family->site.pair && action->copy.role == HF_COPY_PRIMARY)
+        sim_pair_start(world, i);
     if (!world->family->replicated || !must_wait(world, n, action))
         return false;
     server->waiting = *action;

@@ -24,10 +24,12 @@ typedef Site {
     bool up, serves, unsure;
     bool failsafe; /* it serves without quorum, and records nothing */
     bool no_daemon;
+    bool followed; /* it has seen the other site as a standby since its own promotion */
     bool learned;  /* it has the pair's identity */
     byte database; /* the system identifier, which an upgrade changes */
     byte orphan_role, orphan_term;
-    /* These three exist only for the checks. */
+    /* These four exist only for the checks. */
+    bool last;     /* its promotion was the latest one in real time */
     bool heard;    /* it has heard of the other site's latest promotion */
     bool later;    /* it had heard of that before its own latest promotion */
     bool replaced; /* the other site had a later promotion while this one was down */
@@ -35,7 +37,7 @@ typedef Site {
 
 Site site[2];
 byte variant, promotions, upgrades, orphans;
-bool one_writer = true, later_site_stays = true, no_stale_start = true, goal_not_reached = true;
+bool one_writer = true, later_site_stays = true, no_stale_start = true, boot_displaces_none = true, goal_not_reached = true;
 
 /* One site's view of the other one. */
 byte role, term, verdict;
@@ -74,14 +76,15 @@ inline judge(serving) {
     :: role == SERVES && term == own.term && term && s == 0 && !is(FAULT_TIE_STAYS) -> verdict = YIELD
     :: else ->
         if
-        :: term > own.term && (role == SERVES || (role == PRIMARY && serving && confirmed)) -> verdict = YIELD
+        :: term > own.term && (role == SERVES || (role == PRIMARY && serving && confirmed &&
+                                                  (own.followed || is(FAULT_UNFOLLOWED_YIELDS)))) -> verdict = YIELD
         :: else ->
             if
             :: serving -> verdict = (role == SERVES || stranger -> CONFLICT : SERVE)
             :: !serving ->
                 verdict = ((term > own.term && role != STANDBY && !is(FAULT_DEMOTED_IGNORED)) ||
                            (stranger && !is(FAULT_STRANGER_CONFIRMS)) ||
-                           (role == SERVES && term == own.term) ||
+                           (role == SERVES && (term == own.term || (own.unsure && !is(FAULT_BOOT_DISPLACES)))) ||
                            (own.unsure && !confirmed) -> WAIT : SERVE)
             fi
         fi
@@ -95,6 +98,7 @@ inline record() {
         own.heard = own.heard || term == other.term;
         if
         :: own.role != PRIMARY && role == SERVES -> own.role = STANDBY; own.learned = other.learned
+        :: own.role == PRIMARY && role == STANDBY && confirmed -> own.followed = true
         :: else
         fi
     :: else
@@ -115,12 +119,14 @@ inline act() {
             if
             :: verdict == YIELD && !(own.failsafe && is(FAULT_FAILSAFE_STAYS)) ->
                 check(later_site_stays, !own.later);
+                check(boot_displaces_none, other.serves || !own.last);
                 goal(GOAL_FAILSAFE_YIELDS, own.failsafe);
                 goal(GOAL_YIELD_AFTER_UPGRADE, own.database != other.database);
                 own.serves = false; own.unsure = false; own.replaced = false;
                 own.failsafe = false; record(); own.role = DEMOTED
             :: verdict == SERVE && !own.serves ->
                 check(no_stale_start, !own.replaced || other.role == STANDBY);
+                check(boot_displaces_none, !other.serves);
                 goal(GOAL_CONFIRMED_START, own.unsure && own.term);
                 own.serves = true; own.unsure = false; own.replaced = false
             :: else
@@ -160,7 +166,8 @@ inline promote() {
     term = 0;
     own.later = own.heard; other.later = false; other.heard = false;
     other.replaced = own.later && !other.up && other.role == PRIMARY;
-    own.replaced = false;
+    own.replaced = false; own.followed = false;
+    own.last = true; other.last = false;
     own.role = PRIMARY; own.serves = true; own.unsure = false
 }
 
@@ -168,7 +175,7 @@ inline step() {
     if
     :: own.up && !own.no_daemon -> ask(); act()
     :: own.serves && other.serves && !own.no_daemon -> contact()
-    :: promotions && own.up && own.role != PRIMARY -> promote()
+    :: promotions && own.up && !own.serves -> promote()
     :: own.serves && !own.failsafe && !own.no_daemon -> own.serves = false; own.role = DEMOTED
     :: own.up ->
         own.up = false; own.serves = false; own.failsafe = false; own.no_daemon = false;

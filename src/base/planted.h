@@ -224,6 +224,8 @@
     X(SITE_ONLY_ASKS, 0, "a primary ignores what the other site tells it")                         \
     X(SITE_ONE_ANSWER, 0, "one server's answer speaks for its site")                               \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
+    X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
+    X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \
     X(SITE_FAILSAFE_STAYS, 0, "a superseded primary keeps running without quorum")                 \
     X(CUT_OFF_LEADER_STAYS, 0, "a leader without a route to the other site stays the leader")      \
     X(OFFER_BEFORE_DURABLE, 0, "a site offers the primary role before its demotion is durable")    \

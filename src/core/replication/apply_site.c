@@ -98,6 +98,7 @@ static void take_term(const struct hf_group_update *g)
     uint64_t highest = root->site_seen > root->site_term ? root->site_seen : root->site_term;
     bool counts = g->state->format >= HF_FORMAT_FIFTH && !HF_PLANTED(SITE_BY_CLOCK);
     root->site_term = counts && highest >= g->wall_ms ? highest + 1 : g->wall_ms;
+    root->site_followed = false;
 }
 
 /* A new term of the group restarts the leader's stream, which withdraws the offer. */
@@ -107,14 +108,14 @@ void hf_update_sure(const struct hf_group_update *g)
     g->root->term += g->root->offered;
     g->root->offered = false;
     if (g->change->reason.code == HF_REASON_REQUESTED_PROMOTION &&
-        g->root->site_seen > g->root->site_term)
+        g->state->format >= HF_FORMAT_FIFTH)
         take_term(g);
 }
 
 void hf_update_take_from_site(const struct hf_group_update *g)
 {
     take_term(g);
-    g->root->unsure = g->root->standby = g->root->offered = g->root->site_followed = false;
+    g->root->unsure = g->root->standby = g->root->offered = false;
     g->root->demoted_at = 0;
 }
 

@@ -106,7 +106,10 @@ void hf_site_said(struct hf_core *core, uint16_t i, const struct hf_event_step *
     }
     if (step->status != HF_STEP_OK || hf_site_yields(core, i))
         return;
-    enum hf_site_situation situation = local->engine_up ? HF_SITE_RUNNING : HF_SITE_STARTING;
+    bool followed = core->state.instances[hf_copy_root(&core->state, i)].copy.site_followed ||
+                    HF_PLANTED(SITE_UNFOLLOWED_YIELDS);
+    enum hf_site_situation running = followed ? HF_SITE_RUNNING : HF_SITE_UNFOLLOWED;
+    enum hf_site_situation situation = local->engine_up ? running : HF_SITE_STARTING;
     bool stays = HF_PLANTED(SITE_FAILSAFE_STAYS) && !hf_may_act(core);
     if (is_primary(&core->state, i) && !stays &&
         hf_site_judge(&own, &view, situation) == HF_SITE_YIELD) {

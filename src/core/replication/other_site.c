@@ -224,8 +224,8 @@ static bool record_site(const struct hf_replication *g)
     struct hf_site other = reported_view(g->core, g->leader).site;
     bool primary = hf_copy_site(&g->core->state, g->leader).role == HF_SITE_PRIMARY;
     bool follows = !primary && other.role == HF_SITE_SERVES;
-    bool opposite =
-        follows || (primary && (other.role == HF_SITE_DEMOTED || other.role == HF_SITE_STANDBY));
+    bool opposite = follows || (primary && other.role == HF_SITE_STANDBY &&
+                                reported_view(g->core, g->leader).facts & HF_SITE_CONFIRMED);
     bool heard = root->site_heard || other.role != HF_SITE_UNKNOWN;
     struct hf_change change =
         hf_replication_change(g->leader, HF_COPY_SITE_STATE, HF_REASON_NONE, HF_INSTANCE_NONE);

@@ -92,9 +92,12 @@ enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_si
     bool agreed = other->facts & HF_SITE_ASKED && other->facts & HF_SITE_CONFIRMED;
     if (situation == HF_SITE_RUNNING && later && site->role == HF_SITE_PRIMARY && agreed)
         return HF_SITE_YIELD;
-    if (situation == HF_SITE_RUNNING)
+    if (situation == HF_SITE_RUNNING || situation == HF_SITE_UNFOLLOWED)
         return serves || stranger ? HF_SITE_CONFLICT : HF_SITE_SERVE;
-    if (!(other->facts & HF_SITE_ASKED) || stranger || (serves && site->term == own->term) ||
+    /* The other site may have been promoted while this one was down, and have a slower clock. */
+    bool rival = site->term == own->term ||
+                 (situation == HF_SITE_UNSURE && !HF_PLANTED(SITE_BOOT_DISPLACES));
+    if (!(other->facts & HF_SITE_ASKED) || stranger || (serves && rival) ||
         (later && site->role != HF_SITE_STANDBY))
         return HF_SITE_WAIT;
     return situation == HF_SITE_UNSURE && !(other->facts & HF_SITE_CONFIRMED) ? HF_SITE_WAIT

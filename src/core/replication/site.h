@@ -69,9 +69,10 @@ uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
 bool hf_site_is_deposed(uint64_t leadership, uint64_t latest);
 
 enum hf_site_situation {
-    HF_SITE_RUNNING,  /* the primary accepts writes, or takes over from one that just did */
-    HF_SITE_STARTING, /* it starts after a pause */
-    HF_SITE_UNSURE,   /* it starts, and this site may have been replaced */
+    HF_SITE_RUNNING,    /* the primary accepts writes, or takes over from one that just did */
+    HF_SITE_UNFOLLOWED, /* the same, but the other site has not followed its promotion yet */
+    HF_SITE_STARTING,   /* it starts after a pause */
+    HF_SITE_UNSURE,     /* it starts, and this site may have been replaced */
 };
 
 enum hf_site_verdict {

@@ -182,9 +182,10 @@ static json_t *unheard_hint(const struct hf_site *own, const struct hf_site_view
         return json_string("The other site was promoted later, and is starting. Run `holdfast "
                            "status` there.");
     if (view->site.term > own->term && view->site.role == HF_SITE_DEMOTED)
-        return json_sprintf("The other site was promoted and then demoted, so it has newer data. "
-                            "Promote that site again, and then run here: holdfast recopy %s",
-                            name);
+        return json_sprintf(
+            "The other site was promoted and then demoted, so each site may have commits that the "
+            "other lacks. At the site that the applications used last, run: holdfast promote %s",
+            name);
     return json_sprintf("Check the network connection to the other site. If that site is down and "
                         "was not promoted, run `holdfast promote %s`.",
                         name);

@@ -47,6 +47,7 @@ static void check(const struct hf_site_view *view, enum hf_site_situation situat
     if (situation == HF_SITE_RUNNING || verdict != HF_SITE_SERVE)
         return;
     assert_false(newer_data || view->facts & HF_SITE_STRANGER);
+    assert_false(situation == HF_SITE_UNSURE && role == HF_SITE_SERVES);
     assert_true(view->facts & HF_SITE_ASKED);
     assert_true(situation == HF_SITE_STARTING || view->facts & HF_SITE_CONFIRMED);
 }
@@ -96,6 +97,7 @@ static void one_stale_server_cannot_stop_the_primary(void **unused)
         view.facts |= HF_SITE_ASKED;
         assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING),
                          count == 1 ? HF_SITE_SERVE : HF_SITE_YIELD);
+        assert_int_equal(hf_site_judge(&own, &view, HF_SITE_UNFOLLOWED), HF_SITE_SERVE);
     }
 }
 
