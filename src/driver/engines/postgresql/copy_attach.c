@@ -15,6 +15,7 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
 
@@ -229,6 +230,7 @@ bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_d
             said = reply->copies.said;
             progress = reply->copies.position;
             sent_ms = now_ms;
+            hf_site_date_data(request, &r.own, &reply->copies);
             heard = send(user, reply) >= 0;
         }
         hf_process_sleep(now_ms + (pause_ms < POLL_MAX_MS && !said ? pause_ms : POLL_MAX_MS));

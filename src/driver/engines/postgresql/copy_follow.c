@@ -126,6 +126,7 @@ static bool connect_to(struct follow *f)
         return false;
     hf_postgresql_unmark_rewind(f->request); /* if the daemon was restarted during the start */
     hf_postgresql_limits_tell(&f->main, f->raised, sizeof(f->raised));
+    hf_site_date_data(f->request, &f->main, &f->reply.copies);
     return f->main.pg && ask(f, question);
 }
 
@@ -183,7 +184,8 @@ static bool look(struct follow *f, uint64_t now_ms)
     measure_replay(f, now_ms);
     copies->position = f->facts[RECEIVED];
     copies->transactions = f->facts[XID];
-    copies->applied_ms = f->facts[APPLIED_MS];
+    if (copies->applied_ms < f->facts[APPLIED_MS])
+        copies->applied_ms = f->facts[APPLIED_MS];
     if (!copies->streams)
         return true;
     f->streamed_ms = now_ms;

@@ -11,11 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define ADDRESS_FILE "site.address"
+#define ASK_MS 2000U
 #define WAL_ALIGNMENT 8U
 #define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
 
@@ -132,6 +134,22 @@ bool hf_site_hands_over(const struct hf_source *source, uint64_t applied)
            applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES &&
            hf_postgresql_read_from(&source->request->engine, source->demoted_at - 1, &wal) == 0 &&
            wal.last == source->demoted_at - 1 && wal.timeline == source->timeline;
+}
+
+/* A restarted server knows only the commits after its restartpoint. The records of a demoted site
+ * are its own, and say nothing about the other site's commits. */
+void hf_site_date_data(const struct hf_driver_request *request, struct hf_connection *own,
+                       struct hf_driver_copies *copies)
+{
+    static const char question[] =
+        "SELECT floor(extract(epoch FROM greatest(pg_last_xact_replay_timestamp(), "
+        "checkpoint_time)) * 1000)::bigint FROM pg_control_checkpoint() WHERE pg_is_in_recovery()";
+    if (request->copy.own_site.role != HF_SITE_STANDBY ||
+        !hf_postgresql_own_ask(own, question, hf_monotonic_ms() + ASK_MS))
+        return;
+    uint64_t time_ms = strtoull(own->value, NULL, 10);
+    if (time_ms > copies->applied_ms)
+        copies->applied_ms = time_ms;
 }
 
 bool hf_site_is_unmanaged(const struct hf_source *source)

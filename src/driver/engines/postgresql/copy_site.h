@@ -36,6 +36,10 @@ bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);
 
+/* At a standby, raises copies->applied_ms to the time of the last replayed commit or checkpoint. */
+void hf_site_date_data(const struct hf_driver_request *request, struct hf_connection *own,
+                       struct hf_driver_copies *copies);
+
 /* Whether the server that has just answered runs without Holdfast. */
 bool hf_site_is_unmanaged(const struct hf_source *source);
 /* Whether the local WAL that ends at this position ends with a clean shutdown. */

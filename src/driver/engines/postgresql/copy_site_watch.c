@@ -8,6 +8,7 @@
  * Failure modes: an address does not answer or refuses the login -> the reply's text says why; the
  * credentials cannot be read, so no address can be asked -> every replication login counts.
  */
+#include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -212,11 +213,43 @@ static bool differs(const struct hf_site_view *one, const struct hf_site_view *o
            one->site.role != other->site.role;
 }
 
+/* A superseded primary is stopped, and makes no statement. The only reply says which of its WAL the
+ * other site lacks, and comes when that site serves. It is empty after an upgrade there. */
+static void compare_retained(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                             void *user)
+{
+    static struct hf_driver_request follower;
+    struct hf_driver_reply reply = {0};
+    struct hf_postgresql_control control;
+    struct hf_source source;
+    struct hf_error error = {""};
+    follower = *request;
+    memcpy(follower.copy.source, request->copy.site, sizeof(request->copy.site));
+    int r = hf_postgresql_ask_control(&request->engine, &control) < 0 ? -ENOENT : -EAGAIN;
+    while (r == -EAGAIN) {
+        hf_tls_trust(request);
+        hf_source_init(&source, &follower, follower.copy.source);
+        if (hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES && source.serves)
+            r = source.system == control.system ? hf_postgresql_compare(&source, &error) : -ENOENT;
+        hf_source_close(&source);
+        if (r == -EAGAIN)
+            hf_process_sleep(hf_monotonic_ms() + request->interval_ms);
+    }
+    if (r == 0 || r == -ERANGE)
+        hf_cut(reply.text, sizeof(reply.text), "%s: %s", request->instance,
+               r == 0 ? "the primary has all its WAL" : error.text);
+    (void)send(user, &reply);
+}
+
 void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver_reply_fn send,
                               void *user)
 {
     static struct watch watch;
     struct hf_driver_reply reply = {.more = true};
+    if (request->copy.role == HF_COPY_KEPT) {
+        compare_retained(request, send, user);
+        return;
+    }
     watch = (struct watch){.request = request, .own = request->copy.own_site};
     watch.count = hf_site_count(request->copy.site);
     watch.count = watch.count < ADDRESSES_MAX ? watch.count : ADDRESSES_MAX;

@@ -181,7 +181,7 @@ static void link_file(unsigned m)
     SHELL("ln -f %s/global/1262 %s.link", data(m), data(m));
 }
 
-static bool was_copied(unsigned m)
+static inline bool was_copied(unsigned m)
 {
     struct stat file;
     assert_int_equal(stat(hf_ship_path("%s.link", data(m)).text, &file), 0);

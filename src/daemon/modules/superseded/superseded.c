@@ -1,0 +1,104 @@
+/*
+ * superseded.c - finds the WAL that exists only at a site that the other site has replaced.
+ *
+ * A worker compares the stopped former primary with the other site, once. The node report gets
+ * "superseded": {MEMBER: text}, which is the detail of that warning. Shared disks are not mounted
+ * by then, so this covers only replicated storage.
+ */
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/status/other_site.h"
+#include "daemon/words/group.h"
+#include "daemon/words/reply.h"
+
+#define RETRY_MS 2000U
+
+struct superseded {
+    struct hf_host *host;
+    uint64_t last_id;
+    struct comparison {
+        uint64_t id;  /* of the driver request; 0 = none was started */
+        json_t *text; /* NULL until it has ended */
+    } of[HF_INSTANCES_MAX];
+};
+
+static bool is_due(const struct hf_host *host, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_instance_state *one = &state->instances[i];
+    return i < state->instance_end && one->copy.role == HF_COPY_KEPT &&
+           one->owner == HF_NODE_NONE && one->reason.code == HF_REASON_OTHER_SITE_SERVES &&
+           hf_is_member(state, i) &&
+           hf_member_node(&state->spec.instances[i]) == hf_core_self(host->core) &&
+           hf_other_site_retained(state, i) == i;
+}
+
+static void begin(struct superseded *all, uint16_t i)
+{
+    struct hf_driver_request request;
+    all->of[i].id = hf_module_id(all->host, &hf_superseded_module) | ++all->last_id << 16 | i;
+    const struct hf_action action = {.step = HF_STEP_SITE,
+                                     .id = all->of[i].id,
+                                     .instance = i,
+                                     .node = HF_NODE_NONE,
+                                     .interval_ms = RETRY_MS,
+                                     .copy.role = HF_COPY_KEPT};
+    hf_host_request(all->host, &action, &request);
+    hf_host_driver_start(all->host, &request);
+}
+
+static void forget(struct hf_host *host, struct comparison *one)
+{
+    if (one->text)
+        hf_report_changed(host);
+    else
+        hf_host_driver_cancel(host, one->id);
+    json_decref(one->text);
+    *one = (struct comparison){0};
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct superseded *all = HF_STATE(host, superseded);
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        bool due = is_due(host, i);
+        if (due && !all->of[i].id)
+            begin(all, i);
+        else if (!due && all->of[i].id)
+            forget(host, &all->of[i]);
+    }
+}
+
+static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct superseded *all = HF_STATE(host, superseded);
+    if (reply->id != all->of[i].id || all->of[i].text)
+        return;
+    all->of[i].text = hf_control_text(reply->status == HF_DRV_OK ? reply->text : "");
+    hf_report_changed(host);
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    const struct superseded *all = HF_STATE(host, superseded);
+    const struct hf_state *state = hf_core_state(host->core);
+    json_auto_t *texts = json_object();
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        (void)json_object_set(texts, state->spec.instances[i].name, all->of[i].text);
+    if (json_object_size(texts))
+        (void)json_object_set(report, "superseded", texts);
+}
+
+static void on_close(struct hf_host *host)
+{
+    const struct superseded *all = HF_STATE(host, superseded);
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
+        json_decref(all->of[i].text);
+}
+
+const struct hf_module hf_superseded_module = {
+    .size = sizeof(struct superseded),
+    .close = on_close,
+    .tick = on_tick,
+    .reply = on_reply,
+    .report = on_report,
+};
