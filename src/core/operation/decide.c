@@ -504,7 +504,8 @@ static bool is_building(const struct hf_run *run, uint16_t i)
         return false;
     if (one->phase == HF_ONLINE && !(one->part.flags & HF_PART_CLEANS))
         return false;
-    return (one->phase == HF_RECOVERING && !hf_is_held(&run->core->state, i)) ||
+    return (one->phase == HF_RECOVERING && !hf_is_held(&run->core->state, i) &&
+            !hf_site_is_awaited(run->core, i)) ||
            !has_waited(run, i, HF_OPERATION_WAIT_MS);
 }
 
