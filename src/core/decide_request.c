@@ -61,9 +61,12 @@ void hf_decide_wanted(const struct hf_case *v, const struct hf_head *head, struc
     change->flags = online ? HF_FLAG_ON : 0;
     /* A backup may have been restored while the instance was offline. A retry accepts nothing. */
     bool replica = hf_spec_is_member(v->spec) && hf_copy_leader(&v->core->state, v->i) != v->i;
-    if (online && !retry && !replica && v->state->stamp.value &&
-        strcmp(head->text, HF_STAMP_REFUSE_OLDER) != 0)
+    bool chosen = online && strcmp(head->text, HF_STAMP_REFUSE_OLDER) != 0;
+    if (chosen && !retry && !replica && v->state->stamp.value)
         change->flags |= HF_FLAG_ACCEPT_OLDER;
+    /* An operation that is undone must not take it offline again. */
+    if (chosen && v->state->part.operation && v->core->state.format >= HF_FORMAT_FIFTH)
+        change->flags |= HF_FLAG_PLANNED;
     change->reason =
         hf_reason_make(online ? HF_REASON_REQUESTED_ONLINE : HF_REASON_REQUESTED_OFFLINE);
 }

@@ -151,7 +151,8 @@ static bool apply_wanted(struct hf_state *state, const struct hf_change *change,
 {
     struct hf_instance_state *instance = &state->instances[change->instance];
     instance->wanted = change->flags & HF_FLAG_ON;
-    if (change->reason.code == HF_REASON_REQUESTED_ONLINE && !instance->part.operation)
+    if (change->reason.code == HF_REASON_REQUESTED_ONLINE &&
+        (!instance->part.operation || change->flags & HF_FLAG_PLANNED))
         instance->part.flags &= (uint8_t)~HF_PART_OFFLINE;
     instance->excluded = 0;
     instance->retry_ms = 0;
