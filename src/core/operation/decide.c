@@ -16,6 +16,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
+#include "core/replication/rule.h"
 
 #define RETRY_MS 2000U    /* before a member that could not be mounted is tried again */
 #define REBOOT_MS 600000U /* for the node of an operation that cannot continue elsewhere */
@@ -319,11 +320,30 @@ static bool leader_job(const struct hf_run *run)
     return all && advance(run, false);
 }
 
-/* The data of a site that may have been replaced is not changed before the other site answers. */
-static bool sites_settled(const struct hf_run *run)
+/* Holding the replicas does not fence a lost primary that waits for none of them. */
+static bool may_commit_alone(struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_spec *spec = &core->state.spec.instances[i];
+    const struct hf_instance_state *one = &core->state.instances[i];
+    if (!hf_spec_is_member(spec) || one->copy.role != HF_COPY_PRIMARY ||
+        (one->owner == HF_NODE_NONE && one->copy.proof == HF_PROOF_HOLDS))
+        return false;
+    return !(hf_up_nodes(core) & hf_bit(hf_member_node(spec))) &&
+           !hf_rule_for_elections(&core->state, i).members &&
+           !core->state.spec.instances[hf_copy_root(&core->state, i)].copies.required &&
+           !hf_lost_node_has_stopped(core, hf_member_node(spec));
+}
+
+/* No data is changed while a primary may still serve, here or at the other site. */
+static bool primaries_settled(const struct hf_run *run)
 {
     EACH_GROUP (run, root) {
         uint16_t i = hf_copy_leader(&run->core->state, root);
+        if (!hf_operation_is_committed(run->operation) && may_commit_alone(run->core, i)) {
+            if (has_waited(run, i, HF_OPERATION_WAIT_MS))
+                (void)fail_on(run, i);
+            return false;
+        }
         struct hf_reason reason = hf_reason_make(hf_site_obstacle(run->core, i));
         if (!reason.code || !is_stopped(run, i) || hf_operation_is_committed(run->operation))
             continue;
@@ -354,7 +374,7 @@ static bool hold(const struct hf_run *run, const struct hf_operation_step *step)
                               : one->owner == HF_NODE_NONE || readiness_of(run, i) != COMING;
     }
     unsigned proposed = run->proposal->count;
-    return all && (sites_settled(run) ? advance(run, false) : run->proposal->count > proposed);
+    return all && (primaries_settled(run) ? advance(run, false) : run->proposal->count > proposed);
 }
 
 /* Returns the group's next primary once no member is still replacing its data. */

@@ -107,7 +107,7 @@ bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node
 }
 
 /* A node that has lost only its daemon keeps its quorum, so only a watchdog stops its servers. */
-static bool has_stopped(struct hf_core *core, uint8_t n)
+bool hf_lost_node_has_stopped(struct hf_core *core, uint8_t n)
 {
     if (core->state.nodes[n].fenced || HF_PLANTED(LOST_SOURCE_NOT_AWAITED))
         return true;
@@ -141,7 +141,7 @@ static bool has_given_way(const struct hf_replication *g)
     bool all = !(nodes & up & ~said) || HF_PLANTED(SOURCE_NOT_STOPPED);
     for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(lost);
-        all &= has_shut_down(g, n) || has_stopped(core, n);
+        all &= has_shut_down(g, n) || hf_lost_node_has_stopped(core, n);
     }
     return all;
 }
