@@ -143,6 +143,11 @@ static enum result replace(const struct work *w)
         !sim_log_within(&family->acknowledged, &staging->log))
         sim_violation(w->world, "I12: the upgraded data lacks acknowledged rows");
     install(w);
+    /* As after a manual promotion, nothing stops a frozen primary in the moment after it resumes.
+     */
+    uint16_t leader = hf_copy_leader(state_of(w), w->i);
+    if (family->site.pair && leader && w->world->node[leader - 1].frozen)
+        family->excused = state_of(w)->instances[0].copy.term + 1;
     if (!w->operation->replaced) {
         w->operation->promised = family->acknowledged;
         sim_log_cut(&family->acknowledged, sim_log_rows(&staging->log) - 1);
@@ -332,7 +337,7 @@ static void check_server(const struct work *w)
     const struct sim_server *server = &family->server[w->n][w->i];
     if (family->site.pair &&
         (__builtin_popcount(server->awaited) > server->slack || w->operation->demoted ||
-         (recorded && !hf_operation_is_open(recorded))))
+         server->term < family->excused || (recorded && !hf_operation_is_open(recorded))))
         return;
     if (server->role == HF_COPY_PRIMARY && sim_disk_may_write(&w->world->disk[w->i], w->n))
         sim_violation(w->world, "I12: member %u serves the old data after its replacement", w->i);
