@@ -241,8 +241,11 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
         return;
     const struct hf_state *state = sim_state_of(own->world);
     const struct hf_copy_state *root = &state->instances[0].copy;
-    if (root->site_term != own->term) {
-        own->term = root->site_term;
+    if (root->site_term < own->term) /* a few daemons can have quorum with an old state */
+        own->later = own->last = false;
+    own->term = root->site_term;
+    if (own->term > own->highest) {
+        own->highest = own->term;
         own->later = state->format >= HF_FORMAT_FIFTH && root->site_seen >= other->term;
         own->replaced = other->later = other->last = false;
         own->last = true;

@@ -17,6 +17,7 @@ struct sim_side {
     bool dials;        /* it can open connections to the other site */
     uint8_t unreached; /* set of its members that the other site cannot connect to */
     uint64_t term;     /* of its latest promotion */
+    uint64_t highest;  /* of all its terms */
     bool later;        /* it had heard of the other site's latest promotion before its own */
     bool last;         /* its promotion was the latest one in real time */
     bool down;         /* it has lost all power, and has not served since */
