@@ -153,7 +153,7 @@ static void administer(struct sim_side *side, bool overdue)
         demote(side);
     if (!overdue || sim_pair_primary(side) || sim_pair_primary(other))
         return;
-    bool offered = state->instances[0].copy.offered || there->instances[0].copy.offered;
+    bool offered = state->instances[0].copy.offered; /* the newer site has accepted any other */
     bool newest = side->term > other->term || (side->term == other->term && side == pair.side);
     bool chosen = side->family.site.chosen_us || other->family.site.chosen_us;
     if (side->standby ? newest && (!offered || chosen || pair.operation.kind)
