@@ -83,10 +83,6 @@ void hf_site_run(struct hf_core *core, uint16_t i)
         hf_emit_cancel(core, &site->id);
     if (!hf_site_yields(core, i) && (!site->id || site->view.facts & HF_SITE_YIELDS))
         set_view(core, i, (struct hf_site_view){0});
-    /* Only an owner's report counts, and this node may have yielded while it was not the owner. */
-    core->local[i].report |= hf_site_yields(core, i) &&
-                             state->instances[i].owner == core->config.node &&
-                             !(core->reports[i].site.facts & HF_SITE_YIELDS);
     if (hf_local_is_stopped(core, i)) /* the operation waits for the same verdict as a start */
         (void)hf_site_holds(core, i, false);
     if (!watches || site->id)
