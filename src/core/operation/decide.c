@@ -310,8 +310,12 @@ static bool leader_job(const struct hf_run *run)
 {
     bool all = true;
     EACH_GROUP (run, root) {
+        struct hf_reason standby = hf_reason_make(HF_REASON_IS_STANDBY);
+        standby.instance = root;
         if (state_of(run, root)->part.flags & HF_PART_DONE)
             continue;
+        if (hf_operation_is_at_standby(&run->core->state, root))
+            return hf_run_fail(run, root, standby);
         if (leader_readiness(run, root) == GONE)
             return fail_on(run, root);
         all = false;

@@ -44,4 +44,7 @@ bool hf_operation_refuses(const struct hf_state *state, uint16_t instance,
 bool hf_local_hold(struct hf_core *core, uint16_t instance);
 bool hf_local_is_stopped(const struct hf_core *core, uint16_t instance);
 
+/* Whether this site has been demoted or superseded, so that no primary will start here. */
+bool hf_operation_is_at_standby(const struct hf_state *state, uint16_t i);
+
 #endif

@@ -164,6 +164,12 @@ static uint64_t describe_previous(struct hf_core *core, uint16_t named)
     return sets;
 }
 
+bool hf_operation_is_at_standby(const struct hf_state *state, uint16_t i)
+{
+    return state->spec.instances[hf_copy_root(state, i)].copies.site[0] &&
+           hf_copy_site(state, i).role != HF_SITE_PRIMARY;
+}
+
 static struct hf_reason instance_obstacle(const struct hf_core *core,
                                           const struct hf_operation_wish *wish, uint16_t i)
 {
@@ -185,9 +191,7 @@ static struct hf_reason instance_obstacle(const struct hf_core *core,
         return because(HF_REASON_PROMOTION_BUSY, root);
     if (hf_site_is_awaited(core, hf_copy_leader(state, i)))
         return because(HF_REASON_ASKS_SITE, root);
-    if (hf_copy_is_standby(state, i) ||
-        (!hf_copy_is_replicated(state, i) && state->spec.instances[root].copies.site[0] &&
-         state->instances[hf_copy_leader(state, i)].copy.role != HF_COPY_PRIMARY))
+    if (hf_operation_is_at_standby(state, i))
         return because(HF_REASON_IS_STANDBY, root);
     return because(choose_parts(core, wish, i) ? HF_REASON_NONE : HF_REASON_OPERATION_UNAVAILABLE,
                    root);
