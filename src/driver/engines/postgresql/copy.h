@@ -237,7 +237,7 @@ struct hf_source {
     uint64_t until_ms; /* that look is given up then; 0 = there is none */
     bool watches;      /* it is one of several, and only its statement is of interest */
     uint64_t system, position;
-    struct hf_site site;
+    struct hf_site site; /* only if it watches */
     unsigned timeline;
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */

@@ -289,6 +289,7 @@ static void begin_look(struct follow *f)
         write_settings(f);
     if (f->source.connection.pg)
         return;
+    hf_site_await_restart(f->request, f->facts[RECEIVED]);
     hf_source_init(&f->source, f->request, f->request->copy.source);
     f->announced = is_ready(f);
     size_t used = strlen(f->source.conninfo);
@@ -350,7 +351,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         return;
     if (!f->source.until_ms)
         begin_look(f);
-    enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
+    unsigned wait_ms = f->request->copy.leads ? LOOK_MS : LOOK_MS / 2;
+    enum hf_answer answer = hf_source_look(&f->source, now_ms + wait_ms);
     if (answer == HF_ANSWER_NOT_YET)
         return;
     bool answered = answer == HF_ANSWER_YES, foreign = f->system && f->source.system != f->system;
@@ -375,6 +377,8 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         hf_source_close(&f->source);
         return;
     }
+    if (f->of_site & HF_SAID_HANDED_OVER & ~copies->said)
+        return; /* neither site accepts writes until this is reported */
     if (copies->streams && hf_source_is_upstream(&f->source) && answered && !f->verdict)
         hf_unmanaged_clear(f->request);
     if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS &&

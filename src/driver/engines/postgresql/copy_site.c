@@ -18,10 +18,12 @@
 
 #define ADDRESS_FILE "site.address"
 #define ASK_MS 2000U
+#define RESTART_MS 3000U
 #define WAL_ALIGNMENT 8U
 #define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
 
-static unsigned misses; /* addresses that this process has tried since the last answer */
+static unsigned misses;     /* addresses that this process has tried since the last answer */
+static uint64_t restart_ms; /* until then, only the saved address is asked */
 
 unsigned hf_site_count(const char *list)
 {
@@ -106,6 +108,19 @@ void hf_site_missed(void)
     misses++;
 }
 
+/* A demoted primary is back sooner than the other addresses could be asked. */
+void hf_site_await_restart(const struct hf_driver_request *request, uint64_t end)
+{
+    static uint64_t checked;
+    if (!misses)
+        return;
+    if (end != checked)
+        restart_ms = hf_site_ends_with_shutdown(request, end) ? hf_monotonic_ms() + RESTART_MS : 0;
+    checked = end;
+    if (hf_monotonic_ms() < restart_ms)
+        misses = 0;
+}
+
 /* A server that says nothing about its role is the only one, or one that Holdfast does not manage.
  */
 bool hf_site_leads(const struct hf_source *source)
@@ -117,6 +132,7 @@ bool hf_site_leads(const struct hf_source *source)
 bool hf_site_accept(const struct hf_source *source)
 {
     const struct hf_driver_request *request = source->request;
+    restart_ms = 0;
     if (!hf_site_leads(source))
         return false;
     if (strcmp(source->address.text, hf_site_resolve(request, request->copy.site).text) != 0)

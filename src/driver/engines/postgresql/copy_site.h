@@ -31,6 +31,9 @@ struct hf_site_address hf_site_resolve(const struct hf_driver_request *request,
 /* The address to ask next. It changes after each call of hf_site_missed. */
 struct hf_site_address hf_site_candidate(const struct hf_driver_request *request);
 void hf_site_missed(void);
+/* If the local WAL ends at `end` with a clean shutdown, the last leader stays the candidate until
+ * it answers, for at most 3 s. */
+void hf_site_await_restart(const struct hf_driver_request *request, uint64_t end);
 /* Returns hf_site_leads. If that is true, hf_site_resolve returns this server from now on. */
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */

@@ -131,6 +131,15 @@ static void take(struct hf_source *source, const char *value)
     }
 }
 
+/* Each question costs a round trip, and the other server logs an error for a setting that it lacks.
+ */
+static bool is_needless(const struct hf_source *source)
+{
+    if (!source->watches)
+        return source->asked == PROMOTED;
+    return source->asked == BEGAN || (source->asked == ROLE && source->serves);
+}
+
 enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
 {
     struct hf_connection *connection = &source->connection;
@@ -144,9 +153,7 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
     unsigned count = source->address.text[0] ? QUESTIONS : ROLE;
     enum hf_answer answer = reach(source, until_ms);
     for (; answer == HF_ANSWER_YES && source->asked < count; source->asked++) {
-        /* The other server logs an error for each setting that it lacks. */
-        if (source->watches &&
-            (source->asked == BEGAN || (source->asked == ROLE && source->serves)))
+        if (is_needless(source))
             continue;
         answer = hf_connection_ask(connection, questions[source->asked], until_ms);
         if (answer == HF_ANSWER_NOT_YET)

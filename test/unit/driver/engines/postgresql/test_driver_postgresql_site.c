@@ -1,4 +1,5 @@
 /* Real servers as the leaders of two sites. */
+#include "base/cut.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "test_driver_postgresql_group.h"
 
@@ -11,8 +12,8 @@ static void lead(unsigned m, const char *site)
     struct hf_driver_copy *copy = &members[m].copy;
     copy->leads = copy->standby = true;
     copy->own_site.role = HF_SITE_STANDBY;
-    (void)snprintf(copy->site, sizeof(copy->site), "%s", site);
-    (void)snprintf(copy->source, sizeof(copy->source), "%s", site);
+    hf_cut(copy->site, sizeof(copy->site), "%s", site);
+    hf_cut(copy->source, sizeof(copy->source), "%s", site);
 }
 
 static PGconn *connect_as(const char *login, const char *name)
@@ -36,9 +37,14 @@ static void start_with_login(void)
     start(A, HF_DATA_SPARE);
 }
 
+static int take_first(void *unused, const struct hf_driver_reply *reply)
+{
+    return keep_last(unused, reply) - 1;
+}
+
 static uint64_t term_seen(void)
 {
-    hf_postgresql_watch_site(&members[A], cancel, NULL);
+    hf_postgresql_watch_site(&members[A], take_first, NULL);
     return last.copies.other_site.site.term;
 }
 
@@ -90,15 +96,33 @@ static void a_restarted_standby_knows_the_age_of_its_data(void **unused)
     assert_in_range(last.copies.applied_ms, before_ms, after_ms);
 }
 
+static bool stays_after_a_failure(void)
+{
+    hf_site_missed();
+    hf_site_await_restart(&members[B], sql(B, "SELECT pg_last_wal_receive_lsn() - '0/0'"));
+    return strcmp(hf_site_candidate(&members[B]).text, members[A].address) == 0;
+}
+
+static void a_leader_that_shuts_down_is_asked_again(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    lead(B, hf_ship_path("%s," ABSENT "," ABSENT, members[A].address).text);
+    assert_false(stays_after_a_failure());
+    unwatch(A);
+    (void)server_stop(&members[A], HF_STOP_PLANNED);
+    assert_true(stays_after_a_failure());
+    UNTIL(!stays_after_a_failure());
+}
+
 static void a_superseded_primary_reports_its_extra_wal(void **unused)
 {
     (void)unused;
     start_members(2);
     diverge();
     members[A].copy.role = HF_COPY_KEPT;
-    (void)snprintf(members[A].copy.site, sizeof(members[A].copy.site), ABSENT ",%s",
-                   members[B].address);
-    hf_postgresql_watch_site(&members[A], keep_last, NULL);
+    hf_cut(members[A].copy.site, sizeof(members[A].copy.site), ABSENT ",%s", members[B].address);
+    hf_postgresql_watch_site(&members[A], take_first, NULL);
     assert_non_null(strstr(last.text, "the primary lacks its WAL from 0/"));
 }
 
@@ -110,6 +134,7 @@ static int tests(void)
         TEST(only_the_sites_login_makes_statements),
         TEST(only_the_standbys_login_says_that_it_is_ready),
         TEST(a_restarted_standby_knows_the_age_of_its_data),
+        TEST(a_leader_that_shuts_down_is_asked_again),
         TEST(a_superseded_primary_reports_its_extra_wal),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
