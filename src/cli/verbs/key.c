@@ -21,12 +21,13 @@ static int tell(const json_t *reply, bool json)
     if (json)
         return hf_answer_print_json(reply);
     int nodes = (int)hf_json_int(json_object_get(reply, "data"), "nodes");
-    hf_strbuf_addf(&out,
-                   "The cluster key was renewed on %d node%s. The old key is no longer valid.\n"
-                   "The certificate authority has changed too. Give TLS clients the new " HF_CA_FILE
-                   ",\n"
-                   "because with the old file they still trust the old key.\n",
-                   nodes, nodes == 1 ? "" : "s");
+    hf_strbuf_addf(
+        &out,
+        "The cluster key was renewed on %d node%s. The old key is no longer valid.\n"
+        "The certificate authority has changed too. Give the new " HF_CA_FILE " to TLS\n"
+        "clients, and to any second site for its certificate.ca. The old file keeps working\n"
+        "through seven renewals, but with it they still trust the old key.\n",
+        nodes, nodes == 1 ? "" : "s");
     return hf_answer_print(&out);
 }
 
