@@ -1,6 +1,7 @@
 """A standby cluster in another region, with the commands of docs/how-to/disaster-recovery.md."""
 
 import json
+import re
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -30,6 +31,12 @@ def _file_numbers(world, region):
 def _wait_quiet(*regions):
     for region in regions:
         region.wait(lambda: not set(region.warnings()) - {"copy-unprotected"}, "no warnings")  # noqa: B023
+
+
+def _complete_until_ms(region):
+    """According to `promote`, the standby has every commit until this time. 0 if it is unknown."""
+    answer = json.loads(region.attempt(region.nodes[0], "promote", "orders", "--dry-run", "--json").out)
+    return answer.get("data", answer).get("after_ms") or 0
 
 
 def test_regions_switch_over_and_back(world):
@@ -77,6 +84,19 @@ def test_regions_switch_over_with_blocked_replicas(world):
     west.wait_value("SELECT n FROM switched", "1")
 
 
+def test_regions_stay_connected_after_a_key_renewal(world):
+    """Each region keeps the other's previous CA certificate."""
+    east, west = world.east, world.west
+    world.begin()
+    for region in (east, west):
+        region.holdfast("key", "renew")
+    for old, new in ((east, west), (west, east)):
+        old.holdfast("demote", "orders", "--switchover")
+        _mark(new, new.wait_primary(), old, f"at_{new.name}")
+        expect("sslmode=verify-full" in old.sql(old.wait_standby(), "SHOW primary_conninfo"), "the link is verified")
+    _wait_quiet(east, west)
+
+
 def test_regions_follow_failovers(world):
     east, west, lab = world.east, world.west, world.lab
     world.begin()
@@ -107,14 +127,19 @@ def test_regions_emergency_promotion(world):
     east, west, lab = world.east, world.west, world.lab
     world.begin()
     primary = east.wait_primary()
+    shared_ms = wall_ms()
     _mark(east, primary, west, "at_both")
     before = _file_numbers(world, east)
     expect(west.attempt("db4", "promote", "orders").rc != 0, "no promotion while the other region serves")
     with world.cut_link():
+        cut_ms = wall_ms()
         east.sql(primary, "CREATE TABLE only_east AS SELECT 1 AS n")
         for region in (east, west):
             region.wait(lambda: "copy-cut-off" in region.warnings(), "the broken link is reported")  # noqa: B023
         lab.power_off_site("east")
+    lab.power_off_site("west")
+    lab.power_on_site("west")
+    west.wait(lambda: shared_ms <= _complete_until_ms(west) <= cut_ms, "the loss is known after a restart")
     expect(west.attempt("db4", "promote", "orders").rc != 0, "the promotion needs the loss to be accepted")
     west.wait(lambda: (loss := west.loss()) and west.attempt("db4", "promote", "orders", "--lose", loss).rc == 0,
               "the stated loss is accepted")
@@ -128,6 +153,11 @@ def test_regions_emergency_promotion(world):
         expect("holdfast recopy orders" in "".join(east.warnings().values()), f"status names it: {east.warnings()}")
         expect(world.in_node(primary, f"grep -rqa only_east {DATA}/pg_wal", check=False).rc == 0,
                "the commits that the other region lacks are retained")
+        start, end = east.wait(lambda: re.findall(r"\b0/[0-9A-F]+", east.warnings().get("superseded", "")),
+                               "status shows their WAL range")
+        records = world.in_node(primary, f"/usr/lib/postgresql/{database.VERSION}/bin/pg_waldump -p {DATA}/pg_wal "
+                                         f"-s {start} -e {end} -r Transaction").out
+        expect("COMMIT" in records, f"the range has the lost commit: {records}")
         east.holdfast("recopy", "orders", "--yes")
         east.wait_standby()
         east.wait_value("SELECT to_regclass('only_east') IS NULL", "t")
@@ -263,6 +293,22 @@ def test_regions_share_a_backup_directory(world):
     west.holdfast("backup", "orders")
     listed, = json.loads(west.holdfast("backup", "--list", "--json"))["instances"]
     expect(len(listed["ranges"]) == 1, f"the other site continues the archive: {listed}")
+
+
+def test_regions_switchover_ends_a_backup(world):
+    east, west = world.east, world.west
+    world.begin(backups=True)
+    east.holdfast("backup", "orders")
+    # The next backup waits for this lock.
+    world.in_node(east.wait_primary(), "exec 9</run/holdfast/orders.backup; flock 9; setsid sleep 600 >&- 2>&- &")
+    with ThreadPoolExecutor() as pool:
+        backup = pool.submit(east.attempt, "db1", "backup", "orders", timeout=2 * DEADLINE_S)
+        east.wait(lambda: '"running"' in east.holdfast("operation", "list", "--json"), "the backup runs")
+        east.holdfast("demote", "orders", "--switchover")
+        operations = east.holdfast("operation", "list", "--json")
+        expect('"is-standby"' in operations, f"the backup has ended with the switchover: {operations}")
+        expect(backup.result().rc != 0, "its command fails")
+    west.wait_primary()
 
 
 def test_regions_restore_and_upgrade(world):
