@@ -30,7 +30,7 @@
 # make bench-marks    create 1,000 restore points under load and restore 100
 # make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
 # make bench-drivers  power cuts with real drivers over each route; ARGS="--cuts 5"
-# make bench-zones    commit latency for each layout of sites, and outages when a zone is lost
+# make bench-zones    commit latency for each layout of sites, and outages in a zone loss and a region switchover
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
 # make bench-mysql    compare MySQL and MariaDB with Group Replication and Galera
 # make bench-election time the phases of a replicated failover
