@@ -34,6 +34,9 @@ void hf_site_missed(void);
 /* The latest leadership that this node has seen at the other site. */
 uint64_t hf_site_known_leadership(const struct hf_driver_request *request);
 void hf_site_note_leadership(const struct hf_driver_request *request, uint64_t leadership);
+/* If the local WAL ends at `end` with a clean shutdown, the last leader stays the candidate until
+ * it answers, for at most 3 s. */
+void hf_site_await_restart(const struct hf_driver_request *request, uint64_t end);
 /* Whether the server leads and is not deposed. If so, hf_site_resolve returns it from now on. */
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
