@@ -5,6 +5,7 @@
 #include "family.h"
 
 #include "core/replication/history.h"
+#include "core/replication/local.h"
 
 #define SILENT_US (500 * SIM_MS)
 
@@ -68,7 +69,7 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
         server->watch = (struct sim_site_watch){
             .id = action->id,
             .asked_us = world->now + sim_delay(world, 50, 2000) * SIM_MS,
-            .own = hf_copy_site(hf_core_state(world->node[n].core), action->instance)};
+            .own = hf_site_stated(hf_core_state(world->node[n].core), action->instance)};
         return;
     }
     server->id = action->id;

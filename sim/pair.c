@@ -276,6 +276,32 @@ static bool reaches(const struct sim_side *from, uint16_t i, const struct sim_si
     return has_daemon(from, i) && !from->family.member[i].cut && answers(to, k);
 }
 
+/* Whether the member runs in a working cluster with its primary. */
+static bool is_with(const struct sim_side *side, uint16_t i, uint16_t primary)
+{
+    const struct sim_node *node = &side->world->node[i - 1],
+                          *leader = &side->world->node[primary - 1];
+    const struct hf_state *state = hf_core_state(node->core);
+    return runs(side, i) && has_daemon(side, i) && has_daemon(side, primary) &&
+           node->ring == leader->ring && sim_quorate(side->world, (uint8_t)(i - 1)) &&
+           hf_copy_leader(state, 0) == primary && state->instances[primary].phase == HF_ONLINE;
+}
+
+/* Whether a member of one site can connect to the other site's primary. The site with the later
+ * promotion may also connect to a replica instead. */
+static bool can_relay(const struct sim_side *from, uint16_t first, const struct sim_side *to,
+                      uint16_t second)
+{
+    for (uint16_t i = 1; i < (uint16_t)from->family.count; i++) {
+        for (uint16_t k = 1; k < (uint16_t)to->family.count; k++) {
+            if ((k == second || from->term > to->term) && reaches(from, i, to, k) &&
+                is_with(from, i, first) && is_with(to, k, second))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Without a common identity, only an answer from a configured address counts. */
 static bool must_resolve(const struct sim_pair *pair, uint16_t first, uint16_t second)
 {
@@ -283,6 +309,8 @@ static bool must_resolve(const struct sim_pair *pair, uint16_t first, uint16_t s
     bool forth = reaches(a, first, b, second), back = reaches(b, second, a, first);
     if (a->family.site.old_format || b->family.site.old_format)
         return forth && back && is_upgraded(a, first) == is_upgraded(b, second);
+    forth |= can_relay(a, first, b, second);
+    back |= can_relay(b, second, a, first);
     return (forth || back) && has_daemon(a, first) && has_daemon(b, second);
 }
 

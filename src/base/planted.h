@@ -226,6 +226,10 @@
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \
+    X(SITE_ONLY_LEADERS, 0, "a primary's replicas do not watch the other site for it")             \
+    X(SITE_YIELD_UNTOLD, 0, "a yield outside the cluster is never reported")                       \
+    X(OPERATION_AWAITS_SITE, 0, "an undo waits without end for the other site")                    \
+    X(OPERATION_BESIDE_PRIMARY, 0, "a restore ignores a lost primary that commits alone")          \
     X(SITE_FAILSAFE_STAYS, 0, "a superseded primary keeps running without quorum")                 \
     X(CUT_OFF_LEADER_STAYS, 0, "a leader without a route to the other site stays the leader")      \
     X(OFFER_BEFORE_DURABLE, 0, "a site offers the primary role before its demotion is durable")    \

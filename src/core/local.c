@@ -485,7 +485,8 @@ void hf_local_assigned(struct hf_core *core, const struct hf_change *change)
     local->ordered = change->generation;
     local->ordered_ms = core->now_ms;
     local->report |= local->early.generation == change->generation; /* it runs already */
-    local->report |= hf_site_yields(core, change->instance); /* only an owner's report counts */
+    /* Only an owner's report counts. */
+    local->report |= hf_site_yields(core, change->instance) && !HF_PLANTED(SITE_YIELD_UNTOLD);
     /* Same owner, later generation: what failed is forgotten, what is held is kept or removed. */
     if (local->phase == HF_FAILED && !hf_local_holds_disk(local))
         local->phase = HF_OFFLINE;

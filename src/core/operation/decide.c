@@ -329,7 +329,8 @@ static bool may_commit_alone(struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     const struct hf_instance_state *one = &core->state.instances[i];
-    if (!hf_spec_is_member(spec) || one->copy.role != HF_COPY_PRIMARY ||
+    if (HF_PLANTED(OPERATION_BESIDE_PRIMARY) || !hf_spec_is_member(spec) ||
+        one->copy.role != HF_COPY_PRIMARY ||
         (one->owner == HF_NODE_NONE && one->copy.proof == HF_PROOF_HOLDS))
         return false;
     return !(hf_up_nodes(core) & hf_bit(hf_member_node(spec))) &&
@@ -529,7 +530,7 @@ static bool is_building(const struct hf_run *run, uint16_t i)
     if (one->phase == HF_ONLINE && !(one->part.flags & HF_PART_CLEANS))
         return false;
     return (one->phase == HF_RECOVERING && !hf_is_held(&run->core->state, i) &&
-            !hf_site_is_awaited(run->core, i)) ||
+            (!hf_site_is_awaited(run->core, i) || HF_PLANTED(OPERATION_AWAITS_SITE))) ||
            !has_waited(run, i, HF_OPERATION_WAIT_MS);
 }
 

@@ -34,6 +34,8 @@ void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change)
 
 /* local_site.c: keeps the stream that watches the other site, and takes its replies. */
 void hf_site_run(struct hf_core *core, uint16_t i);
+/* What the member's HF_STEP_SITE states while its own server accepts no writes. */
+struct hf_site hf_site_stated(const struct hf_state *state, uint16_t i);
 void hf_site_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
 /* Whether the member must not start as the primary now, or be promoted in place. */
 bool hf_site_holds(struct hf_core *core, uint16_t i, bool in_place);

@@ -36,7 +36,8 @@ static struct hf_site_view current_view(const struct hf_core *core, uint16_t i)
     return core->now_ms < site->view_ms + FRESH_MS ? site->view : (struct hf_site_view){0};
 }
 
-/* The other members of a standby watch only while their leader has no contact. */
+/* The other members watch only while their leader has no contact. At a primary site they state that
+ * it serves, so they must know that. */
 static bool should_watch(struct hf_core *core, uint16_t i)
 {
     uint8_t phase = core->local[i].phase;
@@ -45,7 +46,18 @@ static bool should_watch(struct hf_core *core, uint16_t i)
         (phase != HF_RECOVERING && phase != HF_ONLINE && phase != HF_FAILED))
         return false;
     uint16_t leader = hf_copy_leader(&core->state, i);
-    return leader == i || (hf_copy_is_standby(&core->state, i) && hf_site_is_cut_off(core, leader));
+    if (leader == i || !hf_copy_is_replicated(&core->state, i) || !hf_site_is_cut_off(core, leader))
+        return leader == i;
+    return hf_copy_is_standby(&core->state, i) ||
+           (hf_may_act(core) && hf_member_runs(core, leader) && !HF_PLANTED(SITE_ONLY_LEADERS));
+}
+
+struct hf_site hf_site_stated(const struct hf_state *state, uint16_t i)
+{
+    struct hf_site own = hf_copy_site(state, i);
+    if (own.role == HF_SITE_PRIMARY && hf_copy_leader(state, i) != i)
+        own.role = HF_SITE_SERVES;
+    return own;
 }
 
 uint64_t hf_site_statement(const struct hf_state *state, uint16_t i)
@@ -78,7 +90,7 @@ void hf_site_run(struct hf_core *core, uint16_t i)
     if (!watches && !site->id && !site->view.facts)
         return;
     uint64_t subject = hf_site_statement(state, i) + (state->config_version << 32) +
-                       state->instances[i].copy.edition;
+                       state->instances[i].copy.edition + hf_site_stated(state, i).role;
     if (!watches || site->subject != subject)
         hf_emit_cancel(core, &site->id);
     if (!hf_site_yields(core, i) && (!site->id || site->view.facts & HF_SITE_YIELDS))

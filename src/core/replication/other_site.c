@@ -217,11 +217,23 @@ static uint64_t new_identity(const struct hf_replication *g)
     return hf_hash(core->state.hash, parts, sizeof(parts)) % HF_SITE_NUMBER_MAX | 2;
 }
 
+/* A replica that sees this site's successor serve. If there is none, the leader. */
+static uint16_t informant(const struct hf_replication *g)
+{
+    struct hf_site own = hf_copy_site(&g->core->state, g->leader);
+    for (unsigned k = 1; own.role == HF_SITE_PRIMARY && k < g->count; k++) {
+        struct hf_site_view view = reported_view(g->core, g->members[k]);
+        if (hf_site_judge(&own, &view, HF_SITE_UNFOLLOWED) == HF_SITE_YIELD)
+            return g->members[k];
+    }
+    return g->leader;
+}
+
 /* A primary site makes up the pair's identity, and a standby takes it from a site that serves. */
 static bool record_site(const struct hf_replication *g)
 {
     const struct hf_copy_state *root = g->root;
-    struct hf_site other = reported_view(g->core, g->leader).site;
+    struct hf_site other = reported_view(g->core, informant(g)).site;
     bool primary = hf_copy_site(&g->core->state, g->leader).role == HF_SITE_PRIMARY;
     bool follows = !primary && other.role == HF_SITE_SERVES;
     bool opposite = follows || (primary && other.role == HF_SITE_STANDBY &&
@@ -269,7 +281,7 @@ static bool has_yielded(const struct hf_replication *g)
 static bool decide_on_primary(const struct hf_replication *g)
 {
     const struct hf_report *report = hf_member_report(g->core, g->leader);
-    if (has_yielded(g))
+    if (has_yielded(g) || informant(g) != g->leader)
         return supersede(g);
     if (!report)
         return false;

@@ -1,5 +1,6 @@
 #include "daemon/steps/family.h"
 #include "core/replication/history.h"
+#include "core/replication/local.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -115,6 +116,8 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
     fill_site(state, i, copy);
+    if (action->step == HF_STEP_SITE)
+        copy->own_site = hf_site_stated(state, i);
     SET(copy->source, copy->leads && own->role == HF_COPY_FOLLOWS ? copy->site : root->address);
     SET(copy->credentials, root->copies.credentials);
     SET(copy->listens[0], i == members[0] ? "" : state->spec.instances[i].address);

@@ -138,6 +138,15 @@ def test_regions_one_direction_is_enough(world):
         east.wait_retained()
 
 
+def test_regions_contact_of_a_replica_is_enough(world):
+    east, west = world.east, world.west
+    world.begin()
+    with faults.filtered(world.lab, east.wait_primary(), f"ip saddr {{ {', '.join(west.addresses())} }} drop"):
+        _promote(west)
+        west.wait_primary()
+        east.wait_retained()
+
+
 def test_regions_switchover_checks_the_certificate(world):
     east, west = world.east, world.west
     world.begin()
@@ -184,6 +193,9 @@ def test_regions_rejoin_after_a_rehearsal(world):
     west.wait_standby()
     east.holdfast("offline", "orders", "--yes")
     east.holdfast("online", "orders")       # the rehearsal's later promotion does not make it wait
+    east.wait(lambda: east.instance("orders")["other_site"]["ready"], "the standby has connected again")
+    east.holdfast("demote", "orders", "--switchover")
+    west.wait_primary()
 
 
 def test_regions_demote_a_primary_that_waits(world):
