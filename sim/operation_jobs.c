@@ -146,7 +146,9 @@ static enum result replace(const struct work *w)
     /* As after a manual promotion, nothing stops a frozen primary in the moment after it resumes.
      */
     uint16_t leader = hf_copy_leader(state_of(w), w->i);
-    if (family->site.pair && leader && w->world->node[leader - 1].frozen)
+    if (family->site.pair && leader && w->world->node[leader - 1].frozen &&
+        !(family->server[leader - 1][leader].role == HF_COPY_PRIMARY &&
+          family->server[leader - 1][leader].awaited))
         family->excused = state_of(w)->instances[0].copy.term + 1;
     if (!w->operation->replaced) {
         w->operation->promised = family->acknowledged;

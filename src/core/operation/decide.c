@@ -16,7 +16,6 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
-#include "core/replication/rule.h"
 
 #define RETRY_MS 2000U    /* before a member that could not be mounted is tried again */
 #define REBOOT_MS 600000U /* for the node of an operation that cannot continue elsewhere */
@@ -324,27 +323,13 @@ static bool leader_job(const struct hf_run *run)
     return all && advance(run, false);
 }
 
-/* Holding the replicas does not fence a lost primary that waits for none of them. */
-static bool may_commit_alone(struct hf_core *core, uint16_t i)
-{
-    const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    const struct hf_instance_state *one = &core->state.instances[i];
-    if (HF_PLANTED(OPERATION_BESIDE_PRIMARY) || !hf_spec_is_member(spec) ||
-        one->copy.role != HF_COPY_PRIMARY ||
-        (one->owner == HF_NODE_NONE && one->copy.proof == HF_PROOF_HOLDS))
-        return false;
-    return !(hf_up_nodes(core) & hf_bit(hf_member_node(spec))) &&
-           !hf_rule_for_elections(&core->state, i).members &&
-           !core->state.spec.instances[hf_copy_root(&core->state, i)].copies.required &&
-           !hf_lost_node_has_stopped(core, hf_member_node(spec));
-}
-
 /* No data is changed while a primary may still serve, here or at the other site. */
 static bool primaries_settled(const struct hf_run *run)
 {
     EACH_GROUP (run, root) {
         uint16_t i = hf_copy_leader(&run->core->state, root);
-        if (!hf_operation_is_committed(run->operation) && may_commit_alone(run->core, i)) {
+        if (!hf_operation_is_committed(run->operation) &&
+            hf_lost_primary_may_commit(run->core, i)) {
             if (has_waited(run, i, HF_OPERATION_WAIT_MS))
                 (void)fail_on(run, i);
             return false;

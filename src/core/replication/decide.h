@@ -94,8 +94,8 @@ bool hf_standby_is_last_copy(const struct hf_replication *g, uint16_t i);
 bool hf_decide_sync_set(const struct hf_replication *g);
 
 /* promotion.c */
-/* Whether the servers of a node that is not up must have stopped by now. */
-bool hf_lost_node_has_stopped(struct hf_core *core, uint8_t n);
+/* Whether the primary's node is not up, and its server may still commit without any replica. */
+bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i);
 bool hf_decide_turn(const struct hf_replication *g);
 bool hf_decide_promotion(const struct hf_replication *g);
 /* Returns `usual`, unless the member's promotion will skip changes or it has skipped some. */

@@ -13,6 +13,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
+#include "core/replication/rule.h"
 #include "core/request.h"
 
 #define MARGIN_MS 2000U   /* beyond the time in which a node without quorum has stopped */
@@ -107,7 +108,7 @@ bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node
 }
 
 /* A node that has lost only its daemon keeps its quorum, so only a watchdog stops its servers. */
-bool hf_lost_node_has_stopped(struct hf_core *core, uint8_t n)
+static bool has_stopped(struct hf_core *core, uint8_t n)
 {
     if (core->state.nodes[n].fenced || HF_PLANTED(LOST_SOURCE_NOT_AWAITED))
         return true;
@@ -122,6 +123,19 @@ bool hf_lost_node_has_stopped(struct hf_core *core, uint8_t n)
     if (core->now_ms < until)
         hf_wake_at(core, until < soon ? until : soon);
     return core->now_ms >= until;
+}
+
+bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i)
+{
+    const struct hf_replication g = hf_replication_of(core, i, NULL);
+    if (!g.replicated || g.lead->copy.role != HF_COPY_PRIMARY ||
+        HF_PLANTED(OPERATION_BESIDE_PRIMARY))
+        return false;
+    uint8_t node = hf_member_node(&core->state.spec.instances[g.leader]);
+    bool stopped = g.lead->owner == HF_NODE_NONE && g.lead->copy.proof == HF_PROOF_HOLDS;
+    bool waits = hf_rule_for_elections(&core->state, i).members ||
+                 (g.spec->required && hf_rule_for_commits(&core->state, i).needed);
+    return !(hf_up_nodes(core) & hf_bit(node)) && !stopped && !waits && !has_stopped(core, node);
 }
 
 /* A node that has shut down its member cleanly starts nothing until it is resumed. */
@@ -141,7 +155,7 @@ static bool has_given_way(const struct hf_replication *g)
     bool all = !(nodes & up & ~said) || HF_PLANTED(SOURCE_NOT_STOPPED);
     for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(lost);
-        all &= has_shut_down(g, n) || hf_lost_node_has_stopped(core, n);
+        all &= has_shut_down(g, n) || has_stopped(core, n);
     }
     return all;
 }
