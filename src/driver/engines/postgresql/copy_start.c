@@ -59,8 +59,12 @@ static bool is_without_source(const struct start *start)
 static bool awaits_promotion(struct start *start)
 {
     struct hf_source *source = &start->source;
-    start->data.source_follows = !source->serves && source->role == HF_SOURCE_STANDBY_LEADER &&
-                                 source->site.role == HF_SITE_STANDBY;
+    /* Without an identity, only a later timeline shows that the other site has been promoted. */
+    bool follows = source->site.id ? source->site.role == HF_SITE_STANDBY
+                                   : source->timeline <=
+                                         hf_postgresql_timelines(&start->request->engine).written;
+    start->data.source_follows =
+        follows && !source->serves && source->role == HF_SOURCE_STANDBY_LEADER;
     bool waits =
         start->data.source_follows && hf_data_judge(&start->data).action == HF_VERDICT_WAIT;
     if (waits)
