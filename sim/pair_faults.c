@@ -147,8 +147,11 @@ static void administer(struct sim_side *side, bool overdue)
     if (side->standby && side->family.site.serves && side->family.doubted &&
         !sim_wrongly_retained(side->world, state))
         ask(side, HF_VERB_RECOPY, 0);
-    bool waits = overdue && hf_site_is_awaited(side->world->node[sim_member(side->world)].core,
-                                               hf_copy_leader(state, 0));
+    bool successor =
+        side->later && side->last && !other->family.site.old_format && !is_silent(other);
+    bool waits = overdue && !successor &&
+                 hf_site_is_awaited(side->world->node[sim_member(side->world)].core,
+                                    hf_copy_leader(state, 0));
     if ((broken || waits) && !other->standby && sim_pair_primary(other))
         demote(side);
     if (!overdue || sim_pair_primary(side) || sim_pair_primary(other))

@@ -349,7 +349,7 @@ static struct hf_site_view scripted_view(const struct sim_family *family, const 
 {
     const struct sim_site *site = &family->site;
     struct hf_site_answer answer = {.site = {own->id ? own->id ^ 1 : OTHER_ID, site->site_term,
-                                             site->newest ? HF_SITE_DEMOTED : HF_SITE_STANDBY},
+                                             site->newest ? HF_SITE_DEMOTED : HF_SITE_STANDBY, 0},
                                     .leads = true,
                                     .same_database = true};
     if (site->serves || family->site_serves)

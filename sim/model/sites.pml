@@ -21,6 +21,7 @@
 typedef Site {
     byte role;     /* PRIMARY, DEMOTED or STANDBY */
     byte term, seen;
+    byte over;     /* what it had seen at its promotion */
     bool up, serves, unsure;
     bool failsafe; /* it serves without quorum, and records nothing */
     bool no_daemon;
@@ -84,7 +85,8 @@ inline judge(serving) {
             :: !serving ->
                 verdict = ((term > own.term && role != STANDBY && !is(FAULT_DEMOTED_IGNORED)) ||
                            (stranger && !is(FAULT_STRANGER_CONFIRMS)) ||
-                           (role == SERVES && (term == own.term || (own.unsure && !is(FAULT_BOOT_DISPLACES)))) ||
+                           (role == SERVES && (term == own.term ||
+                                               (own.unsure && !(paired && term == own.over) && !is(FAULT_BOOT_DISPLACES)))) ||
                            (own.unsure && !confirmed) -> WAIT : SERVE)
             fi
         fi
@@ -126,7 +128,8 @@ inline act() {
                 own.failsafe = false; record(); own.role = DEMOTED
             :: verdict == SERVE && !own.serves ->
                 check(no_stale_start, !own.replaced || other.role == STANDBY);
-                check(boot_displaces_none, !other.serves);
+                check(boot_displaces_none, !(other.serves && other.last));
+                goal(GOAL_SUCCESSOR_RESTARTS, other.serves);
                 goal(GOAL_CONFIRMED_START, own.unsure && own.term);
                 own.serves = true; own.unsure = false; own.replaced = false
             :: else
@@ -161,8 +164,9 @@ inline contact() {
 inline promote() {
     promotions--;
     select(term : 1 .. 4); /* the wall clock */
-    own.seen = (own.term > own.seen -> own.term : own.seen);
-    own.term = (term > own.seen || is(FAULT_CLOCK_DECIDES) -> term : own.seen + 1);
+    own.over = own.seen;
+    own.term = (own.term > own.seen -> own.term : own.seen);
+    own.term = (term > own.term || is(FAULT_CLOCK_DECIDES) -> term : own.term + 1);
     term = 0;
     own.later = own.heard; other.later = false; other.heard = false;
     other.replaced = own.later && !other.up && other.role == PRIMARY;

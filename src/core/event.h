@@ -241,7 +241,7 @@ static inline void hf_site_view_put(const struct hf_site_view *view, struct hf_e
 
 static inline struct hf_site_view hf_site_view_of(const struct hf_event_step *step)
 {
-    return (struct hf_site_view){{step->found, step->position, (uint8_t)(step->generation >> 8)},
+    return (struct hf_site_view){{step->found, step->position, (uint8_t)(step->generation >> 8), 0},
                                  (uint8_t)step->generation};
 }
 

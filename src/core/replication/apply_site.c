@@ -99,6 +99,7 @@ static void take_term(const struct hf_group_update *g)
     bool counts = g->state->format >= HF_FORMAT_FIFTH && !HF_PLANTED(SITE_BY_CLOCK);
     root->site_term = counts && highest >= g->wall_ms ? highest + 1 : g->wall_ms;
     root->site_followed = false;
+    root->site_replaced = root->site_seen;
 }
 
 /* A new term of the group restarts the leader's stream, which withdraws the offer. */

@@ -89,7 +89,7 @@ struct hf_site hf_copy_site(const struct hf_state *state, uint16_t i)
                        : state->instances[hf_copy_leader(state, i)].copy.role == HF_COPY_PRIMARY;
     enum hf_site_role standby = root->site_followed ? HF_SITE_STANDBY : HF_SITE_DEMOTED;
     return (struct hf_site){root->site_id, root->site_term,
-                            (uint8_t)(primary ? HF_SITE_PRIMARY : standby)};
+                            (uint8_t)(primary ? HF_SITE_PRIMARY : standby), root->site_replaced};
 }
 
 /* A forced quorum can go back to an earlier term. */

@@ -94,10 +94,11 @@ struct hf_copy_state {
     bool offered; /* the other site takes over when it has applied demoted_at */
     uint64_t demoted_at; /* the last log position of this site as the primary; 0 = unknown */
     /* Since format 5. */
-    uint64_t site_id;   /* as in hf_site */
-    uint64_t site_seen; /* the other site's highest term */
-    bool site_heard;    /* the other site has answered at least once */
-    bool site_followed; /* it has been seen in the opposite role since this site took its own */
+    uint64_t site_id;       /* as in hf_site */
+    uint64_t site_seen;     /* the other site's highest term */
+    uint64_t site_replaced; /* the same at this site's latest promotion */
+    bool site_heard;        /* the other site has answered at least once */
+    bool site_followed;     /* it has been seen in the opposite role since this site took its own */
 };
 
 /* The phase of HF_CHANGE_COPY. */

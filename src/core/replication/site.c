@@ -95,8 +95,9 @@ enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_si
     if (situation == HF_SITE_RUNNING || situation == HF_SITE_UNFOLLOWED)
         return serves || stranger ? HF_SITE_CONFLICT : HF_SITE_SERVE;
     /* The other site may have been promoted while this one was down, and have a slower clock. */
+    bool replaced = (own->id ^ site->id) == 1 && site->term == own->replaced;
     bool rival = site->term == own->term ||
-                 (situation == HF_SITE_UNSURE && !HF_PLANTED(SITE_BOOT_DISPLACES));
+                 (situation == HF_SITE_UNSURE && !replaced && !HF_PLANTED(SITE_BOOT_DISPLACES));
     if (!(other->facts & HF_SITE_ASKED) || stranger || (serves && rival) ||
         (later && site->role != HF_SITE_STANDBY))
         return HF_SITE_WAIT;

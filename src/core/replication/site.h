@@ -23,9 +23,10 @@ enum hf_site_role {
 };
 
 struct hf_site {
-    uint64_t id;   /* the two sites of a pair differ only in the lowest bit; 0 = none yet */
-    uint64_t term; /* of the site's latest promotion; 0 = it was never promoted */
-    uint8_t role;  /* enum hf_site_role */
+    uint64_t id;       /* the two sites of a pair differ only in the lowest bit; 0 = none yet */
+    uint64_t term;     /* of the site's latest promotion; 0 = it was never promoted */
+    uint8_t role;      /* enum hf_site_role */
+    uint64_t replaced; /* the other site's term, as known at that promotion; it is not stated */
 };
 
 /* One server's statement. */

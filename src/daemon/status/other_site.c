@@ -71,7 +71,7 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
         !hf_copies_are_current(input, leader, json))
         json = NULL;
     const struct hf_site site = {hf_json_uint(json, "id"), hf_json_uint(json, "term"),
-                                 (uint8_t)hf_json_uint(json, "role")};
+                                 (uint8_t)hf_json_uint(json, "role"), 0};
     return (struct hf_site_contact){{site, (uint8_t)hf_json_uint(json, "facts")},
                                     hf_json_text(json, "text"),
                                     hf_json_uint(json, "failed_ms"),

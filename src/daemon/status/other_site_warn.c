@@ -175,8 +175,8 @@ static json_t *unheard_hint(const struct hf_site *own, const struct hf_site_view
 {
     if (view->facts & HF_SITE_STRANGER || view->site.role == HF_SITE_SERVES)
         return json_sprintf(
-            "A server at the other site accepts writes. If that is the primary, run "
-            "`holdfast demote %s --anyway` here. Otherwise stop that server.",
+            "A server at the other site accepts writes, and each site may have commits that the "
+            "other lacks. At the site that should not serve, run: holdfast demote %s --anyway",
             name);
     if (view->site.term > own->term && view->site.role == HF_SITE_PRIMARY)
         return json_string("The other site was promoted later, and is starting. Run `holdfast "

@@ -193,7 +193,7 @@ def test_regions_rejoin_after_a_rehearsal(world):
     west.wait_standby()
     east.holdfast("offline", "orders", "--yes")
     east.holdfast("online", "orders")       # the rehearsal's later promotion does not make it wait
-    east.wait(lambda: east.instance("orders")["other_site"]["ready"], "the standby has connected again")
+    east.wait(lambda: east.instance("orders")["copy"]["other_site"]["ready"], "the standby has connected again")
     east.holdfast("demote", "orders", "--switchover")
     west.wait_primary()
 

@@ -47,7 +47,6 @@ static void check(const struct hf_site_view *view, enum hf_site_situation situat
     if (situation == HF_SITE_RUNNING || verdict != HF_SITE_SERVE)
         return;
     assert_false(newer_data || view->facts & HF_SITE_STRANGER);
-    assert_false(situation == HF_SITE_UNSURE && role == HF_SITE_SERVES);
     assert_true(view->facts & HF_SITE_ASKED);
     assert_true(situation == HF_SITE_STARTING || view->facts & HF_SITE_CONFIRMED);
 }
@@ -56,13 +55,13 @@ static void only_a_later_site_stops_or_delays_a_primary(void **unused)
 {
     (void)unused;
     for (unsigned n = 0; n < TERMS * HF_SITE_ROLES * FACTS; n++) {
-        const struct hf_site_view view = {{11, n % TERMS, (uint8_t)(n / TERMS % HF_SITE_ROLES)},
+        const struct hf_site_view view = {{11, n % TERMS, (uint8_t)(n / TERMS % HF_SITE_ROLES), 0},
                                           (uint8_t)(n / TERMS / HF_SITE_ROLES)};
         check(&view, HF_SITE_RUNNING);
         check(&view, HF_SITE_STARTING);
         check(&view, HF_SITE_UNSURE);
     }
-    const struct hf_site_view standby = {{11, 2, HF_SITE_STANDBY},
+    const struct hf_site_view standby = {{11, 2, HF_SITE_STANDBY, 0},
                                          HF_SITE_ASKED | HF_SITE_CONFIRMED};
     assert_int_equal(hf_site_judge(&own, &standby, HF_SITE_UNSURE), HF_SITE_SERVE);
     assert_int_equal(
@@ -70,11 +69,23 @@ static void only_a_later_site_stops_or_delays_a_primary(void **unused)
         HF_SITE_SERVE);
 }
 
+static void a_site_that_was_down_displaces_only_the_primary_that_it_replaced(void **unused)
+{
+    (void)unused;
+    const struct hf_site promoted = {.id = 10, .term = 9, .role = HF_SITE_PRIMARY, .replaced = 3};
+    struct hf_site_view view = {{11, 3, HF_SITE_SERVES, 0}, HF_SITE_ASKED | HF_SITE_CONFIRMED};
+    assert_int_equal(hf_site_judge(&promoted, &view, HF_SITE_UNSURE), HF_SITE_SERVE);
+    view.site.term = 4; /* promoted again, with a slower clock */
+    assert_int_equal(hf_site_judge(&promoted, &view, HF_SITE_UNSURE), HF_SITE_WAIT);
+    view.site = (struct hf_site){20, 3, HF_SITE_SERVES, 0}; /* removed and added again */
+    assert_int_equal(hf_site_judge(&promoted, &view, HF_SITE_UNSURE), HF_SITE_WAIT);
+}
+
 static void a_confirmation_needs_a_majority(void **unused)
 {
     (void)unused;
-    struct hf_site_answer answers[] = {{.site = {11, 0, HF_SITE_STANDBY}, .leads = true},
-                                       {.site = {11, 2, HF_SITE_PRIMARY}}};
+    struct hf_site_answer answers[] = {{.site = {11, 0, HF_SITE_STANDBY, 0}, .leads = true},
+                                       {.site = {11, 2, HF_SITE_PRIMARY, 0}}};
     assert_int_equal(hf_site_summarize(&own, answers, 1, 3).facts, HF_SITE_REACHED);
     struct hf_site_view view = hf_site_summarize(&own, answers, 2, 3);
     assert_int_equal(view.facts, HF_SITE_REACHED | HF_SITE_CONFIRMED);
@@ -89,8 +100,8 @@ static void a_confirmation_needs_a_majority(void **unused)
 static void one_stale_server_cannot_stop_the_primary(void **unused)
 {
     (void)unused;
-    const struct hf_site_answer stale[] = {{.site = {11, 2, HF_SITE_PRIMARY}},
-                                           {.site = {11, 2, HF_SITE_PRIMARY}}};
+    const struct hf_site_answer stale[] = {{.site = {11, 2, HF_SITE_PRIMARY, 0}},
+                                           {.site = {11, 2, HF_SITE_PRIMARY, 0}}};
     for (unsigned count = 1; count <= 2; count++) {
         struct hf_site_view view = hf_site_summarize(&own, stale, count, 3);
         assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
@@ -105,8 +116,8 @@ static void an_earlier_release_shows_newer_data_by_its_timeline(void **unused)
 {
     (void)unused;
     struct hf_site_answer answers[] = {
-        {.site = {0, 2, HF_SITE_DEMOTED}, .leads = true, .same_database = true},
-        {.site = {0, 2, HF_SITE_DEMOTED}, .not_ahead = true, .same_database = true}};
+        {.site = {0, 2, HF_SITE_DEMOTED, 0}, .leads = true, .same_database = true},
+        {.site = {0, 2, HF_SITE_DEMOTED, 0}, .not_ahead = true, .same_database = true}};
     assert_int_equal(hf_site_summarize(&own, answers, 2, 2).site.role, HF_SITE_DEMOTED);
     answers[0].not_ahead = true;
     assert_int_equal(hf_site_summarize(&own, answers, 2, 2).site.role, HF_SITE_STANDBY);
@@ -116,7 +127,7 @@ static void a_copy_of_the_cluster_cannot_stop_the_primary(void **unused)
 {
     (void)unused;
     struct hf_site_answer answer = {
-        .site = {20, 2, HF_SITE_SERVES}, .same_database = true, .inbound = true};
+        .site = {20, 2, HF_SITE_SERVES, 0}, .same_database = true, .inbound = true};
     struct hf_site_view view = hf_site_summarize(&own, &answer, 1, 1);
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
     answer.site.id = 11;
@@ -140,6 +151,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exactly_one_of_two_primaries_yields),
         cmocka_unit_test(only_a_later_site_stops_or_delays_a_primary),
+        cmocka_unit_test(a_site_that_was_down_displaces_only_the_primary_that_it_replaced),
         cmocka_unit_test(a_confirmation_needs_a_majority),
         cmocka_unit_test(one_stale_server_cannot_stop_the_primary),
         cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),

@@ -103,7 +103,7 @@ struct hf_site hf_site_parse(const char *text)
     uint64_t role = strtoull(rest, NULL, 10);
     if (term >= HF_SITE_NUMBER_MAX || id >= HF_SITE_NUMBER_MAX || role >= HF_SITE_ROLES)
         return (struct hf_site){0};
-    return (struct hf_site){id, term, (uint8_t)role};
+    return (struct hf_site){.id = id, .term = term, .role = (uint8_t)role};
 }
 
 bool hf_site_is(const struct hf_driver_copy *copy, const char *address)

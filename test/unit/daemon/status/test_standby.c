@@ -45,8 +45,8 @@ static void see(enum hf_site_role role, uint64_t term, uint8_t facts, const char
 {
     struct hf_driver_reply reply = {.op = HF_OP_ENGINE_SITE, .more = true};
     uint64_t own_id = state->instances[ORDERS].copy.site_id;
-    reply.copies.other_site = (struct hf_site_view){{own_id ? own_id ^ 1 : 0, term, (uint8_t)role},
-                                                    facts | HF_SITE_ASKED};
+    reply.copies.other_site = (struct hf_site_view){
+        {own_id ? own_id ^ 1 : 0, term, (uint8_t)role, 0}, facts | HF_SITE_ASKED};
     (void)snprintf(reply.text, sizeof(reply.text), "%s", failure);
     fake.wall_ms = input.wall_ms;
     HF_NOTIFY(host, observe, host, slot(DB1), &reply);
