@@ -1,6 +1,7 @@
 core_sources += files(
   'apply.c',
   'decide.c',
+  'failure.c',
   'kinds.c',
   'local.c',
   'request.c',
