@@ -85,6 +85,8 @@ static bool only_other_site_needs(struct sim_family *family, const struct sim_lo
     bool there = family->site.split && sim_log_within(log, &sim_other_site(family)->log);
     for (unsigned k = 1; peer && k < peer->count; k++)
         there |= peer->site.chosen_us && sim_log_within(log, &peer->member[k].log);
+    for (unsigned n = 0; peer && n < peer->asides; n++)
+        there |= peer->site.chosen_us && sim_log_within(log, &peer->aside[n]);
     return there && sim_log_within(&family->acknowledged, primary);
 }
 
