@@ -121,7 +121,7 @@ static void ask_own_server(struct watch *watch)
     watch->own.role = role;
 }
 
-/* The other server's keepalives withdraw the statement of a node that has lost power. */
+/* The other server's TCP timeouts withdraw the statement of a node that has lost power. */
 static void log_in(struct watch *watch, unsigned k, uint64_t now_ms)
 {
     struct peer *peer = &watch->peers[k];
@@ -133,7 +133,7 @@ static void log_in(struct watch *watch, unsigned k, uint64_t now_ms)
     if (used)
         hf_cut(source->conninfo + used, sizeof(source->conninfo) - used,
                " application_name='" NAME "%s' options='-ctcp_keepalives_idle=2 "
-               "-ctcp_keepalives_interval=1 -ctcp_keepalives_count=2'",
+               "-ctcp_keepalives_interval=1 -ctcp_keepalives_count=2 -ctcp_user_timeout=4s'",
                hf_site_format(&watch->own).text);
 }
 
