@@ -154,7 +154,9 @@ json_t *hf_promote_site(struct hf_copy_ask *ask)
     const struct hf_copy_state *root = root_of(ask);
     ask->settles = view || (ask->lead->copy.role == HF_COPY_FOLLOWS && ask->lead->wanted);
     ask->estimated = root->standby;
-    if (hf_json_bool(view, "source_serves") ||
+    bool replaced = hf_json_bool(hf_other_site_successor(ask->input, ask->i), "serves");
+    ask->settles |= replaced;
+    if (replaced || hf_json_bool(view, "source_serves") ||
         (root->unsure &&
          hf_other_site_contact(ask->input, ask->i).view.site.role == HF_SITE_SERVES))
         return refuse_second_primary(ask);

@@ -10,6 +10,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/remedy.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "driver/copy.h"
 
@@ -78,6 +79,18 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
                                     hf_json_uint(json, "untold_ms"),
                                     hf_json_bool(json, "started"),
                                     hf_json_uint(json, "config") != state->config_version};
+}
+
+const json_t *hf_other_site_successor(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_state *state = input->state;
+    uint16_t leader = hf_copy_leader(state, instance);
+    uint8_t node = state->instances[leader].last_owner;
+    if (state->instances[leader].copy.role != HF_COPY_KEPT || node == HF_NODE_NONE ||
+        !state->nodes[node].up)
+        return NULL;
+    return json_object_get(json_object_get(hf_status_notes_of(input, node), "superseded"),
+                           state->spec.instances[leader].name);
 }
 
 bool hf_other_site_is_mute(const struct hf_state *state, uint16_t instance,
@@ -218,7 +231,9 @@ json_t *hf_other_site_json(const struct hf_status_input *input, uint16_t instanc
     const json_t *view = hf_other_site_view(input, root), *own = hf_copies_now(input, leader);
     const json_t *follower = hf_other_site_follower(input, root);
     json_auto_t *lag = view ? hf_copies_lag_json(input, leader) : follower_lag_json(follower, own);
-    const char *role = hf_json_bool(view, "source_serves") ? "primary"
+    const char *role = hf_json_bool(view, "source_serves") ||
+                               hf_json_bool(hf_other_site_successor(input, root), "serves")
+                           ? "primary"
                        : hf_json_bool(view, "source_rests") || hf_json_bool(follower, "streams")
                            ? "replica"
                            : NULL;

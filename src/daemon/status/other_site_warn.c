@@ -246,9 +246,7 @@ void hf_warn_standby_stopped(const struct hf_status_input *input, json_t *list, 
                    "%s", text.data);
     about(state, group, warning, hf_control_text(hint.data));
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)one->copy.since_ms));
-    const struct hf_instance_spec *spec = &state->spec.instances[retained];
-    const char *range = hf_json_text(
-        json_object_get(hf_status_notes_of(input, hf_member_node(spec)), "superseded"), spec->name);
+    const char *range = hf_json_text(hf_other_site_successor(input, retained), "text");
     const char *detail = range[0] ? range : one->detail;
     if (detail[0])
         (void)json_object_set_new(warning, "detail", hf_control_text(detail));

@@ -145,6 +145,8 @@ def test_regions_contact_of_a_replica_is_enough(world):
         _promote(west)
         west.wait_primary()
         east.wait_retained()
+    east.wait(lambda: "other-site-serves" in east.attempt("db1", "promote", "orders@db1", "--dry-run", "--json").out,
+              "the superseded site cannot be promoted beside its successor")
 
 
 def test_regions_switchover_checks_the_certificate(world):

@@ -115,6 +115,8 @@ def _online_after_a_promotion(world):
     expect(world.cluster.attempt(THERE, "online", "orders").rc == REFUSED, "online fails")
     _wait(world, THERE, "kept", "offline")
     expect(starts() == before, "its server was never started")
+    wait_until(lambda: "other-site-serves" in world.cluster.attempt(THERE, "promote", "orders", "--dry-run",
+                                                                    "--json").out, 30, "it cannot be promoted again")
 
 
 def test_site_is_lost_and_regained(world):

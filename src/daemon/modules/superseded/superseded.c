@@ -1,23 +1,21 @@
 /*
- * superseded.c - finds the WAL that exists only at a site that the other site has replaced.
+ * superseded.c - watches the other site for a primary that it has replaced.
  *
- * A worker compares the stopped former primary with the other site, once. The node report gets
- * "superseded": {MEMBER: text}, which is the detail of that warning. Shared disks are not mounted
- * by then, so this covers only replicated storage.
+ * A worker runs on the primary's last node. The node report gets "superseded": {MEMBER: {"serves",
+ * "text"}}. The text names the WAL that only this site has. It is empty on shared disks, which are
+ * not mounted by then.
  */
 #include "daemon/modules/node_report/node_report.h"
-#include "daemon/status/other_site.h"
-#include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
-#define RETRY_MS 2000U
+#define RETRY_MS 1000U
 
 struct superseded {
     struct hf_host *host;
     uint64_t last_id;
-    struct comparison {
+    struct watch {
         uint64_t id;  /* of the driver request; 0 = none was started */
-        json_t *text; /* NULL until it has ended */
+        json_t *seen; /* NULL until the first reply */
     } of[HF_INSTANCES_MAX];
 };
 
@@ -27,9 +25,7 @@ static bool is_due(const struct hf_host *host, uint16_t i)
     const struct hf_instance_state *one = &state->instances[i];
     return i < state->instance_end && one->copy.role == HF_COPY_KEPT &&
            one->owner == HF_NODE_NONE && one->reason.code == HF_REASON_OTHER_SITE_SERVES &&
-           hf_is_member(state, i) &&
-           hf_member_node(&state->spec.instances[i]) == hf_core_self(host->core) &&
-           hf_other_site_retained(state, i) == i;
+           one->last_owner == hf_core_self(host->core) && hf_copy_leader(state, i) == i;
 }
 
 static void begin(struct superseded *all, uint16_t i)
@@ -46,14 +42,13 @@ static void begin(struct superseded *all, uint16_t i)
     hf_host_driver_start(all->host, &request);
 }
 
-static void forget(struct hf_host *host, struct comparison *one)
+static void forget(struct hf_host *host, struct watch *one)
 {
-    if (one->text)
+    if (one->seen)
         hf_report_changed(host);
-    else
-        hf_host_driver_cancel(host, one->id);
-    json_decref(one->text);
-    *one = (struct comparison){0};
+    hf_host_driver_cancel(host, one->id);
+    json_decref(one->seen);
+    *one = (struct watch){0};
 }
 
 static void on_tick(struct hf_host *host)
@@ -71,9 +66,15 @@ static void on_tick(struct hf_host *host)
 static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct superseded *all = HF_STATE(host, superseded);
-    if (reply->id != all->of[i].id || all->of[i].text)
+    if (reply->id != all->of[i].id)
         return;
-    all->of[i].text = hf_control_text(reply->status == HF_DRV_OK ? reply->text : "");
+    if (!reply->more) {
+        forget(host, &all->of[i]);
+        return;
+    }
+    json_decref(all->of[i].seen);
+    all->of[i].seen = json_pack("{s:b, s:o}", "serves", reply->copies.source_serves, "text",
+                                hf_control_text(reply->text));
     hf_report_changed(host);
 }
 
@@ -81,18 +82,18 @@ static void on_report(struct hf_host *host, json_t *report)
 {
     const struct superseded *all = HF_STATE(host, superseded);
     const struct hf_state *state = hf_core_state(host->core);
-    json_auto_t *texts = json_object();
+    json_auto_t *members = json_object();
     for (uint16_t i = 0; i < state->instance_end; i++)
-        (void)json_object_set(texts, state->spec.instances[i].name, all->of[i].text);
-    if (json_object_size(texts))
-        (void)json_object_set(report, "superseded", texts);
+        (void)json_object_set(members, state->spec.instances[i].name, all->of[i].seen);
+    if (json_object_size(members))
+        (void)json_object_set(report, "superseded", members);
 }
 
 static void on_close(struct hf_host *host)
 {
     const struct superseded *all = HF_STATE(host, superseded);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        json_decref(all->of[i].text);
+        json_decref(all->of[i].seen);
 }
 
 const struct hf_module hf_superseded_module = {

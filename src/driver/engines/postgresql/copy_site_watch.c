@@ -226,32 +226,46 @@ static bool differs(const struct hf_site_view *one, const struct hf_site_view *o
            one->site.role != other->site.role;
 }
 
-/* A superseded primary is stopped, and makes no statement. The only reply says which of its WAL the
- * other site lacks, and comes when that site serves. It is empty after an upgrade there. */
-static void compare_retained(const struct hf_driver_request *request, hf_driver_reply_fn send,
-                             void *user)
+/* Returns false if the source cannot say yet. The text stays empty after an upgrade there. */
+static bool compare_retained(struct hf_source *source, struct hf_driver_reply *reply)
+{
+    struct hf_postgresql_control control;
+    struct hf_error error = {""};
+    if (hf_postgresql_ask_control(&source->request->engine, &control) < 0 ||
+        source->system != control.system)
+        return true;
+    int r = hf_postgresql_compare(source, &error);
+    if (r == 0 || r == -ERANGE)
+        hf_cut(reply->text, sizeof(reply->text), "%s: %s", source->request->instance,
+               r == 0 ? "the primary has all its WAL" : error.text);
+    return r != -EAGAIN;
+}
+
+/* A superseded primary is stopped, and makes no statement. A reply comes whenever the other site
+ * begins or ceases to serve. Its text says which WAL that site lacks. */
+static void watch_successor(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                            void *user)
 {
     static struct hf_driver_request follower;
-    struct hf_driver_reply reply = {0};
-    struct hf_postgresql_control control;
-    struct hf_source source;
-    struct hf_error error = {""};
+    struct hf_driver_reply reply = {.more = true};
+    struct hf_source source = {0};
     follower = *request;
     memcpy(follower.copy.source, request->copy.site, sizeof(request->copy.site));
-    int r = hf_postgresql_ask_control(&request->engine, &control) < 0 ? -ENOENT : -EAGAIN;
-    while (r == -EAGAIN) {
-        hf_tls_trust(request);
-        hf_source_init(&source, &follower, follower.copy.source);
-        if (hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES && source.serves)
-            r = source.system == control.system ? hf_postgresql_compare(&source, &error) : -ENOENT;
-        hf_source_close(&source);
-        if (r == -EAGAIN)
-            hf_process_sleep(hf_monotonic_ms() + request->interval_ms);
+    for (bool compared = !request->copy.replicated, heard = true; heard;) {
+        if (!source.connection.pg) {
+            hf_tls_trust(request);
+            hf_source_init(&source, &follower, follower.copy.source);
+        }
+        bool serves = hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES && source.serves;
+        bool news = serves != reply.copies.source_serves || (serves && !compared);
+        compared = compared || (serves && compare_retained(&source, &reply));
+        reply.copies.source_serves = serves;
+        heard = !news || send(user, &reply) >= 0;
+        if (!serves)
+            hf_source_close(&source);
+        hf_process_sleep(hf_monotonic_ms() + request->interval_ms);
     }
-    if (r == 0 || r == -ERANGE)
-        hf_cut(reply.text, sizeof(reply.text), "%s: %s", request->instance,
-               r == 0 ? "the primary has all its WAL" : error.text);
-    (void)send(user, &reply);
+    hf_source_close(&source);
 }
 
 void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -260,7 +274,7 @@ void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver
     static struct watch watch;
     struct hf_driver_reply reply = {.more = true};
     if (request->copy.role == HF_COPY_KEPT) {
-        compare_retained(request, send, user);
+        watch_successor(request, send, user);
         return;
     }
     watch = (struct watch){.request = request, .own = request->copy.own_site};
