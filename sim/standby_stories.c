@@ -461,7 +461,11 @@ static void shared_failover_without_other_site(struct sim_world *world, unsigned
     add_site(world);
     world->family->site_cut = true;
     sim_power_off(world, member(world, leader(world))->owner);
-    (void)serves_after(world, 40000);
+    pass(world, 40000);
+    const struct hf_instance_state *primary = member(world, leader(world));
+    expect(world,
+           primary->phase == HF_ONLINE && sim_server_runs(world, primary->owner, leader(world)),
+           "another node runs the primary");
 }
 
 static void shared_demotion_is_lost(struct sim_world *world, unsigned variant)
