@@ -47,7 +47,7 @@ bool hf_update_demote(const struct hf_group_update *g);
 void hf_update_end_demotion(struct hf_copy_state *copy);
 /* The other site serves, so every member of a replicated instance stops and retains its data. */
 void hf_update_supersede_site(const struct hf_group_update *g);
-/* A standby's leader, or the leader's data, is replaced. */
+/* A standby's leader may no longer have this site's acknowledged commits. */
 void hf_update_end_proofs(const struct hf_group_update *g);
 void hf_update_doubt(const struct hf_group_update *g);
 void hf_update_site_state(const struct hf_group_update *g);

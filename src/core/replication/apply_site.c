@@ -10,7 +10,7 @@ static struct hf_instance_state *member(const struct hf_group_update *g, unsigne
 }
 
 /* This site's promotions prove nothing about the data that the other site will serve. They still
- * justify a rewind to the demoted primary, for as long as that leads with the same data. */
+ * justify a rewind to a leader that has followed them, for as long as it keeps its data. */
 static void become_standby(const struct hf_group_update *g, bool keeps_proofs)
 {
     g->root->standby = true;
@@ -140,7 +140,8 @@ bool hf_update_lead(const struct hf_group_update *g)
         if (copy->data == HF_DATA_REWIND) /* the new leader may lack what the proof was about */
             copy->data = HF_DATA_COMPARE;
     }
-    hf_update_end_proofs(g);
+    if (!g->one->copy.made || g->one->copy.history.term) /* it has missed a promotion too */
+        hf_update_end_proofs(g);
     g->root->term++;
     return true;
 }
