@@ -275,11 +275,13 @@ bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, co
            control.system != system;
 }
 
+/* After a rewind, pg_control is the source's, and recovery begins at the earlier backup_label. */
 static bool is_before_redo(const struct hf_ship *ship, const char *path, uint64_t redo)
 {
     struct hf_segment_header header;
     char needed[HF_WAL_NAME_MAX];
     if (!hf_postgresql_is_segment(basename(path)) ||
+        hf_theirs_access(ship->user, hf_ship_path("%s/backup_label", ship->data).text, F_OK) == 0 ||
         !hf_postgresql_read_segment(ship->user, path, &header))
         return false;
     hf_wal_name(0, redo, header.segment_bytes, needed);

@@ -249,6 +249,22 @@ static void a_rewind_needs_the_first_segment_of_the_new_timeline(void **unused)
     expect_sum(A, 7);
 }
 
+static void a_rewind_keeps_the_unarchived_wal_that_it_replays(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    sql(B, "SELECT pg_switch_wal(); INSERT INTO t VALUES (4)");
+    SHELL("cd %s/pg_wal; install -o postgres /dev/null archive_status/$(ls 000000020* | head -n "
+          "1).ready",
+          data(B));
+    (void)snprintf(members[A].engine.ship, sizeof(members[A].engine.ship), "/bin/false");
+    start(A, HF_DATA_REWIND);
+    assert_non_null(strstr(last.text, "rewound"));
+    SHELL("ls %s/" HF_POSTGRESQL_SPOOL "/000000020* >/dev/null", data(A));
+    expect_sum(A, 7);
+}
+
 static void a_rewind_leaves_nothing_of_an_abandoned_timeline(void **unused)
 {
     (void)unused;
@@ -280,6 +296,7 @@ static int tests(void)
         TEST(a_full_wal_volume_is_emptied_first),
         TEST(data_that_the_primary_has_lost_is_retained),
         TEST(a_rewind_needs_the_first_segment_of_the_new_timeline),
+        TEST(a_rewind_keeps_the_unarchived_wal_that_it_replays),
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
         TEST(a_standby_is_not_rewound_on_an_old_order),
         TEST(a_standby_is_rewound_with_the_proof_of_its_cluster),
