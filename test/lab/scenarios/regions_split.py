@@ -62,6 +62,8 @@ def test_regions_former_leader_does_not_speak_for_its_site(world):
     with faults.daemon_down(world.lab, orphan):
         west.wait(lambda: west.states()[others[0]]["copy"]["leader"] != f"orders@{orphan}", "another member leads")
         expect(west.sql(orphan, "SHOW holdfast.standby") != "no", "the former leader still claims to lead")
+        east.sql(east.wait_primary(), "CREATE TABLE after_change ()")
+        west.wait(lambda: west.sql(others[0], "SELECT to_regclass('after_change')"), "the new leader replicates")
         with faults.site_lost(world.lab, "east"):
             _promote(west)
             west.wait_primary(1)

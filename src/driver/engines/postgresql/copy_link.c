@@ -85,16 +85,17 @@ void hf_postgresql_link_poll(const struct hf_driver_request *request, struct hf_
 {
     uint64_t now_ms = hf_monotonic_ms();
     bool backlog = copies->apply_lag_ms >= BACKLOG_MS || request->copy.delay_ms;
-    if (request->copy.leads)
-        return; /* no commit waits for another site, which has fixed timeouts */
     if (backlog || !link->backlog_ms)
         link->backlog_ms = now_ms;
     /* The short timeout would at once end a connection that is merely idle. */
     bool heard = hf_wall_ms() < copies->heard_ms + HEARD_MS;
-    if (backlog || (heard && now_ms >= link->backlog_ms + CAUGHT_UP_MS))
+    /* Another site has fixed timeouts. Its slot can still be held by a former leader. */
+    bool site = request->copy.leads;
+    if (!site && (backlog || (heard && now_ms >= link->backlog_ms + CAUGHT_UP_MS)))
         choose_timeout(request, link, backlog);
     bool open = link->claim.connection.pg && !link->claim.until_ms;
-    if (receives || !link->claim_ms || (open && now_ms >= link->claim_ms)) {
+    if (receives || (site && !copies->source_serves) || !link->claim_ms ||
+        (open && now_ms >= link->claim_ms)) {
         hf_source_close(&link->claim);
         link->claim_ms = now_ms + PAUSE_MS;
     } else if (now_ms >= link->claim_ms) {
