@@ -272,7 +272,8 @@ static bool record_contact(struct stats *stats, const struct hf_state *state, ui
     hf_core_local_view(stats->host->core, i, &here);
     (void)json_object_set_new(json, "started", json_boolean(here.engine_up));
     put(json, "failed_ms", !text[0] ? 0 : failed_ms ? failed_ms : wall_ms);
-    bool untold = view->facts & HF_SITE_REACHED && !(view->facts & HF_SITE_TOLD);
+    bool untold = state->instances[i].phase == HF_ONLINE && view->facts & HF_SITE_REACHED &&
+                  !(view->facts & HF_SITE_TOLD);
     put(json, "untold_ms", !untold ? 0 : untold_ms ? untold_ms : wall_ms);
     put(json, "generation", state->instances[i].generation);
     put(json, "at_ms", wall_ms);
