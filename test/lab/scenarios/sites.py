@@ -146,7 +146,7 @@ def test_site_is_lost_and_regained(world):
            f"not while nobody could take its place: {refused}")
     world.cluster.run(THERE, "demote", "orders", "--anyway")
     world.lab.heal(THERE, "public")
-    wait_warning(world.cluster, HERE, "site-unheard", "orders", "recopy")
+    wait_warning(world.cluster, HERE, "site-unheard", "orders", "demoted")
     expect(not _runs(world, HERE), "nor while the site that has served since is a copy")
     _promote_with_loss(world, THERE)
     kept = _wait(world, HERE, "kept", "offline")
