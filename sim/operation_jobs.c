@@ -140,7 +140,8 @@ static enum result replace(const struct work *w)
     if (!staging->staged || !is_new(w->operation, &staging->log))
         sim_violation(w->world, "I12: member %u is to install data that it lacks", w->i);
     if (w->operation->kind == HF_OPERATION_UPGRADE &&
-        !sim_log_within(&family->acknowledged, &staging->log))
+        !sim_log_within(w->operation->replaced ? &w->operation->promised : &family->acknowledged,
+                        &staging->log))
         sim_violation(w->world, "I12: the upgraded data lacks acknowledged rows");
     install(w);
     /* As after a manual promotion, nothing stops a frozen primary in the moment after it resumes.
