@@ -46,10 +46,17 @@ static bool should_watch(struct hf_core *core, uint16_t i)
         (phase != HF_RECOVERING && phase != HF_ONLINE && phase != HF_FAILED))
         return false;
     uint16_t leader = hf_copy_leader(&core->state, i);
-    if (leader == i || !hf_copy_is_replicated(&core->state, i) || !hf_site_is_cut_off(core, leader))
+    if (leader == i || !hf_copy_is_replicated(&core->state, i))
         return leader == i;
-    return hf_copy_is_standby(&core->state, i) ||
-           (hf_may_act(core) && hf_member_runs(core, leader) && !HF_PLANTED(SITE_ONLY_LEADERS));
+    bool cut_off = hf_site_is_cut_off(core, leader);
+    if (hf_copy_is_standby(&core->state, i))
+        return cut_off;
+    if (!hf_may_act(core) || !hf_member_runs(core, leader) || HF_PLANTED(SITE_ONLY_LEADERS))
+        return false;
+    /* The leader that answers may be a former one. The present one would also connect. */
+    const struct hf_site_view *view = &hf_member_report(core, leader)->site;
+    return cut_off ||
+           (view->site.id && view->facts & HF_SITE_ASKED && !(view->facts & HF_SITE_TOLD));
 }
 
 struct hf_site hf_site_stated(const struct hf_state *state, uint16_t i)

@@ -25,6 +25,7 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
     unsigned answered = 0, stated = 0;
     uint32_t timeline = 0, led_timeline = 0;
     bool ahead = false;
+    uint64_t latest = hf_site_latest(own, 0, answers, count, addresses);
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         bool serves = one->site.role == HF_SITE_SERVES;
         if (!is_comparable(own, one)) {
@@ -34,14 +35,15 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
             view.site = one->site;
-        view.facts |= one->inbound ? HF_SITE_TOLD : one->leads ? HF_SITE_REACHED : 0;
+        bool leads = one->leads && !hf_site_is_deposed(one->leadership, latest);
+        view.facts |= one->inbound ? HF_SITE_TOLD : leads ? HF_SITE_REACHED : 0;
         if (one->inbound)
             continue;
         answered++;
         ahead |= !one->not_ahead;
         stated += one->site.role != HF_SITE_UNKNOWN;
         timeline = one->timeline > timeline ? one->timeline : timeline;
-        if (one->leads && one->timeline > led_timeline)
+        if (leads && one->timeline > led_timeline)
             led_timeline = one->timeline;
     }
     /* Before format 5, a standby cannot state that it has followed this site since its demotion. */
