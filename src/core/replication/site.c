@@ -3,11 +3,17 @@
 
 #include "base/planted.h"
 
-/* A copy of the cluster has the same database, so only a configured address may rely on that. */
+/* A copy of the cluster has the same database, so only a configured address may rely on that. An
+ * instance that was added again has lost its term, and only a later timeline can outrank it. */
 static bool is_comparable(const struct hf_site *own, const struct hf_site_answer *answer)
 {
-    bool paired = own->id && (own->id ^ answer->site.id) == 1 && !HF_PLANTED(SITE_BY_DATABASE);
-    return paired || (answer->same_database && !answer->inbound);
+    bool paired = own->id && (own->id ^ answer->site.id) == 1;
+    bool primary = own->role == HF_SITE_PRIMARY || own->role == HF_SITE_SERVES;
+    bool rival = answer->site.role == HF_SITE_PRIMARY || answer->site.role == HF_SITE_SERVES;
+    bool earlier_pair = !paired && own->id && answer->site.id && !own->term && primary && rival &&
+                        answer->not_ahead;
+    return (paired && !HF_PLANTED(SITE_BY_DATABASE)) ||
+           (answer->same_database && !answer->inbound && !earlier_pair);
 }
 
 static bool is_newer(const struct hf_site *one, const struct hf_site *than)

@@ -91,7 +91,8 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
         state->instances[leader].phase != HF_ONLINE ||
         hf_site_judge(&own, view, HF_SITE_RUNNING) != HF_SITE_CONFLICT)
         return false;
-    bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term;
+    bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&
+                 (!own.id || !view->site.id || (own.id ^ view->site.id) == 1);
     about(state, hf_group_of(state, leader),
           hf_warning(list, HF_WARNING_TWO_PRIMARIES,
                      "%s has two primaries: the other site (%s) accepts writes too", name,

@@ -146,6 +146,19 @@ static void a_replica_is_not_adopted_while_its_original_serves(void **unused)
     assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_STARTING), HF_SITE_WAIT);
 }
 
+static void an_instance_that_was_added_again_does_not_yield_to_older_data(void **unused)
+{
+    (void)unused;
+    const struct hf_site fresh = {.id = 20, .role = HF_SITE_SERVES};
+    struct hf_site_answer former = {
+        .site = {11, 2, HF_SITE_SERVES, 0}, .same_database = true, .not_ahead = true};
+    struct hf_site_view view = hf_site_summarize(&fresh, &former, 1, 1);
+    assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_RUNNING), HF_SITE_CONFLICT);
+    former.not_ahead = false;
+    view = hf_site_summarize(&fresh, &former, 1, 1);
+    assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +168,7 @@ int main(void)
         cmocka_unit_test(a_confirmation_needs_a_majority),
         cmocka_unit_test(one_stale_server_cannot_stop_the_primary),
         cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),
+        cmocka_unit_test(an_instance_that_was_added_again_does_not_yield_to_older_data),
         cmocka_unit_test(a_copy_of_the_cluster_cannot_stop_the_primary),
         cmocka_unit_test(a_replica_is_not_adopted_while_its_original_serves),
     };
