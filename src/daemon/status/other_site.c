@@ -285,7 +285,8 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
         return false;
     if (retained != HF_INSTANCE_NONE)
         hf_strbuf_addf(hint,
-                       "If neither site has a primary, promote one first. Save any commits that "
+                       "If the other site was not promoted, promote this one again to keep every "
+                       "commit. Save any commits that "
                        "the other site lacks (docs/how-to/retained-data.md). To discard them and "
                        "replicate from that site, run: holdfast recopy %s",
                        name);

@@ -188,7 +188,8 @@ static json_t *unheard_hint(const struct hf_site *own, const struct hf_site_view
             "other lacks. At the site that the applications used last, run: holdfast promote %s",
             name);
     return json_sprintf("Check the network connection to the other site. If that site is down and "
-                        "was not promoted, run `holdfast promote %s`.",
+                        "was not promoted, run `holdfast promote %s`. If both sites wait, run it "
+                        "only at the one that served last.",
                         name);
 }
 

@@ -157,7 +157,8 @@ static const struct hint hints[] = {
                            "needed, run `holdfast recopy {instance}`. To switch back once it is "
                            "synchronized, run: holdfast promote {instance}"},
     {HF_REASON_OTHER_SITE_SERVES,
-     "If neither site has a primary, promote one first. Recover from the disk any writes that did "
+     "If the other site was not promoted, promote this one again to keep every commit. Recover "
+     "from the disk any writes that did "
      "not reach the other site. Then, to rebuild the instance as a replica of that site, run: "
      "holdfast recopy {instance}"},
     {HF_REASON_NO_COPY,
