@@ -183,6 +183,10 @@ class SoakCluster:
     def primary(self) -> str:
         return self.clients.served[-1].node
 
+    def one_per_cluster(self) -> list[str]:
+        """The nodes to ask for the status of all members."""
+        return [self.primary()]
+
     def servers(self) -> tuple[str, ...]:
         return (self.primary(),) if self.layout.shared else self.layout.members
 

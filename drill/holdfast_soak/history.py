@@ -66,6 +66,8 @@ class Remedy(NamedTuple):
     command: str
     error: str = ""
     had: Set[int] = frozenset()         # before --lose: the rows of the promoted member, if its server answered
+    region: str = ""                    # with two regions: where it ran
+    returned: float = math.inf          # the same
 
 
 class SetAside(NamedTuple):

@@ -15,7 +15,7 @@ UNPROVED = ("promoted-unproved", "promoted-unsafe", SKIPPING)
 ROUNDING_S = 1          # MariaDB and MySQL restore to a whole second
 
 
-def _announced_from(remedy: Remedy, history: History) -> float:
+def announced_from(remedy: Remedy, history: History) -> float:
     """The time from which the command said that commits may be lost."""
     if seconds := re.search(r"--lose 'up to (\d+) s", remedy.command):
         return max(commit.sent for commit in history.commits if commit.acknowledged < remedy.at) - int(seconds[1])
@@ -33,7 +33,7 @@ def _unconfirmed(history: History) -> list[Commit]:
 
     --lose confirms a row only if it is from the announced period and the promoted member did not have it.
     """
-    accepted = [(_announced_from(remedy, history), remedy) for remedy in history.remedies if not remedy.error]
+    accepted = [(announced_from(remedy, history), remedy) for remedy in history.remedies if not remedy.error]
     return [commit for commit in history.missing
             if not any(start <= commit.acknowledged and commit.sent <= remedy.at and commit.row not in remedy.had
                        and commit.row > history.compared_row for start, remedy in accepted)]
@@ -48,16 +48,16 @@ def _may_leave(history: History, commit: Commit) -> bool:
         and commit.timeline == between(history.served, 0, step.began)[-1].timeline for step in history.steps)
 
 
-def _first(commits: Sequence[Commit]) -> str:
+def first_of(commits: Sequence[Commit]) -> str:
     return f"the first is {commits[0].row}, from {commits[0].node} at {clock(commits[0].acknowledged)}"
 
 
 def rows(history: History) -> Iterator[str]:
     missing = _unconfirmed(history)
     if lost := [commit for commit in missing if not _may_leave(history, commit)]:
-        yield f"lost-commits: {len(lost)} acknowledged rows are missing without an announcement; {_first(lost)}"
+        yield f"lost-commits: {len(lost)} acknowledged rows are missing without an announcement; {first_of(lost)}"
     if erased := [commit for commit in missing if history.found is not None and commit.row not in history.found]:
-        yield f"erased-commits: {len(erased)} acknowledged rows are on no disk and in no backup; {_first(erased)}"
+        yield f"erased-commits: {len(erased)} acknowledged rows are on no disk and in no backup; {first_of(erased)}"
     if both := find_second_writer(history.commits):
         yield f"two-primaries: {both[0].node} acknowledged row {both[0].row} after {both[1].node} had taken over"
 
@@ -71,7 +71,7 @@ def archive(history: History) -> Iterator[str]:
     at = history.steps[0].began
     if gap := [commit for commit in between(history.commits, 0, at - ROUNDING_S)
                if commit.row in history.present and commit.row not in history.restored]:
-        yield f"archive-gap: a restore to {clock(at)} lacks {len(gap)} rows; {_first(gap)}"
+        yield f"archive-gap: a restore to {clock(at)} lacks {len(gap)} rows; {first_of(gap)}"
 
 
 def _lacks_proof(history: History, node: str, until: float = math.inf) -> bool:

@@ -6,13 +6,13 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from . import data_faults, judge_reports, search
+from . import data_faults, judge, judge_reports, search
 from .cluster import Finding, SoakCluster
 from .commits import clock
 from .conditions import ARCHIVE_OUTAGE, HISTORIES, STRAY, WORKLOADS, remove_stray_files
 from .expectation import Harm, can_record, intact, must_advise
 from .faults import FAULTS, REACTION_S
-from .history import History, Remedy, Sample, Step
+from .history import History, Json, Remedy, Sample, Step
 from .observer import Observer
 from .plan import AT_ONCE, LONG, UNATTENDED, VERY_LONG, Draw
 from .sessions import SqlError
@@ -264,6 +264,13 @@ class Round:
             cluster.drifted.clear()
         if history.set_aside:
             history.set_aside = search.remove(cluster, history.set_aside)
+
+    def findings(self) -> list[str]:
+        return judge.findings(self.history)
+
+    def warnings(self) -> list[Json]:
+        """The latest that status has shown."""
+        return list((self.observer.status or {}).get("warnings", ()))
 
     def play(self) -> None:
         """Raises a finding after which the round cannot go on. The history is then incomplete, but can be judged."""

@@ -7,11 +7,13 @@ import traceback
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from . import benchmark, judge
+from . import benchmark
 from .cluster import Finding, SoakCluster
 from .commits import longest_gap
 from .history import History
 from .plan import Draw
+from .regions.cluster import Regions
+from .regions.round import RegionsRound
 from .round import Round
 from support import evidence
 
@@ -49,8 +51,13 @@ class Run:
         self._results: list[Result] = []
         self._previous: History | None = None
 
+    def _round(self, draw: Draw) -> Round | RegionsRound:
+        if isinstance(self.cluster, Regions):
+            return RegionsRound(self.cluster, draw, self._previous)
+        return Round(self.cluster, draw, self._previous)
+
     def play(self, number: int, name: str, draw: Draw) -> Result:
-        result, played = Result(number, name, draw.text, time.time()), Round(self.cluster, draw, self._previous)
+        result, played = Result(number, name, draw.text, time.time()), self._round(draw)
         self._results.append(result)
         print(f"{name} ...", flush=True)
         details: list[str] = []
@@ -60,11 +67,11 @@ class Run:
         except Exception as error:
             result.findings = [str(error) if isinstance(error, Finding) else f"error: {type(error).__name__}: {error}"]
             played.log += [traceback.format_exc(), f"the clients' last error: {self.cluster.clients.error}",
-                           *map(json.dumps, (played.observer.status or {}).get("warnings", ()))]
+                           *map(json.dumps, played.warnings())]
             self.usable, details = False, self.cluster.latest_history()
         self._previous = history = played.history
         if history.end < math.inf:
-            result.findings[:0] = judge.findings(history)
+            result.findings[:0] = played.findings()
             result.outage_s = round(longest_gap(history.served, history.start, history.end), 2)
             result.commits, result.commands = len(history.own), [remedy.command for remedy in history.remedies]
             result.data = [f"set aside on {one.node}: {one.path}" for one in history.set_aside]

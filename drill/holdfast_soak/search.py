@@ -54,10 +54,10 @@ def _on_disk(cluster: SoakCluster) -> set[tuple[str, str]]:
 
 def _reported(cluster: SoakCluster) -> tuple[dict[tuple[str, str], str], set[str]]:
     """The command that removes each listed directory, and the nodes that have the warning."""
-    status = cluster.world.cluster.ask(cluster.primary(), "status")
-    return ({(one["node"], one["path"]): one["remove"] for one in status.get("set_aside", ())},
-            {one.get("member", one["instance"]).partition("@")[2] for one in status["warnings"]
-             if one["code"] == "data-set-aside"})
+    answers = [cluster.world.cluster.ask(node, "status") for node in cluster.one_per_cluster()]
+    return ({(one["node"], one["path"]): one["remove"] for status in answers for one in status.get("set_aside", ())},
+            {one.get("member", one["instance"]).partition("@")[2] for status in answers
+             for one in status["warnings"] if one["code"] == "data-set-aside"})
 
 
 def set_aside(cluster: SoakCluster) -> list[SetAside]:

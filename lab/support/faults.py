@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 
 from .replicated import DISK
-from holdfast_lab import Lab, NodeGone, loops, places
+from holdfast_lab import Lab, NodeGone, loops, network, places
 
 Fault = AbstractContextManager[None]
 _serial = itertools.count()
@@ -103,6 +103,19 @@ def site_isolated(lab: Lab, site: str) -> Iterator[None]:
         lab.heal_site(site)
 
 
+@contextmanager
+def site_cannot_connect(lab: Lab, site: str, port: int) -> Iterator[None]:
+    """The router drops the site's connections to this port at other sites, but not those in the other direction."""
+    table, subnet = f"inet fault{next(_serial)}", f"{places.site_prefix(lab.config(), site)}.0/24"
+    network.call(network.client_argv(lab.name, [
+        "nft", f"add table {table}; add chain {table} forward {{ type filter hook forward priority 0; }}; "
+               f"add rule {table} forward ip saddr {subnet} ip daddr != {subnet} tcp dport {port} drop"]))
+    try:
+        yield
+    finally:
+        network.call(network.client_argv(lab.name, ["nft", f"delete table {table}"]))
+
+
 # -- Networks
 
 @contextmanager
@@ -139,7 +152,7 @@ def packet_loss(lab: Lab, node: str, percent: int) -> Fault:
 
 def one_way(lab: Lab, senders: Sequence[str], receivers: Sequence[str]) -> Fault:
     """The receivers get no packet from the senders. Clients still reach all nodes."""
-    addresses = ", ".join(lab[node].address(network) for node in senders for network in ("public", "private"))
+    addresses = ", ".join(lab[node].address(net) for node in senders for net in ("public", "private"))
     return together(*(filtered(lab, node, f"ip saddr {{ {addresses} }} drop") for node in receivers))
 
 

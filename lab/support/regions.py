@@ -127,6 +127,8 @@ class RegionsWorld(ReplicatedWorld):
     sites = {name: list(nodes) for name, nodes in REGIONS.items()}  # noqa: RUF012
     rtt_ms = 60
     single_use = True
+    cluster_keys = ""       # further lines of both clusters' configuration
+    instance_keys = ""      # the same for `orders`
 
     def form_cluster(self) -> None:
         self.east, self.west = (Region(self.lab, name, TOLERANT in self.yaml) for name in REGIONS)
@@ -145,10 +147,11 @@ class RegionsWorld(ReplicatedWorld):
     def configure(self, region: Region, backups: bool = False, engine: str = "") -> None:
         other = self.west if region is self.east else self.east
         region.configure(f", site: [{', '.join(other.addresses())}]" + (", follows_site: true" * (other is self.east)),
-                         f"    certificate: {{ca: {OTHER_CA}}}\n" + "    backup: folder\n" * backups, engine,
-                         f"backup: {{folder: {FOLDER}}}\n" * backups)
+                         f"    certificate: {{ca: {OTHER_CA}}}\n" + "    backup: folder\n" * backups
+                         + self.instance_keys, engine,
+                         f"backup: {{folder: {FOLDER}}}\n" * backups + self.cluster_keys)
 
-    def begin(self, backups: bool = False) -> None:
+    def begin(self, backups: bool = False, settings: str = database.SETTINGS) -> None:
         """East has the primary, and west is its standby."""
         for region, other in ((self.east, self.west), (self.west, self.east)):
             certificate = Path(other.fetch_ca(self.folder)).read_text(encoding="ascii")
@@ -156,7 +159,7 @@ class RegionsWorld(ReplicatedWorld):
                 self.lab[node].put(certificate, OTHER_CA)
             if backups:
                 self.mount_repository(*region.nodes)
-        database.unpack(self.lab["db1"], DATA, CLIENTS)
+        database.unpack(self.lab["db1"], DATA, CLIENTS, settings)
         self.configure(self.east, backups)
         self.east.wait_primary()
         self.configure(self.west, backups)

@@ -497,7 +497,7 @@ class Jobs(unittest.TestCase):
             engine, storage = (job.argv[job.argv.index(option) + 1] for option in ("--engine", "--storage"))
             self.assertEqual((job.counted, job.tests), (True, plan.round_names(texts)))
             self.assertNotIn("--seed", job.argv)
-            for draw in map(plan.Draw, texts):
+            for draw in map(plan.Draw, texts) if "--regions" not in job.argv else ():
                 setup = plan.setup_of(engine, storage, "--zones" in job.argv, "--backups" in job.argv)
                 self.assertTrue(draw.fits(setup), draw)
                 drawn |= {word.partition("/")[0] for word in draw.words}

@@ -38,6 +38,12 @@ FIXED = {
         "power-cut/primary+archive-outage", "drift/others+power-cut/primary", "restore-behind/replica"),
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
+    "postgresql/replicated/regions": (
+        "bulk+region-loss/standby+power-cut/primary", "cannot-connect/active+long+switchover",
+        "stop-corosync/active+cannot-connect/active+link-cut/standby+promote+reconnect",
+        "dead-holdfastd/leader+region-loss/active+promote+failback",
+        "frozen-holdfastd/active+link-cut/standby+promote+reconnect", "region-loss/standby+region-reset/active",
+        "switchover+at-once+kill-holdfastd/primary", "switchover+at-offer+link-cut/standby"),
     "postgresql/shared/default-limits": (
         *["kill-server/primary"] * 6,       # three restarts, two failovers, and the failed state
         "power-cut/primary", "hung-disk/primary", "partition/primary"),
@@ -68,7 +74,10 @@ def jobs(full: bool) -> Iterator[Job]:
 
 
 def fresh(seed: int) -> Iterator[Job]:
-    """A job of about three minutes for each engine and kind of storage. The seed also chooses layouts and options."""
+    """A job of about three minutes for each engine and kind of storage, and one for two regions.
+
+    The seed also chooses layouts and options.
+    """
     dice = random.Random(seed)
     for engine in ENGINES:
         for storage in ("replicated", "shared"):
@@ -77,3 +86,5 @@ def fresh(seed: int) -> Iterator[Job]:
             setup = f"{engine}/{storage}{layout}{backups}{dice.choice(('', '', '/default-limits'))}"
             yield _job(f"fresh/{engine}/{storage}", setup, "--seed", str(dice.randrange(1, 10**9)),
                        "--minutes", str(FRESH_MINUTES))
+    yield _job("fresh/postgresql/regions", "postgresql/replicated/regions", "--seed", str(dice.randrange(1, 10**9)),
+               "--minutes", str(FRESH_MINUTES))
