@@ -22,7 +22,8 @@ RECOPY = Remedy(200, "holdfast recopy orders --yes", region="east", returned=205
 SWITCH = Remedy(30, "holdfast demote orders --switchover", region="east", returned=33)
 REFUSED = SWITCH._replace(error="exits with 1 [site-unreachable]")
 FAILED = SWITCH._replace(error="exits with 1 [no-primary]", returned=60)
-WARNED = [View(at, region, {"copy-cut-off": "warning"}) for at in range(5, END, 10) for region in ("east", "west")]
+WARNED = [View(at, region, {"copy-cut-off": "warning"}, last_row=9999)
+          for at in range(5, END, 10) for region in ("east", "west")]
 ALERT = {"cluster": "west", "time_ms": 50_000, "severity": "critical", "code": "two-primaries", "what": []}
 
 
@@ -171,9 +172,19 @@ class Service(Case):
     def test_both_regions_report_a_broken_direction(self):
         broken = Period("cannot-connect", EAST, 10, 50)
         self.finds(played("db1:0-300", broken))
-        self.finds(played("db1:0-300", broken, views=WARNED[::2]), "no-warning")
+        self.finds(played("db1:0-300", broken, views=[*WARNED[::2], View(49, "west", {}, last_row=48)]), "no-warning")
         self.finds(played("db1:0-300", broken._replace(ended=20), views=[]))
         self.finds(played("db1:0-300", self.LOST, views=WARNED[::2]))
+
+    def test_a_region_without_power_is_no_second_primary(self):
+        events = Period("region-loss", EAST, 20, 40), PROMOTE, View(33, "west", {"two-primaries": "critical"})
+        self.finds(played("db1:0-20 db4:32-300", *events), "wrong-status")
+        self.finds(replaced(42, events[-1]))
+
+    def test_the_standby_replicates_without_its_leader(self):
+        dead = Period("dead-holdfastd", ("db4",), 10, 50)
+        self.finds(played("db1:0-300", dead, views=[View(49, "west", {}, last_row=48)]))
+        self.finds(played("db1:0-300", dead, views=[View(49, "west", {}, last_row=15)]), "no-replication")
 
     def test_the_command_comes_from_status(self):
         self.assertEqual(administrator.command_of({"code": "site-unheard", "hint": "Run `holdfast promote orders`."}),

@@ -50,12 +50,17 @@ class Administrator:
     def observing(self) -> faults.Fault:
         return faults.together(*(faults.repeated(partial(self._ask, region)) for region in REGIONS))
 
+    def _last_row(self, node: str) -> int:
+        with suppress(SqlError), self.cluster.session(node) as session:
+            return int(session.sql("SELECT max(id) FROM written", SAMPLE_S)[0][0] or 0)
+        return 0
+
     def _ask(self, region: str) -> None:
         nodes = self._nodes(region)
         if nodes and (status := self.cluster.status(node := nodes[int(time.time()) % len(nodes)])):
             self.warnings[region] = warnings = status["warnings"]
             view = View(status["time_ms"] / 1000, region, {one["code"]: one["severity"] for one in warnings},
-                        tuple(filter(None, map(command_of, warnings))))
+                        tuple(filter(None, map(command_of, warnings))), self._last_row(node))
             self.history.views.append(view)
             members = ", ".join(f"{one['role']} {one['state']}" for one in status["instances"][0]["members"])
             self.note(f"status on {node}: {members}, {list(view.warnings)}")

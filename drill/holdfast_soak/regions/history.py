@@ -35,11 +35,12 @@ class Period(NamedTuple):
 
 
 class View(NamedTuple):
-    """What status said in one region."""
+    """What status said on a node of one region."""
     at: float
     region: str
     warnings: Mapping[str, str]         # the severity of each code
     commands: tuple[str, ...] = ()
+    last_row: int = 0                   # of the member on that node, if it answered
 
 
 class Due(enum.Enum):

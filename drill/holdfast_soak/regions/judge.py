@@ -14,6 +14,7 @@ from .history import Due, RegionsHistory, is_refused, verb
 from support.writers import Commit, find_second_writer
 
 YIELD_S = 8         # for a replaced primary to stop: a connection attempt that is in progress, and the next one
+LAG_S = 5           # a standby replicates if it has a row of this age
 WARNING_S = 30      # for status to report the other region; the manual says 10 s after a connection has failed
 
 
@@ -114,6 +115,14 @@ def warnings(history: RegionsHistory) -> Iterator[str]:
                 yield f"no-{what}: {takeover.region} could reach a second primary for {limit_s} s, without that {what}"
 
 
+def false_warnings(history: RegionsHistory) -> Iterator[str]:
+    for fault in history.during(0, history.end, ("region-loss",)):
+        if wrong := [view for view in history.views_of(OTHER[fault.region], fault.began + YIELD_S, fault.ended)
+                     if "two-primaries" in view.warnings]:
+            yield (f"wrong-status: {wrong[-1].region} reported two primaries {wrong[-1].at - fault.began:.0f} s after "
+                   f"{fault.region} had lost power")
+
+
 # -- Service and commands
 
 def service(history: RegionsHistory) -> Iterator[str]:
@@ -157,6 +166,23 @@ def commands(history: RegionsHistory) -> Iterator[str]:
 
 # -- Data
 
+def is_lagging(history: RegionsHistory, start: float, end: float) -> bool:
+    """Whether the standby could replicate in one of the intervals, and has no recent row at its end."""
+    recent = between(history.commits, end - LAG_S, end)
+    if not recent or history.takeovers:
+        return False
+    active = REGION_OF[recent[0].node]
+    return (not any(fault.wide and (fault.name, fault.region) != ("cannot-connect", active)
+                    for fault in history.during(start, start))
+            and all(view.last_row < recent[0].row for view in history.views_of(OTHER[active], start, end)))
+
+
+def replication(history: RegionsHistory) -> Iterator[str]:
+    for start, end in history.intervals():
+        if end - start > WARNING_S and history.during(start, start) and is_lagging(history, start, end):
+            yield f"no-replication: the standby received no commits {end - start:.0f} s after {clock(start)}"
+
+
 def rows(history: RegionsHistory) -> Iterator[str]:
     """A manual promotion may leave behind the rows that it announced, and the replaced region must retain them."""
     accepted = [(one, announced_from(one, history), _until(history, one)) for one in history.takeovers]
@@ -180,5 +206,6 @@ def set_aside(history: RegionsHistory) -> Iterator[str]:
 
 
 def findings(history: RegionsHistory) -> list[str]:
-    checks = (one_writer, yielding, right_region, rows, set_aside, service, undisturbed, commands, warnings)
+    checks = (one_writer, yielding, right_region, rows, set_aside, replication, service, undisturbed, commands,
+              warnings, false_warnings)
     return [finding for check in checks for finding in check(history)]

@@ -78,10 +78,10 @@ class RegionsRound:
                 replace(history, alerts=self.cluster.alerts()), promoted, history.start),
                 since + ALERT_S + BEYOND_S - time.time())
 
-    def _await_warnings(self) -> None:
+    def _await_reaction(self) -> None:
         since = time.time()
-        _watch(lambda: time.time() > since + REACTION_S and not judge.unwarned(self.history, since, time.time()),
-               judge.WARNING_S + BEYOND_S)
+        _watch(lambda: time.time() > since + REACTION_S and not judge.unwarned(self.history, since, time.time())
+               and not judge.is_lagging(self.history, since, time.time()), judge.WARNING_S + BEYOND_S)
 
     def _await_redundancy(self) -> None:
         since = time.time()
@@ -138,7 +138,7 @@ class RegionsRound:
         elif word == PROMOTE and self.history.entitled(time.time()) != {OTHER[self.active]}:
             self.administrator.promote(OTHER[self.active])
         elif word == LONG:
-            self._await_warnings()
+            self._await_reaction()
         elif word == RECONNECT:
             for index in [index for index in self._undo if self.history.faults[index].name in SEPARATING]:
                 self._end(index)
