@@ -41,7 +41,7 @@ FIXED = {
     "postgresql/replicated/regions": (
         "bulk+region-loss/standby+power-cut/primary", "cannot-connect/active+long+switchover",
         "stop-corosync/active+cannot-connect/active+link-cut/standby+promote+reconnect",
-        "dead-holdfastd/leader+region-loss/active+promote+failback",
+        "dead-holdfastd/leader+long", "dead-holdfastd/leader+region-loss/active+promote+failback",
         "frozen-holdfastd/active+link-cut/standby+promote+reconnect", "region-loss/standby+region-reset/active",
         "switchover+at-once+kill-holdfastd/primary", "switchover+at-offer+link-cut/standby"),
     "postgresql/shared/default-limits": (
