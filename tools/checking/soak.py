@@ -43,7 +43,8 @@ FIXED = {
         "stop-corosync/active+cannot-connect/active+link-cut/standby+promote+reconnect",
         "dead-holdfastd/leader+long", "dead-holdfastd/leader+region-loss/active+promote+failback",
         "frozen-holdfastd/active+link-cut/standby+promote+reconnect", "region-loss/standby+region-reset/active",
-        "switchover+at-once+kill-holdfastd/primary", "switchover+at-offer+link-cut/standby"),
+        "switchover+at-once+kill-holdfastd/primary", "switchover+at-offer+link-cut/standby",
+        "frozen-holdfastd/leader+long+switchover"),
     "postgresql/shared/default-limits": (
         *["kill-server/primary"] * 6,       # three restarts, two failovers, and the failed state
         "power-cut/primary", "hung-disk/primary", "partition/primary"),

@@ -278,7 +278,8 @@ static bool is_ready(const struct follow *f)
 {
     const struct hf_driver_copies *copies = &f->reply.copies;
     return f->request->copy.leads && f->request->copy.may_take_over && copies->streams &&
-           !copies->replay_paused && copies->apply_lag_ms < READY_LAG_MS && !f->verdict;
+           !copies->replay_paused && copies->apply_lag_ms < READY_LAG_MS && !f->verdict &&
+           hf_site_daemon_listens();
 }
 
 static void begin_look(struct follow *f)

@@ -10,7 +10,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy_site.h"
@@ -21,6 +23,7 @@
 #define LEADERSHIP_FILE "site.leadership"
 #define ASK_MS 2000U
 #define RESTART_MS 3000U
+#define UNREAD_MAX 4U /* replies */
 #define WAL_ALIGNMENT 8U
 #define STEP_BYTES 256U /* more than the shutdown checkpoint, with a page header */
 
@@ -187,6 +190,13 @@ void hf_site_date_data(const struct hf_driver_request *request, struct hf_connec
     uint64_t time_ms = strtoull(own->value, NULL, 10);
     if (time_ms > copies->applied_ms)
         copies->applied_ms = time_ms;
+}
+
+bool hf_site_daemon_listens(void)
+{
+    int unread = 0;
+    return ioctl(HF_CHILD_FD, TIOCOUTQ, &unread) < 0 ||
+           (size_t)unread < UNREAD_MAX * sizeof(struct hf_driver_reply);
 }
 
 bool hf_site_is_unmanaged(const struct hf_source *source)

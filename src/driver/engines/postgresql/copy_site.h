@@ -46,6 +46,9 @@ bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);
 void hf_site_date_data(const struct hf_driver_request *request, struct hf_connection *own,
                        struct hf_driver_copies *copies);
 
+/* Whether the daemon reads this worker's replies. A hung one cannot accept the primary role. */
+bool hf_site_daemon_listens(void);
+
 /* Whether the server that has just answered runs without Holdfast. */
 bool hf_site_is_unmanaged(const struct hf_source *source);
 /* Whether the local WAL that ends at this position ends with a clean shutdown. */
