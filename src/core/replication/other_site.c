@@ -217,6 +217,15 @@ static uint64_t new_identity(const struct hf_replication *g)
     return hf_hash(core->state.hash, parts, sizeof(parts)) % HF_SITE_NUMBER_MAX | 2;
 }
 
+/* A node that has yielded begins no further start, so its report can be of an earlier one. */
+static bool has_yielded(const struct hf_replication *g)
+{
+    const struct hf_site_view *view = &g->core->reports[g->leader].site;
+    struct hf_site own = hf_copy_site(&g->core->state, g->leader);
+    return view->facts & HF_SITE_YIELDS &&
+           hf_site_judge(&own, view, HF_SITE_RUNNING) == HF_SITE_YIELD;
+}
+
 /* A replica that sees this site's successor serve. If there is none, the leader. */
 static uint16_t informant(const struct hf_replication *g)
 {
@@ -233,8 +242,9 @@ static uint16_t informant(const struct hf_replication *g)
 static bool record_site(const struct hf_replication *g)
 {
     const struct hf_copy_state *root = g->root;
-    struct hf_site other = reported_view(g->core, informant(g)).site;
     bool primary = hf_copy_site(&g->core->state, g->leader).role == HF_SITE_PRIMARY;
+    struct hf_site other = primary && has_yielded(g) ? g->core->reports[g->leader].site.site
+                                                     : reported_view(g->core, informant(g)).site;
     bool follows = !primary && other.role == HF_SITE_SERVES;
     bool opposite = follows || (primary && other.role == HF_SITE_STANDBY &&
                                 reported_view(g->core, g->leader).facts & HF_SITE_CONFIRMED);
@@ -267,15 +277,6 @@ static bool supersede(const struct hf_replication *g)
             hf_case_stop(&v, &why, HF_NODE_NONE, 0);
     }
     return true;
-}
-
-/* A node that has yielded begins no further start, so its report can be of an earlier one. */
-static bool has_yielded(const struct hf_replication *g)
-{
-    const struct hf_site_view *view = &g->core->reports[g->leader].site;
-    struct hf_site own = hf_copy_site(&g->core->state, g->leader);
-    return view->facts & HF_SITE_YIELDS &&
-           hf_site_judge(&own, view, HF_SITE_RUNNING) == HF_SITE_YIELD;
 }
 
 static bool decide_on_primary(const struct hf_replication *g)
