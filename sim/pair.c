@@ -237,9 +237,10 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
 {
     if (!sim_pair_primary(own) || !answers(own, sim_pair_primary(own)))
         own->silent_us = own->world->now;
-    if (sim_member(own->world) == HF_NODE_NONE)
-        return;
     const struct hf_state *state = sim_state_of(own->world);
+    if (!state || (sim_member(own->world) == HF_NODE_NONE &&
+                   state->instances[0].copy.site_term <= own->highest))
+        return;
     const struct hf_copy_state *root = &state->instances[0].copy;
     if (root->site_term < own->term) /* a few daemons can have quorum with an old state */
         own->later = own->last = false;
