@@ -135,7 +135,18 @@ bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i)
     bool stopped = g.lead->owner == HF_NODE_NONE && g.lead->copy.proof == HF_PROOF_HOLDS;
     bool waits = hf_rule_for_elections(&core->state, i).members ||
                  (g.spec->required && hf_rule_for_commits(&core->state, i).needed);
-    return !(hf_up_nodes(core) & hf_bit(node)) && !stopped && !waits && !has_stopped(core, node);
+    if (hf_up_nodes(core) & hf_bit(node) || stopped || waits || core->state.nodes[node].fenced)
+        return false;
+    /* In failsafe mode, its time to stop counts only from the stop of its replicas. */
+    for (unsigned k = 1; k < g.count; k++) {
+        uint64_t until_ms = core->gave_way[g.members[k]].reported_ms +
+                            core->state.spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+        if (hf_member_report(core, g.members[k]) && core->now_ms < until_ms) {
+            hf_wake_at(core, until_ms);
+            return true;
+        }
+    }
+    return !has_stopped(core, node);
 }
 
 /* A node that has shut down its member cleanly starts nothing until it is resumed. */
