@@ -247,7 +247,7 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
     own->term = root->site_term;
     if (own->term > own->highest) {
         own->highest = own->term;
-        own->later = state->format >= HF_FORMAT_FIFTH && root->site_seen >= other->term;
+        own->later = state->format >= HF_FORMAT_FIFTH && root->site_replaced >= other->term;
         own->replaced = other->later = other->last = false;
         own->last = true;
         own->promoted_us = own->world->now;
