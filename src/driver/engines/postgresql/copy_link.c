@@ -60,7 +60,9 @@ static void claim_slot(const struct hf_driver_request *request, struct hf_connec
 {
     if (!link->claim.connection.pg)
         hf_postgresql_claim_init(&link->claim, request);
-    enum hf_answer answer = hf_source_look(&link->claim, now_ms + STEP_MS);
+    /* A login at another site takes more round trips than a leader without a stream has polls. */
+    enum hf_answer answer =
+        hf_source_look(&link->claim, request->copy.leads ? UINT64_MAX : now_ms + STEP_MS);
     if (answer == HF_ANSWER_NOT_YET)
         return;
     if (answer == HF_ANSWER_YES && link->was_unreachable)
