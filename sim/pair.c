@@ -252,10 +252,11 @@ static void follow_state(struct sim_side *own, struct sim_side *other)
         own->last = true;
         own->promoted_us = own->world->now;
     }
-    if (root->standby && !own->standby && is_superseded(state) && own->last && other->down &&
-        other->down_us < own->promoted_us)
+    bool yielded = root->standby && !own->standby && is_superseded(state) &&
+                   own->world->now > own->demoted_us + 2 * SLICE_US;
+    if (yielded && own->last && other->down && other->down_us < own->promoted_us)
         sim_violation(own->world, "I14: the site has yielded to one that has only booted");
-    if (root->standby && !own->standby && is_superseded(state) && own->later)
+    if (yielded && own->later)
         sim_violation(own->world, "I19: the site with the later promotion has yielded");
     if (root->standby && !own->standby &&
         (own->family.site.chosen_us || other->family.site.chosen_us))

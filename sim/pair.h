@@ -24,7 +24,7 @@ struct sim_side {
     bool replaced;     /* the other site had a later promotion meanwhile */
     bool standby;      /* as its state last said */
     uint16_t writer;   /* of its latest primary */
-    uint64_t commits, promoted_us, down_us;
+    uint64_t commits, promoted_us, demoted_us, down_us;
     uint64_t silent_us;              /* it last had no primary that the other site could reach */
     uint16_t source;                 /* the other site's member that was followed last */
     uint64_t followed_us;            /* that was last the primary, or no primary answered */

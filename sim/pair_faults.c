@@ -67,6 +67,7 @@ static void promote(struct sim_side *side)
 static void demote(struct sim_side *side)
 {
     side->later = side->last = false;
+    side->demoted_us = side->world->now;
     side->world->force = state_of(side) != NULL;
     ask(side, HF_VERB_DEMOTE, 0);
 }
