@@ -464,10 +464,11 @@ static uint64_t of_other_site(struct sim_family *family, const struct sim_server
 {
     if (family->site.serves)
         return server->site.offered ? HF_SAID_OTHER_SITE : 0;
-    return family->site.offers &&
-                   sim_log_within(&sim_other_site(family)->log, &family->member[i].log)
-               ? HF_SAID_HANDED_OVER
-               : 0;
+    /* As in the driver, an offer is outdated if the member has any later record. */
+    const struct sim_log *offered = &sim_other_site(family)->log, *own = &family->member[i].log;
+    bool outdated = family->replicated && !sim_log_within(own, offered);
+    return family->site.offers && sim_log_within(offered, own) && !outdated ? HF_SAID_HANDED_OVER
+                                                                            : 0;
 }
 
 uint64_t sim_site_observe(struct sim_world *world, uint8_t n, uint16_t i, uint64_t said)
