@@ -69,8 +69,7 @@ static enum hf_data_action ask_gate(struct start *ret, struct sim_world *world, 
         struct hf_data_verdict verdict = hf_data_judge(&ret->data);
         if (verdict.action != HF_VERDICT_COMPARE && !hf_verdict_discards(verdict))
             return verdict.action;
-        if (!answers ||
-            (verdict.action == HF_VERDICT_COMPARE && !compare(ret, server)))
+        if (!answers || (verdict.action == HF_VERDICT_COMPARE && !compare(ret, server)))
             return HF_VERDICT_WAIT;
         if (verdict.action == HF_VERDICT_COMPARE)
             continue;
