@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/stop.h"
@@ -245,7 +246,7 @@ void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_drive
     char profile[HF_DRIVER_PATH_MAX];
     if (request->copy.role == HF_COPY_KEPT &&
         hf_postgresql_profile_path(request->instance, profile, sizeof(profile)) == 0)
-        (void)unlink(profile);
+        (void)hf_theirs_unlink("root", profile);
     if (request->stop_mode == HF_STOP_KILL || request->copy.role != HF_COPY_PRIMARY)
         return;
     /* The shutdown checkpoint is the last record, and it starts at its own redo position. */
