@@ -256,6 +256,9 @@ static void open_connection(const struct hf_driver_request *request,
     hf_process_give_back();
     if (answer != HF_ANSWER_YES)
         fail_msg("connect: %s", connection->text);
+    /* A new stream ends the waiting commits of sessions that have Holdfast's own name. */
+    assert_int_equal(hf_connection_ask(connection, "SET application_name = test", until_ms),
+                     HF_ANSWER_YES);
 }
 
 void server_query(const struct hf_driver_request *request, const char *statement, char *ret,
