@@ -220,6 +220,8 @@ static enum result clean(const struct work *w)
         member->log.count = 0;
         member->edition = 0;
         member->start_fault = SIM_STARTS;
+        if (state_of(w)->instances[w->i].copy.data == HF_DATA_REJOIN) /* `recopy` gave it up */
+            sim_excuse_lost_rows(family);
     }
     sim_check_rows(w->world);
     return SUCCEEDS;
