@@ -454,7 +454,10 @@ uint64_t sim_site_compare(const struct sim_family *family, uint16_t i, uint16_t 
     bool abandoned =
         family->site.serves && !family->site_cut &&
         (primary->count < log->count || primary->part[log->count - 1].writer != timeline_of(log));
-    if (of ? timeline_of(source) <= timeline_of(log) && !abandoned : !family->site.serves)
+    bool later = timeline_of(source) > timeline_of(log);
+    bool binds =
+        hf_site_offer_binds(&family->server[i - 1][i].site.own, family->site.offers, later);
+    if (of ? !later && !abandoned : !family->site.serves && !binds)
         return NO_VERDICT;
     return HF_SAID_FORKED | (is_proved(&family->site, log, source) ? HF_SAID_FORK_PROVED : 0);
 }

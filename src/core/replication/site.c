@@ -80,6 +80,13 @@ bool hf_site_is_deposed(uint64_t leadership, uint64_t latest)
     return leadership && leadership < latest && !HF_PLANTED(SITE_FOLLOWS_DEPOSED);
 }
 
+/* Until this site has seen the other one serve, the offer may be older than its own data. */
+bool hf_site_offer_binds(const struct hf_site *own, bool offers, bool later_timeline)
+{
+    return own->role == HF_SITE_STANDBY && offers && later_timeline &&
+           !HF_PLANTED(SITE_DIVERGED_WAITS);
+}
+
 /* Two promotions can take the same term if neither site has heard of the other's. A release without
  * identities never yields then. */
 static bool wins_tie(const struct hf_site *own, const struct hf_site *other)

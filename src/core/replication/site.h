@@ -68,6 +68,9 @@ uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
                         const struct hf_site_answer *answers, unsigned count, unsigned addresses);
 /* Whether a server that claims to lead has been replaced, so that a standby must not follow it. */
 bool hf_site_is_deposed(uint64_t leadership, uint64_t latest);
+/* Whether a standby's leader must adopt the history of a demoted source. Otherwise only a source
+ * that serves can show that the standby has diverged. */
+bool hf_site_offer_binds(const struct hf_site *own, bool offers, bool later_timeline);
 
 enum hf_site_situation {
     HF_SITE_RUNNING,    /* the primary accepts writes, or takes over from one that just did */

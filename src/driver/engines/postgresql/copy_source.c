@@ -16,6 +16,7 @@
 #include "base/cut.h"
 #include "base/file.h"
 #include "driver/engines/postgresql/copy_link.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_site.h"
 
 #define LOOK_MS 3000u
@@ -367,5 +368,9 @@ int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t time
 
 bool hf_source_is_upstream(const struct hf_source *source)
 {
-    return source->serves || (source->request->copy.standby && !source->request->copy.leads);
+    const struct hf_driver_request *request = source->request;
+    return source->serves || (request->copy.standby && !request->copy.leads) ||
+           hf_site_offer_binds(&request->copy.own_site, source->offers,
+                               source->timeline >
+                                   hf_postgresql_timelines(&request->engine).written);
 }

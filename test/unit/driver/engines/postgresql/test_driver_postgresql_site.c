@@ -126,6 +126,37 @@ static void a_superseded_primary_reports_its_extra_wal(void **unused)
     assert_non_null(strstr(last.text, "the primary lacks its WAL from 0/"));
 }
 
+/* C has followed the deposed A. B, its successor, is demoted before C reaches it. */
+static void a_diverged_standby_accepts_an_offer(void **unused)
+{
+    (void)unused;
+    struct hf_driver_copy *demoted = &members[B].copy;
+    start_members(3);
+    detach(B);
+    sql(A, LOCAL "INSERT INTO t VALUES (100)");
+    expect_sum(C, 101);
+    crash(C);
+    crash(A);
+    promote(B, 0);
+    sql(B, "INSERT INTO t VALUES (2)");
+    (void)server_stop(&members[B], HF_STOP_PLANNED);
+    struct hf_postgresql_control control;
+    assert_int_equal(hf_postgresql_ask_control(&members[B].engine, &control), 0);
+    demoted->demoted_at = control.redo + 1;
+    demoted->offered = true;
+    demoted->role = HF_COPY_FOLLOWS;
+    lead(B, ABSENT);
+    start(B, HF_DATA_ADOPT);
+    lead(C, members[B].address);
+    members[C].copy.may_take_over = true;
+    start(C, HF_DATA_SPARE);
+    expect_said(C, HF_SAID_FORKED);
+    crash(C);
+    start(C, HF_DATA_REWIND);
+    expect_said(C, HF_SAID_HANDED_OVER);
+    assert_int_equal(sql(C, "SELECT sum(n) FROM t"), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -136,6 +167,7 @@ static int tests(void)
         TEST(a_restarted_standby_knows_the_age_of_its_data),
         TEST(a_leader_that_shuts_down_is_asked_again),
         TEST(a_superseded_primary_reports_its_extra_wal),
+        TEST(a_diverged_standby_accepts_an_offer),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
     return cmocka_run_group_tests(list, NULL, NULL);
