@@ -212,7 +212,9 @@ static bool primaries_settled(const struct hf_run *run)
         uint16_t i = hf_copy_leader(&run->core->state, root);
         if (!hf_operation_is_committed(run->operation) &&
             hf_lost_primary_may_commit(run->core, i)) {
-            if (has_waited(run, i, HF_OPERATION_WAIT_MS))
+            if (has_waited(run, i,
+                           HF_OPERATION_WAIT_MS +
+                               run->core->state.spec.cluster.quorum_loss_stop_ms))
                 (void)fail_on(run, i);
             return false;
         }

@@ -125,17 +125,32 @@ static bool has_stopped(struct hf_core *core, uint8_t n)
     return core->now_ms >= until;
 }
 
+/* Whether the primary needs a replica that an operation can stop. */
+static bool needs_managed_replica(const struct hf_replication *g)
+{
+    const struct hf_state *state = &g->core->state;
+    unsigned managed = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint8_t node = hf_member_node(&state->spec.instances[g->members[k]]);
+        if (hf_up_nodes(g->core) & hf_bit(node) || state->nodes[node].fenced ||
+            HF_PLANTED(OPERATION_BESIDE_PAIR))
+            managed |= 1U << k;
+    }
+    return hf_rule_is_covered(hf_rule_for_elections(state, g->leader), (uint8_t)managed) ||
+           (g->spec->required &&
+            hf_rule_is_covered(hf_rule_for_commits(state, g->leader), (uint8_t)managed));
+}
+
+/* During an election, the leader is the former primary. */
 bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i)
 {
     const struct hf_replication g = hf_replication_of(core, i, NULL);
-    if (!g.replicated || g.lead->copy.role != HF_COPY_PRIMARY ||
-        HF_PLANTED(OPERATION_BESIDE_PRIMARY))
+    if (!g.replicated || g.root->standby || !g.root->lead || HF_PLANTED(OPERATION_BESIDE_PRIMARY))
         return false;
     uint8_t node = hf_member_node(&core->state.spec.instances[g.leader]);
     bool stopped = g.lead->owner == HF_NODE_NONE && g.lead->copy.proof == HF_PROOF_HOLDS;
-    bool waits = hf_rule_for_elections(&core->state, i).members ||
-                 (g.spec->required && hf_rule_for_commits(&core->state, i).needed);
-    if (hf_up_nodes(core) & hf_bit(node) || stopped || waits || core->state.nodes[node].fenced)
+    if (hf_up_nodes(core) & hf_bit(node) || stopped || needs_managed_replica(&g) ||
+        core->state.nodes[node].fenced)
         return false;
     /* In failsafe mode, its time to stop counts only from the stop of its replicas. */
     for (unsigned k = 1; k < g.count; k++) {
