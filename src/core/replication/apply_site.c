@@ -140,7 +140,8 @@ bool hf_update_lead(const struct hf_group_update *g)
         if (copy->data == HF_DATA_REWIND) /* the new leader may lack what the proof was about */
             copy->data = HF_DATA_COMPARE;
     }
-    if (!g->one->copy.made || g->one->copy.history.term) /* it has missed a promotion too */
+    /* The new leader may have missed a promotion too, or lack rows of the other site. */
+    if (!g->one->copy.made || g->one->copy.history.term || g->root->site_followed)
         hf_update_end_proofs(g);
     g->root->term++;
     return true;
