@@ -36,6 +36,7 @@ struct start {
     struct hf_error error;
     bool from_unmanaged; /* it has copied a server that Holdfast does not manage */
     struct hf_data_case data;
+    unsigned compared;     /* the source's timeline at a standby's comparison; 0 = none */
     struct hf_error cause; /* how the data has diverged */
     /* Of the source, once the space is measured. */
     json_t *tablespaces;
@@ -73,6 +74,24 @@ static bool awaits_promotion(struct start *start)
     return waits;
 }
 
+/* The other site can be restored at any time, so compare() repeats the proof for a rewind. */
+static enum hf_copy_data unproved_order(const struct hf_driver_request *request)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    bool doubted = (copy->standby || copy->leads) && copy->data == HF_DATA_REWIND &&
+                   !hf_postgresql_is_rewinding(request);
+    return doubted ? HF_DATA_COMPARE : copy->data;
+}
+
+static void expire_comparison(struct start *start)
+{
+    if (!start->compared || start->compared == start->source.timeline)
+        return;
+    start->compared = 0;
+    start->data.relation = HF_RELATION_UNKNOWN;
+    start->data.order = unproved_order(start->request);
+}
+
 /* Another node would fare no better, and a file that is put right counts at once. */
 static bool wait_for_source(struct start *start, bool new_slot)
 {
@@ -84,6 +103,8 @@ static bool wait_for_source(struct start *start, bool new_slot)
         start->data.source_silent = !answers && start->request->copy.leads;
         if (is_without_source(start))
             return false;
+        if (answers)
+            expire_comparison(start);
         if (answers && !awaits_promotion(start) &&
             (!new_slot || hf_source_is_readable(&start->source, false)) &&
             hf_source_slot(&start->source, new_slot))
@@ -280,7 +301,7 @@ static bool rewind_data(struct start *start, struct hf_data_verdict verdict, boo
     while (r == -EAGAIN) {
         if (!is_on_its_disk(start) || !connect_to_source(start))
             return false;
-        if (start->data.relation == HF_RELATION_UNRELATED)
+        if (hf_data_judge(&start->data).action != HF_VERDICT_REWIND)
             return true;
         hf_unmanaged_clear(start->request);
         hf_postgresql_free_wal(start->request);
@@ -321,6 +342,7 @@ static bool compare(struct start *start)
         }
     }
     data->relation = r == 0 ? HF_RELATION_CONTAINED : HF_RELATION_DIVERGED;
+    start->compared = request->copy.standby || request->copy.leads ? start->source.timeline : 0;
     if (r == 0) {
         hf_unmanaged_clear(request);
         return true;
@@ -453,10 +475,7 @@ static bool prepare_copy(struct start *start)
 {
     const struct hf_driver_copy *copy = &start->request->copy;
     start->data = hf_copy_data_case(start->request, contents_of(start->request));
-    /* The other site may have been restored since the order, so compare() repeats the proof. */
-    if ((copy->standby || copy->leads) && copy->data == HF_DATA_REWIND &&
-        !hf_postgresql_is_rewinding(start->request))
-        start->data.order = HF_DATA_COMPARE;
+    start->data.order = unproved_order(start->request);
     bool expected = start->data.contents == HF_CONTENTS_CURRENT || copy->data == HF_DATA_ADOPT;
     json_auto_t *tablespaces = json_object();
     start->tablespaces = tablespaces;

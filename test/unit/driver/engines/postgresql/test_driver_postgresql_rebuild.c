@@ -230,6 +230,41 @@ static void a_standby_is_not_rewound_on_an_old_order(void **unused)
     assert_int_equal(set_aside_by_standby(false), 1);
 }
 
+/* The second connection is the rewind's. An unproved promotion comes just before it. */
+static int replace_source(void *connections, const struct hf_driver_reply *reply)
+{
+    if (reply->finding == HF_FINDING_CONNECTING && ++*(unsigned *)connections == 2) {
+        struct hf_driver_copy standby = members[A].copy;
+        crash(B);
+        members[C].copy.proved = false;
+        promote(C, 0);
+        memcpy(standby.source, members[A].copy.source, sizeof(standby.source));
+        members[A].copy = standby;
+    }
+    return keep_last(NULL, reply);
+}
+
+static void a_standby_repeats_the_proof_for_another_timeline(void **unused)
+{
+    (void)unused;
+    unsigned connections = 0;
+    start_members(3);
+    detach(C);
+    members[B].copy.proved = true;
+    diverge();
+    watch(C);
+    expect_sum(C, 3);
+    detach(C);
+    assign(B, 0);
+    members[A].copy.standby = true;
+    members[A].copy.data = HF_DATA_REWIND;
+    members[A].copy.edition++;
+    members[A].copy.made = false;
+    hf_postgresql_start(&members[A], replace_source, &connections);
+    assert_int_equal(last.status, HF_DRV_OK);
+    assert_int_equal(count_set_aside(A), 1);
+}
+
 static void a_standby_is_rewound_with_the_proof_of_its_cluster(void **unused)
 {
     (void)unused;
@@ -299,6 +334,7 @@ static int tests(void)
         TEST(a_rewind_keeps_the_unarchived_wal_that_it_replays),
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
         TEST(a_standby_is_not_rewound_on_an_old_order),
+        TEST(a_standby_repeats_the_proof_for_another_timeline),
         TEST(a_standby_is_rewound_with_the_proof_of_its_cluster),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
