@@ -81,16 +81,36 @@ struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input
                                     hf_json_uint(json, "config") != state->config_version};
 }
 
+static bool can_watch(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    return one->copy.role == HF_COPY_KEPT && one->last_owner != HF_NODE_NONE &&
+           state->nodes[one->last_owner].up;
+}
+
+uint16_t hf_other_site_watcher(const struct hf_state *state, uint16_t instance)
+{
+    uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(state, instance);
+    const struct hf_instance_state *lead = &state->instances[leader];
+    if (lead->copy.role != HF_COPY_KEPT || lead->reason.code != HF_REASON_OTHER_SITE_SERVES)
+        return HF_INSTANCE_NONE;
+    if (can_watch(state, leader))
+        return leader;
+    for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++) {
+        if (can_watch(state, members[k]))
+            return members[k];
+    }
+    return HF_INSTANCE_NONE;
+}
+
 const json_t *hf_other_site_successor(const struct hf_status_input *input, uint16_t instance)
 {
     const struct hf_state *state = input->state;
-    uint16_t leader = hf_copy_leader(state, instance);
-    uint8_t node = state->instances[leader].last_owner;
-    if (state->instances[leader].copy.role != HF_COPY_KEPT || node == HF_NODE_NONE ||
-        !state->nodes[node].up)
+    uint16_t i = hf_other_site_watcher(state, instance);
+    if (i == HF_INSTANCE_NONE)
         return NULL;
-    return json_object_get(json_object_get(hf_status_notes_of(input, node), "superseded"),
-                           state->spec.instances[leader].name);
+    const json_t *notes = hf_status_notes_of(input, state->instances[i].last_owner);
+    return json_object_get(json_object_get(notes, "superseded"), state->spec.instances[i].name);
 }
 
 bool hf_other_site_is_mute(const struct hf_state *state, uint16_t instance,

@@ -143,12 +143,18 @@ def test_regions_one_direction_is_enough(world):
 def test_regions_contact_of_a_replica_is_enough(world):
     east, west = world.east, world.west
     world.begin()
-    with faults.filtered(world.lab, east.wait_primary(), f"ip saddr {{ {', '.join(west.addresses())} }} drop"):
+    primary = east.wait_primary()
+    with faults.filtered(world.lab, primary, f"ip saddr {{ {', '.join(west.addresses())} }} drop"):
         _promote(west)
         west.wait_primary()
         east.wait_retained()
-    east.wait(lambda: "other-site-serves" in east.attempt("db1", "promote", "orders@db1", "--dry-run", "--json").out,
-              "the superseded site cannot be promoted beside its successor")
+
+    def is_refused(node):
+        return "other-site-serves" in east.attempt(node, "promote", f"orders@{node}", "--dry-run", "--json").out
+    east.wait(lambda: is_refused(primary), "the superseded site cannot be promoted beside its successor")
+    world.lab[primary].power_off()
+    east.wait_members(2)
+    east.wait(lambda: is_refused(east.any_member()), "the refusal does not need the former primary's node")
 
 
 def test_regions_switchover_checks_the_certificate(world):

@@ -1,11 +1,12 @@
 /*
  * superseded.c - watches the other site for a primary that it has replaced.
  *
- * A worker runs on the primary's last node. The node report gets "superseded": {MEMBER: {"serves",
- * "text"}}. The text names the WAL that only this site has. It is empty on shared disks, which are
- * not mounted by then.
+ * A worker runs on the primary's last node, or on a replica's while that is down. The node report
+ * gets "superseded": {MEMBER: {"serves", "text"}}. The text names the WAL that the other site
+ * lacks. It is empty on shared disks, which are not mounted by then.
  */
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/status/other_site.h"
 #include "daemon/words/reply.h"
 
 #define RETRY_MS 1000U
@@ -24,8 +25,8 @@ static bool is_due(const struct hf_host *host, uint16_t i)
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_instance_state *one = &state->instances[i];
     return i < state->instance_end && one->copy.role == HF_COPY_KEPT &&
-           one->owner == HF_NODE_NONE && one->reason.code == HF_REASON_OTHER_SITE_SERVES &&
-           one->last_owner == hf_core_self(host->core) && hf_copy_leader(state, i) == i;
+           one->owner == HF_NODE_NONE && one->last_owner == hf_core_self(host->core) &&
+           hf_other_site_watcher(state, i) == i;
 }
 
 static void begin(struct superseded *all, uint16_t i)

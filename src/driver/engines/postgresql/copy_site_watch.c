@@ -256,7 +256,10 @@ static void watch_successor(const struct hf_driver_request *request, hf_driver_r
             hf_tls_trust(request);
             hf_source_init(&source, &follower, follower.copy.source);
         }
-        bool serves = hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES && source.serves;
+        bool answers = hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES;
+        bool serves = answers && source.serves;
+        if (answers && !serves) /* it may be a former leader */
+            hf_site_missed();
         bool news = serves != reply.copies.source_serves || (serves && !compared);
         compared = compared || (serves && compare_retained(&source, &reply));
         reply.copies.source_serves = serves;

@@ -118,10 +118,14 @@ static void a_leader_that_shuts_down_is_asked_again(void **unused)
 static void a_superseded_primary_reports_its_extra_wal(void **unused)
 {
     (void)unused;
-    start_members(2);
+    start_members(3);
+    crash(C);
     diverge();
+    lead(C, ABSENT); /* a former leader, which answers before the primary */
+    start(C, HF_DATA_SPARE);
     members[A].copy.role = HF_COPY_KEPT;
-    hf_cut(members[A].copy.site, sizeof(members[A].copy.site), ABSENT ",%s", members[B].address);
+    hf_cut(members[A].copy.site, sizeof(members[A].copy.site), ABSENT ",%s,%s", members[C].address,
+           members[B].address);
     hf_postgresql_watch_site(&members[A], take_first, NULL);
     assert_non_null(strstr(last.text, "the primary lacks its WAL from 0/"));
 }
