@@ -289,6 +289,19 @@ static bool is_with(const struct sim_side *side, uint16_t i, uint16_t primary)
            hf_copy_leader(state, 0) == primary && state->instances[primary].phase == HF_ONLINE;
 }
 
+/* follow_state takes the terms that a site has heard of from its state. */
+static void check_recorded(struct sim_side *side)
+{
+    struct sim_world *world = side->world;
+    uint16_t i = leader_of(side);
+    if (!i || !side->standby || side->family.site.old_format || !is_with(side, i, i) ||
+        server_of(side, i)->watch.view.site.term <=
+            hf_core_state(world->node[i - 1].core)->instances[0].copy.site_seen)
+        side->informed_us = world->now;
+    if (world->now > side->informed_us + 2 * YIELD_US)
+        sim_violation(world, "I19: the standby does not record the other site's term");
+}
+
 /* Whether a member of one site can connect to the other site's primary. The site with the later
  * promotion may also connect to a replica instead. */
 static bool can_relay(const struct sim_side *from, uint16_t first, const struct sim_side *to,
@@ -342,6 +355,7 @@ static void advance(struct sim_pair *pair, struct sim_side *side, uint64_t until
     else
         sim_run(world, until);
     follow_state(side, other_than(side));
+    check_recorded(side);
 }
 
 void sim_pair_pass(struct sim_pair *pair, uint64_t us)

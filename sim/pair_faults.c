@@ -18,6 +18,7 @@ enum {
     OFFLINE,
     RESTORE,
     UPGRADE,
+    MAINTENANCE,
     KINDS
 };
 
@@ -295,6 +296,8 @@ static void inject(struct sim_side *side, const struct sim_fault *fault, bool be
         side->family.member[i].cut = begins;
     if (fault->kind == OFFLINE)
         sim_replicated_command(side->world, begins ? SIM_OFFLINE : SIM_ONLINE, i, 0, true);
+    if (fault->kind == MAINTENANCE)
+        ask(side, begins ? HF_VERB_MAINTENANCE_ON : HF_VERB_MAINTENANCE_OFF, 0);
     if (begins && fault->kind == SERVER && !side->world->node[fault->a].frozen)
         sim_engine_exit(side->world, (uint8_t)fault->a, i);
     if (begins)
@@ -366,6 +369,7 @@ static void describe(struct sim_case *c, void *any)
         [OFFLINE] = {.name = "offline"},
         [RESTORE] = {.name = "restore"},
         [UPGRADE] = {.name = "upgrade-database"},
+        [MAINTENANCE] = {.name = "maintenance"},
     };
     struct sim_pair_plan *plan = any;
     struct sim_replicated_plan *run = &plan->run;
@@ -409,7 +413,7 @@ void sim_pair_draw(void *any, uint64_t seed)
         SIM_F_POWER, SIM_F_FREEZE, SIM_F_PARTITION, SIM_F_DAEMON, SIM_F_DAEMON, SIM_F_COROSYNC,
         SERVER,      SITE_OFF,     NO_COROSYNC,     NO_COROSYNC,  NO_DIALING,   NO_DIALING,
         UNREACHED,   CUT,          HAND_OVER,       HAND_OVER,    HAND_OVER,    DEMOTE,
-        PROMOTE,     OFFLINE,      RESTORE,         UPGRADE,      UPGRADE};
+        PROMOTE,     OFFLINE,      RESTORE,         UPGRADE,      UPGRADE,      MAINTENANCE};
     struct sim_pair_plan *plan = any;
     uint64_t at = 0, cluster = seed / SIM_PAIR_ALIKE;
     struct sim_rng rng = {cluster * 0xd1342543de82ef95ULL + 13};

@@ -344,7 +344,7 @@ static bool decide_in_maintenance(const struct hf_replication *g)
             return true;
     }
     if (g->lead->copy.role != HF_COPY_PRIMARY)
-        return false;
+        return g->spec->site[0] && !HF_PLANTED(SITE_TERM_MISSED) && hf_record_site(g);
     if (g->core->state.format >= HF_FORMAT_FOURTH && may_be_unmanaged(g) &&
         !HF_PLANTED(MANUAL_PRIMARY_TRUSTED)) {
         struct hf_change change =

@@ -75,6 +75,8 @@ bool hf_site_is_reached(const struct hf_core *core, uint16_t i);
 bool hf_site_is_awaited(const struct hf_core *core, uint16_t i);
 /* Why an operation may not change the data of this stopped leader yet, or HF_REASON_NONE. */
 enum hf_reason_code hf_site_obstacle(const struct hf_core *core, uint16_t i);
+/* Records the identity and term of the other site, which must be configured. */
+bool hf_record_site(const struct hf_replication *g);
 /* Acts on what the leader observes of the other site. */
 bool hf_decide_other_site(const struct hf_replication *g);
 /* Completes a demotion, after the primary has stopped cleanly at that log position. */

@@ -239,7 +239,7 @@ static uint16_t informant(const struct hf_replication *g)
 }
 
 /* A primary site makes up the pair's identity, and a standby takes it from a site that serves. */
-static bool record_site(const struct hf_replication *g)
+bool hf_record_site(const struct hf_replication *g)
 {
     const struct hf_copy_state *root = g->root;
     bool primary = hf_copy_site(&g->core->state, g->leader).role == HF_SITE_PRIMARY;
@@ -309,7 +309,7 @@ bool hf_decide_other_site(const struct hf_replication *g)
 {
     if (!g->spec->site[0])
         return false;
-    if (record_site(g))
+    if (hf_record_site(g))
         return true;
     if (g->lead->copy.role == HF_COPY_PRIMARY)
         return decide_on_primary(g);
