@@ -329,6 +329,56 @@ static bool must_resolve(const struct sim_pair *pair, uint16_t first, uint16_t s
     return (forth || back) && has_daemon(a, first) && has_daemon(b, second);
 }
 
+/* Whether the member is that primary, or replicates from it in a working cluster. */
+static bool speaks_for(const struct sim_side *side, uint16_t i, uint16_t primary)
+{
+    uint16_t source = 0;
+    uint8_t n = (uint8_t)(i - 1);
+    if (i == primary || !runs(side, i) || !has_daemon(side, i))
+        return i == primary;
+    const struct hf_core *core = side->world->node[n].core;
+    return hf_core_condition(core) == HF_CORE_MEMBER &&
+           hf_core_state(core)->instances[primary].copy.role == HF_COPY_PRIMARY &&
+           sim_source_of(side->world, n, i, &source) != HF_NODE_NONE && source == primary &&
+           sim_log_within(&side->family.member[i].log, &side->family.member[primary].log);
+}
+
+static bool has_contact(const struct sim_side *from, uint16_t first, uint16_t second)
+{
+    const struct sim_side *to = other_than(from);
+    for (uint16_t i = 1; i < (uint16_t)from->family.count; i++) {
+        for (uint16_t k = 1; k < (uint16_t)to->family.count; k++) {
+            if (reaches(from, i, to, k) && speaks_for(from, i, first) && speaks_for(to, k, second))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether `status` shows `superseded` or `two-primaries`. */
+static bool knows_of_rival(const struct sim_side *side)
+{
+    for (uint16_t i = 1; i < (uint16_t)side->family.count; i++) {
+        const struct sim_site_watch *watch = &server_of(side, i)->watch;
+        if (watches(side, i) &&
+            hf_site_judge(&watch->own, &watch->view, HF_SITE_UNFOLLOWED) == HF_SITE_CONFLICT)
+            return true;
+    }
+    return side->standby;
+}
+
+static void check_noticed(struct sim_pair *pair, uint16_t first, uint16_t second)
+{
+    const struct sim_side *a = &pair->side[0], *b = &pair->side[1];
+    if (!first || !second || a->family.site.old_format || b->family.site.old_format ||
+        knows_of_rival(a) || knows_of_rival(b) ||
+        !(has_contact(a, first, second) || has_contact(b, second, first)))
+        pair->noticed_us = a->world->now;
+    if (a->world->now > pair->noticed_us + 2 * YIELD_US)
+        sim_violation(a->world,
+                      "I19: neither site reports two primaries, although members are in contact");
+}
+
 static void check_one_writer(struct sim_pair *pair)
 {
     struct sim_world *world = pair->side[0].world;
@@ -340,6 +390,7 @@ static void check_one_writer(struct sim_pair *pair)
         pair->apart_us = world->now;
     if (world->now > pair->apart_us + YIELD_US)
         sim_violation(world, "I19: both sites accept writes although they are in contact");
+    check_noticed(pair, first, second);
 }
 
 /* ---- Time ---- */

@@ -36,7 +36,8 @@ struct sim_pair {
     struct sim_side side[2];
     struct sim_operation operation; /* a run has at most one */
     struct sim_side *operating;
-    uint64_t apart_us; /* the sites last had an excuse for both accepting writes */
+    uint64_t apart_us;   /* the sites last had an excuse for both accepting writes */
+    uint64_t noticed_us; /* the same for neither site knowing of it */
 };
 
 /* pair.c */

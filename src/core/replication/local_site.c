@@ -51,8 +51,13 @@ static bool should_watch(struct hf_core *core, uint16_t i)
     bool cut_off = hf_site_is_cut_off(core, leader);
     if (hf_copy_is_standby(&core->state, i))
         return cut_off;
-    if (!hf_may_act(core) || !hf_member_runs(core, leader) || HF_PLANTED(SITE_ONLY_LEADERS))
+    if (!hf_may_act(core) || HF_PLANTED(SITE_ONLY_LEADERS))
         return false;
+    if (!hf_member_runs(core, leader)) { /* a primary without a daemon can still serve */
+        struct hf_replication g = hf_replication_of(core, i, NULL);
+        return !hf_member_report(core, leader) && !HF_PLANTED(SITE_NEEDS_DAEMON) &&
+               hf_replica_observed(&g, i) & HF_SAID_PRIMARY_ANSWERS;
+    }
     /* The leader that answers may be a former one. The present one would also connect. */
     const struct hf_site_view *view = &hf_member_report(core, leader)->site;
     return cut_off ||

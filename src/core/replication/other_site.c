@@ -230,9 +230,11 @@ static bool has_yielded(const struct hf_replication *g)
 static uint16_t informant(const struct hf_replication *g)
 {
     struct hf_site own = hf_copy_site(&g->core->state, g->leader);
+    enum hf_site_situation situation =
+        g->root->site_followed ? HF_SITE_RUNNING : HF_SITE_UNFOLLOWED;
     for (unsigned k = 1; own.role == HF_SITE_PRIMARY && k < g->count; k++) {
         struct hf_site_view view = reported_view(g->core, g->members[k]);
-        if (hf_site_judge(&own, &view, HF_SITE_UNFOLLOWED) == HF_SITE_YIELD)
+        if (hf_site_judge(&own, &view, situation) == HF_SITE_YIELD)
             return g->members[k];
     }
     return g->leader;

@@ -63,13 +63,18 @@ struct hf_contact_key hf_other_site_contact_key(const struct hf_state *state, ui
 
 struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input, uint16_t instance)
 {
+    return hf_other_site_contact_of(input, hf_copy_leader(input->state, instance));
+}
+
+struct hf_site_contact hf_other_site_contact_of(const struct hf_status_input *input,
+                                                uint16_t member)
+{
     const struct hf_state *state = input->state;
-    uint16_t leader = hf_copy_leader(state, instance);
     const json_t *json =
-        json_object_get(input->figures, hf_other_site_contact_key(state, leader).text);
-    if (!state->spec.instances[hf_copy_root(state, instance)].copies.site[0] ||
-        state->instances[leader].owner == HF_NODE_NONE ||
-        !hf_copies_are_current(input, leader, json))
+        json_object_get(input->figures, hf_other_site_contact_key(state, member).text);
+    if (!state->spec.instances[hf_copy_root(state, member)].copies.site[0] ||
+        state->instances[member].owner == HF_NODE_NONE ||
+        !hf_copies_are_current(input, member, json))
         json = NULL;
     const struct hf_site site = {hf_json_uint(json, "id"), hf_json_uint(json, "term"),
                                  (uint8_t)hf_json_uint(json, "role"), 0};

@@ -39,6 +39,9 @@ struct hf_site_contact {
 
 struct hf_site_contact hf_other_site_contact(const struct hf_status_input *input,
                                              uint16_t instance);
+/* The same for any member's node. Replicas watch only while their leader has no contact. */
+struct hf_site_contact hf_other_site_contact_of(const struct hf_status_input *input,
+                                                uint16_t member);
 
 /* What a superseded site sees of the other one (daemon/modules/superseded), or NULL. */
 const json_t *hf_other_site_successor(const struct hf_status_input *input, uint16_t instance);

@@ -160,8 +160,14 @@ void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint1
     if (hf_copy_leader(input->state, i) != i)
         return;
     struct hf_site_contact contact = hf_other_site_contact(input, i);
-    if (warn_two_primaries(input, list, i, &contact.view))
-        return;
+    uint16_t members[HF_MEMBERS_MAX];
+    /* A replica's last view outlasts its watch. */
+    bool in_contact = contact.view.facts & HF_SITE_REACHED && contact.view.facts & HF_SITE_TOLD;
+    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
+        struct hf_site_view view = hf_other_site_contact_of(input, members[k]).view;
+        if ((members[k] == i || !in_contact) && warn_two_primaries(input, list, i, &view))
+            return;
+    }
     warn_locked_out(input, list, i, &contact);
     warn_unreachable(input, list, i, &contact);
     if (hf_other_site_follower(input, i))

@@ -9,6 +9,7 @@
 #define MIB (UINT64_C(1) << 20)
 #define SITE_TEST(name) cmocka_unit_test_setup_teardown(name, begin_site, end_site)
 #define TELL(node, ...) tell(node, (struct hf_driver_copies){__VA_ARGS__})
+#define see(...) see_from(DB1, __VA_ARGS__)
 #define ASK(command, i, ...) ask(HF_CONTROL_##command, i, (struct hf_control_request){__VA_ARGS__})
 
 static struct hf_host *host;
@@ -41,7 +42,8 @@ static void tell(uint8_t node, struct hf_driver_copies copies)
     HF_NOTIFY(host, describe, host, &input);
 }
 
-static void see(enum hf_site_role role, uint64_t term, uint8_t facts, const char *failure)
+static void see_from(uint8_t node, enum hf_site_role role, uint64_t term, uint8_t facts,
+                     const char *failure)
 {
     struct hf_driver_reply reply = {.op = HF_OP_ENGINE_SITE, .more = true};
     uint64_t own_id = state->instances[ORDERS].copy.site_id;
@@ -49,7 +51,7 @@ static void see(enum hf_site_role role, uint64_t term, uint8_t facts, const char
         {own_id ? own_id ^ 1 : 0, term, (uint8_t)role, 0}, facts | HF_SITE_ASKED};
     (void)snprintf(reply.text, sizeof(reply.text), "%s", failure);
     fake.wall_ms = input.wall_ms;
-    HF_NOTIFY(host, observe, host, slot(DB1), &reply);
+    HF_NOTIFY(host, observe, host, slot(node), &reply);
     fake_tick(host);
     (void)fake_deliver(DB1);
     HF_NOTIFY(host, describe, host, &input);
@@ -242,6 +244,17 @@ static void a_former_primary_that_rejects_the_login_is_critical(void **unused)
     see(HF_SITE_UNKNOWN, 0, HF_SITE_REJECTS, "10.9.0.1: password authentication failed");
     assert_non_null(strstr(advice("two-primaries", "text"), "password authentication failed"));
     root->site_followed = true;
+    assert_false(warns("two-primaries"));
+}
+
+static void a_replica_can_see_the_second_primary(void **unused)
+{
+    (void)unused;
+    state->instances[ORDERS].copy.site_term = 2;
+    see(HF_SITE_UNKNOWN, 0, 0, "10.9.0.1: no route to host");
+    see_from(DB2, HF_SITE_SERVES, 1, HF_SITE_TOLD, "");
+    assert_true(warns("two-primaries"));
+    see(HF_SITE_STANDBY, 1, HF_SITE_REACHED | HF_SITE_TOLD, "");
     assert_false(warns("two-primaries"));
 }
 
@@ -516,6 +529,7 @@ int main(void)
         SITE_TEST(a_switchover_needs_both_directions),
         SITE_TEST(the_cause_is_shown_while_nothing_replicates),
         SITE_TEST(a_former_primary_that_rejects_the_login_is_critical),
+        SITE_TEST(a_replica_can_see_the_second_primary),
         SITE_TEST(two_primaries_are_critical),
         SITE_TEST(a_switchover_ends_when_the_other_site_serves),
         SITE_TEST(a_demotion_that_is_rolled_back_fails),
