@@ -52,8 +52,8 @@ static void warn_not_followed(const struct hf_status_input *input, json_t *list,
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)lost_ms));
     about(input->state, primary, warning,
           json_string("New commits exist only at this site. Run `holdfast status` at the other "
-                      "site to see the cause. If that site is permanently gone, remove "
-                      "replicas.site from cluster.yaml."));
+                      "site to see the cause. Remove replicas.site from cluster.yaml only if "
+                      "that site's servers can never run again."));
 }
 
 /* The warning is about the group, because its members can still answer queries. */
@@ -111,22 +111,34 @@ static bool has_lasted(const struct hf_status_input *input, uint64_t since_ms)
     return since_ms && input->wall_ms >= since_ms + RECONNECT_MS;
 }
 
-/* The former primary's site runs, and has not been heard since this site was promoted. */
+/* The other site runs, and cannot be asked. Either it has not been heard since this site was
+ * promoted, or it has stopped following and no longer admits this site. */
 static void warn_locked_out(const struct hf_status_input *input, json_t *list, uint16_t leader,
                             const struct hf_site_contact *contact)
 {
     const struct hf_state *state = input->state;
     const struct hf_copy_state *root = &state->instances[hf_copy_root(state, leader)].copy;
     if (state->instances[leader].copy.role != HF_COPY_PRIMARY || !root->site_heard ||
-        !root->site_term || root->site_followed || !(contact->view.facts & HF_SITE_REJECTS))
+        !(contact->view.facts & HF_SITE_REJECTS))
+        return;
+    bool former = root->site_term && !root->site_followed;
+    if (!former && (contact->view.facts & (HF_SITE_REACHED | HF_SITE_TOLD) ||
+                    !has_lasted(input, hf_json_uint(hf_copies_now(input, leader), "site_lost_ms"))))
         return;
     about(state, hf_group_of(state, leader),
           hf_warning(list, HF_WARNING_TWO_PRIMARIES,
-                     "%s may have two primaries: the former primary's site is running, and rejects "
-                     "the login at %s",
-                     name_of(state, leader), contact->failure),
-          json_string("Copy the file in replicas.credentials to the nodes of that site. It then "
-                      "learns of the promotion and stops."));
+                     "%s may have two primaries: the %s, and rejects the login at %s",
+                     name_of(state, leader),
+                     former ? "former primary's site is running"
+                            : "other site is running, does not replicate",
+                     contact->failure),
+          former
+              ? json_string(
+                    "Copy the file in replicas.credentials to the nodes of that site. It then "
+                    "learns of the promotion and stops.")
+              : json_sprintf("Run `holdfast status` at the other site. If it is still a standby, "
+                             "correct the login. If it was promoted, run here: holdfast offline %s",
+                             name_of(state, leader)));
 }
 
 /* A standby that does not exist yet is no fault. */

@@ -244,6 +244,13 @@ static void a_former_primary_that_rejects_the_login_is_critical(void **unused)
     see(HF_SITE_UNKNOWN, 0, HF_SITE_REJECTS, "10.9.0.1: password authentication failed");
     assert_non_null(strstr(advice("two-primaries", "text"), "password authentication failed"));
     root->site_followed = true;
+    /* The standby may have been promoted, and have removed replicas.site. */
+    for (unsigned second = 0; second <= 10; second++, input.wall_ms += 1000) {
+        TELL(DB1, .position = 100 * MIB);
+        see(HF_SITE_UNKNOWN, 0, HF_SITE_REJECTS, "10.9.0.1: no pg_hba.conf entry");
+        assert_int_equal(warns("two-primaries"), second == 10);
+    }
+    TELL(DB1, .position = 100 * MIB, .of[0].streams = true);
     assert_false(warns("two-primaries"));
 }
 
