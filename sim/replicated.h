@@ -14,6 +14,7 @@ struct sim_layout {
     bool full_disks; /* no member has space for a second copy; otherwise only some lack it */
     bool witness_host, failback, neighbour, quorum, single_ack, watchdog;
     bool standby;    /* with a second site: this one begins as its standby */
+    bool unlisted;   /* the other site has another standby */
     uint8_t rule;    /* of `app` with the primary (placement.h): 1 = apart, 2 = together */
     bool old_format; /* the nodes begin with format 3 */
     uint8_t asynchronous, never_promoted; /* a member with that role; 0 = none */

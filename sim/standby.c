@@ -356,7 +356,8 @@ static struct hf_site_view scripted_view(const struct sim_family *family, const 
         answer.site.role = HF_SITE_SERVES;
     if (!site->exists && family->site_serves)
         answer.site.term = own->term + 1;
-    return hf_site_summarize(own, &answer, 1, 1);
+    const struct hf_site_answer both[] = {answer, {.site = answer.site, .inbound = true}};
+    return hf_site_summarize(own, both, site->unlisted ? 1 : 2, 1);
 }
 
 void sim_site_watch(struct sim_world *world, uint8_t n, uint16_t i)

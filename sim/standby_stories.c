@@ -191,6 +191,16 @@ static void there_and_back(struct sim_world *world, unsigned variant)
     (void)serves_after(world, 15000);
 }
 
+static void offer_for_another_cluster(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    sim_site_happens(world, SIM_SITE_OFFERS);
+    pass(world, 15000);
+    expect(world, root(world)->standby, "an unlisted standby ignores the offer");
+    world->family->site.unlisted = false;
+    (void)serves_after(world, 15000);
+}
+
 static void await_turn(struct sim_world *world)
 {
     (void)sim_ask(world, sim_member(world), HF_VERB_HAND_OVER, 0, HF_NODE_NONE, NULL);
@@ -485,6 +495,7 @@ static const struct sim_story stories[] = {
     {"a lagging member is promoted", lagging_member_is_promoted, {THREE}},
     {"there and back", there_and_back, {THREE}},
     {"the demotion is lost", demotion_is_lost, {THREE}},
+    {"an offer for another cluster", offer_for_another_cluster, {STANDBY, .unlisted = true}},
     {"the leader is moved during the demotion", moved_during_demotion, {THREE}},
     {"the demoted primary is lost", demoted_primary_is_lost, {THREE}},
     {"the leader fails", leader_fails, {STANDBY}},

@@ -227,6 +227,7 @@
     X(OPERATION_BESIDE_PAIR, 0, "a restore relies on stopping a replica that is lost too")         \
     X(SITE_TERM_MISSED, 0, "a standby in maintenance mode records no term")                        \
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
+    X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

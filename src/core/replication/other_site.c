@@ -259,10 +259,15 @@ bool hf_record_site(const struct hf_replication *g)
     /* A term near the limit is corrupt, and would leave none for the next promotion. */
     bool higher = other.term > root->site_seen && other.term < HF_SITE_NUMBER_MAX / 2;
     change.number = higher ? other.term : root->site_seen;
-    change.flags =
-        (heard ? HF_FLAG_ON : 0) | (opposite || root->site_followed ? HF_FLAG_PLANNED : 0);
-    bool news = change.key != root->site_id || change.number != root->site_seen ||
-                heard != root->site_heard || (opposite && !root->site_followed);
+    /* Any cluster with the login can follow, but a site connects only to its own standby. */
+    bool told = reported_view(g->core, g->leader).facts & HF_SITE_TOLD;
+    bool unlisted = !primary && (change.key != root->site_id || (root->site_unlisted && !told));
+    change.flags = (heard ? HF_FLAG_ON : 0) |
+                   (opposite || root->site_followed ? HF_FLAG_PLANNED : 0) |
+                   (unlisted ? HF_FLAG_FENCED : 0);
+    bool news = unlisted != root->site_unlisted || change.key != root->site_id ||
+                change.number != root->site_seen || heard != root->site_heard ||
+                (opposite && !root->site_followed);
     return news && g->core->state.format >= HF_FORMAT_FIFTH &&
            hf_replication_propose(g, &change, false);
 }
@@ -304,6 +309,7 @@ static bool decide_on_standby(const struct hf_replication *g)
     /* The other site can accept an offer and make its own, without ever being seen to serve. */
     return said & HF_SAID_HANDED_OVER && hf_copy_may_take_over(&g->core->state, g->leader) &&
            hf_member_runs(g->core, g->leader) &&
+           (!g->root->site_unlisted || HF_PLANTED(SITE_ANY_STANDBY)) &&
            propose(g, HF_COPY_PROMOTE, HF_REASON_SITE_HANDED_OVER);
 }
 

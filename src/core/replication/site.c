@@ -21,6 +21,17 @@ static bool is_newer(const struct hf_site *one, const struct hf_site *than)
     return one->term > than->term || (one->term == than->term && one->role > than->role);
 }
 
+/* Every server of the other site denies this promotion, so a third cluster has made it. */
+static bool is_denied(const struct hf_site_answer *claim, const struct hf_site_answer *answers,
+                      unsigned count, unsigned addresses)
+{
+    unsigned denials = 0;
+    for (const struct hf_site_answer *one = answers; one < answers + count; one++)
+        denials += !one->inbound && one->site.id == claim->site.id &&
+                   one->site.role == HF_SITE_STANDBY && one->site.term < claim->site.term;
+    return denials == addresses;
+}
+
 /* A former leader without a daemon repeats an old statement, so it takes a majority to confirm that
  * there was no promotion. Replicas that state no term need a leader on their timeline as well. */
 struct hf_site_view hf_site_summarize(const struct hf_site *own,
@@ -36,6 +47,10 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         bool serves = one->site.role == HF_SITE_SERVES;
         if (!is_comparable(own, one)) {
             view.facts |= serves && !one->inbound ? HF_SITE_STRANGER : 0;
+            continue;
+        }
+        if (serves && is_denied(one, answers, count, addresses)) {
+            view.facts |= HF_SITE_STRANGER;
             continue;
         }
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));

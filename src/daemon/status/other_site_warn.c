@@ -91,6 +91,16 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
         state->instances[leader].phase != HF_ONLINE ||
         hf_site_judge(&own, view, HF_SITE_RUNNING) != HF_SITE_CONFLICT)
         return false;
+    if (view->site.role == HF_SITE_STANDBY && view->facts & HF_SITE_REACHED) {
+        about(state, hf_group_of(state, leader),
+              hf_warning(
+                  list, HF_WARNING_TWO_PRIMARIES,
+                  "%s has two primaries: a server outside the standby cluster accepts writes too",
+                  name),
+              json_string("Check replicas.site. Stop any other cluster that uses this replication "
+                          "login; pg_stat_replication shows its address."));
+        return true;
+    }
     bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&
                  (!own.id || !view->site.id || (own.id ^ view->site.id) == 1);
     about(state, hf_group_of(state, leader),
@@ -159,12 +169,14 @@ static void warn_unreachable(const struct hf_status_input *input, json_t *list, 
                           "replicas.site, the firewall, replicas.credentials and certificate.ca."));
     else if (has_lasted(input, contact->untold_ms) &&
              hf_other_site_is_mute(state, leader, &contact->view))
-        about(state, leader,
-              hf_warning(list, HF_WARNING_SITE_UNREACHABLE,
-                         "the other site does not connect to %s with this site's replication login",
-                         name),
-              json_string("Run `holdfast status` at the other site to see the cause. Both sites "
-                          "need the same user name in replicas.credentials."));
+        about(
+            state, leader,
+            hf_warning(list, HF_WARNING_SITE_UNREACHABLE,
+                       "the other site does not connect to %s with this site's replication login",
+                       name),
+            json_string(
+                "Run `holdfast status` at the other site to see the cause. Each site must list the "
+                "other in replicas.site, and have the same user name in replicas.credentials."));
 }
 
 void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t i)

@@ -177,9 +177,8 @@ static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
 static void summarize(struct watch *watch, struct hf_driver_reply *reply)
 {
     struct hf_site_answer answers[ADDRESSES_MAX + INBOUND_MAX];
-    unsigned count = watch->inbound_count;
+    unsigned count = 0;
     bool asked = true, rejects = false;
-    memcpy(answers, watch->inbound, count * sizeof(answers[0]));
     reply->text[0] = '\0';
     for (const struct peer *peer = watch->peers; peer < watch->peers + watch->count; peer++) {
         asked &= peer->asked;
@@ -191,6 +190,11 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
         } else if (peer->asked && !reply->text[0]) {
             hf_cut(reply->text, sizeof(reply->text), "%s", peer->failure);
         }
+    }
+    /* The missing answers could show that a claim to serve comes from a third cluster. */
+    for (unsigned k = 0; k < watch->inbound_count; k++) {
+        if (asked || watch->inbound[k].site.role != HF_SITE_SERVES)
+            answers[count++] = watch->inbound[k];
     }
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
     reply->copies.other_site.facts |= (asked ? HF_SITE_ASKED : 0) | (rejects ? HF_SITE_REJECTS : 0);
