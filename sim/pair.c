@@ -329,7 +329,7 @@ static bool must_resolve(const struct sim_pair *pair, uint16_t first, uint16_t s
     return (forth || back) && has_daemon(a, first) && has_daemon(b, second);
 }
 
-/* Whether the member is that primary, or replicates from it in a working cluster. */
+/* Whether the member is that primary, or replicates from it under a daemon. */
 static bool speaks_for(const struct sim_side *side, uint16_t i, uint16_t primary)
 {
     uint16_t source = 0;
@@ -337,8 +337,7 @@ static bool speaks_for(const struct sim_side *side, uint16_t i, uint16_t primary
     if (i == primary || !runs(side, i) || !has_daemon(side, i))
         return i == primary;
     const struct hf_core *core = side->world->node[n].core;
-    return hf_core_condition(core) == HF_CORE_MEMBER &&
-           hf_core_state(core)->instances[primary].copy.role == HF_COPY_PRIMARY &&
+    return hf_core_state(core)->instances[primary].copy.role == HF_COPY_PRIMARY &&
            sim_source_of(side->world, n, i, &source) != HF_NODE_NONE && source == primary &&
            sim_log_within(&side->family.member[i].log, &side->family.member[primary].log);
 }

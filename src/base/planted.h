@@ -228,6 +228,7 @@
     X(SITE_TERM_MISSED, 0, "a standby in maintenance mode records no term")                        \
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
     X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
+    X(SITE_REPLICAS_STAY, 0, "replicas keep a superseded primary in failsafe mode")                \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

@@ -8,6 +8,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
+#include "core/replication/local.h"
 
 #define GRACE_MS 2000U     /* for a spared member to regain contact */
 #define JOIN_MS 500U       /* a restarted daemon normally has quorum by then */
@@ -71,6 +72,8 @@ bool hf_failsafe_has_proof(const struct hf_core *core, uint16_t i)
         return false;
     if (role != HF_COPY_PRIMARY)
         return copy->said & HF_SAID_PRIMARY_ANSWERS &&
+               (!hf_site_shows_successor(&core->state, i, &core->local[i].site.view) ||
+                HF_PLANTED(SITE_REPLICAS_STAY)) &&
                (passive || copy->subject == hf_copy_subject(&core->state, i));
     return excludes_other_primary(core, i) || HF_PLANTED(FAILSAFE_UNPROVED);
 }

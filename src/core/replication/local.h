@@ -44,6 +44,9 @@ bool hf_site_yields(const struct hf_core *core, uint16_t i);
 void hf_site_report(const struct hf_core *core, uint16_t i, struct hf_report *report);
 /* Changes whenever hf_copy_site does. */
 uint64_t hf_site_statement(const struct hf_state *state, uint16_t i);
+/* Whether a replica's view shows that its running primary must yield. */
+bool hf_site_shows_successor(const struct hf_state *state, uint16_t i,
+                             const struct hf_site_view *view);
 
 /* other_site.c: every node measures outages, because any of them can become the coordinator. */
 void hf_site_watch(struct hf_core *core);

@@ -51,13 +51,13 @@ static bool should_watch(struct hf_core *core, uint16_t i)
     bool cut_off = hf_site_is_cut_off(core, leader);
     if (hf_copy_is_standby(&core->state, i))
         return cut_off;
-    if (!hf_may_act(core) || HF_PLANTED(SITE_ONLY_LEADERS))
+    if (HF_PLANTED(SITE_ONLY_LEADERS))
         return false;
-    if (!hf_member_runs(core, leader)) { /* a primary without a daemon can still serve */
-        struct hf_replication g = hf_replication_of(core, i, NULL);
-        return !hf_member_report(core, leader) && !HF_PLANTED(SITE_NEEDS_DAEMON) &&
-               hf_replica_observed(&g, i) & HF_SAID_PRIMARY_ANSWERS;
-    }
+    /* A primary can serve without a daemon or without quorum, and then reports nothing. */
+    if (!hf_may_act(core) || !hf_member_report(core, leader))
+        return core->local[i].copy.said & HF_SAID_PRIMARY_ANSWERS && !HF_PLANTED(SITE_NEEDS_DAEMON);
+    if (!hf_member_runs(core, leader))
+        return false;
     /* The leader that answers may be a former one. The present one would also connect. */
     const struct hf_site_view *view = &hf_member_report(core, leader)->site;
     return cut_off ||
@@ -84,6 +84,21 @@ bool hf_site_yields(const struct hf_core *core, uint16_t i)
     const struct hf_local_site *site = &core->local[i].site;
     return site->view.facts & HF_SITE_YIELDS && is_primary(&core->state, i) &&
            site->yielded_term == hf_copy_site(&core->state, i).term;
+}
+
+static enum hf_site_situation running_situation(const struct hf_state *state, uint16_t i)
+{
+    bool followed = state->instances[hf_copy_root(state, i)].copy.site_followed ||
+                    HF_PLANTED(SITE_UNFOLLOWED_YIELDS);
+    return followed ? HF_SITE_RUNNING : HF_SITE_UNFOLLOWED;
+}
+
+bool hf_site_shows_successor(const struct hf_state *state, uint16_t i,
+                             const struct hf_site_view *view)
+{
+    struct hf_site own = hf_copy_site(state, i);
+    return own.role == HF_SITE_PRIMARY &&
+           hf_site_judge(&own, view, running_situation(state, i)) == HF_SITE_YIELD;
 }
 
 static void set_view(struct hf_core *core, uint16_t i, struct hf_site_view view)
@@ -131,10 +146,8 @@ void hf_site_said(struct hf_core *core, uint16_t i, const struct hf_event_step *
     }
     if (step->status != HF_STEP_OK || hf_site_yields(core, i))
         return;
-    bool followed = core->state.instances[hf_copy_root(&core->state, i)].copy.site_followed ||
-                    HF_PLANTED(SITE_UNFOLLOWED_YIELDS);
-    enum hf_site_situation running = followed ? HF_SITE_RUNNING : HF_SITE_UNFOLLOWED;
-    enum hf_site_situation situation = local->engine_up ? running : HF_SITE_STARTING;
+    enum hf_site_situation situation =
+        local->engine_up ? running_situation(&core->state, i) : HF_SITE_STARTING;
     bool stays = HF_PLANTED(SITE_FAILSAFE_STAYS) && !hf_may_act(core);
     if (is_primary(&core->state, i) && !stays &&
         hf_site_judge(&own, &view, situation) == HF_SITE_YIELD) {

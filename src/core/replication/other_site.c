@@ -229,12 +229,10 @@ static bool has_yielded(const struct hf_replication *g)
 /* A replica that sees this site's successor serve. If there is none, the leader. */
 static uint16_t informant(const struct hf_replication *g)
 {
-    struct hf_site own = hf_copy_site(&g->core->state, g->leader);
-    enum hf_site_situation situation =
-        g->root->site_followed ? HF_SITE_RUNNING : HF_SITE_UNFOLLOWED;
-    for (unsigned k = 1; own.role == HF_SITE_PRIMARY && k < g->count; k++) {
+    for (unsigned k = 1; k < g->count; k++) {
         struct hf_site_view view = reported_view(g->core, g->members[k]);
-        if (hf_site_judge(&own, &view, situation) == HF_SITE_YIELD)
+        if (g->members[k] != g->leader &&
+            hf_site_shows_successor(&g->core->state, g->leader, &view))
             return g->members[k];
     }
     return g->leader;
