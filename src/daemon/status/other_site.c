@@ -74,6 +74,7 @@ struct hf_site_contact hf_other_site_contact_of(const struct hf_status_input *in
         json_object_get(input->figures, hf_other_site_contact_key(state, member).text);
     if (!state->spec.instances[hf_copy_root(state, member)].copies.site[0] ||
         state->instances[member].owner == HF_NODE_NONE ||
+        hf_json_uint(json, "own_term") != hf_copy_site(state, member).term ||
         !hf_copies_are_current(input, member, json))
         json = NULL;
     const struct hf_site site = {hf_json_uint(json, "id"), hf_json_uint(json, "term"),

@@ -267,6 +267,7 @@ static bool record_contact(struct stats *stats, const struct hf_state *state, ui
     put(json, "term", view->site.term);
     put(json, "role", view->site.role);
     put(json, "facts", view->facts);
+    put(json, "own_term", hf_copy_site(state, i).term);
     put(json, "config", state->config_version);
     struct hf_local_view here;
     hf_core_local_view(stats->host->core, i, &here);

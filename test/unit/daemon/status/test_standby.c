@@ -268,7 +268,9 @@ static void a_replica_can_see_the_second_primary(void **unused)
 static void two_primaries_are_critical(void **unused)
 {
     (void)unused;
+    see(HF_SITE_SERVES, 1, HF_SITE_REACHED, "");
     state->instances[ORDERS].copy.site_term = 2;
+    assert_false(warns("two-primaries")); /* that view is from before the switchover */
     see(HF_SITE_STANDBY, 1, HF_SITE_REACHED, "");
     assert_false(warns("two-primaries"));
     see(HF_SITE_SERVES, 1, HF_SITE_REACHED, "");
