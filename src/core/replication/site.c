@@ -76,6 +76,12 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
     return view;
 }
 
+bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_view *view)
+{
+    return view->facts & HF_SITE_REACHED &&
+           (view->facts & HF_SITE_TOLD || !view->site.id || !own->id);
+}
+
 /* A majority can lower the number, because a restart can lose the decision that raised it. */
 uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
                         const struct hf_site_answer *answers, unsigned count, unsigned addresses)

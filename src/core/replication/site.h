@@ -63,6 +63,9 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
                                       const struct hf_site_answer *answers, unsigned count,
                                       unsigned addresses);
 
+/* Whether each site has connected to the other. A site without an identity is not expected to. */
+bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_view *view);
+
 /* The other site's latest leadership, given the one that was `known` before these answers. */
 uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
                         const struct hf_site_answer *answers, unsigned count, unsigned addresses);

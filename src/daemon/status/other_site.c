@@ -122,7 +122,8 @@ const json_t *hf_other_site_successor(const struct hf_status_input *input, uint1
 bool hf_other_site_is_mute(const struct hf_state *state, uint16_t instance,
                            const struct hf_site_view *view)
 {
-    return view->site.id && hf_copy_site(state, instance).id && !(view->facts & HF_SITE_TOLD);
+    struct hf_site own = hf_copy_site(state, instance);
+    return view->facts & HF_SITE_REACHED && !hf_site_works_both_ways(&own, view);
 }
 
 bool hf_other_site_permits_start(const struct hf_status_input *input, uint16_t primary)

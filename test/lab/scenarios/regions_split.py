@@ -173,6 +173,20 @@ def test_regions_switchover_checks_the_certificate(world):
     west.wait_primary()
 
 
+def test_regions_switchover_needs_new_connections(world):
+    """The open connections keep working, so no warning has appeared yet."""
+    east, west = world.east, world.west
+    world.begin()
+    primary, leader = east.wait_primary(), west.wait_standby()
+    for node, other in ((primary, west), (leader, east)):
+        east.wait(lambda: east.attempt(primary, "demote", "orders", "--switchover", "--dry-run").rc == 0, "it is ready")
+        rule = f"ip saddr {{ {', '.join(other.addresses())} }} tcp dport 5432 tcp flags == syn drop"
+        with faults.filtered(world.lab, node, rule):
+            refusal = east.attempt("db2", "demote", "orders", "--switchover", "--json")
+            expect(json.loads(refusal.out)["error"]["code"] == "site-unreachable" and _accepts_writes(east, primary),
+                   f"the primary is not stopped while {node} refuses connections: {refusal}")
+
+
 def test_regions_report_a_primary_that_cannot_be_stopped(world):
     east, west = world.east, world.west
     world.begin()

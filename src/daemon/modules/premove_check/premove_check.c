@@ -3,7 +3,8 @@
  * affected databases would start again. A configuration error does not affect a running server, but
  * prevents a start on any node.
  *
- * A switchover also waits briefly for its target to get the primary's failover slots.
+ * A switchover also waits briefly for its target to get the primary's failover slots. Before a
+ * switchover between sites, the owner also checks that each site can open a new connection.
  *
  * Older versions are not asked. If an owner does not answer in time, its last report is used.
  * Without quorum the command continues, and the core refuses it.
@@ -13,6 +14,8 @@
 #include <string.h>
 
 #include "base/finding_wire.h"
+#include "base/warning_code.h"
+#include "daemon/control/copy_verbs.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/restart_check/restart_check.h"
 #include "daemon/status/status.h"
@@ -33,6 +36,7 @@ struct waiting {
 
 struct premove {
     struct hf_host *host;
+    uint64_t last_id;
     struct waiting waiting[WAITING_MAX];
 };
 
@@ -65,11 +69,26 @@ static void drop_unavailable(const struct premove *premove, json_t *left)
     }
 }
 
+/* Whether this is a switchover between sites that nothing else prevents. */
+static bool switches_sites(struct hf_host *host, const struct hf_control_request *request)
+{
+    struct hf_status_input input;
+    struct hf_event_request event = {
+        .instance = hf_spec_find_instance(&hf_core_state(host->core)->spec, request->instance)};
+    if (request->verb != HF_CONTROL_DEMOTE || !request->switchover ||
+        event.instance == HF_INSTANCE_NONE)
+        return false;
+    hf_modules_describe(host, &input);
+    json_auto_t *answer = hf_copy_verb_judge(&input, request, &event);
+    return !answer;
+}
+
 static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
                          const struct hf_control_request *request)
 {
     struct premove *premove = HF_STATE(host, premove_check);
-    bool stops = request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN ||
+    bool sites = switches_sites(host, request);
+    bool stops = sites || request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN ||
                  request->verb == HF_CONTROL_RESUME ||
                  (request->verb == HF_CONTROL_RESTART && !request->dry_run);
     unsigned w = 0;
@@ -85,7 +104,8 @@ static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t
     waiting->left = json_copy(waiting->stopped);
     drop_unavailable(premove, waiting->left);
     if (json_object_size(waiting->left) > 0 &&
-        hf_message_send(host, &hf_premove_check_module, json_pack("{s:O}", "ask", waiting->left)))
+        hf_message_send(host, &hf_premove_check_module,
+                        json_pack("{s:O, s:b}", "ask", waiting->left, "sites", sites)))
         return true;
     forget(waiting);
     return false;
@@ -160,9 +180,16 @@ static void resume_command(struct premove *premove, struct waiting *waiting)
     json_decref(command);
 }
 
+static bool is_demotion(const struct waiting *waiting)
+{
+    return hf_json_is(waiting->command, "verb", "demote");
+}
+
 static json_t *refusal_for(const struct waiting *waiting, const char *name, struct hf_finding found)
 {
-    const char *verb = hf_json_is(waiting->command, "verb", "restart") ? "restart" : "move";
+    const char *verb = hf_json_is(waiting->command, "verb", "restart") ? "restart"
+                       : is_demotion(waiting)                          ? "switch over"
+                                                                       : "move";
     if (hf_finding_severity(found.code) == HF_FINDING_IS_DATA_LOSS)
         return hf_control_errorf("data-elsewhere",
                                  "Move the data to a shared disk first. With --force, the instance "
@@ -209,6 +236,21 @@ static void take_answer(struct premove *premove, unsigned node, const char *name
     }
 }
 
+static void take_login_failure(struct premove *premove, const char *name, const char *cause)
+{
+    for (unsigned w = 0; w < WAITING_MAX; w++) {
+        struct waiting *waiting = &premove->waiting[w];
+        if (json_object_get(waiting->left, name) && is_demotion(waiting))
+            refuse(
+                premove, waiting,
+                hf_control_errorf(hf_warning_name(HF_WARNING_SITE_UNREACHABLE),
+                                  "The primary was not stopped. Check replicas.site, the firewall, "
+                                  "replicas.credentials and certificate.ca at both sites.",
+                                  "cannot switch over %s: %s",
+                                  hf_json_text(waiting->command, "instance"), cause));
+    }
+}
+
 static void on_tick(struct hf_host *host)
 {
     struct premove *premove = HF_STATE(host, premove_check);
@@ -240,7 +282,44 @@ static void answer(struct hf_host *host, const char *name, struct hf_finding fou
                           hf_finding_attach(json, "text", found.code));
 }
 
-static void handle_request(struct premove *premove, json_t *ask)
+static void check_restart(struct hf_host *host, uint16_t i, const char *name)
+{
+    if (!hf_restart_check_now(host, i, answer))
+        answer(host, name, (struct hf_finding){.text = ""});
+}
+
+static void check_logins(struct premove *premove, uint16_t i)
+{
+    struct hf_driver_request request;
+    const struct hf_action action = {.step = HF_STEP_SITE,
+                                     .id = hf_module_id(premove->host, &hf_premove_check_module) |
+                                           ++premove->last_id << 16 | i,
+                                     .instance = i,
+                                     .node = HF_NODE_NONE,
+                                     .copy.role = HF_COPY_PRIMARY};
+    hf_host_request(premove->host, &action, &request);
+    hf_host_driver_start(premove->host, &request);
+}
+
+static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_site own = hf_copy_site(state, i);
+    const char *name = state->spec.instances[i].name;
+    struct hf_error cause = {"the other site cannot open a new connection to this one"};
+    if (hf_site_works_both_ways(&own, &reply->copies.other_site)) {
+        check_restart(host, i, name);
+        return;
+    }
+    if (!(reply->copies.other_site.facts & HF_SITE_REACHED))
+        hf_error_set(&cause, "this site cannot open a new connection to the other one: %s",
+                     reply->text[0] ? reply->text : "its leader does not answer");
+    (void)hf_message_send(
+        host, &hf_premove_check_module,
+        json_pack("{s:s, s:o}", "unreachable", name, "text", hf_control_text(cause.text)));
+}
+
+static void handle_request(struct premove *premove, json_t *ask, bool sites)
 {
     const char *name = NULL;
     json_t *node = NULL;
@@ -249,8 +328,10 @@ static void handle_request(struct premove *premove, json_t *ask)
         if (json_integer_value(node) != hf_core_self(premove->host->core))
             continue;
         uint16_t i = hf_spec_find_instance(&state_of(premove)->spec, name);
-        if (!hf_restart_check_now(premove->host, i, answer))
-            answer(premove->host, name, (struct hf_finding){.text = ""});
+        if (sites && i != HF_INSTANCE_NONE)
+            check_logins(premove, i);
+        else
+            check_restart(premove->host, i, name);
     }
 }
 
@@ -261,8 +342,10 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     const char *text = json_string_value(json_object_get(json, "text"));
     if (checked && text)
         take_answer(premove, node, checked, hf_finding_get(json, "text", 0));
+    else if (text)
+        take_login_failure(premove, hf_json_text(json, "unreachable"), text);
     else
-        handle_request(premove, json_object_get(json, "ask"));
+        handle_request(premove, json_object_get(json, "ask"), hf_json_bool(json, "sites"));
 }
 
 static void on_close(struct hf_host *host)
@@ -278,6 +361,7 @@ const struct hf_module hf_premove_check_module = {
     .close = on_close,
     .tick = on_tick,
     .message = on_message,
+    .reply = on_reply,
     .intercept = on_intercept,
     .hangup = on_hangup,
 };

@@ -45,10 +45,11 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
     bool goes[HF_INSTANCES_MAX] = {false}; /* indexed by colocation group leader */
     unsigned count = 0;
     json_t *stopped = json_object();
+    uint16_t named = hf_spec_find_instance(&state->spec, request->instance);
     uint16_t restarted =
-        request->verb == HF_CONTROL_RESTART
-            ? hf_group_server(state, hf_spec_find_instance(&state->spec, request->instance))
-            : HF_INSTANCE_NONE;
+        request->verb == HF_CONTROL_RESTART ? hf_group_server(state, named) : HF_INSTANCE_NONE;
+    if (request->verb == HF_CONTROL_DEMOTE && request->switchover && named != HF_INSTANCE_NONE)
+        restarted = hf_copy_leader(state, named);
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (state->spec.instances[i].name[0])
             all[count++] = i;

@@ -5,10 +5,12 @@
  * Each address has a replication connection of its own, which asks once a second. Its
  * application_name carries this site's statement, so one direction is enough for both sites to
  * learn of each other. Only connections with the login that this site itself uses count.
+ * A request without an interval only checks that both sites can open a new connection.
  * Failure modes: an address does not answer or refuses the login -> the reply's text says why; the
  * credentials cannot be read, so no address can be asked -> every replication login counts.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +24,8 @@
 #include "driver/engines/server/tls.h"
 
 #define NAME "holdfast-site "
+#define CHECK "check" /* in place of a statement: asks the other site to log in again */
+#define CHECK_MS 6000U
 #define ADDRESSES_MAX HF_MEMBERS_MAX
 #define INBOUND_MAX 8U
 #define OWN_MS 500U
@@ -32,6 +36,7 @@
     "SELECT concat_ws(',', (NOT pg_is_in_recovery())::int, concat((SELECT xmin FROM pg_authid "    \
     "WHERE rolname = login)), (SELECT string_agg(replace(application_name, '" NAME "', ''), ',') " \
     "FROM pg_stat_replication WHERE starts_with(application_name, '" NAME "') AND "                \
+    "backend_start > to_timestamp(%" PRIu64 " / 1000.0) AND "                                      \
     "login IN (usename, ''))) FROM CAST(%s AS name) AS login"
 
 struct peer {
@@ -53,6 +58,7 @@ struct watch {
     struct hf_connection session;
     struct hf_postgresql_control control;
     uint64_t files, login_version, leadership;
+    uint64_t check_ms;         /* wall clock: only later logins count; 0 in a stream */
     struct hf_ship_path login; /* "" = not known */
 };
 
@@ -106,11 +112,14 @@ static void ask_own_server(struct watch *watch)
         (void)hf_postgresql_own_session(watch->request, &watch->session, until_ms);
     char *login = PQescapeLiteral(watch->session.pg, watch->login.text, strlen(watch->login.text));
     bool answered = hf_postgresql_own_ask(
-        &watch->session, hf_ship_path(OWN_SQL, login ? login : "''").text, until_ms);
+        &watch->session, hf_ship_path(OWN_SQL, watch->check_ms, login ? login : "''").text,
+        until_ms);
     PQfreemem(login);
     char *rest = answered ? watch->session.value : NULL;
     bool serves = rest && strcmp(strsep(&rest, ","), "1") == 0;
     uint64_t version = rest ? strtoull(strsep(&rest, ","), NULL, 10) : watch->login_version;
+    if (rest && strstr(rest, CHECK))
+        log_in_again(watch);
     while (rest && watch->inbound_count < INBOUND_MAX)
         watch->inbound[watch->inbound_count++] =
             (struct hf_site_answer){.site = hf_site_parse(strsep(&rest, ",")), .inbound = true};
@@ -134,7 +143,7 @@ static void log_in(struct watch *watch, unsigned k, uint64_t now_ms)
         hf_cut(source->conninfo + used, sizeof(source->conninfo) - used,
                " application_name='" NAME "%s' options='-ctcp_keepalives_idle=2 "
                "-ctcp_keepalives_interval=1 -ctcp_keepalives_count=2 -ctcp_user_timeout=4s'",
-               hf_site_format(&watch->own).text);
+               watch->check_ms ? CHECK : hf_site_format(&watch->own).text);
 }
 
 /* Earlier releases and unmanaged servers state no role. */
@@ -169,7 +178,9 @@ static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
     peer->rejects = !peer->answers && source->refuses && source->conninfo[0];
     peer->answer = answer_of(source);
     peer->system = source->system;
-    peer->next_ms = peer->login_ms ? now_ms + watch->request->interval_ms : 0;
+    peer->next_ms = peer->login_ms
+                        ? now_ms + (watch->check_ms ? CHECK_MS / 3 : watch->request->interval_ms)
+                        : 0;
     hf_cut(peer->failure, sizeof(peer->failure), "%s: %s", source->address.text, source->text);
     return true;
 }
@@ -275,11 +286,55 @@ static void watch_successor(const struct hf_driver_request *request, hf_driver_r
     hf_source_close(&source);
 }
 
+static bool ask_peers(struct watch *watch)
+{
+    bool news = false;
+    for (unsigned k = 0; k < watch->count; k++)
+        news |= ask_peer(watch, k, hf_monotonic_ms());
+    return news;
+}
+
+static void stream(struct watch *watch, hf_driver_reply_fn send, void *user)
+{
+    struct hf_driver_reply reply = {.more = true};
+    uint64_t own_ms = 0;
+    for (bool heard = true; heard;) {
+        bool due = hf_monotonic_ms() >= own_ms;
+        if (due) {
+            check_files(watch);
+            ask_own_server(watch);
+            own_ms = hf_monotonic_ms() + watch->request->interval_ms;
+        }
+        struct hf_site_view before = reply.copies.other_site;
+        if (ask_peers(watch) || due)
+            summarize(watch, &reply);
+        if (due || differs(&before, &reply.copies.other_site))
+            heard = send(user, &reply) >= 0;
+        wait_for_peers(watch, own_ms);
+    }
+}
+
+/* Open connections outlast a change of the firewall, a password or a certificate. */
+static void check_logins(struct watch *watch, hf_driver_reply_fn send, void *user)
+{
+    struct hf_driver_reply reply = {0};
+    uint64_t until_ms = hf_monotonic_ms() + CHECK_MS;
+    watch->check_ms = hf_wall_ms();
+    check_files(watch);
+    while (!hf_site_works_both_ways(&watch->own, &reply.copies.other_site) &&
+           hf_monotonic_ms() < until_ms) {
+        wait_for_peers(watch, hf_monotonic_ms() + POLL_MS);
+        ask_own_server(watch);
+        (void)ask_peers(watch);
+        summarize(watch, &reply);
+    }
+    (void)send(user, &reply);
+}
+
 void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver_reply_fn send,
                               void *user)
 {
     static struct watch watch;
-    struct hf_driver_reply reply = {.more = true};
     if (request->copy.role == HF_COPY_KEPT) {
         watch_successor(request, send, user);
         return;
@@ -289,24 +344,7 @@ void hf_postgresql_watch_site(const struct hf_driver_request *request, hf_driver
     watch.count = watch.count < ADDRESSES_MAX ? watch.count : ADDRESSES_MAX;
     watch.leadership = hf_site_known_leadership(request);
     hf_connection_init(&watch.session);
-    uint64_t own_ms = 0;
-    for (bool heard = true; heard;) {
-        bool due = hf_monotonic_ms() >= own_ms;
-        if (due) {
-            check_files(&watch);
-            ask_own_server(&watch);
-            own_ms = hf_monotonic_ms() + request->interval_ms;
-        }
-        bool news = due;
-        for (unsigned k = 0; k < watch.count; k++)
-            news |= ask_peer(&watch, k, hf_monotonic_ms());
-        struct hf_site_view before = reply.copies.other_site;
-        if (news)
-            summarize(&watch, &reply);
-        if (due || differs(&before, &reply.copies.other_site))
-            heard = send(user, &reply) >= 0;
-        wait_for_peers(&watch, own_ms);
-    }
+    (request->interval_ms ? stream : check_logins)(&watch, send, user);
     for (unsigned k = 0; k < watch.count; k++) {
         hf_source_close(&watch.peers[k].source);
         hf_connection_close(&watch.peers[k].former);
