@@ -4,6 +4,7 @@ from support import rolling
 from support.world import expect
 
 from .regions import _file_numbers, _mark
+from .regions_split import _promote
 
 CLUSTER = "released-regions"
 RELEASE = "b1d1cc3e"
@@ -45,3 +46,21 @@ def test_release_0_3_with_a_standby_cluster_is_upgraded(world):
         _upgrade(world, upgrade, client, east)
         _switch_over(upgrade, client, east, west, "upgraded")
     expect(files == _file_numbers(world, east) + _file_numbers(world, west), "no member was copied again")
+
+
+def test_release_0_3_region_is_replaced_and_replaces(world):
+    """East stays on the release. Each region is promoted behind a cut link, and the other one must then stop."""
+    upgrade = rolling.Upgrade(world, RELEASE)
+    world.form_cluster()
+    world.begin()
+    for node in world.west.nodes:
+        rolling.turn(world, node, upgrade.install, world.west)
+        world.west.wait_standby()
+    for old, new in ((world.east, world.west), (world.west, world.east)):
+        _mark(old, old.wait_primary(), new, f"from_{old.name}")
+        with world.cut_link():
+            _promote(new)
+            new.wait_primary()
+        old.wait_retained()
+        old.holdfast("recopy", "orders", "--yes")
+        old.wait_standby()
