@@ -148,6 +148,7 @@ static enum result replace(const struct work *w)
      */
     uint16_t leader = hf_copy_leader(state_of(w), w->i);
     if (family->site.pair && leader && w->world->node[leader - 1].frozen &&
+        w->operation->kind == HF_OPERATION_RESTORE && !w->operation->replaced &&
         !(family->server[leader - 1][leader].role == HF_COPY_PRIMARY &&
           family->server[leader - 1][leader].awaited))
         family->excused = state_of(w)->instances[0].copy.term + 1;

@@ -67,9 +67,11 @@ static void promote(struct sim_side *side)
 /* The administrator gives up the site's promotion. */
 static void demote(struct sim_side *side)
 {
+    if (!state_of(side))
+        return;
     side->later = side->last = false;
     side->demoted_us = side->world->now;
-    side->world->force = state_of(side) != NULL;
+    side->world->force = true;
     ask(side, HF_VERB_DEMOTE, 0);
 }
 
