@@ -206,7 +206,7 @@ static json_t *unheard_hint(const struct hf_site *own, const struct hf_site_view
 {
     if (view->facts & HF_SITE_STRANGER || view->site.role == HF_SITE_SERVES)
         return json_sprintf(
-            "A server at the other site accepts writes, and each site may have commits that the "
+            "Each site may have commits that the "
             "other lacks. At the site that should not serve, run: holdfast demote %s --anyway",
             name);
     if (view->site.term > own->term && view->site.role == HF_SITE_PRIMARY)
@@ -232,11 +232,16 @@ void hf_warn_site_unheard(const struct hf_status_input *input, json_t *list, uin
     struct hf_site_contact contact = hf_other_site_contact(input, primary);
     const char *detail =
         contact.failure[0] ? contact.failure : hf_copies_start_text(input, primary);
+    bool rival = contact.view.facts & HF_SITE_STRANGER || contact.view.site.role == HF_SITE_SERVES;
     json_t *warning =
-        hf_warning(list, HF_WARNING_SITE_UNHEARD,
-                   "%s is waiting for the other site (%s) to confirm that it was not promoted "
-                   "while this site was down",
-                   name, hf_other_site_addresses(state, primary).text);
+        rival ? hf_warning(list, HF_WARNING_SITE_UNHEARD,
+                           "%s does not start, because the other site (%s) accepts writes", name,
+                           hf_other_site_addresses(state, primary).text)
+              : hf_warning(
+                    list, HF_WARNING_SITE_UNHEARD,
+                    "%s is waiting for the other site (%s) to confirm that it was not promoted "
+                    "while this site was down",
+                    name, hf_other_site_addresses(state, primary).text);
     about(state, primary, warning, unheard_hint(&own, &contact.view, name));
     if (detail[0])
         (void)json_object_set_new(warning, "detail", hf_control_text(detail));
