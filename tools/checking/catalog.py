@@ -71,7 +71,7 @@ def unit(full: bool) -> Iterator[Job]:
 
 def without_cluster(server: str) -> Iterator[Job]:
     """The tests of the module, of restores and of logical replication, with another PostgreSQL version."""
-    bindir, prepare = f"/var/cache/holdfast-engines/{server}/bin", ("tools/install-engine", server)
+    bindir, prepare = f"/var/cache/holdfast-engines/{server}/bin", install(server)
     yield Job(f"engine-versions/{server}/module", ["test/postgresql/test_module.py", bindir], prepare=prepare)
     programs = [str(BUILD / path) for path in ("src/cli/holdfast", "src/ship/holdfast-ship")]
     yield Job(f"engine-versions/{server}/restore", ["test/postgresql/test_restore.py", *programs, bindir],
@@ -113,9 +113,9 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield replace(in_lab("demo/replicated", "native", "demo/run", "--check", *replicated, alone=True), counted=False)
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
-                  prepare=("tools/deb", packages), reads=EVERYTHING)
+                  prepare=[("tools/deb", packages)], reads=EVERYTHING)
     rpms = str(BUILD.with_name(BUILD.name + "-rpm"))
-    yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms), reads=EVERYTHING)
+    yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=[("tools/rpm", rpms)], reads=EVERYTHING)
 
 
 def select(found: list[Job], selectors: list[str]) -> list[Job]:
@@ -141,6 +141,6 @@ def jobs(full: bool, selectors: list[str]) -> list[Job]:
     if "nvme" in selectors:         # Only on request: it downloads an emulator and two kernels.
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
                          targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},
-                         prepare=("tools/install-packages", "test/nvme/packages")))
+                         prepare=[("tools/install-packages", "test/nvme/packages")]))
     # Only a few labs and one host test can run at a time, so they start first. The other jobs fill the gaps.
     return sorted(select(found, selectors), key=lambda job: ("kernels", "host", "native", "").index(job.needs))

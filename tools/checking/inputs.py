@@ -110,7 +110,7 @@ class Checkout:
         return path in self.files and not path.startswith(NOT_FOLLOWED) and not path.endswith((".txt", ".md"))
 
     def used_by(self, job: Job) -> set[str]:
-        words = WORD.findall(" ".join([*job.argv, *job.prepare]))
+        words = WORD.findall(" ".join([*job.argv, *map(" ".join, job.prepare)]))
         arguments = [os.path.relpath(job.cwd / word, self.root) for word in words if "/" in word]
         paths = [*arguments, *job.reads]
         paths += {os.path.dirname(path) for path in arguments if self._is_test(path)}

@@ -8,6 +8,8 @@ SOURCE = Path(__file__).resolve().parents[2]
 CORES = len(os.sched_getaffinity(0))
 SLOTS = 2 * CORES       # Most tests wait more than they compute.
 
+Command = tuple[str, ...]
+
 
 @dataclass
 class Job:
@@ -21,7 +23,7 @@ class Job:
     counted: bool = False           # The output names each test and ends with `N passed, N failed`.
     tests: list[str] = field(default_factory=list)          # Tests that must appear in that output.
     targets: dict[Path, list[str]] = field(default_factory=dict)    # What to compile first, by build directory.
-    prepare: tuple[str, ...] = ()   # A further build command. The job itself reports if its product is missing.
+    prepare: list[Command] = field(default_factory=list)    # Further builds. The job reports a missing product.
     reads: list[str] = field(default_factory=list)          # Files, directories and patterns; see inputs.py.
 
     @property

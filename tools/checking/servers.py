@@ -1,14 +1,11 @@
 """What a scenario needs beside the product and the host's packages: other servers, releases and systemd nodes."""
 
 import re
-import shlex
 from collections.abc import Iterable
 from fnmatch import fnmatch
 
 from .builds import BUILD
-from .job import SOURCE
-
-Command = tuple[str, ...]
+from .job import SOURCE, Command
 
 # Server: patterns of the scenarios that use it. The scenarios in engine_versions*.py have the server in their name.
 SERVERS = {
@@ -24,8 +21,6 @@ SERVERS = {
     "mysql-8.4": "*mysql*",
     "minio": "bucket_* replicated_production systemd_tutorial systemd_ansible_production release_*_encrypted_*",
 }
-# Runs each argument as a command. A skip (77) does not prevent the later commands.
-RUN_ALL = 'for one; do eval "$one" || { status=$?; [ $status = 77 ] || exit $status; }; done'
 
 
 def servers_of(file: str, test: str) -> list[str]:
@@ -43,18 +38,12 @@ def builds_of(file: str) -> list[Command]:
     return commands + [("tools/released", str(BUILD), commit) for commit in re.findall(r'(?m)^RELEASE = "(\w+)"', text)]
 
 
-def combine(commands: Iterable[Command]) -> Command:
-    """One command for Job.prepare. It is empty if there is nothing to do."""
-    lines = sorted(set(map(shlex.join, commands)))
-    return ("sh", "-c", RUN_ALL, "sh", *lines) if lines else ()
+def install(*servers: str) -> list[Command]:
+    """The commands that install servers."""
+    return [("tools/install-engine", server) for server in servers]
 
 
-def install(*servers: str) -> Command:
-    """The command that installs servers."""
-    return combine(("tools/install-engine", server) for server in servers)
-
-
-def preparation_of(scenarios: Iterable[tuple[str, str]]) -> Command:
-    """The command that prepares everything for these scenarios, each given as (file, test)."""
-    return combine(command for file, test in scenarios for command in (
-        *(("tools/install-engine", server) for server in servers_of(file, test)), *builds_of(file)))
+def preparation_of(scenarios: Iterable[tuple[str, str]]) -> list[Command]:
+    """The commands that prepare everything for these scenarios, each given as (file, test)."""
+    return sorted({command for file, test in scenarios
+                   for command in install(*servers_of(file, test)) + builds_of(file)})

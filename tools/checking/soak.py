@@ -57,7 +57,7 @@ def _job(name: str, setup: str, *arguments: str) -> Job:
     engine, storage, *flags = setup.split("/")
     job = in_lab(f"soak/{name}", "native", "drill/soak", "--engine", engine, "--storage", storage,
                  *(f"--{flag}" for flag in flags), "--tolerant", "--keep-going", *arguments)
-    return replace(job, prepare=install("mysql-8.4") if engine == "mysql" else ())
+    return replace(job, prepare=install("mysql-8.4") if engine == "mysql" else [])
 
 
 def _fixed(name: str, setup: str, draws: tuple[str, ...]) -> Job:
