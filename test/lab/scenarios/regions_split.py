@@ -152,7 +152,7 @@ def test_regions_contact_of_a_replica_is_enough(world):
     def is_refused(node):
         return "other-site-serves" in east.attempt(node, "promote", f"orders@{node}", "--dry-run", "--json").out
     east.wait(lambda: is_refused(primary), "the superseded site cannot be promoted beside its successor")
-    world.lab[primary].power_off()
+    world.lab.power_off(primary)
     east.wait_members(2)
     east.wait(lambda: is_refused(east.any_member()), "the refusal does not need the former primary's node")
 
