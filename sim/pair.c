@@ -220,6 +220,11 @@ void sim_pair_serve(struct sim_world *world, uint16_t i)
     own->writer = own->family.member[i].writer;
     if (!own->family.site.newest)
         return;
+    /* As in standby.c: a former leader that still runs receives rows that no promotion covers. */
+    for (uint16_t k = 1; k < (uint16_t)own->family.count; k++) {
+        if (k != i && server_of(own, k)->site.leads && world->node[k - 1].real[k].engine)
+            own->family.doubted |= (uint8_t)sim_bit(k);
+    }
     bool accepted = own->family.site.chosen_us || other->family.site.chosen_us;
     if (!accepted && !sim_log_within(&other->family.acknowledged, log))
         sim_violation(world, "I2: a site takes over with %u of %u acknowledged rows",
