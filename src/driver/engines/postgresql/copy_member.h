@@ -85,6 +85,9 @@ bool hf_postgresql_promotions_proved(struct hf_source *source);
 bool hf_source_can_reject(const struct hf_source *source);
 /* Removes the history of timelines that a stopped standby has heard of but never entered. */
 void hf_postgresql_forget_timelines(const struct hf_driver_engine *engine);
+/* The same, if the newest one branches off before the end of the local WAL. Recovery would
+ * otherwise fail, or end at that point. */
+void hf_postgresql_forget_branches(const struct hf_driver_request *request);
 /* Undoes an interrupted switch to a new timeline. The standby must have no WAL receiver. */
 void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request);
 /* Call before and after a promotion, to make the new history file unique. */

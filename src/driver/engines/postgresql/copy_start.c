@@ -501,8 +501,10 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     if (found == HF_FOUND_HALF)
         return fail(start, 0,
                     "cannot start as the primary: the replica's initial copy is incomplete");
-    if (*ret_promote)
+    if (*ret_promote) {
         (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
+        hf_postgresql_forget_branches(request);
+    }
     if (*ret_promote && hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE))
         return fail(start, 0, HF_WAL_DAMAGED_TEXT);
     return true;

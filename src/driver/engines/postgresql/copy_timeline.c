@@ -79,6 +79,19 @@ uint64_t hf_postgresql_timeline_end(const char *history, uint32_t timeline)
     return end;
 }
 
+void hf_postgresql_forget_branches(const struct hf_driver_request *request)
+{
+    struct hf_timelines own = hf_postgresql_timelines(&request->engine);
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    uint64_t segment_bytes = 0;
+    hf_strbuf_init(&history);
+    if (own.known > own.written &&
+        hf_copy_data_read(request, history_name(own.known).text, &history) >= 0 &&
+        hf_postgresql_timeline_end(history.data, own.written) <
+            hf_postgresql_wal_end(request, &segment_bytes))
+        hf_postgresql_forget_timelines(&request->engine);
+}
+
 uint32_t hf_postgresql_next_timeline(struct hf_source *source, uint32_t timeline, uint64_t position)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP history;

@@ -212,6 +212,23 @@ static void data_that_the_primary_has_lost_is_retained(void **unused)
     }
 }
 
+/* A WAL receiver fetches the history of a restored primary before it finds that it cannot follow.
+ */
+static void data_that_knows_a_later_branch_can_be_promoted(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    detach(B);
+    sql(A, LOCAL "INSERT INTO t VALUES (100)");
+    expect_sum(C, 101);
+    crash(C);
+    crash(A);
+    promote(B, 0);
+    crash(B);
+    SHELL("cp -p %s/pg_wal/00000002.history %s/pg_wal", data(B), data(C));
+    assert_int_equal(sum_as_primary(C), 101);
+}
+
 /* B's promotion is not recorded as proved, so only the cluster can justify the rewind. */
 static size_t set_aside_by_standby(bool forked)
 {
@@ -333,6 +350,7 @@ static int tests(void)
         TEST(a_rewind_needs_the_first_segment_of_the_new_timeline),
         TEST(a_rewind_keeps_the_unarchived_wal_that_it_replays),
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
+        TEST(data_that_knows_a_later_branch_can_be_promoted),
         TEST(a_standby_is_not_rewound_on_an_old_order),
         TEST(a_standby_repeats_the_proof_for_another_timeline),
         TEST(a_standby_is_rewound_with_the_proof_of_its_cluster),
