@@ -174,7 +174,8 @@ json_t *hf_promote_site(struct hf_copy_ask *ask)
 json_t *hf_promote_choose_member(struct hf_copy_ask *ask)
 {
     uint16_t i = root_of(ask)->standby ? hf_other_site_candidate(ask->input, ask->i) : ask->leader;
-    if (hf_json_bool(hf_other_site_view(ask->input, ask->i), "source_serves")) {
+    if (hf_json_bool(hf_other_site_view(ask->input, ask->i), "source_serves") ||
+        hf_json_bool(hf_other_site_successor(ask->input, ask->i), "serves")) {
         ask->settles = true;
         return refuse_second_primary(ask);
     }

@@ -98,7 +98,8 @@ uint16_t hf_other_site_watcher(const struct hf_state *state, uint16_t instance)
 {
     uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(state, instance);
     const struct hf_instance_state *lead = &state->instances[leader];
-    if (lead->copy.role != HF_COPY_KEPT || lead->reason.code != HF_REASON_OTHER_SITE_SERVES)
+    if (lead->copy.role != HF_COPY_KEPT ||
+        !state->spec.instances[hf_copy_root(state, instance)].copies.site[0])
         return HF_INSTANCE_NONE;
     if (can_watch(state, leader))
         return leader;
@@ -285,6 +286,17 @@ static void say_retained(const struct hf_state *state, uint16_t member, struct h
                    state->spec.instances[hf_copy_root(state, member)].name, why);
 }
 
+static const char *first_step(const struct hf_status_input *input, uint16_t retained)
+{
+    uint16_t code = input->state->instances[retained].reason.code;
+    if (code == HF_REASON_COPY_FOREIGN)
+        return "If the other site was upgraded, first set the same engine.version here. ";
+    return code == HF_REASON_OTHER_SITE_SERVES &&
+                   !hf_json_bool(hf_other_site_successor(input, retained), "serves")
+               ? "If the other site was not promoted, promote this one again to keep every commit. "
+               : "";
+}
+
 bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t group,
                                    struct hf_strbuf *text, struct hf_strbuf *hint)
 {
@@ -311,12 +323,11 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
     if (automatic)
         return false;
     if (retained != HF_INSTANCE_NONE)
-        hf_strbuf_addf(hint,
-                       "If the other site was not promoted, promote this one again to keep every "
-                       "commit. Save any commits that "
-                       "the other site lacks (docs/how-to/retained-data.md). To discard them and "
-                       "replicate from that site, run: holdfast recopy %s",
-                       name);
+        hf_strbuf_addf(
+            hint,
+            "%sSave any commits that the other site lacks (docs/how-to/retained-data.md). To "
+            "discard them and replicate from that site, run: holdfast recopy %s",
+            first_step(input, retained), name);
     else
         hf_strbuf_addf(hint,
                        "Start or repair a member that has no delay. For details, run: "

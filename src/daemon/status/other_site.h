@@ -45,7 +45,7 @@ struct hf_site_contact hf_other_site_contact_of(const struct hf_status_input *in
 
 /* What a superseded site sees of the other one (daemon/modules/superseded), or NULL. */
 const json_t *hf_other_site_successor(const struct hf_status_input *input, uint16_t instance);
-/* The member of a superseded site whose last node reports that, or HF_INSTANCE_NONE. */
+/* The member of a site with retained data whose last node reports that, or HF_INSTANCE_NONE. */
 uint16_t hf_other_site_watcher(const struct hf_state *state, uint16_t instance);
 
 /* Whether the other site answers, but does not connect here although its version would. */

@@ -332,6 +332,8 @@ def test_regions_restore_and_upgrade(world):
         raise unittest.SkipTest(f"{NEW_VERSION} is not installed")
     east.holdfast("upgrade", "orders", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--yes")
     west.wait_retained()
+    west.wait(lambda: "other-site-serves" in west.attempt("db4", "promote", "orders@db4", "--dry-run", "--json").out,
+              "the old data is not promoted beside the upgraded primary")
     world.configure(west, backups=True, engine=f", version: 17, bindir: {NEW_VERSION}/bin")
     west.holdfast("recopy", "orders", "--yes")
     _mark(east, east.wait_primary(), west, "upgraded")

@@ -172,6 +172,8 @@ def test_site_follows_an_upgrade(world):
     expect(world.cluster.attempt(THERE, *upgrade).rc == REFUSED, "a standby is not upgraded")
     world.cluster.run(HERE, *upgrade, timeout=5 * SOON_S)
     _wait(world, THERE, "kept", "offline")
+    wait_until(lambda: refusal(world, THERE, "promote", instance="orders") == "other-site-serves", SOON_S,
+               "the old data is not promoted beside the upgraded primary")
     text = world.in_node(THERE, ["cat", YAML_IN_NODE]).out
     world.cluster.apply(text.replace("engine: {", f"engine: {{version: 17, bindir: {NEW_VERSION}/bin, "), THERE)
     world.cluster.run(THERE, "recopy", "orders", "--yes")

@@ -1,7 +1,7 @@
 /*
- * superseded.c - watches the other site for a primary that it has replaced.
+ * superseded.c - watches the other site while this site's leader is stopped with retained data.
  *
- * A worker runs on the primary's last node, or on a replica's while that is down. The node report
+ * A worker runs on the leader's last node, or on a replica's while that is down. The node report
  * gets "superseded": {MEMBER: {"serves", "text"}}. The text names the WAL that the other site
  * lacks. It is empty on shared disks, which are not mounted by then.
  */
