@@ -109,6 +109,10 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
         return end_of_retention(state, root, leader);
     if (primary_site)
         return runs(now) || !now->wanted || hf_gave_up(now) ? not_demoted(follow, state) : NULL;
+    /* The offer outlasts the failure of this server or its node. */
+    bool offers = follow->hands_over && state->instances[root].copy.offered;
+    if (offers && input->wall_ms < now->since_ms + ANSWER_MS)
+        return NULL;
     if (!runs(now) || hf_copy_is_vacant(state, root))
         return failure_of(follow, input, leader);
     if (!follow->hands_over)
@@ -116,8 +120,8 @@ json_t *hf_follow_demote_end(const struct hf_control_follow *follow,
                     json_sprintf("%s is now a read-only replica of the other site. Next, run at "
                                  "that site: holdfast promote %s",
                                  name, state->spec.instances[root].name));
-    if (state->instances[root].copy.offered)
-        return input->wall_ms < now->since_ms + ANSWER_MS ? NULL : not_taken_over(state, leader);
+    if (offers)
+        return not_taken_over(state, leader);
     return done(state, leader,
                 json_sprintf("%s switched over to the other site (%s), which now accepts writes; "
                              "this site is its read-only replica",

@@ -293,6 +293,11 @@ static void a_switchover_ends_when_the_other_site_serves(void **unused)
     expect_text(end_of(&follow), "text", "is not known to accept writes");
     state->instances[slot(DB1)].since_ms = input.wall_ms - 29000;
     assert_null(end_of(&follow));
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
+        state->instances[slot(n)].phase = HF_STRANDED;
+    assert_null(end_of(&follow));
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
+        state->instances[slot(n)].phase = HF_ONLINE;
     TELL(DB1, .streams = true, .source_rests = true, .rested_ms = input.wall_ms, .position = 1000,
          .source_position = 1000);
     assert_non_null(strstr(advice("no-primary", "text"), "the switchover of orders is waiting"));
