@@ -143,9 +143,9 @@ static void warn_locked_out(const struct hf_status_input *input, json_t *list, u
                             : "other site is running, does not replicate",
                      contact->failure),
           former
-              ? json_string(
-                    "Copy the file in replicas.credentials to the nodes of that site. It then "
-                    "learns of the promotion and stops.")
+              ? json_string("Correct that error, for example by copying the file in "
+                            "replicas.credentials to the nodes of that site. It then "
+                            "learns of the promotion and stops.")
               : json_sprintf("Run `holdfast status` at the other site. If it is still a standby, "
                              "correct the login. If it was promoted, run here: holdfast offline %s",
                              name_of(state, leader)));

@@ -175,7 +175,8 @@ static bool ask_peer(struct watch *watch, unsigned k, uint64_t now_ms)
     hf_connection_close(&peer->former);
     peer->asked = true;
     peer->answers = answer == HF_ANSWER_YES;
-    peer->rejects = !peer->answers && source->refuses && source->conninfo[0];
+    peer->rejects = !peer->answers && source->conninfo[0] &&
+                    (source->refuses || strstr(source->text, HF_SERVER_FULL ":"));
     peer->answer = answer_of(source);
     peer->system = source->system;
     peer->next_ms = peer->login_ms
