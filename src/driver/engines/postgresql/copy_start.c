@@ -227,6 +227,14 @@ static bool measure(struct start *start)
     if (!is_on_its_disk(start) || !wait_for_source(start, true))
         return false;
     start->version = PQserverVersion(start->source.connection.pg) / 10000;
+    if (request->copy.leads && request->engine.version &&
+        request->engine.version != (unsigned)start->version) {
+        hf_error_set(&start->error,
+                     "cannot copy the other site, which runs PostgreSQL %d; set engine.version, "
+                     "and any engine.bindir, to that version",
+                     start->version);
+        return fail(start, 0, start->error.text);
+    }
     start->from_unmanaged = hf_site_is_unmanaged(&start->source);
     start->wal = wal_directory(start);
     json_auto_t *sizes = json_object();

@@ -161,6 +161,19 @@ static void a_diverged_standby_accepts_an_offer(void **unused)
     assert_int_equal(sql(C, "SELECT sum(n) FROM t"), 3);
 }
 
+static void another_major_version_is_not_copied(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    crash(B);
+    link_file(B);
+    lead(B, members[A].address);
+    members[B].engine.version++;
+    assert_false(try_start(B, HF_DATA_DISCARD));
+    assert_non_null(strstr(last.text, "set engine.version"));
+    assert_false(was_copied(B));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -171,6 +184,7 @@ static int tests(void)
         TEST(a_restarted_standby_knows_the_age_of_its_data),
         TEST(a_leader_that_shuts_down_is_asked_again),
         TEST(a_superseded_primary_reports_its_extra_wal),
+        TEST(another_major_version_is_not_copied),
         TEST(a_diverged_standby_accepts_an_offer),
     };
     assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
