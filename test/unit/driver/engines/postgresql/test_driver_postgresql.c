@@ -460,6 +460,7 @@ static void test_port_of_another_program(void **state)
     char expected[160];
     (void)state;
     int other = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(other, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
     assert_int_equal(bind(other, (struct sockaddr *)&any, sizeof(any)), 0);
     assert_int_equal(listen(other, 1), 0);
     struct server_start start = server_start(&request);
