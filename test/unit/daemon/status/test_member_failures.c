@@ -302,8 +302,8 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
                         json_integer(HF_COPY_PRIMARY));
     assert_string_equal(str(member("db3"), "state"), "streaming");
     assert_non_null(strstr(advice("commits-wait", "text"), "catching up"));
-    assert_string_equal(advice("commits-wait", "command"),
-                        "holdfast offline orders@db3 --yes --no-wait");
+    assert_string_equal(advice("commits-wait", "command"), "");
+    assert_non_null(strstr(advice("commits-wait", "hint"), "Wait: orders@db3 is catching up"));
     assert_int_equal(hf_json_int(last(), "outage_ms"), 0);
     decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
