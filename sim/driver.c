@@ -184,6 +184,8 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
             effect = sim_chance(&world->rng, 500) ? answer - 1 : SIM_NEVER;
     }
     uint64_t queued = sim_inspect_queued(world, pending); /* its deadline begins with its worker */
+    if (action->step == HF_STEP_ENGINE_START && sim_is_member(world, action->instance))
+        queued += world->family->member[action->instance].start_us; /* progress extends that too */
     if (effect == SIM_NEVER || (blind && action->step != HF_STEP_INSPECT))
         pending->effect_done = true;
     else

@@ -171,6 +171,7 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_log told = family->member[i].log;
     sim_log_cut(&told, server->pending);
     server->pending = 0;
+    family->acknowledgements++;
     sim_note_acknowledged(family, &told);
     if (server->term < family->excused || sim_log_within(&told, &family->acknowledged))
         return;
@@ -263,6 +264,7 @@ void sim_family_tick(struct sim_world *world)
     check_safe_set(world);
     sim_retention_tick(world);
     sim_check_rows(world);
+    sim_check_assessment(world);
     if (world->family->single.enabled)
         sim_single_tick(world);
     sim_family_streams(world);

@@ -8,6 +8,7 @@
 #define HF_SIM_FAMILY_H
 
 #include "case.h"
+#include "core/assess/advice.h"
 
 #define SIM_LOG_PARTS 48u
 #define SIM_WRITERS 256u
@@ -61,6 +62,7 @@ struct sim_member {
     bool accepted;     /* a person has accepted the loss of its promotion */
     bool unmanaged;    /* it has acknowledged commits outside the cluster */
 
+    uint64_t start_us;   /* a copy or a crash recovery makes its next starts this much longer */
     uint8_t start_fault; /* enum sim_start_fault */
 };
 
@@ -147,6 +149,13 @@ struct sim_drift {
     bool excused; /* as in sim_excuse_lost_rows */
 };
 
+/* What the assessment and the clients last agreed on (check_assessment.c). */
+struct sim_audit {
+    uint64_t next_us, acknowledgements;
+    uint64_t agreed_us;
+    enum hf_commits commits;
+};
+
 struct sim_family {
     unsigned count;
     bool replicated, taken_offline, reconfigured, patching;
@@ -168,6 +177,8 @@ struct sim_family {
     struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
     struct sim_log acknowledged;
     uint64_t commits;
+    uint64_t acknowledgements; /* includes those of a primary that was given up */
+    struct sim_audit audit;
     uint16_t writers;
     uint32_t term, excused; /* servers of a term below excused were given up by a person */
     bool site_serves, site_cut;
@@ -210,6 +221,11 @@ void sim_check_stored_rules(struct sim_world *world);
 void sim_note_acknowledged(struct sim_family *family, const struct sim_log *log);
 /* The member is about to be rewound or rebuilt without an administrator's command. */
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
+
+/* check_assessment.c */
+/* What `status` on that node would conclude. */
+struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n);
+void sim_check_assessment(struct sim_world *world);
 
 /* check_rows.c */
 void sim_check_rows(struct sim_world *world);

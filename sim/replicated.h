@@ -137,8 +137,8 @@ unsigned sim_single_ack(struct sim_world *world);
 extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
     sim_partial_separate_stories[], sim_zone_stories[];
 
-/* replicated_drift.c */
-extern const struct sim_story sim_drift_stories[];
+/* replicated_drift.c and replicated_advice.c */
+extern const struct sim_story sim_drift_stories[], sim_advice_stories[];
 
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];

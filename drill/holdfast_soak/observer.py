@@ -38,7 +38,8 @@ def _reached(status: Status) -> Iterator[Reached]:
 
 def sample_of(node: str, status: Status) -> Sample:
     health, warnings = status["instances"][0]["health"], status["warnings"]
-    return Sample(status["time_ms"] / 1000, node, health["available"], health["code"],
+    return Sample(status["time_ms"] / 1000, node, None if health.get("unknown") else health["available"],
+                  health["code"],
                   tuple(warning["command"] for warning in warnings if "command" in warning), tuple(_reached(status)),
                   any(warning["code"] == "node-awaited" for warning in warnings))
 

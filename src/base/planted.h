@@ -229,6 +229,9 @@
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
     X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
     X(SITE_REPLICAS_STAY, 0, "replicas keep a superseded primary in failsafe mode")                \
+    X(GREEN_WITHOUT_EVIDENCE, 0, "a primary counts as serving although its node has not reported") \
+    X(ADVICE_STOPS_REPAIR, 0, "the advice is to stop the replica that is being rebuilt")           \
+    X(ADVICE_ENDS_ELECTION, 0, "the advice is to promote while a voter recovers")                  \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

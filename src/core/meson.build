@@ -92,6 +92,7 @@ core_sources = files(
   'witness.c',
   'witness_state.c',
 )
+subdir('assess')
 subdir('operation')
 subdir('replication')
 subdir('place')

@@ -109,6 +109,17 @@ static struct hf_head head_of(const struct hf_event_request *request)
     return head;
 }
 
+/* `offline --force` releases the commits even if the replica is offline already. */
+bool hf_request_would_act(const struct hf_core *core, const struct hf_event_request *request)
+{
+    struct hf_head head = head_of(request);
+    if (check_now(core, request).code != HF_REASON_NONE)
+        return false;
+    uint8_t type = hf_request_foresee(core, &head);
+    return type == HF_CHANGE_NOTED ? request->force && request->verb == HF_VERB_OFFLINE
+                                   : type != HF_CHANGE_REFUSED;
+}
+
 void hf_request_event(struct hf_core *core, const struct hf_event_request *request)
 {
     HF_ASSERT(request->id != 0 && !find_waiting(core, request->id));

@@ -208,6 +208,18 @@ static const char *failover_obstacle(const json_t *data, const json_t *instance)
     return hf_json_text(instance, "next")[0] || displaces ? NULL : "no failover";
 }
 
+/* A server can run without serving its clients. */
+static const char *availability(const json_t *instance)
+{
+    const json_t *health = json_object_get(instance, "health");
+    if (json_is_object(json_object_get(instance, "awaited")))
+        return ", owner unresponsive";
+    if (!hf_json_is(instance, "phase", "online") || !hf_json_is(health, "severity", "critical") ||
+        hf_json_bool(health, "available"))
+        return "";
+    return hf_json_bool(health, "unknown") ? ", unconfirmed" : ", unavailable";
+}
+
 static void show_instance(const json_t *data, const json_t *instance, struct hf_table *table)
 {
     int64_t now_ms = hf_json_int(data, "time_ms");
@@ -216,11 +228,10 @@ static void show_instance(const json_t *data, const json_t *instance, struct hf_
     const char *target = hf_json_text(instance, "target");
     bool standby = hf_json_bool(json_object_get(instance, "copy"), "standby");
     hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
-    (void)snprintf(
-        text, sizeof(text), "%s%s%s%s%s", hf_json_text(instance, "phase"),
-        standby ? ", standby" : "", hf_json_bool(instance, "maintenance") ? ", maintenance" : "",
-        hf_json_bool(instance, "degraded") ? ", degraded" : "",
-        json_is_object(json_object_get(instance, "awaited")) ? ", owner unresponsive" : "");
+    (void)snprintf(text, sizeof(text), "%s%s%s%s%s", hf_json_text(instance, "phase"),
+                   standby ? ", standby" : "",
+                   hf_json_bool(instance, "maintenance") ? ", maintenance" : "",
+                   hf_json_bool(instance, "degraded") ? ", degraded" : "", availability(instance));
     hf_table_cell(table, phase_colour(instance), text);
     const char *owner = hf_json_text(instance, "owner"),
                *last = hf_json_text(instance, "last_owner");

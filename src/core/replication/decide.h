@@ -110,6 +110,8 @@ bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node
 bool hf_decide_vacancy(const struct hf_replication *g);
 /* Whether enough voters are running to replace the primary. */
 bool hf_election_is_possible(const struct hf_replication *g);
+/* election.c: whether the votes of this set are enough. i is any member. */
+bool hf_votes_elect(const struct hf_state *state, uint16_t i, uint8_t set);
 bool hf_decide_election(const struct hf_replication *g);
 
 /* switchover.c; i is a replicated instance or one of its members. */

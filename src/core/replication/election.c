@@ -119,9 +119,16 @@ static void count_vote(struct ballot *ballot, unsigned k, bool excluded)
 }
 
 /* The former primary is enough, because it took part in every commit. */
+bool hf_votes_elect(const struct hf_state *state, uint16_t i, uint8_t set)
+{
+    struct hf_commit_rule rule = hf_rule_for_elections(state, i);
+    return (set & rule.members) >> state->instances[hf_copy_root(state, i)].copy.lead & 1 ||
+           hf_rule_is_covered(rule, set);
+}
+
 static bool is_enough(const struct ballot *ballot, unsigned set)
 {
-    return set >> ballot->g->root->lead & 1 || hf_rule_is_covered(ballot->rule, (uint8_t)set) ||
+    return hf_votes_elect(&ballot->g->core->state, ballot->g->leader, (uint8_t)set) ||
            (set && HF_PLANTED(ANY_MEMBER_ELECTED));
 }
 

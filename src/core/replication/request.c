@@ -187,7 +187,7 @@ static bool want_members(const struct hf_replication *g, const struct hf_head *h
         hf_decide_wanted(&v, head, &own);
         if (own.type != HF_CHANGE_WANTED || v.state->copy.role == HF_COPY_KEPT)
             continue;
-        if (change->type == HF_CHANGE_WANTED)
+        if (change->type == HF_CHANGE_WANTED && g->proposal) /* a dry run has none */
             hf_propose(g->proposal, change);
         *change = own;
     }

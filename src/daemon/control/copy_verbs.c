@@ -81,7 +81,7 @@ static json_t *recopy(struct hf_copy_ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
     const struct hf_instance_spec *spec = &ask->state->spec.instances[ask->i];
-    bool site = ask->i == ask->leader, needed = hf_copies_needed(ask->state, ask->i);
+    bool site = ask->i == ask->leader, needed = hf_member_is_needed(ask->state, ask->i);
     bool unheard = site && !hf_json_bool(hf_copies_now(ask->input, ask->i), "source_serves");
     if (copy->role == HF_COPY_PRIMARY)
         return hf_ask_refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
@@ -167,11 +167,11 @@ static json_t *refuse_unaccepted(struct hf_copy_ask *ask)
         (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast recopy %s --yes", ask->name);
     else if (ask->source_stopped)
         (void)snprintf(hint, sizeof(hint), "To confirm, run: holdfast promote %s%s --yes",
-                       ask->name, hf_remedy_has_majority(ask->state) ? "" : " --force");
+                       ask->name, hf_state_has_majority(ask->state) ? "" : " --force");
     else if (ask->loss.typed[0])
         (void)snprintf(hint, sizeof(hint),
                        "To accept the loss, run: holdfast promote %s%s --lose '%s'", ask->name,
-                       hf_remedy_has_majority(ask->state) ? "" : " --force", ask->loss.typed);
+                       hf_state_has_majority(ask->state) ? "" : " --force", ask->loss.typed);
     else
         (void)snprintf(hint, sizeof(hint),
                        "To promote without data loss, run: holdfast promote %s%s",
@@ -215,6 +215,7 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
                               .lead = &state->instances[leader],
                               .name = state->spec.instances[i].name,
                               .lead_name = state->spec.instances[leader].name,
+                              .assessment = hf_status_assess(input, i),
                               .site = site.text};
     hf_strbuf_init(&ask.text);
     json_t *answer = judge(&ask);

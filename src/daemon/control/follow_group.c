@@ -214,8 +214,9 @@ enum hf_drain_progress hf_follow_member_drain(const struct hf_control_follow *fo
     if (now->phase != HF_ONLINE || now->goal != HF_GOAL_RUN)
         return HF_DRAIN_PENDING;
     if (member != primary)
-        return hf_copies_needed(state, member) && !has_substitute(input, member) ? HF_DRAIN_STAYS
-                                                                                 : HF_DRAIN_PENDING;
+        return hf_member_is_needed(state, member) && !has_substitute(input, member)
+                   ? HF_DRAIN_STAYS
+                   : HF_DRAIN_PENDING;
     bool has_target = input->next && input->next(input->local_user, member) != HF_NODE_NONE;
     return has_target || replicas_are_rejoining(input, primary) ? HF_DRAIN_PENDING : HF_DRAIN_STAYS;
 }

@@ -66,10 +66,10 @@ static void say_blocked_commits(struct hf_copy_ask *ask)
         if (i == ask->i || !hf_is_member(ask->state, i) || !hf_copy_may_be_awaited(ask->state, i))
             continue;
         awaited++;
-        if (i == ask->leader || !hf_remedy_can_run(ask->state, i))
+        if (i == ask->leader || !hf_member_can_run(ask->state, i))
             continue;
         running++;
-        ahead += hf_remedy_is_ahead(ask->input, i, ask->i);
+        ahead += hf_member_is_ahead(&ask->assessment, i, ask->i);
     }
     unsigned required = ask->state->spec.instances[members[0]].copies.required;
     if (running < awaited && running < required)
@@ -90,7 +90,7 @@ static const char *former_fate(const struct hf_copy_ask *ask)
 
 static json_t *promote_unsafe(struct hf_copy_ask *ask)
 {
-    uint16_t better = hf_remedy_candidate(ask->input, ask->i);
+    uint16_t better = hf_promotion_candidate(&ask->assessment);
     hf_promote_say_loss(ask);
     hf_promote_say_condition(ask);
     ask->estimated = true;
@@ -101,10 +101,10 @@ static json_t *promote_unsafe(struct hf_copy_ask *ask)
                            : "stay stopped with their data retained");
     else
         hf_strbuf_addf(&ask->text, " %s %s.", ask->lead_name, former_fate(ask));
-    if (better != HF_INSTANCE_NONE && hf_remedy_is_lossless(ask->state, better))
+    if (better != HF_INSTANCE_NONE && hf_member_is_lossless(ask->state, better))
         hf_strbuf_addf(&ask->text, " %s is synchronized and can be promoted without data loss.",
                        ask->state->spec.instances[better].name);
-    else if (better != HF_INSTANCE_NONE && hf_remedy_is_ahead(ask->input, better, ask->i))
+    else if (better != HF_INSTANCE_NONE && hf_member_is_ahead(&ask->assessment, better, ask->i))
         hf_strbuf_addf(&ask->text, " %s has more complete data; promote that member instead.",
                        ask->state->spec.instances[better].name);
     say_blocked_commits(ask);
@@ -114,7 +114,7 @@ static json_t *promote_unsafe(struct hf_copy_ask *ask)
 static json_t *refuse_failover(const struct hf_copy_ask *ask)
 {
     uint16_t root = hf_copy_root(ask->state, ask->i);
-    uint16_t other = hf_remedy_failover_target(ask->state, root);
+    uint16_t other = hf_failover_target(&ask->assessment, root);
     char hint[HF_ERROR_TEXT_MAX];
     if (ask->state->format < HF_FORMAT_FOURTH)
         return hf_ask_refuse(ask, HF_REASON_UPGRADE_UNFINISHED, ask->i);
@@ -135,7 +135,7 @@ static json_t *refuse_failover(const struct hf_copy_ask *ask)
 
 static json_t *fail_over(struct hf_copy_ask *ask)
 {
-    uint16_t target = hf_remedy_failover_target(ask->state, ask->i);
+    uint16_t target = hf_failover_target(&ask->assessment, ask->i);
     bool any = hf_is_group(ask->state, ask->i);
     if (target == HF_INSTANCE_NONE)
         return refuse_failover(ask);
@@ -200,7 +200,7 @@ static json_t *check_switchover(struct hf_copy_ask *ask)
     ask->settles = disconnected || (lag_ms > APPLY_LAG_MAX_MS && !only_blocked);
     if (!ask->settles)
         return NULL;
-    if (disconnected && hf_remedy_failover_target(ask->state, ask->i) == ask->i) {
+    if (disconnected && hf_failover_target(&ask->assessment, ask->i) == ask->i) {
         if (ask->request->force)
             return fail_over(ask);
         (void)snprintf(
@@ -375,7 +375,7 @@ static json_t *promote(struct hf_copy_ask *ask)
         return refusal;
     if (standby || copy->role == HF_COPY_PRIMARY)
         return hf_promote_site(ask);
-    if (!hf_remedy_is_lossless(ask->state, ask->i))
+    if (!hf_member_is_lossless(ask->state, ask->i))
         return serves ? hf_ask_refuse(ask, HF_REASON_SOURCE_SERVES, ask->leader)
                       : promote_unsafe(ask);
     hf_copies_loss(ask->input, ask->i, &ask->loss);
@@ -398,7 +398,7 @@ static json_t *promote(struct hf_copy_ask *ask)
         ask->lead_name, json_array_size(caveats) ? "" : ": nothing is lost", ask->lead_name,
         serves ? "will stop first, which disconnects its clients, and will then become a replica"
                : former_fate(ask));
-    if (ask->request->force && !hf_remedy_has_majority(ask->state))
+    if (ask->request->force && !hf_state_has_majority(ask->state))
         hf_strbuf_add(
             &ask->text,
             " The replica's synchronized state is known only from the nodes that are up. If they "
@@ -412,7 +412,7 @@ static bool wants_failover(const struct hf_copy_ask *ask)
     if (!ask->request->failover ||
         (ask->i == ask->leader && ask->i != hf_copy_root(ask->state, ask->i)))
         return false;
-    return primary_serves(ask) || hf_remedy_failover_target(ask->state, ask->i) != HF_INSTANCE_NONE;
+    return primary_serves(ask) || hf_failover_target(&ask->assessment, ask->i) != HF_INSTANCE_NONE;
 }
 
 static json_t *refuse_group(struct hf_copy_ask *ask)

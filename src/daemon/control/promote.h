@@ -19,10 +19,11 @@ struct hf_copy_ask {
     struct hf_strbuf text; /* what it would do */
     struct hf_loss loss;   /* typed: what has to be said back; "" = nothing */
     bool swaps_sites;      /* without a loss, which the core cannot know */
-    bool settles;          /* in a moment the other site may be heard otherwise */
-    uint64_t rested_ms;    /* of a swap: the other site said then that it takes no writes */
-    bool estimated;        /* any text that covers the loss is accepted */
-    bool source_stopped;   /* the other site has shut down cleanly, and all its log is here */
+    struct hf_assessment assessment;
+    bool settles;        /* in a moment the other site may be heard otherwise */
+    uint64_t rested_ms;  /* of a swap: the other site said then that it takes no writes */
+    bool estimated;      /* any text that covers the loss is accepted */
+    bool source_stopped; /* the other site has shut down cleanly, and all its log is here */
     bool unchanged;
 };
 

@@ -142,6 +142,7 @@ void hf_modules_describe(struct hf_host *host, struct hf_status_input *ret)
 {
     *ret = (struct hf_status_input){
         .state = hf_core_state(host->core),
+        .core = host->core,
         .self = hf_core_self(host->core),
         .self_name = host->node.name,
         .wall_ms = hf_host_wall_ms(host),

@@ -114,22 +114,6 @@ unsigned hf_copies_safe(const struct hf_state *state, uint16_t i, uint16_t *ret_
     return safe;
 }
 
-static bool stays(const struct hf_state *state, uint16_t i)
-{
-    uint8_t stand = state->instances[i].copy.stand;
-    return stand == HF_STAND_NAMED || stand == HF_STAND_SAFE;
-}
-
-bool hf_copies_needed(const struct hf_state *state, uint16_t i)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned staying = 0;
-    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
-        staying += stays(state, members[k]);
-    return stays(state, i) && (staying <= state->spec.instances[members[0]].copies.required ||
-                               hf_zones_needs(state, i));
-}
-
 bool hf_copies_wanted(const struct hf_instance_state *instance)
 {
     return instance->wanted ||
@@ -404,7 +388,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
     (void)json_object_update_new(
         json, json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:o, s:b, s:I}", "since_ms",
                         (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
-                        hf_copies_needed(state, i) && !has_substitute(state, i), "required",
+                        hf_member_is_needed(state, i) && !has_substitute(state, i), "required",
                         (int)spec->required, "wanted", (int)hf_copies_to_be_safe(state, i),
                         "safe_copies", (int)hf_copies_safe(state, i, NULL), "site",
                         hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "base/strbuf.h"
+#include "core/assess/assess.h"
 #include "daemon/status/status.h"
 
 #define HF_FIGURES_AGAIN_MS 5000u /* figures that stay as they are are told again then */
@@ -38,9 +39,6 @@ const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t instance);
 /* How many of its family are safe, and the first of them, one that runs if there is one. */
 unsigned hf_copies_safe(const struct hf_state *state, uint16_t instance, uint16_t *ret_first);
-
-/* Whether copies.required is met only with this one. */
-bool hf_copies_needed(const struct hf_state *state, uint16_t instance);
 
 /* Whether a leader's server is meant to run, also while it gives way. */
 bool hf_copies_wanted(const struct hf_instance_state *instance);

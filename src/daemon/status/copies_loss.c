@@ -29,7 +29,7 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
     bool member = hf_is_member(input->state, i);
     if (member && now->stamp.refused)
         return 0;
-    if (hf_remedy_is_superseded(input->state, i))
+    if (hf_member_is_superseded(input->state, i))
         return now->copy.since_ms;
     if (now->copy.role == HF_COPY_KEPT)
         return 0;
@@ -157,7 +157,7 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
     uint16_t leader = hf_copy_leader(state, i);
     const struct hf_copy_state *lead = &state->instances[leader].copy;
     *ret = (struct hf_loss){0};
-    if (hf_remedy_is_lossless(state, i)) {
+    if (hf_member_is_lossless(state, i)) {
         if (hf_copies_tables_at_risk(input, i) && lead->role == HF_COPY_PRIMARY &&
             hf_copies_last(input, leader))
             (void)snprintf(ret->typed, sizeof(ret->typed), "rows of %s",

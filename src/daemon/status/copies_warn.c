@@ -405,7 +405,7 @@ static void warn_gives_way(const struct of *of)
 
 static void warn_promoted(const struct of *of)
 {
-    if (hf_remedy_has_majority(of->state) && !lasts(of, of->now->copy.since_ms))
+    if (hf_state_has_majority(of->state) && !lasts(of, of->now->copy.since_ms))
         return;
     since(about(of,
                 hf_warning(

@@ -19,7 +19,8 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
     const struct hf_instance_state *now = &state->instances[i];
     if (now->copy.role != HF_COPY_PRIMARY || !now->wanted || !hf_gave_up(now))
         return false;
-    uint16_t next = hf_remedy_candidate(input, i);
+    const struct hf_assessment a = hf_status_assess(input, i);
+    uint16_t next = hf_promotion_candidate(&a);
     if (next == HF_INSTANCE_NONE && !hf_remedy_any_has(input, i, HF_REMEDY_STUCK))
         return false;
     const char *name = next == HF_INSTANCE_NONE ? NULL : state->spec.instances[next].name;
@@ -29,7 +30,7 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
         hf_strbuf_add(text, "the instance is in maintenance mode");
     } else if (!name) {
         hf_strbuf_add(text, "a replica cannot apply its relay log");
-    } else if (!hf_remedy_is_lossless(state, next)) {
+    } else if (!hf_member_is_lossless(state, next)) {
         const struct hf_copy_state *copy = &state->instances[next].copy;
         hf_strbuf_addf(text, "%s might be missing acknowledged commits", name);
         if (copy->role == HF_COPY_FOLLOWS && copy->stand != HF_STAND_SAFE) {

@@ -67,16 +67,38 @@ static json_t *unanswered_note(const struct hf_status_input *input, uint16_t i)
                      "queries for the replication status get no answer");
 }
 
+/* Returns a new reference, or NULL. *ret_local: another node would not have this problem. */
+static json_t *problem_of(const struct hf_status_input *input, uint16_t i, bool *ret_local)
+{
+    uint8_t node = input->state->instances[i].owner;
+    const char *name = input->state->spec.instances[i].name;
+    json_t *note = json_object_get(note_of(input, node, "probe"), name);
+    *ret_local = !note || hf_health_refuses_clients(input, i);
+    note = note ? note : json_object_get(note_of(input, node, "disk"), name);
+    return note ? json_incref(note) : unanswered_note(input, i);
+}
+
+bool hf_health_is_faulty(const struct hf_status_input *input, uint16_t i)
+{
+    bool local = false;
+    json_auto_t *note = problem_of(input, i, &local);
+    return local && hf_code_severity(hf_json_text(note, "code")) == HF_SEVERITY_CRITICAL;
+}
+
+static bool advise_failover(const struct hf_status_input *input, uint16_t i, json_t *warning)
+{
+    const struct hf_assessment a = hf_status_assess(input, i);
+    const struct hf_advice advice = hf_advise(&a);
+    return i == a.leader && advice.verb == HF_VERB_FAILOVER &&
+           hf_remedy_set(input, warning, advice);
+}
+
 static void warn_clients(const struct hf_status_input *input, json_t *warnings, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const char *name = input->state->spec.instances[i].name;
-    const json_t *note = json_object_get(note_of(input, now->owner, "probe"), name);
-    bool disk = !note;
-    if (disk)
-        note = json_object_get(note_of(input, now->owner, "disk"), name);
-    json_auto_t *unanswered = note ? NULL : unanswered_note(input, i);
-    note = note ? note : unanswered;
+    bool local = false;
+    json_auto_t *note = problem_of(input, i, &local);
     const char *text = json_string_value(json_object_get(note, "text"));
     if (now->phase != HF_ONLINE || !text)
         return;
@@ -89,8 +111,6 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
          hf_warnings_have(warnings, HF_WARNING_COMMITS_WAIT, name)))
         return;
     const char *node = input->state->spec.nodes[now->owner].name;
-    bool local = disk || hf_warning_is(note, HF_WARNING_NOT_RESPONDING) ||
-                 hf_warning_is(note, HF_WARNING_CONNECTIONS_FAIL);
     for (size_t p = 0; p < sizeof(problems) / sizeof(problems[0]); p++) {
         if (!hf_warning_is(note, problems[p].code))
             continue;
@@ -98,8 +118,7 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
                                      problems[p].text, text[0] ? ": " : "", text);
         (void)json_object_update_new(warning, json_pack("{s:s, s:s, s:s}", "instance", name, "node",
                                                         node, "hint", problems[p].hint));
-        if (local && !hf_remedy_failover_is_due(input, i) &&
-            hf_remedy_attach_failover(input->state, i, warning))
+        if (local && advise_failover(input, i, warning))
             (void)json_object_set_new(warning, "hint",
                                       json_sprintf("%s To continue on a replica, run: %s",
                                                    problems[p].hint,

@@ -5,55 +5,16 @@
 #include "base/strbuf.h"
 #include "core/node_set.h"
 #include "core/owners.h"
-#include "core/replication/rule.h"
-#include "daemon/status/copies.h"
 #include "daemon/status/other_site.h"
-#include "daemon/status/verdict.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
-static bool enough_voters_run(const struct hf_state *state, uint16_t primary)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned running = 0;
-    for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++)
-        running |= (unsigned)(state->instances[members[k]].phase == HF_ONLINE) << k;
-    return hf_rule_is_covered(hf_rule_for_elections(state, primary), (uint8_t)running);
-}
-
-/* 0 if the member is no target. A lagging or conflicting replica loses an election, and a
- * switchover avoids a paused one. */
-static unsigned readiness(const struct hf_status_input *input, uint16_t primary, uint8_t node)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    uint64_t said = hf_json_uint(hf_copies_now(input, primary), "said");
-    for (unsigned k = 1, count = hf_copy_members(input->state, primary, members); k < count; k++) {
-        const struct hf_instance_state *one = &input->state->instances[members[k]];
-        if (one->owner != node || one->copy.stand != HF_STAND_SAFE || one->phase != HF_ONLINE ||
-            hf_health_is_locked_out(input, members[k]) ||
-            hf_json_bool(hf_copies_now(input, members[k]), "apply_stuck"))
-            continue;
-        if (said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) ||
-            hf_json_bool(hf_copies_now(input, members[k]), "apply_fails"))
-            return 1;
-        return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused") ? 2 : 3;
-    }
-    return 0;
-}
-
 static uint8_t failover_target(const struct hf_status_input *input, uint16_t primary)
 {
-    uint8_t nodes[HF_NODES_MAX], best = HF_NODE_NONE;
-    const struct hf_state *state = input->state;
-    unsigned count = hf_owners_order(state, hf_copy_root(state, primary), HF_NODE_NONE, nodes);
-    if (!enough_voters_run(state, primary))
-        return HF_NODE_NONE;
-    for (unsigned n = 0; n < count; n++) {
-        if (readiness(input, primary, nodes[n]) > readiness(input, primary, best))
-            best = nodes[n];
-    }
-    return best;
+    uint16_t successor = hf_status_assess(input, primary).successor;
+    return successor == HF_INSTANCE_NONE ? HF_NODE_NONE : input->state->instances[successor].owner;
 }
 
 uint8_t hf_status_next(const struct hf_status_input *input, uint16_t instance)

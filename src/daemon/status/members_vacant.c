@@ -10,7 +10,6 @@
 #include "daemon/words/json.h"
 
 #define ELECTION_MS 3000U /* a normal election is over by then */
-#define OVERDUE_MS 20000U /* so is one that waits for nodes to boot */
 
 static const char *node_name(const struct hf_state *state, uint16_t member)
 {
@@ -43,7 +42,7 @@ static bool explain_adoption(const struct hf_status_input *input, uint16_t group
                    spec->engine.data);
     for (unsigned k = 1, count = hf_copy_members(input->state, group, members); k < count; k++) {
         found[hf_member_holds(input, members[k])]++;
-        absent += !hf_remedy_can_run(input->state, members[k]);
+        absent += !hf_member_can_run(input->state, members[k]);
         hf_strbuf_add(text, k > 1 ? "; " : "");
         describe_directory(input, members[k], text);
     }
@@ -72,61 +71,54 @@ static bool explain_adoption(const struct hf_status_input *input, uint16_t group
     return true;
 }
 
-static bool is_overdue(const struct hf_status_input *input, uint16_t group)
-{
-    return input->wall_ms >= input->state->instances[group].takeover.noticed_ms + OVERDUE_MS;
-}
-
-/* Returns whether the members that can run are enough for an election. */
-static bool describe_votes(const struct hf_status_input *input, uint16_t group,
+static void describe_votes(const struct hf_status_input *input, const struct hf_assessment *a,
                            struct hf_strbuf *text)
 {
     const struct hf_state *state = input->state;
-    struct hf_commit_rule rule = hf_rule_for_elections(state, group);
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned count = hf_copy_members(state, group, members), available = 0, listed = 0;
-    unsigned former = state->instances[group].copy.lead;
+    struct hf_commit_rule rule = hf_rule_for_elections(state, a->leader);
+    unsigned listed = 0;
     hf_strbuf_addf(text, "An election needs the former primary on %s (%s)",
-                   node_name(state, members[former]), hf_member_state(input, members[former]));
-    for (unsigned k = 1; k < count; k++) {
-        if (!(rule.members >> k & 1))
-            continue;
-        uint64_t said = hf_json_uint(hf_copies_now(input, members[k]), "said");
-        bool voted = said & HF_SAID_DETACHED && !(said & HF_SAID_NO_REPLAY);
-        available |=
-            (unsigned)(hf_remedy_can_run(state, members[k]) && !(said & HF_SAID_NO_REPLAY) &&
-                       !hf_remedy_obstacle(input, members[k]))
-            << k;
-        if (k == former)
+                   node_name(state, a->leader), hf_member_state(input, a->leader));
+    for (unsigned k = 1; k < a->count; k++) {
+        uint16_t i = a->members[k];
+        if (!(rule.members >> k & 1) || k == a->lead)
             continue;
         if (!listed)
             hf_strbuf_addf(text, ", or %u of these replicas:", hf_rule_slack(rule) + 1U);
-        const char *cause = voted ? "" : hf_copies_amiss(input, members[k]);
-        hf_strbuf_addf(text, "%s %s (%s%s%s)", listed++ ? "," : "", node_name(state, members[k]),
-                       hf_member_state(input, members[k]), cause[0] ? ": " : "", cause);
+        bool voted =
+            (a->evidence.of[k].said & (HF_SAID_DETACHED | HF_SAID_NO_REPLAY)) == HF_SAID_DETACHED;
+        const char *cause = voted ? "" : hf_copies_amiss(input, i);
+        hf_strbuf_addf(text, "%s %s (%s%s%s)", listed++ ? "," : "", node_name(state, i),
+                       hf_member_state(input, i), cause[0] ? ": " : "", cause);
     }
-    return available >> former & 1 || hf_rule_is_covered(rule, (uint8_t)available);
 }
 
 static bool explain_election(const struct hf_status_input *input, uint16_t group,
                              struct hf_strbuf *text, struct hf_strbuf *hint)
 {
     const struct hf_state *state = input->state;
-    bool automatic = false;
+    const struct hf_assessment a = hf_status_assess(input, group);
+    const struct hf_advice advice = hf_advise(&a);
     hf_strbuf_addf(text, "%s has no primary. ", state->spec.instances[group].name);
-    if (!state->instances[group].copy.lead || !hf_rule_for_elections(state, group).members) {
+    if (!a.lead || !hf_rule_for_elections(state, group).members) {
         hf_strbuf_add(text, "No remaining member is known to have every acknowledged commit, so "
                             "none is promoted automatically");
-    } else if (describe_votes(input, group, text)) {
-        automatic = true;
-        hf_strbuf_add(hint, "The member with the newest data is promoted automatically once it has "
-                            "replayed its log and a majority of nodes has recorded the change.");
     } else {
-        hf_strbuf_add(hint, "Start or repair the missing members to avoid data loss.");
+        describe_votes(input, &a, text);
+        hf_strbuf_add(hint,
+                      a.will_elect
+                          ? "The member with the newest data is promoted automatically once it has "
+                            "replayed its log and a majority of nodes has recorded the change."
+                          : "Start or repair the missing members to avoid data loss.");
     }
-    if (!automatic || is_overdue(input, group))
+    if (!advice.waits) {
         hf_remedy_advise(input, group, hint);
-    return !automatic;
+    } else if (advice.instance != HF_INSTANCE_NONE) {
+        hf_strbuf_add(hint, " Wait: ");
+        hf_remedy_say_progress(input, advice.instance, hint);
+        hf_strbuf_add(hint, ".");
+    }
+    return !a.will_elect;
 }
 
 /* Such a group is offline although no administrator took it offline. */
@@ -165,7 +157,8 @@ void hf_warn_vacancy(const struct hf_status_input *input, json_t *list, uint16_t
         return;
     json_t *warning = hf_warning(list, HF_WARNING_NO_PRIMARY, "%s", text.data);
     hf_warning_hint(warning, hint.data);
-    if (now->copy.term && (stuck || is_overdue(input, group)))
-        hf_remedy_attach(input, group, warning);
+    const struct hf_assessment a = hf_status_assess(input, group);
+    if (!hf_operation_locking(input->state, group))
+        (void)hf_remedy_set(input, warning, hf_advise(&a));
     (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, group));
 }

@@ -7,6 +7,7 @@ status_sources = files(
   'copies_loss.c',
   'copies_warn.c',
   'copies_why.c',
+  'evidence.c',
   'examined.c',
   'engines.c',
   'failover.c',

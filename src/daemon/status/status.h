@@ -66,6 +66,7 @@ struct hf_past;
 
 struct hf_status_input {
     const struct hf_state *state;
+    const struct hf_core *core; /* NULL = only the state and the statistics are known */
     struct hf_core_view view;
     uint8_t self;
     const char *self_name; /* also known before this node has the state */

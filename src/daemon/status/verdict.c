@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -25,6 +26,7 @@ static const struct row {
 struct health {
     enum hf_severity severity;
     bool available;        /* a primary accepts commits; a replica is readable and streaming */
+    bool unknown;          /* nothing recent shows whether the primary serves */
     const json_t *warning; /* the first one of that severity, or NULL */
 };
 
@@ -107,6 +109,16 @@ static bool is_up(const struct hf_status_input *input, uint16_t i)
            (now->copy.role != HF_COPY_FOLLOWS || current || hf_copies_streaming(input, i));
 }
 
+static struct health assess(const struct hf_status_input *input, uint16_t i)
+{
+    uint8_t role = input->state->instances[i].copy.role;
+    if (!hf_status_current(input) || (role != HF_COPY_NONE && role != HF_COPY_PRIMARY))
+        return (struct health){.available = is_up(input, i), .unknown = !hf_status_current(input)};
+    enum hf_commits commits = hf_status_assess(input, i).commits;
+    return (struct health){.available = commits == HF_COMMITS_FLOW,
+                           .unknown = commits == HF_COMMITS_UNKNOWN};
+}
+
 /* A group is available if its primary is, and has the worst severity of its members. */
 static void judge_groups(const struct hf_state *state, struct verdict *verdict)
 {
@@ -115,8 +127,10 @@ static void judge_groups(const struct hf_state *state, struct verdict *verdict)
             continue;
         struct health *group = &verdict->instances[hf_copy_root(state, i)];
         (void)worsen(group, verdict->instances[i].severity, verdict->instances[i].warning);
-        if (!hf_is_replica_member(state, i) || hf_is_standby_leader(state, i))
+        if (!hf_is_replica_member(state, i) || hf_is_standby_leader(state, i)) {
             group->available = verdict->instances[i].available;
+            group->unknown = verdict->instances[i].unknown;
+        }
     }
 }
 
@@ -125,7 +139,8 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
     const struct hf_state *state = input->state;
     memset(ret, 0, sizeof(*ret));
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        ret->instances[i].available = state->spec.instances[i].name[0] && is_up(input, i);
+        if (state->spec.instances[i].name[0])
+            ret->instances[i] = assess(input, i);
     for (uint16_t i = 0; i < state->instance_end; i++) /* a replica vouches for its primary */
         if (ret->instances[i].available && !hf_status_current(input))
             ret->instances[hf_copy_leader(state, i)].available = true;
@@ -139,7 +154,7 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
         (void)worsen(&ret->instances[i], severity, warning);
         if (row_of(hf_json_text(warning, "code"))->severity == HF_SEVERITY_CRITICAL &&
             !hf_warning_is(warning, HF_WARNING_TWO_PRIMARIES)) /* this one serves */
-            ret->instances[i].available = false;
+            ret->instances[i].available = ret->instances[i].unknown = false;
     }
     /* An instance that is starting or moving has no warning, but clients cannot use it. */
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -155,8 +170,9 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
 
 static json_t *instance_json(const struct health *health)
 {
-    return json_pack("{s:s, s:b, s:O?}", "severity", words[health->severity], "available",
-                     health->available, "code", json_object_get(health->warning, "code"));
+    return json_pack("{s:s, s:b, s:b, s:O?}", "severity", words[health->severity], "available",
+                     health->available, "unknown", health->unknown && !health->available, "code",
+                     json_object_get(health->warning, "code"));
 }
 
 /* Has no free text, because the health check endpoints need no login. */
@@ -172,7 +188,10 @@ static json_t *summary(const struct hf_state *state, const struct verdict *verdi
         return json_string(hf_json_text(verdict->cluster.warning, "text"));
     if (verdict->cluster.severity == HF_SEVERITY_OK)
         return json_null();
-    return json_sprintf("%s is unavailable", state->spec.instances[verdict->down].name);
+    return json_sprintf(verdict->instances[verdict->down].unknown
+                            ? "it is not known whether %s is available"
+                            : "%s is unavailable",
+                        state->spec.instances[verdict->down].name);
 }
 
 void hf_verdict_status(const struct hf_status_input *input, json_t *status)

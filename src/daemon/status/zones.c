@@ -102,15 +102,6 @@ bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t prima
     return true;
 }
 
-uint8_t hf_zones_blocking(const struct hf_state *state, uint16_t primary, uint8_t responding)
-{
-    uint8_t awaited = hf_zones_remote(state, primary) & hf_copy_awaited(state, primary);
-    return hf_zones_mode(state, primary) == HF_CROSS_SITE_REQUIRED &&
-                   reaches_other_site(state, primary) && !(awaited & responding)
-               ? awaited
-               : 0;
-}
-
 /* A retained member is already offline, and commits would still wait for it. */
 void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_t primary)
 {

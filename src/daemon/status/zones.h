@@ -10,9 +10,6 @@
 json_t *hf_zones_rule_json(const struct hf_state *state, uint16_t i);
 /* Adds commits-one-site to the list, and returns true, if that applies to this serving primary. */
 bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t primary);
-/* The awaited remote replicas, if `cross_site: required` blocks commits because none of them is in
- * the set `responding`; otherwise 0. */
-uint8_t hf_zones_blocking(const struct hf_state *state, uint16_t primary, uint8_t responding);
 /* Replaces the hint of commits-wait with one that names every replica to take offline. */
 void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_t primary);
 

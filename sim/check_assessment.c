@@ -1,0 +1,57 @@
+/* check_assessment.c - compares the assessment of a replicated instance with its clients (I9). */
+#include "family.h"
+
+/* The replicas report a stall after HF_STALL_MS, and the cluster then needs time to act on it. */
+#define NOTICE_US (12 * SIM_S)
+
+/* In the daemon, the statistics and the health checks provide these facts. */
+static void measure(const struct sim_world *world, uint16_t i, uint64_t heard_us,
+                    struct hf_member_evidence *own)
+{
+    const struct sim_member *member = &world->family->member[i];
+    uint8_t n = (uint8_t)(i - 1);
+    own->streams = own->said & HF_SAID_PRIMARY_ANSWERS;
+    own->faulty = own->runs &&
+                  (member->hung || !sim_disk_works(world, n, i) || !sim_server_runs(world, n, i));
+    own->unpromotable = member->half;
+    own->position = sim_log_rows(&member->log);
+    own->heard_ms = sim_wall_ms(world, n) - (world->now - heard_us) / SIM_MS;
+}
+
+struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n)
+{
+    const struct hf_core *core = world->node[n].core;
+    struct hf_evidence evidence = {.wall_ms = sim_wall_ms(world, n)};
+    uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(hf_core_state(core), 0);
+    hf_evidence_collect(core, 0, &evidence);
+    for (unsigned k = 1, count = hf_copy_members(hf_core_state(core), 0, members); k < count; k++)
+        measure(world, members[k],
+                leader ? world->family->server[leader - 1][leader].kept_up_us[k] : 0,
+                &evidence.of[k]);
+    return hf_assess(hf_core_state(core), 0, &evidence);
+}
+
+/* A deposed primary can acknowledge commits until the election has ended. */
+void sim_check_assessment(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    struct sim_audit *audit = &family->audit;
+    if (!family->replicated || world->now < audit->next_us)
+        return;
+    uint8_t n = sim_member(world);
+    bool committed = family->acknowledgements != audit->acknowledgements;
+    struct hf_assessment a = {0};
+    if (n != HF_NODE_NONE)
+        a = sim_assess(world, n);
+    bool wrong = committed ? a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY
+                           : a.commits == HF_COMMITS_FLOW;
+    if (!wrong || a.commits != audit->commits)
+        audit->agreed_us = world->now;
+    audit->commits = a.commits;
+    audit->acknowledgements = family->acknowledgements;
+    audit->next_us = world->now + SIM_S;
+    if (world->now > audit->agreed_us + NOTICE_US)
+        sim_violation(world, "I9: %s finds that commits %s, but they %s (blocker %u)",
+                      sim_node_name(world, n), committed ? "have stopped" : "flow",
+                      committed ? "flow" : "have stopped", a.blocker);
+}

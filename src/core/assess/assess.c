@@ -1,0 +1,304 @@
+/* assess.c - derives the assessment from the state and the evidence. README.md has the rules. */
+#include "core/assess/assess.h"
+
+#include "core/maintenance.h"
+#include "core/node_set.h"
+#include "core/owners.h"
+#include "core/replication/decide.h"
+#include "core/replication/zones.h"
+
+#define CONNECT_MS 3000U /* a server that has started connects and reports within this time */
+#define NEEDS_REPAIR (HF_SAID_FORKED | HF_SAID_LOG_GONE)
+
+/* ---- Members ---- */
+
+bool hf_state_has_majority(const struct hf_state *state)
+{
+    uint64_t voters = hf_state_voters(state);
+    unsigned witness = hf_state_on_witness(state), up = witness;
+    for (unsigned n = 0; n < state->node_end; n++)
+        up += voters >> n & 1 && state->nodes[n].up;
+    return 2 * up > hf_count_bits(voters) + witness;
+}
+
+static bool stays(const struct hf_state *state, uint16_t i)
+{
+    uint8_t stand = state->instances[i].copy.stand;
+    return stand == HF_STAND_NAMED || stand == HF_STAND_SAFE;
+}
+
+bool hf_member_is_needed(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned staying = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
+        staying += stays(state, members[k]);
+    return stays(state, i) && (staying <= state->spec.instances[members[0]].copies.required ||
+                               hf_zones_needs(state, i));
+}
+
+bool hf_member_is_down(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    return hf_spec_is_member(spec) && !state->nodes[hf_member_node(spec)].up;
+}
+
+bool hf_member_can_run(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    bool given_up = one->phase == HF_STRANDED
+                        ? one->reason.code != HF_REASON_WAITS_ROOM
+                        : one->phase == HF_FAILED && one->owner == HF_NODE_NONE;
+    return one->wanted && !given_up && !hf_member_is_down(state, i);
+}
+
+static const struct hf_instance_state *state_of(const struct hf_assessment *a, unsigned k)
+{
+    return &a->state->instances[a->members[k]];
+}
+
+const struct hf_member_evidence *hf_assessed_member(const struct hf_assessment *a, uint16_t i)
+{
+    unsigned k = 0;
+    while (k + 1 < a->count && a->members[k] != i)
+        k++;
+    return &a->evidence.of[k];
+}
+
+uint8_t hf_assessed_as(const struct hf_assessment *a, enum hf_activity activity)
+{
+    unsigned set = 0;
+    for (unsigned k = 0; k < a->count; k++)
+        set |= (unsigned)(a->activity[k] == activity) << k;
+    return (uint8_t)set;
+}
+
+static bool is_new(const struct hf_assessment *a, unsigned k)
+{
+    return a->evidence.wall_ms < state_of(a, k)->since_ms + CONNECT_MS;
+}
+
+/* A retry follows a failed start, and a server that hangs may never stop. */
+static bool starts(const struct hf_assessment *a, unsigned k)
+{
+    const struct hf_instance_state *one = state_of(a, k);
+    if (one->copy.role != HF_COPY_FOLLOWS || !hf_member_can_run(a->state, a->members[k]) ||
+        one->reason.code == HF_REASON_RETRY || a->evidence.of[k].said & HF_SAID_BLOCKED)
+        return false;
+    return one->phase == HF_RECOVERING || is_new(a, k);
+}
+
+static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
+{
+    const struct hf_member_evidence *own = &a->evidence.of[k];
+    if (state_of(a, k)->phase != HF_ONLINE)
+        return starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_STOPPED;
+    if (own->catches_up)
+        return HF_ACTIVITY_CATCHES_UP;
+    if (!(a->evidence.of[a->lead].said & HF_SAID_SILENT(k)))
+        return HF_ACTIVITY_RESPONDS;
+    bool repaired = own->said & NEEDS_REPAIR && !hf_in_maintenance(a->state, a->leader);
+    return repaired || starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_SILENT;
+}
+
+/* ---- Elections ---- */
+
+/* 0 if the member cannot win. A lagging or conflicting replica loses an election, and a switchover
+ * avoids a paused one. */
+static unsigned readiness(const struct hf_assessment *a, unsigned k)
+{
+    const struct hf_member_evidence *own = &a->evidence.of[k];
+    if (state_of(a, k)->copy.stand != HF_STAND_SAFE || !own->runs || own->locked_out ||
+        own->unpromotable)
+        return 0;
+    if (a->evidence.of[a->lead].said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) || own->apply_fails)
+        return 1;
+    return own->said & HF_SAID_REPLAY_PAUSED ? 2 : 3;
+}
+
+static uint16_t likely_winner(const struct hf_assessment *a)
+{
+    uint8_t nodes[HF_NODES_MAX];
+    uint16_t best = HF_INSTANCE_NONE;
+    unsigned most = 0, count = hf_owners_order(a->state, a->members[0], HF_NODE_NONE, nodes);
+    for (unsigned n = 0; n < count; n++) {
+        for (unsigned k = 0; k < a->count; k++) {
+            if (state_of(a, k)->owner == nodes[n] && readiness(a, k) > most) {
+                most = readiness(a, k);
+                best = a->members[k];
+            }
+        }
+    }
+    return best;
+}
+
+static void assess_election(struct hf_assessment *a)
+{
+    unsigned running = 0, expected = 0;
+    for (unsigned k = 0; k < a->count; k++) {
+        const struct hf_member_evidence *own = &a->evidence.of[k];
+        running |= (unsigned)own->runs << k;
+        if (hf_member_can_run(a->state, a->members[k]) && !(own->said & HF_SAID_NO_REPLAY) &&
+            !own->unpromotable)
+            expected |= 1U << k;
+    }
+    a->elects = hf_votes_elect(a->state, a->leader, (uint8_t)running);
+    a->will_elect = hf_votes_elect(a->state, a->leader, (uint8_t)expected);
+    a->successor = a->elects ? likely_winner(a) : (uint16_t)HF_INSTANCE_NONE;
+}
+
+uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named)
+{
+    const struct hf_instance_state *lead = state_of(a, a->lead);
+    if (lead->copy.role != HF_COPY_PRIMARY || !lead->wanted || !a->elects ||
+        a->state->format < HF_FORMAT_FOURTH)
+        return HF_INSTANCE_NONE;
+    for (unsigned k = 0; k < a->count; k++) {
+        uint16_t i = a->members[k];
+        if (a->evidence.of[k].runs && state_of(a, k)->copy.stand == HF_STAND_SAFE &&
+            (named == i || (named == a->members[0] && hf_copy_may_vote(a->state, i))))
+            return i;
+    }
+    return HF_INSTANCE_NONE;
+}
+
+/* ---- A stalled primary ---- */
+
+/* A replica that is neither in contact nor synchronized may be the one at fault. One that fails its
+ * own test gives no verdict, but still sees a blocked port. */
+static void assess_stall(struct hf_assessment *a)
+{
+    uint16_t witness = HF_INSTANCE_NONE;
+    unsigned running = 0, stalled = 0;
+    bool unanswered = false;
+    for (unsigned k = 0; k < a->count; k++) {
+        const struct hf_member_evidence *own = &a->evidence.of[k];
+        bool votes = hf_stand_votes(state_of(a, k)->copy.stand);
+        bool answers = own->said & HF_SAID_PRIMARY_ANSWERS,
+             stalls = own->said & HF_SAID_PRIMARY_STALLED;
+        if (k == a->lead || !own->runs)
+            continue;
+        if (votes && answers && !stalls)
+            return;
+        witness = stalls && (votes || answers) ? a->members[k] : witness;
+        running |= (unsigned)votes << k;
+        stalled |= (unsigned)(votes && stalls) << k;
+        unanswered |= votes && own->unanswered;
+    }
+    a->stall_witness = witness;
+    a->stall_agreed = stalled && stalled == running;
+    a->unanswered = unanswered && witness == HF_INSTANCE_NONE;
+}
+
+bool hf_can_fail_over(const struct hf_assessment *a)
+{
+    return hf_failover_target(a, a->members[0]) != HF_INSTANCE_NONE &&
+           hf_state_has_majority(a->state) && !hf_in_maintenance(a->state, a->leader);
+}
+
+bool hf_failover_is_due(const struct hf_assessment *a)
+{
+    const struct hf_cluster_spec *cluster = &a->state->spec.cluster;
+    const struct hf_backoff *backoff = &state_of(a, 0)->copy.backoff;
+    return a->stall_agreed && a->state->spec.instances[a->leader].health.level >= HF_STALL_LEVEL &&
+           !(cluster->patience_stated && cluster->patience_ms > HF_STALL_MS) &&
+           backoff->since_ms + backoff->delay_ms < a->evidence.wall_ms + HF_STALL_MS &&
+           hf_can_fail_over(a);
+}
+
+/* ---- Commits that wait for replicas ---- */
+
+/* A primary that has started among too few nodes reports nothing, and waits for every replica that
+ * may have become synchronized. */
+static bool is_held(const struct hf_assessment *a, unsigned k)
+{
+    bool unheard = !a->evidence.of[a->lead].said && !is_new(a, a->lead) && k != a->lead &&
+                   state_of(a, k)->copy.role != HF_COPY_GROUP &&
+                   hf_copy_wanted(a->state, a->leader) &&
+                   hf_copy_may_be_awaited(a->state, a->members[k]);
+    return (state_of(a, k)->copy.stand == HF_STAND_LEAVING || unheard) &&
+           !hf_state_has_majority(a->state);
+}
+
+/* A replica that the primary is about to release does not count. */
+static void assess_waits(struct hf_assessment *a)
+{
+    const struct hf_state *state = a->state;
+    struct hf_commit_rule rule = hf_rule_for_commits(state, a->leader);
+    uint8_t responding = hf_assessed_as(a, HF_ACTIVITY_RESPONDS);
+    uint8_t remote = hf_zones_remote(state, a->leader) & rule.members;
+    if (hf_zones_mode(state, a->leader) == HF_CROSS_SITE_REQUIRED &&
+        !hf_rule_is_met(rule, (uint8_t)~remote) && !(remote & responding))
+        a->remote = remote;
+    /* Under quorum commit, commits can block although no single replica is required. */
+    bool lacks_quorum = hf_rule_slack(rule) && !hf_rule_is_met(rule, responding) &&
+                        rule.needed <= state->spec.instances[a->members[0]].copies.required;
+    unsigned required = a->remote | (lacks_quorum ? rule.members : 0U), held = 0;
+    for (unsigned k = 0; k < a->count; k++) {
+        required |= (unsigned)hf_member_is_needed(state, a->members[k]) << k;
+        held |= (unsigned)is_held(a, k) << k;
+        const struct hf_member_evidence *own = &a->evidence.of[k];
+        if (own->runs && (own->streams || is_new(a, k)) && !(own->said & HF_SAID_NO_REPLAY))
+            a->spare |= (uint8_t)(1U << k & ~(unsigned)rule.members);
+    }
+    a->required = (uint8_t)(required & ~(unsigned)responding);
+    a->held = (uint8_t)(held & ~required & ~(unsigned)responding);
+}
+
+/* The primary sends no reports, so only its replicas can vouch for it. */
+static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
+{
+    struct hf_commit_rule rule = hf_rule_for_commits(a->state, a->leader);
+    unsigned attached = 0, possible = 0;
+    for (unsigned k = 0; k < a->count; k++) {
+        const struct hf_member_evidence *own = &a->evidence.of[k];
+        attached |= (unsigned)((own->said & HF_SAID_PRIMARY_ANSWERS) != 0) << k;
+        if (state_of(a, k)->owner != HF_NODE_NONE &&
+            (own->streams || hf_member_is_down(a->state, a->members[k])))
+            possible |= 1U << k;
+    }
+    if (attached && hf_rule_is_met(rule, (uint8_t)attached))
+        return HF_COMMITS_FLOW;
+    return hf_rule_is_met(rule, (uint8_t)possible) ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
+}
+
+/* If a failover can end a stall, no replica is to blame. */
+static enum hf_blocker find_blocker(struct hf_assessment *a)
+{
+    const struct hf_instance_state *lead = state_of(a, a->lead);
+    if (lead->phase != HF_ONLINE || lead->owner == HF_NODE_NONE ||
+        (lead->copy.role != HF_COPY_PRIMARY && lead->copy.role != HF_COPY_NONE))
+        return HF_BLOCKER_NO_PRIMARY;
+    assess_stall(a);
+    if (a->stall_agreed && hf_can_fail_over(a))
+        return HF_BLOCKER_PRIMARY;
+    if (!hf_member_is_down(a->state, a->leader))
+        assess_waits(a);
+    else if (commits_by_replicas(a) == HF_COMMITS_STOPPED)
+        return HF_BLOCKER_FAILSAFE;
+    if (a->required | a->held)
+        return HF_BLOCKER_REPLICAS;
+    bool stalled = a->stall_witness != HF_INSTANCE_NONE || a->unanswered;
+    return stalled || a->evidence.of[a->lead].faulty ? HF_BLOCKER_PRIMARY : HF_BLOCKER_NONE;
+}
+
+struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
+                               const struct hf_evidence *evidence)
+{
+    struct hf_assessment a = {.state = state,
+                              .evidence = *evidence,
+                              .leader = hf_copy_leader(state, i),
+                              .lead = state->instances[hf_copy_root(state, i)].copy.lead,
+                              .stall_witness = HF_INSTANCE_NONE};
+    a.count = hf_copy_members(state, i, a.members);
+    for (unsigned k = 0; k < a.count; k++)
+        a.activity[k] = activity_of(&a, k);
+    assess_election(&a);
+    a.blocker = find_blocker(&a);
+    if (a.blocker != HF_BLOCKER_NONE)
+        a.commits = HF_COMMITS_STOPPED;
+    else if (!evidence->paused &&
+             (evidence->of[a.lead].seen || commits_by_replicas(&a) == HF_COMMITS_FLOW))
+        a.commits = HF_COMMITS_FLOW;
+    return a;
+}

@@ -1,0 +1,32 @@
+/* evidence.c - collects what the nodes have reported about an instance. */
+#include "core/assess/evidence.h"
+
+#include "base/planted.h"
+#include "core/inside.h"
+#include "core/replication/decide.h"
+#include "core/request.h"
+
+/* The last report stays in memory when its node leaves, but not when this daemon restarts. */
+static bool was_seen(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *one = &core->state.instances[i];
+    const struct hf_report *last = &core->reports[i];
+    if (one->owner == HF_NODE_NONE || !core->state.nodes[one->owner].up)
+        return false;
+    bool runs = last->phase == HF_ONLINE || last->phase == HF_RECOVERING; /* it is being adopted */
+    return (last->generation == one->generation && runs) || HF_PLANTED(GREEN_WITHOUT_EVIDENCE);
+}
+
+void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence)
+{
+    const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
+    for (unsigned k = 0; k < g.count; k++) {
+        uint16_t member = g.members[k];
+        bool primary = core->state.instances[member].copy.role == HF_COPY_PRIMARY;
+        evidence->of[k].runs = hf_member_runs(core, member);
+        evidence->of[k].seen = was_seen(core, member);
+        evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
+    }
+    evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
+    evidence->unrecorded = g.count > 1 && hf_is_unrecorded(core);
+}

@@ -1,0 +1,33 @@
+/* evidence.h - what is known about the servers of one instance, beside the cluster state. */
+#ifndef HF_CORE_ASSESS_EVIDENCE_H
+#define HF_CORE_ASSESS_EVIDENCE_H
+
+#include "core/core.h"
+
+struct hf_member_evidence {
+    /* From the reports that the decisions use. */
+    bool runs;     /* its node reports the server as online */
+    bool seen;     /* its node has done so, and its daemon may only be restarting */
+    uint64_t said; /* HF_SAID_*, under the current commit rule and primary */
+    /* From the statistics and health checks, which the caller adds. */
+    bool streams;
+    bool catches_up;   /* it receives old log, and confirms no commit yet */
+    bool unanswered;   /* a replica's new connections to the primary get no answer */
+    bool faulty;       /* a primary cannot serve, because of its own server or disk */
+    bool unpromotable; /* its data could not start as a primary */
+    bool locked_out;   /* its server rejects Holdfast's login */
+    bool apply_fails;
+    uint64_t position, received, heard_ms; /* as last reported; 0 = not known */
+};
+
+struct hf_evidence {
+    struct hf_member_evidence of[HF_MEMBERS_MAX]; /* in the order of hf_copy_members */
+    uint64_t wall_ms;
+    bool paused;     /* the leader's node is silent, and its failover delay has not expired */
+    bool unrecorded; /* too few nodes can write the cluster state */
+};
+
+/* Sets the fields that come from the core, and leaves the others. i is any member. */
+void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence);
+
+#endif

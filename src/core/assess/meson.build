@@ -1,0 +1,6 @@
+core_sources += files(
+  'advice.c',
+  'assess.c',
+  'candidate.c',
+  'evidence.c',
+)

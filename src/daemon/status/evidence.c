@@ -1,0 +1,44 @@
+/* evidence.c - adds the statistics and health checks to the core's evidence, and has it assessed.
+ */
+#include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
+#include "daemon/status/verdict.h"
+#include "daemon/words/json.h"
+
+static struct hf_member_evidence describe(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *one = &input->state->instances[i];
+    bool runs = one->phase == HF_ONLINE && !hf_member_is_down(input->state, i);
+    struct hf_member_evidence own = {
+        .runs = runs && one->wanted, .seen = runs, .faulty = hf_health_is_faulty(input, i)};
+    if (one->copy.role == HF_COPY_NONE || one->copy.role == HF_COPY_GROUP)
+        return own;
+    const json_t *now = hf_copies_now(input, i), *last = hf_copies_last(input, i);
+    own.said = hf_json_uint(now, "said") |
+               (hf_json_bool(now, "replay_paused") ? HF_SAID_REPLAY_PAUSED : 0);
+    own.streams = hf_copies_streaming(input, i);
+    own.catches_up = hf_copies_catching_up(input, i);
+    own.unanswered = hf_json_uint(now, "unanswered_ms") != 0;
+    own.unpromotable = hf_remedy_obstacle(input, i) != NULL;
+    own.locked_out = hf_health_is_locked_out(input, i);
+    own.apply_fails = hf_json_bool(now, "apply_fails");
+    own.position = hf_json_uint(last, "position");
+    own.received = hf_json_uint(last, "received");
+    own.heard_ms = hf_json_uint(last, "heard_ms");
+    return own;
+}
+
+struct hf_assessment hf_status_assess(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_state *state = input->state;
+    uint16_t members[HF_MEMBERS_MAX];
+    uint8_t node = state->instances[hf_copy_leader(state, instance)].owner;
+    struct hf_evidence evidence = {.wall_ms = input->wall_ms,
+                                   .paused = node < HF_NODES_MAX && input->awaits_ms[node],
+                                   .unrecorded = input->view.unrecorded};
+    for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++)
+        evidence.of[k] = describe(input, members[k]);
+    if (input->core)
+        hf_evidence_collect(input->core, instance, &evidence);
+    return hf_assess(state, instance, &evidence);
+}
