@@ -121,6 +121,15 @@ def test_replicated_stall_deleted_files(world):
     _postgresql(world, emptied)
 
 
+def test_replicated_stall_unreadable_files(world):
+    @contextmanager
+    def fault(node):
+        world.in_node(node, f"chmod -R 0444 {DATA}")
+        yield
+        world.in_node(node, f"chmod -R u=rwX,go= {DATA}")
+    _postgresql(world, fault)
+
+
 def test_replicated_stall_mariadb_port(world):
     _mariadb(world, lambda node: faults.port_blocked(world.lab, node, 3306))
 

@@ -143,6 +143,12 @@ bool hf_connection_found_disk_full(const struct hf_connection *connection)
            strstr(connection->text, "could not write init file");
 }
 
+/* The code also stands for a missing privilege, whose message names no file. */
+bool hf_connection_found_file_denied(const struct hf_connection *connection)
+{
+    return strcmp(connection->sqlstate, "42501") == 0 && strstr(connection->text, "global/");
+}
+
 static void keep_value(struct hf_connection *connection, const PGresult *result)
 {
     if (PQntuples(result) > 0 && PQnfields(result) > 0)

@@ -66,5 +66,7 @@ void hf_connection_rest(struct hf_connection *connection, uint64_t until_ms);
 
 /* Whether the last error means that the server's disk is full. */
 bool hf_connection_found_disk_full(const struct hf_connection *connection);
+/* Whether the server may not open a shared catalog, which every session needs. */
+bool hf_connection_found_file_denied(const struct hf_connection *connection);
 
 #endif

@@ -158,6 +158,7 @@ static enum hf_stall_cause cause_of_error(const struct hf_connection *connection
         return HF_STALL_FULL;
     bool file_missing = strcmp(connection->sqlstate, "58P01") == 0;
     return strcmp(connection->sqlstate, "57P03") == 0 ||
+                   hf_connection_found_file_denied(connection) ||
                    (file_missing && strstr(connection->text, "global/"))
                ? HF_STALL_REFUSES
                : HF_STALL_NONE;

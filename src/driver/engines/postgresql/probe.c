@@ -128,6 +128,8 @@ static enum hf_driver_status judge(const void *of)
         return HF_DRV_NO_ANSWER;
     if (hf_connection_found_disk_full(of))
         return HF_DRV_DISK_FULL;
+    if (hf_connection_found_file_denied(of))
+        return HF_DRV_UNWELL;
     if (strncmp(sqlstate, "53", 2) == 0)
         return HF_DRV_EXHAUSTED;
     return strncmp(sqlstate, "58", 2) == 0 || strncmp(sqlstate, "XX", 2) == 0 ? HF_DRV_UNWELL

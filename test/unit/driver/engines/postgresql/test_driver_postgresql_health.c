@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -63,6 +64,21 @@ static void test_probe_of_a_full_server(void **state)
     for (int i = 0; i < sessions; i++)
         PQfinish(held[i]);
     (void)server_probe_expect(&probe, HF_DRV_OK);
+    server_probe_end(&probe);
+    server_must_stop(&request);
+}
+
+static void test_probe_of_unreadable_files(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    char path[HF_DRIVER_PATH_MAX + 32];
+    (void)state;
+    (void)server_must_start(&request);
+    (void)snprintf(path, sizeof(path), "%s/global/pg_filenode.map", request.engine.data);
+    assert_int_equal(chmod(path, 0), 0);
+    struct server_probe probe = server_probe(&request);
+    assert_int_equal(server_probe_expect(&probe, HF_DRV_UNWELL).error, ECONNREFUSED);
+    assert_int_equal(chmod(path, 0600), 0);
     server_probe_end(&probe);
     server_must_stop(&request);
 }
@@ -322,6 +338,7 @@ static int tests(void)
         SERVER(test_probe_of_a_server_for_administrators_only),
         SERVER(assumption_17_reserved_connections_are_not_free),
         SERVER(assumption_17_reserved_connections_that_no_start_takes),
+        SERVER(test_probe_of_unreadable_files),
         SERVER(test_checks),
         cmocka_unit_test(test_pressure),
         cmocka_unit_test(test_work),
