@@ -97,6 +97,15 @@ static struct hf_reason why_down(const struct hf_status_input *input, uint8_t n)
     return reason;
 }
 
+static bool runs_member(const struct hf_state *state, uint8_t node)
+{
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (hf_is_member(state, i) && state->instances[i].owner == node)
+            return true;
+    }
+    return false;
+}
+
 static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t n)
 {
     const struct hf_spec *spec = &input->state->spec;
@@ -128,8 +137,12 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
     struct hf_reason reason = hf_reason_node(code, n);
     warning =
         hf_warning(list, node->quarantined ? HF_WARNING_NODE_QUARANTINED : HF_WARNING_NODE_DRAINED,
-                   "%s is %s and does not accept instances", name,
-                   node->quarantined ? "quarantined after repeated failures" : "drained");
+                   "%s is %s and does not accept instances%s", name,
+                   node->quarantined ? "quarantined after repeated failures" : "drained",
+                   node->quarantined && runs_member(input->state, n)
+                       ? "; its members of replicated instances keep running, and a failover can "
+                         "still promote them"
+                       : "");
     const struct hf_patch_run *run = &input->state->patch;
     if (!node->quarantined && hf_patch_is_open(run) && run->node == n && run->drained)
         hf_warning_hint(warning,

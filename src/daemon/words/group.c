@@ -24,7 +24,8 @@ bool hf_member_is_excused(const struct hf_state *state, uint16_t instance)
         return false;
     const struct hf_node_state *node =
         &state->nodes[hf_member_node(&state->spec.instances[instance])];
-    return !node->up || node->drained || node->quarantined;
+    return !node->up || node->drained ||
+           (node->quarantined && state->instances[instance].owner == HF_NODE_NONE);
 }
 
 /* The next change of primary shows who held the role before it. */

@@ -309,6 +309,17 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
 }
 
+static void quarantine_does_not_hide_a_missing_replica(void **unused)
+{
+    (void)unused;
+    state->spec.instances[ORDERS].copies.preferred = 2;
+    become_healthy();
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    state->nodes[DB3].quarantined = true;
+    assert_true(warns("copies-few"));
+    assert_non_null(strstr(advice("node-quarantined", "text"), "can still promote"));
+}
+
 static void watch_for(unsigned seconds, struct hf_book *book, const json_t *warnings)
 {
     static struct hf_sight sight;
@@ -412,6 +423,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_incomplete_member_is_not_promoted),
+        TEST(quarantine_does_not_hide_a_missing_replica),
         TEST(a_member_with_a_full_disk_is_not_promoted),
         TEST(a_drain_avoids_paused_replay),
         TEST(a_switchover_needs_the_failover_slots),
