@@ -296,6 +296,20 @@ void hf_instance_state_clear(struct hf_state *state, uint16_t i)
     hf_heir_ends(&state->instances[i]);
 }
 
+/* A new instance must not inherit the events of one that had its slot. They move to a free slot,
+ * which every version shows as a removed instance. The history is not part of the state's hash. */
+static void disown_history(struct hf_state *state, uint16_t i, const struct hf_spec *staged)
+{
+    uint16_t unused = HF_INSTANCES_MAX - 1;
+    while (unused > i && staged->instances[unused].name[0])
+        unused--;
+    for (uint64_t n = 0; n < state->history_count && n < HF_HISTORY_MAX; n++) {
+        struct hf_history_record *record = &state->history[n];
+        record->instance = record->instance == i ? unused : record->instance;
+        record->reason.instance = record->reason.instance == i ? unused : record->reason.instance;
+    }
+}
+
 static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_spec *staged,
                             uint64_t wall_ms)
 {
@@ -311,8 +325,10 @@ static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_
         hf_instance_state_clear(state, i);
         state->instances[i].wanted = to->online;
         state->instances[i].since_ms = wall_ms;
-        if (to->name[0])
+        if (to->name[0]) {
             state->instances[i].reason = hf_reason_make(HF_REASON_CONFIGURED);
+            disown_history(state, i, staged);
+        }
     }
     state->instances[i].excluded = 0;
     state->instances[i].retry_ms = 0;
