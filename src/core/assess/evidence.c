@@ -22,9 +22,12 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
     for (unsigned k = 0; k < g.count; k++) {
         uint16_t member = g.members[k];
-        bool primary = core->state.instances[member].copy.role == HF_COPY_PRIMARY;
+        const struct hf_copy_state *copy = &core->state.instances[member].copy;
+        bool primary = copy->role == HF_COPY_PRIMARY;
         evidence->of[k].runs = hf_member_runs(core, member);
         evidence->of[k].seen = was_seen(core, member);
+        evidence->of[k].rejoins = copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS &&
+                                  !hf_member_keeps_up(core, member);
         evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
     }
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;

@@ -6,8 +6,9 @@
 
 struct hf_member_evidence {
     /* From the reports that the decisions use. */
-    bool runs;     /* its node reports the server as online */
-    bool seen;     /* its node has done so, and its daemon may only be restarting */
+    bool runs;    /* its node reports the server as online */
+    bool seen;    /* its node has done so, and its daemon may only be restarting */
+    bool rejoins; /* it has restarted while synchronized, and a switchover to it is still refused */
     uint64_t said; /* HF_SAID_*, under the current commit rule and primary */
     /* From the statistics and health checks, which the caller adds. */
     bool streams;

@@ -116,6 +116,8 @@ bool hf_decide_election(const struct hf_replication *g);
 
 /* switchover.c; i is a replicated instance or one of its members. */
 bool hf_member_runs(const struct hf_core *core, uint16_t i);
+/* Whether the replica is close enough to its primary for a switchover. */
+bool hf_member_keeps_up(const struct hf_core *core, uint16_t i);
 struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, uint8_t node);
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i);
 struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t node,

@@ -27,7 +27,7 @@ static bool is_attached(const struct hf_core *core, uint16_t i)
            core->state.format < HF_FORMAT_FOURTH || HF_PLANTED(SWITCHOVER_UNATTACHED);
 }
 
-static bool keeps_up(const struct hf_core *core, uint16_t i)
+bool hf_member_keeps_up(const struct hf_core *core, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned k = 0, count = hf_copy_members(&core->state, i, members);
@@ -94,7 +94,8 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
         reason.code = HF_REASON_NODE_QUARANTINED;
     else if (hf_network_worse(core, reason.instance, node))
         reason.code = HF_REASON_NETWORK_BAD;
-    else if (!keeps_up(core, target) || !leaves_enough(core, target) || !hf_group_can_record(core))
+    else if (!hf_member_keeps_up(core, target) || !leaves_enough(core, target) ||
+             !hf_group_can_record(core))
         reason.code = HF_REASON_NO_REPLICA_READY;
     return reason;
 }

@@ -6,6 +6,7 @@
 #include "core/replication/zones.h"
 #include "daemon/status/commit_rule.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -61,8 +62,10 @@ static const char *replica_state(const struct hf_status_input *input, uint16_t m
     if (hf_copy_is_vacant(input->state, member) ||
         input->state->instances[leader].phase != HF_ONLINE)
         return "waiting";
-    if (hf_copies_streaming(input, member) || hf_copies_catching_up(input, member))
-        return "streaming";
+    const struct hf_assessment a = hf_status_assess(input, member);
+    const struct hf_member_evidence *own = hf_assessed_member(&a, member);
+    if (own->streams || own->catches_up)
+        return own->rejoins ? "starting" : "streaming";
     bool connects = hf_copies_just_started(input, member) || hf_copies_just_started(input, leader);
     return connects || !hf_copies_now(input, member) ? "starting" : "disconnected";
 }
