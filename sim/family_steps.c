@@ -375,7 +375,12 @@ static uint64_t of_source(struct sim_world *world, uint8_t n, uint16_t i)
         server->served_us = world->now;
     bool attached =
         answers && (family->server[m][of].connected | family->single.lingering) >> i & 1;
-    return (attached ? HF_SAID_PRIMARY_ANSWERS : 0) |
+    uint64_t unreached = 0;
+    for (unsigned k = 1; server->source && k < family->count; k++)
+        unreached |= k != i && k != server->source && family->member[k].blocked
+                         ? HF_SAID_CANNOT_REACH(k)
+                         : 0;
+    return unreached | (attached ? HF_SAID_PRIMARY_ANSWERS : 0) |
            (world->now > server->served_us + HF_STALL_MS * SIM_MS ? HF_SAID_PRIMARY_STALLED : 0);
 }
 

@@ -154,6 +154,7 @@ static const struct directed {
     {HF_PLANT_GREEN_WITHOUT_EVIDENCE, sim_replicated_stories},
     {HF_PLANT_ADVICE_STOPS_REPAIR, sim_replicated_stories},
     {HF_PLANT_ADVICE_ENDS_ELECTION, sim_replicated_stories},
+    {HF_PLANT_UNREACHED_ELECTED, sim_replicated_stories},
     {HF_PLANT_CREATED_UNSURVEYED, sim_replicated_stories},
     {HF_PLANT_FULL_PRIMARY_KEPT, sim_replicated_stories},
     {HF_PLANT_RECOPY_WITHOUT_PRIMARY, sim_replicated_stories},

@@ -112,6 +112,20 @@ static void primary_stays_off_after_a_cold_start(struct sim_world *world, unsign
     hurry(world, 30, 0);
 }
 
+/* Both replicas have the same log, because the primary writes nothing before it fails. */
+static void next_primary_is_blocked(struct sim_world *world, unsigned variant)
+{
+    uint16_t blocked = (uint16_t)(2 + variant % 2), other = (uint16_t)(3 - variant % 2);
+    world->family->member[blocked].blocked = true;
+    pass(world, 10000);
+    expect(world, sim_assess(world, 0).successor == other,
+           "the other replica is the failover target");
+    world->family->member[1].hung = true;
+    pass(world, 1000);
+    sim_power_off(world, 0);
+    expect(world, serves_after(world, 4000) == other, "the other replica is elected");
+}
+
 #define THREE .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true
 
 const struct sim_story sim_advice_stories[] = {
@@ -121,5 +135,6 @@ const struct sim_story sim_advice_stories[] = {
     {"advice when no replica returns", no_replica_returns, {THREE}},
     {"advice when the other replica is offline", other_replica_is_offline, {THREE}},
     {"the primary stays off after a cold start", primary_stays_off_after_a_cold_start, {THREE}},
+    {"the next primary's port is blocked", next_primary_is_blocked, {THREE}},
     {0},
 };

@@ -96,6 +96,9 @@ enum hf_copy_data {
 #define HF_SAID_BLOCKED HF_SAID_NO_DUMP
 /* With HF_SAID_DETACHED: it is still applying its relay log, and could yet meet a conflict. */
 #define HF_SAID_APPLYING HF_SAID_UNDELIVERED
+/* A replica cannot connect to the port of replica k. The core keeps this through an election. */
+#define HF_SAID_CANNOT_REACH(k) HF_SAID_LAGS(k)
+#define HF_SAID_CANNOT_REACH_ANY (HF_SAID_LAGS(0) * UINT8_MAX)
 /* The following reuse bits of the survey, which ends before the first primary is chosen. */
 /* With HF_SAID_DETACHED: its rows conflict with that log, so its promotion would skip changes. */
 #define HF_SAID_CONFLICT HF_SAID_HOLDS_PRIMARY

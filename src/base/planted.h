@@ -232,6 +232,7 @@
     X(GREEN_WITHOUT_EVIDENCE, 0, "a primary counts as serving although its node has not reported") \
     X(ADVICE_STOPS_REPAIR, 0, "the advice is to stop the replica that is being rebuilt")           \
     X(ADVICE_ENDS_ELECTION, 0, "the advice is to promote while a voter recovers")                  \
+    X(UNREACHED_ELECTED, 0, "an election ignores that a candidate cannot be reached")              \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

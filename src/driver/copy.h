@@ -136,6 +136,7 @@ struct hf_driver_copies {
     bool apply_fails;      /* replica: it cannot apply a transaction, and might not reconnect */
     bool apply_stuck;      /* replica: a promotion could not override that error */
     bool replay_paused;    /* replica: an administrator has paused replay */
+    uint8_t unreached;     /* set of the replicas whose port does not answer this member's node */
     bool unanswered;       /* replica: hf_stall_is_unreached; primary: the last poll timed out */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
     uint64_t prepared_ms; /* primary: age of the oldest prepared transaction; 0 = none is known */

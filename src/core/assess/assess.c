@@ -103,15 +103,30 @@ static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
 
 /* ---- Elections ---- */
 
-/* 0 if the member cannot win. A lagging or conflicting replica loses an election, and a switchover
- * avoids a paused one. */
+/* A check can be from before the member's start. One that does not stream has other warnings. */
+static uint8_t unreached_by(const struct hf_assessment *a, unsigned k)
+{
+    unsigned set = 0;
+    if (!a->evidence.of[k].streams || !hf_copy_may_vote(a->state, a->members[k]) ||
+        a->evidence.wall_ms < state_of(a, k)->since_ms + HF_STALL_MS)
+        return 0;
+    for (unsigned other = 0; other < a->count; other++) {
+        const struct hf_member_evidence *its = &a->evidence.of[other];
+        set |= (unsigned)((other == a->lead || its->streams) && its->unreached >> k & 1) << other;
+    }
+    return (uint8_t)set;
+}
+
+/* 0 if the member cannot win. A lagging, conflicting or unreachable replica loses an election, and
+ * a switchover avoids a paused one. */
 static unsigned readiness(const struct hf_assessment *a, unsigned k)
 {
     const struct hf_member_evidence *own = &a->evidence.of[k];
     if (state_of(a, k)->copy.stand != HF_STAND_SAFE || !own->runs || own->locked_out ||
         own->unpromotable)
         return 0;
-    if (a->evidence.of[a->lead].said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) || own->apply_fails)
+    if (a->evidence.of[a->lead].said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) || own->apply_fails ||
+        a->unreached_by[k] & ~(1U << a->lead))
         return 1;
     return own->said & HF_SAID_REPLAY_PAUSED ? 2 : 3;
 }
@@ -138,6 +153,7 @@ static void assess_election(struct hf_assessment *a)
     for (unsigned k = 0; k < a->count; k++) {
         const struct hf_member_evidence *own = &a->evidence.of[k];
         running |= (unsigned)own->runs << k;
+        a->unreached_by[k] = unreached_by(a, k);
         if (hf_member_can_run(a->state, a->members[k]) && !(own->said & HF_SAID_NO_REPLAY) &&
             !own->unpromotable)
             expected |= 1U << k;

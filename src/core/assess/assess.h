@@ -42,7 +42,8 @@ struct hf_assessment {
     bool stall_agreed;      /* so do all running voters, which is what deposes a primary */
     bool unanswered;        /* no replica has a verdict, but a voter cannot connect */
 
-    bool elects;        /* enough voters run to replace the primary */
+    uint8_t unreached_by[HF_MEMBERS_MAX]; /* those that could not connect to it as their primary */
+    bool elects;                          /* enough voters run to replace the primary */
     bool will_elect;    /* during a vacancy: enough of them run, or will start without a command */
     uint16_t successor; /* the likely winner of an election, or HF_INSTANCE_NONE */
 };

@@ -18,6 +18,7 @@ struct hf_member_evidence {
     bool unpromotable; /* its data could not start as a primary */
     bool locked_out;   /* its server rejects Holdfast's login */
     bool apply_fails;
+    uint8_t unreached; /* set of the replicas whose port does not answer this member's node */
     uint64_t position, received, heard_ms; /* as last reported; 0 = not known */
 };
 

@@ -77,6 +77,7 @@ struct ballot {
     uint8_t running, detached, restarted; /* sets; restarted members are also detached */
     uint8_t stuck; /* detached members that cannot apply their log: they vote, but cannot win */
     uint8_t conflicting, applying; /* HF_SAID_CONFLICT and HF_SAID_APPLYING */
+    uint8_t unreached;             /* another replica could not connect to these */
     uint8_t spares; /* detached members without a vote, which have all the log of the voters */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
@@ -94,6 +95,8 @@ static void read_report(struct ballot *ballot, unsigned k)
         ballot->conflicting |= (uint8_t)(1U << k);
     if (said & HF_SAID_APPLYING && !HF_PLANTED(ELECTED_WHILE_APPLYING))
         ballot->applying |= (uint8_t)(1U << k);
+    for (unsigned other = 1; other < g->count && !HF_PLANTED(UNREACHED_ELECTED); other++)
+        ballot->unreached |= (uint8_t)(said & HF_SAID_CANNOT_REACH(other) ? 1U << other : 0);
     ballot->position[k] = hf_member_report(g->core, g->members[k])->copy_position;
 }
 
@@ -283,7 +286,8 @@ static unsigned choose_winner(const struct ballot *ballot)
     unsigned candidates = candidates_of(ballot);
     if (candidates & ~ballot->conflicting)
         candidates &= ~(unsigned)ballot->conflicting;
-    unsigned best = best_of(ballot, candidates);
+    unsigned reached = candidates & ~(unsigned)ballot->unreached;
+    unsigned best = best_of(ballot, reached ? reached : candidates);
     for (unsigned k = 1; g->root->asked && k < g->count; k++) {
         if (candidates >> k & 1 && g->root->successor == g->members[k])
             return ballot->applying >> k & 1 ? 0 : k;
@@ -334,6 +338,8 @@ static enum hf_reason_code why_not_elected(const struct ballot *ballot, unsigned
         return HF_REASON_ELECTION_BEHIND;
     if (!has_every_commit(ballot, k) || ballot->stuck >> k & 1)
         return HF_REASON_COPY_NOT_SAFE;
+    if (ballot->unreached >> k & 1 && !(ballot->unreached >> winner & 1))
+        return HF_REASON_NETWORK_BAD;
     return winner == g->root->lead ? HF_REASON_ELECTION_FORMER : HF_REASON_ELECTION_TIED;
 }
 

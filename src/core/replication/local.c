@@ -79,6 +79,15 @@ static void say(struct hf_local *local, uint64_t said)
     local->copy.said = said;
 }
 
+/* A detached replica checks no ports, so the election uses its last result. */
+static uint64_t kept_for_election(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local_copy *copy = &core->local[i].copy;
+    bool votes = copy->role == HF_COPY_FOLLOWS && hf_copy_is_vacant(&core->state, i) &&
+                 hf_copy_leader(&core->state, i) != i;
+    return votes ? copy->said & HF_SAID_CANNOT_REACH_ANY : 0;
+}
+
 struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf_step step)
 {
     struct hf_local *local = &core->local[i];
@@ -107,7 +116,8 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.statement = hf_site_statement(&core->state, i);
         local->copy.position = local->copy.answered_ms = 0;
         /* A failback must not overlook the slots while a primary's stream restarts. */
-        say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS : 0);
+        say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS
+                                               : kept_for_election(core, i));
     }
     bool begins =
         step == HF_STEP_ENGINE_START || (step == HF_STEP_PROMOTE && may_be_outdated(core, i));
@@ -299,7 +309,8 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.answered_ms = 0;
         else if (local->copy.said & HF_SAID_PRIMARY_ANSWERS && core->now_ms > HF_CONTACT_MS)
             local->copy.answered_ms = core->now_ms - HF_CONTACT_MS;
-        say(local, with_interruption(core, i, ok && step->more ? step->found : 0));
+        say(local, with_interruption(core, i, ok && step->more ? step->found : 0) |
+                       kept_for_election(core, i));
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         if (ok && compared && step->position > local->copy.position) {
             local->copy.position = step->position;

@@ -341,6 +341,24 @@ static void warn_prepared(const struct of *of)
             "in pg_prepared_xacts, and let its transaction manager commit or roll it back.");
 }
 
+static void warn_unreachable(const struct of *of)
+{
+    const struct hf_spec *spec = &of->state->spec;
+    const struct hf_assessment a = hf_status_assess(of->input, of->i);
+    for (unsigned k = 0; k < a.count; k++) {
+        if (!a.unreached_by[k])
+            continue;
+        uint16_t other = a.members[__builtin_ctz(a.unreached_by[k])];
+        json_t *warning = hf_warning(of->list, HF_WARNING_REPLICA_UNREACHABLE,
+                                     "%s cannot connect to the database port of %s, so a failover "
+                                     "to that replica might not restore service",
+                                     hf_name_node(spec, of->state->instances[other].owner),
+                                     spec->instances[a.members[k]].name);
+        hf_warning_hint(warning, "Check the firewall and the routes between the two nodes.");
+        (void)json_object_set_new(warning, "instance", hf_json_instance(spec, a.members[k]));
+    }
+}
+
 static void warn_primary(const struct of *of)
 {
     const char *amiss = hf_copies_amiss(of->input, of->i);
@@ -357,6 +375,7 @@ static void warn_primary(const struct of *of)
     if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of) &&
         !hf_warn_one_site(of->state, of->list, of->i))
         warn_few(of);
+    warn_unreachable(of);
     warn_unprotected(of);
     warn_prepared(of);
     if (amiss[0])

@@ -22,6 +22,7 @@ static struct hf_member_evidence describe(const struct hf_status_input *input, u
     own.unpromotable = hf_remedy_obstacle(input, i) != NULL;
     own.locked_out = hf_health_is_locked_out(input, i);
     own.apply_fails = hf_json_bool(now, "apply_fails");
+    own.unreached = (uint8_t)hf_json_uint(now, "unreached");
     own.position = hf_json_uint(last, "position");
     own.received = hf_json_uint(last, "received");
     own.heard_ms = hf_json_uint(last, "heard_ms");

@@ -94,6 +94,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         put(json, "apply_lag_ms", sample->apply_lag_ms);
         (void)json_object_set_new(json, "readers_block", json_boolean(sample->readers_block));
     }
+    if (sample->unreached)
+        put(json, "unreached", sample->unreached);
     if (sample->prepared_ms)
         put(json, "prepared_ms", sample->prepared_ms);
     if (sample->apply_fails)

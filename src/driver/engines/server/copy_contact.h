@@ -15,7 +15,7 @@ struct hf_contacts {
     struct hf_credentials login;
     struct hf_process_user owner; /* of the data directory */
     uint64_t now_ms;
-    struct pollfd waits[HF_MEMBERS_MAX + 3]; /* pending checks append to these */
+    struct pollfd waits[2 * HF_MEMBERS_MAX + 3]; /* pending checks append to these */
     unsigned wait_count;
 };
 

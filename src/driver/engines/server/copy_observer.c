@@ -9,6 +9,8 @@
  * then checks the replica's port. It calls a replica silent only after testing its own port and
  * disk, because a replica that is dropped cannot take over.
  *
+ * Every member also checks the ports of the replicas, which it would need after a failover.
+ *
  * Failure mode: the thread cannot be created -> the watcher's replies pass unchanged.
  */
 #include "driver/engines/server/copy_observer.h"
@@ -25,6 +27,7 @@
 
 #define QUIET_MS (HF_CONTACT_MS / 2) /* then another sign of life is requested */
 #define PORT_MS 2000U
+#define PEER_MS 10000U
 #define KEEPALIVE_MS 3500U /* the longest silence of a working replication connection */
 #define WITHHOLD_MS 12000U /* long enough for a failover, if one is possible */
 #define TEST_VALID_MS 500U
@@ -59,6 +62,8 @@ struct observer {
     uint64_t wake_ms, login_ms;
     struct hf_contacts contacts;
     struct hf_self_test self;
+    struct hf_exchange peers[HF_MEMBERS_MAX];
+    uint8_t unreached, sent_unreached; /* as in hf_driver_copies: now; in the last reply */
 
     /* On a replica: */
     bool attached;
@@ -275,6 +280,27 @@ static bool is_primary(const struct observer *o)
     return o->contacts.request->copy.role == HF_COPY_PRIMARY;
 }
 
+/* The first check comes late, because a new stream has more urgent work. A failed check is repeated
+ * twice before it counts. */
+static void check_peers(struct observer *o)
+{
+    const struct hf_driver_copy *copy = &o->contacts.request->copy;
+    uint64_t now_ms = o->contacts.now_ms;
+    o->unreached = 0;
+    for (unsigned k = 1; k < copy->count; k++) {
+        struct hf_exchange *peer = &o->peers[k];
+        if (k == copy->self || strcmp(copy->nodes[k], copy->source) == 0)
+            continue;
+        peer->began_ms = peer->began_ms ? peer->began_ms : now_ms;
+        bool works = peer->answered_ms && !peer->unanswered_ms;
+        hf_contact_check_port(&o->contacts, peer, copy->nodes[k],
+                              now_ms >= peer->began_ms + (works ? PEER_MS : PORT_MS));
+        if (peer->unanswered_ms && now_ms >= peer->unanswered_ms + HF_STALL_MS)
+            o->unreached |= (uint8_t)(1U << k);
+        o->said |= o->unreached >> k & 1 && !is_primary(o) ? HF_SAID_CANNOT_REACH(k) : 0;
+    }
+}
+
 /* While a silent replica still appears alive, the core would drop a lagging one in its favour. */
 static uint64_t all_said(const struct observer *o)
 {
@@ -295,6 +321,7 @@ static void report(struct observer *o)
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         reply.copies.links[k] = o->replicas[k].link;
     reply.copies.unanswered = o->sent_unanswered = o->unanswered;
+    reply.copies.unreached = o->sent_unreached = o->unreached;
     if (o->send_error >= 0)
         o->send_error = o->send(o->user, &reply);
     o->reply.copies.held = 0; /* true only at the moment of the watcher's reply */
@@ -311,6 +338,7 @@ static void observe(struct observer *o)
         observe_replicas(o);
     else
         observe_primary(o);
+    check_peers(o);
 }
 
 static void *run_thread(void *argument)
@@ -320,7 +348,8 @@ static void *run_thread(void *argument)
     pthread_mutex_lock(&o->lock);
     while (!o->ends) {
         observe(o);
-        if (o->has_reply && (all_said(o) != o->sent || o->unanswered != o->sent_unanswered))
+        if (o->has_reply && (all_said(o) != o->sent || o->unanswered != o->sent_unanswered ||
+                             o->unreached != o->sent_unreached))
             report(o);
         pthread_cond_signal(&o->polled);
         pthread_mutex_unlock(&o->lock);
@@ -405,8 +434,10 @@ static void finish(struct observer *o)
     (void)eventfd_write(o->wake_fd, 1);
     if (o->runs)
         (void)pthread_join(o->thread, NULL);
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         hf_exchange_close(&o->contacts, &o->replicas[k].check);
+        hf_exchange_close(&o->contacts, &o->peers[k]);
+    }
     hf_exchange_close(&o->contacts, &o->session.exchange);
     hf_exchange_close(&o->contacts, &o->port);
     hf_self_test_close(&o->contacts, &o->self);
