@@ -563,6 +563,12 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
                     "another member");
     if (request->copy.role == HF_COPY_NONE)
         return true;
+    /* The gate would take unreadable files for someone else's, and retain the member. */
+    if (request->copy.role == HF_COPY_FOLLOWS && request->copy.made &&
+        !hf_postgresql_has_file(&request->engine, "global/pg_control") && errno == EACCES)
+        return fail(
+            &start, 0,
+            "engine.user cannot read the data directory; correct its owner and permissions");
     if (!record_evidence(&start))
         return false;
     if (request->copy.role == HF_COPY_PRIMARY)
