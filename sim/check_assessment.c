@@ -15,6 +15,7 @@ static void measure(const struct sim_world *world, uint16_t i, uint64_t heard_us
                   (member->hung || !sim_disk_works(world, n, i) || !sim_server_runs(world, n, i));
     if (world->family->server[n][i].role == HF_COPY_FOLLOWS)
         own->unreached = (uint8_t)(own->said / HF_SAID_CANNOT_REACH(0));
+    own->blocked = own->said & HF_SAID_BLOCKED;
     own->unpromotable = member->half;
     own->position = sim_log_rows(&member->log);
     own->heard_ms = sim_wall_ms(world, n) - (world->now - heard_us) / SIM_MS;

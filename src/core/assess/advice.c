@@ -181,6 +181,15 @@ static unsigned awaitable(const struct hf_assessment *a, unsigned set)
     return set;
 }
 
+/* A copy can take hours, and starting an intact replica does not disturb it. */
+static struct hf_advice await_repair(const struct hf_assessment *a, unsigned set)
+{
+    uint16_t i = first_of(a, set), offline = offline_replica(a, a->state->instances[i].since_ms);
+    bool faster = offline != HF_INSTANCE_NONE && a->state->instances[offline].copy.made &&
+                  !a->state->instances[i].copy.made && hf_state_has_majority(a->state);
+    return faster ? advise(HF_VERB_ONLINE, offline) : wait_for(i);
+}
+
 static struct hf_advice advise_on_waits(const struct hf_assessment *a)
 {
     const struct hf_state *state = a->state;
@@ -189,7 +198,7 @@ static struct hf_advice advise_on_waits(const struct hf_assessment *a)
     repairing = HF_PLANTED(ADVICE_STOPS_REPAIR) ? 0 : repairing;
     unsigned failed = (a->required | a->held) & ~repairing;
     if (!failed)
-        return wait_for(first_of(a, a->required | a->held));
+        return await_repair(a, a->required | a->held);
     /* Another replica takes the failed one's place when it has caught up. */
     unsigned confirming =
         hf_assessed_as(a, HF_ACTIVITY_RESPONDS) & hf_copy_awaited(state, a->leader);
@@ -197,7 +206,7 @@ static struct hf_advice advise_on_waits(const struct hf_assessment *a)
     unsigned coming = usable & ~confirming & (a->remote ? hf_zones_remote(state, a->leader) : ~0U);
     if (coming && hf_state_has_majority(state) &&
         hf_count_bits(usable) >= state->spec.instances[a->members[0]].copies.required)
-        return wait_for(first_of(a, coming));
+        return await_repair(a, coming);
     uint16_t replica = first_of(a, failed), retained = hf_retained_substitute(a, replica);
     if (failed & a->required && retained != HF_INSTANCE_NONE)
         return advise_on_retained(a, retained);
@@ -225,7 +234,10 @@ struct hf_advice hf_advise(const struct hf_assessment *a)
         return advise(HF_VERB_FAILOVER, hf_copy_is_replicated(state, a->leader)
                                             ? a->members[0]
                                             : hf_failover_target(a, a->members[0]));
-    return a->blocker == HF_BLOCKER_REPLICAS ? advise_on_waits(a) : no_command();
+    struct hf_advice advice = a->blocker == HF_BLOCKER_REPLICAS ? advise_on_waits(a) : no_command();
+    return advice.verb != HF_VERB_NONE && hf_in_maintenance(state, a->leader)
+               ? advise(HF_VERB_MAINTENANCE_OFF, a->members[0])
+               : advice;
 }
 
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice)

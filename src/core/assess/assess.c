@@ -7,7 +7,8 @@
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 
-#define CONNECT_MS 3000U /* a server that has started connects and reports within this time */
+#define CONNECT_MS 3000U  /* a server that has started connects and reports within this time */
+#define PREPARE_MS 10000U /* the same for each step before a rewind or a copy */
 #define NEEDS_REPAIR (HF_SAID_FORKED | HF_SAID_LOG_GONE)
 
 /* ---- Members ---- */
@@ -78,14 +79,18 @@ static bool is_new(const struct hf_assessment *a, unsigned k)
     return a->evidence.wall_ms < state_of(a, k)->since_ms + CONNECT_MS;
 }
 
-/* A retry follows a failed start, and a server that hangs may never stop. */
+/* A retry counts only while it makes progress. Any other delay counts only briefly, because a
+ * blocked start or the stop of a hung server may never end. */
 static bool starts(const struct hf_assessment *a, unsigned k)
 {
     const struct hf_instance_state *one = state_of(a, k);
-    if (one->copy.role != HF_COPY_FOLLOWS || !hf_member_can_run(a->state, a->members[k]) ||
-        one->reason.code == HF_REASON_RETRY || a->evidence.of[k].said & HF_SAID_BLOCKED)
+    const struct hf_member_evidence *own = &a->evidence.of[k];
+    if (one->copy.role != HF_COPY_FOLLOWS || !hf_member_can_run(a->state, a->members[k]))
         return false;
-    return one->phase == HF_RECOVERING || is_new(a, k);
+    if (one->reason.code == HF_REASON_RETRY)
+        return own->advances;
+    return (one->phase == HF_RECOVERING && !own->blocked) ||
+           a->evidence.wall_ms < one->since_ms + (one->copy.made ? CONNECT_MS : PREPARE_MS);
 }
 
 static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
@@ -228,10 +233,10 @@ bool hf_failover_is_due(const struct hf_assessment *a)
  * may have become synchronized. */
 static bool is_held(const struct hf_assessment *a, unsigned k)
 {
-    bool unheard = !a->evidence.of[a->lead].said && !is_new(a, a->lead) && k != a->lead &&
-                   state_of(a, k)->copy.role != HF_COPY_GROUP &&
-                   hf_copy_wanted(a->state, a->leader) &&
-                   hf_copy_may_be_awaited(a->state, a->members[k]);
+    bool unheard =
+        !a->evidence.of[a->lead].said && !a->evidence.of[a->lead].measured && !is_new(a, a->lead) &&
+        k != a->lead && state_of(a, k)->copy.role != HF_COPY_GROUP &&
+        hf_copy_wanted(a->state, a->leader) && hf_copy_may_be_awaited(a->state, a->members[k]);
     return (state_of(a, k)->copy.stand == HF_STAND_LEAVING || unheard) &&
            !hf_state_has_majority(a->state);
 }
@@ -254,7 +259,8 @@ static void assess_waits(struct hf_assessment *a)
         required |= (unsigned)hf_member_is_needed(state, a->members[k]) << k;
         held |= (unsigned)is_held(a, k) << k;
         const struct hf_member_evidence *own = &a->evidence.of[k];
-        if (own->runs && (own->streams || is_new(a, k)) && !(own->said & HF_SAID_NO_REPLAY))
+        if (own->runs && (own->streams || is_new(a, k)) &&
+            !(own->said & (HF_SAID_NO_REPLAY | HF_SAID_REPLAY_PAUSED)))
             a->spare |= (uint8_t)(1U << k & ~(unsigned)rule.members);
     }
     a->required = (uint8_t)(required & ~(unsigned)responding);

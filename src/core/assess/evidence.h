@@ -11,12 +11,14 @@ struct hf_member_evidence {
     bool rejoins; /* it has restarted while synchronized, and a switchover to it is still refused */
     uint64_t said; /* HF_SAID_*, under the current commit rule and primary */
     /* From the statistics and health checks, which the caller adds. */
+    bool measured; /* its statistics are current */
     bool streams;
-    bool catches_up;   /* it receives old log, and confirms no commit yet */
-    bool unanswered;   /* a replica's new connections to the primary get no answer */
-    bool faulty;       /* a primary cannot serve, because of its own server or disk */
-    bool unpromotable; /* its data could not start as a primary */
-    bool locked_out;   /* its server rejects Holdfast's login */
+    bool blocked, advances; /* its start waits for something; it reports progress */
+    bool catches_up;        /* it receives old log, and confirms no commit yet */
+    bool unanswered;        /* a replica's new connections to the primary get no answer */
+    bool faulty;            /* a primary cannot serve, because of its own server or disk */
+    bool unpromotable;      /* its data could not start as a primary */
+    bool locked_out;        /* its server rejects Holdfast's login */
     bool apply_fails;
     uint8_t unreached; /* set of the replicas whose port does not answer this member's node */
     uint64_t position, received, heard_ms; /* as last reported; 0 = not known */

@@ -39,10 +39,13 @@ static void advise_patience(const struct of *of, struct hf_strbuf *hint)
     hf_strbuf_add(hint, "Wait: ");
     hf_remedy_say_progress(of->input, of->advice.instance, hint);
     hf_strbuf_add(hint, ", and commits continue when it has caught up.");
-    if (of->a.remote || of->a.held)
-        return;
     hf_strbuf_add(hint, " To continue sooner, with less redundancy, ");
-    say_lower_required(of, hint);
+    if (!hf_state_has_majority(of->state))
+        hf_strbuf_add(hint, "start more nodes first.");
+    else if (of->a.remote)
+        hf_strbuf_add(hint, "set replicas.cross_site to preferred and apply the file.");
+    else
+        say_lower_required(of, hint);
 }
 
 /* Taking a replica offline gives up a failover target. */
@@ -74,6 +77,15 @@ static void advise(const struct of *of, unsigned k, struct hf_strbuf *hint)
     uint16_t retained = hf_retained_substitute(&of->a, of->a.members[k]);
     if (of->advice.waits) {
         advise_patience(of, hint);
+    } else if (of->advice.verb == HF_VERB_FAILOVER) {
+        hf_strbuf_addf(
+            hint, "The primary is at fault. To replace it, run: holdfast promote %s --failover",
+            spec->instances[of->advice.instance].name);
+    } else if (of->advice.verb == HF_VERB_MAINTENANCE_OFF) {
+        hf_strbuf_addf(
+            hint,
+            "Start the replica again. To let Holdfast do that, run: holdfast maintenance off %s",
+            spec->instances[of->advice.instance].name);
     } else if (of->advice.verb == HF_VERB_ONLINE) {
         hf_strbuf_addf(hint, "To let another replica take its place, run: holdfast online %s",
                        spec->instances[of->advice.instance].name);

@@ -302,7 +302,7 @@ const char *hf_copies_missing_slots(const struct hf_status_input *input, uint16_
     return names[0] || !hf_json_bool(primary, "slots_ready") ? names : "(names not reported yet)";
 }
 
-static struct hf_finding start_progress(const struct hf_status_input *input, uint16_t i)
+struct hf_finding hf_copies_start_progress(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *start =
@@ -314,12 +314,12 @@ static struct hf_finding start_progress(const struct hf_status_input *input, uin
 
 const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i)
 {
-    return start_progress(input, i).text;
+    return hf_copies_start_progress(input, i).text;
 }
 
 static json_t *start_json(const struct hf_status_input *input, uint16_t i)
 {
-    struct hf_finding progress = start_progress(input, i);
+    struct hf_finding progress = hf_copies_start_progress(input, i);
     return hf_control_text(!progress.text[0]                           ? NULL
                            : progress.code == HF_FINDING_CONNECTING    ? "connecting"
                            : progress.code == HF_FINDING_START_BLOCKED ? "blocked"

@@ -3,6 +3,7 @@
 #ifndef HF_DAEMON_STATUS_COPIES_H
 #define HF_DAEMON_STATUS_COPIES_H
 
+#include "base/finding_wire.h"
 #include "base/json.h"
 #include "base/strbuf.h"
 #include "core/assess/assess.h"
@@ -34,6 +35,7 @@ bool hf_copies_just_started(const struct hf_status_input *input, uint16_t instan
 
 /* What its start waits for, or how far it is; "" = nothing is told. */
 const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t instance);
+struct hf_finding hf_copies_start_progress(const struct hf_status_input *input, uint16_t instance);
 
 /* How many are to be safe: none where only another site follows. */
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t instance);

@@ -16,6 +16,10 @@ static struct hf_member_evidence describe(const struct hf_status_input *input, u
     const json_t *now = hf_copies_now(input, i), *last = hf_copies_last(input, i);
     own.said = hf_json_uint(now, "said") |
                (hf_json_bool(now, "replay_paused") ? HF_SAID_REPLAY_PAUSED : 0);
+    struct hf_finding start = hf_copies_start_progress(input, i);
+    own.blocked = start.code == HF_FINDING_START_BLOCKED;
+    own.advances = start.text[0] && !own.blocked && start.code != HF_FINDING_CONNECTING;
+    own.measured = now != NULL;
     own.streams = hf_copies_streaming(input, i);
     own.catches_up = hf_copies_catching_up(input, i);
     own.unanswered = hf_json_uint(now, "unanswered_ms") != 0;

@@ -119,7 +119,9 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
     if (write_command(input, advice, &command))
         hf_strbuf_addf(hint, "%s, run: %s", purpose_of(input, advice), command.data);
     else if (advice.verb != HF_VERB_NONE)
-        hf_strbuf_add(hint, "Wait until the promotion or operation in progress has ended.");
+        hf_strbuf_add(
+            hint,
+            "The cluster would refuse a promotion now. For the cause, run it with --dry-run.");
     else if (input->view.unrecorded)
         hf_strbuf_add(hint,
                       "No promotion can finish, because too few nodes can write the cluster state. "

@@ -1,4 +1,5 @@
 /* What status and alerts report when the primary of a replicated instance fails. */
+#include "base/finding_wire.h"
 #include "daemon/modules/alerts/letter.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
@@ -320,6 +321,42 @@ static void quarantine_does_not_hide_a_missing_replica(void **unused)
     assert_non_null(strstr(advice("node-quarantined", "text"), "can still promote"));
 }
 
+static const char *command_during_start(const char *progress)
+{
+    json_auto_t *report = json_pack("{s:{s:{s:b, s:s}}}", "conditions", "orders@db3", "starts",
+                                    true, "text", progress);
+    (void)hf_finding_attach(json_object_get(json_object_get(report, "conditions"), "orders@db3"),
+                            "text", strstr(progress, "waiting") ? HF_FINDING_START_BLOCKED : 0);
+    notes[DB3] = report;
+    input.notes = notes;
+    const char *command = advice("commits-wait", "command");
+    notes[DB3] = NULL;
+    return command;
+}
+
+static void only_a_copy_that_advances_is_awaited(void **unused)
+{
+    struct hf_instance_state *copied = &state->instances[slot(DB3)];
+    (void)unused;
+    become_healthy();
+    lose(DB2);
+    state->instances[slot(DB2)].copy.stand = HF_STAND_OUT;
+    input.wall_ms += 1000;
+    enter(DB3, HF_RECOVERING);
+    copied->copy.made = false;
+    input.wall_ms += 60000;
+    assert_string_equal(command_during_start("21 of 22 MiB"), "");
+    assert_non_null(strstr(command_during_start("waiting for the primary"), "offline orders@db3"));
+    copied->reason.code = HF_REASON_RETRY;
+    assert_string_equal(command_during_start("21 of 22 MiB"), "");
+    state->nodes[DB2].up = true;
+    state->instances[slot(DB2)].wanted = false;
+    assert_string_equal(command_during_start("21 of 22 MiB"), "holdfast online orders@db2");
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        state->instances[i].maintenance = HF_MAINTENANCE_ON;
+    assert_string_equal(command_during_start("21 of 22 MiB"), "holdfast maintenance off orders");
+}
+
 static void watch_for(unsigned seconds, struct hf_book *book, const json_t *warnings)
 {
     static struct hf_sight sight;
@@ -423,6 +460,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_incomplete_member_is_not_promoted),
+        TEST(only_a_copy_that_advances_is_awaited),
         TEST(quarantine_does_not_hide_a_missing_replica),
         TEST(a_member_with_a_full_disk_is_not_promoted),
         TEST(a_drain_avoids_paused_replay),
