@@ -154,11 +154,14 @@ static void watch_engine(struct hf_host *host, uint16_t instance,
         hf_server_watch_start(host, instance, reply->inspect.engine_pid);
 }
 
-/* The core needs the progress of a start only while it carries the result of a survey. */
-static bool is_survey(const struct hf_host *host, uint16_t instance)
+/* The core needs the progress of a start only for the result of a survey, and to let a blocked
+ * rebuild give up its turn. */
+static bool needs_progress(const struct hf_host *host, uint16_t instance)
 {
-    return instance < HF_INSTANCES_MAX &&
-           hf_core_state(host->core)->instances[instance].copy.data == HF_DATA_SURVEY;
+    if (instance >= HF_INSTANCES_MAX)
+        return false;
+    const struct hf_copy_state *copy = &hf_core_state(host->core)->instances[instance].copy;
+    return copy->data == HF_DATA_SURVEY || (copy->role == HF_COPY_FOLLOWS && !copy->made);
 }
 
 void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
@@ -166,8 +169,9 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
     bool progress = reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS;
     bool sample = reply->op == HF_OP_ENGINE_PROBE && reply->probe.is_sample; /* no health check */
     if (hf_modules_reply(user, reply) || sample ||
-        (progress && !is_survey(user, (uint16_t)reply->id)))
+        (progress && !needs_progress(user, (uint16_t)reply->id)))
         return;
     hf_step_replied(user, reply);
-    watch_engine(user, (uint16_t)reply->id, reply);
+    if (!progress)
+        watch_engine(user, (uint16_t)reply->id, reply);
 }
