@@ -90,6 +90,19 @@ static bool only_other_site_needs(struct sim_family *family, const struct sim_lo
     return there && sim_log_within(&family->acknowledged, primary);
 }
 
+/* The same after `recopy` there. Nothing depends on those rows any more. */
+static bool excuse_given_up(struct sim_family *family, const struct sim_log *log,
+                            const struct sim_log *primary)
+{
+    const struct sim_family *peer = family->site.peer;
+    if (!peer || !peer->site.chosen_us || !sim_log_within(log, &peer->site.given_up) ||
+        !sim_log_within(&family->acknowledged, primary))
+        return false;
+    unsigned writer = log->part[log->count - 1].writer % SIM_WRITERS;
+    family->excused_of[writer] = family->acknowledged_of[writer];
+    return true;
+}
+
 void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary)
 {
     const struct sim_family *family = world->family;
@@ -102,6 +115,7 @@ void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary)
     }
     sim_log_cut(&log, rows);
     if (family->has_history && !sim_log_within(&log, &family->member[primary].log) &&
+        !excuse_given_up(world->family, &log, &family->member[primary].log) &&
         !only_other_site_needs(world->family, &log, &family->member[primary].log))
         sim_violation(world, "I16: member %u discards acknowledged rows that member %u lacks", i,
                       primary);

@@ -94,6 +94,8 @@ struct sim_site {
     const struct sim_family *peer;
     const char *name; /* of this site, for traces */
     bool old_format;
+    struct sim_log
+        given_up; /* the last data that its administrator discarded with commits of its own */
 };
 
 /* The stream that asks the other site. */

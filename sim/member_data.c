@@ -93,6 +93,10 @@ static void give_up_data(const struct start *start, enum hf_data_action action)
     } else if (!consent) {
         sim_check_discard(start->world, start->i, start->source);
     }
+    if (consent && start->member->log.count &&
+        !sim_log_within(&start->member->log, &family->site.given_up) &&
+        sim_log_within(&family->acknowledged, &start->member->log))
+        family->site.given_up = start->member->log;
     start->member->log.count = 0;
     start->member->edition = 0;
     if (consent)
