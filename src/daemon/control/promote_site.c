@@ -132,6 +132,12 @@ static void accept_loss(struct hf_copy_ask *ask, const json_t *view)
     if (hf_json_bool(view, "streams") && !hf_json_bool(view, "source_rests"))
         hf_strbuf_add(&ask->text, " The replication connection is still open, so THE OTHER SITE "
                                   "MIGHT STILL BE RUNNING. Check its status first.");
+    struct hf_site other = hf_other_site_contact(ask->input, ask->i).view.site;
+    if (root_of(ask)->unsure && other.role == HF_SITE_PRIMARY &&
+        other.term > root_of(ask)->site_term)
+        hf_strbuf_add(
+            &ask->text,
+            " THE OTHER SITE WAS PROMOTED LATER, and has newer data. Promote that site instead.");
     if (root_of(ask)->offered)
         hf_strbuf_add(&ask->text, " A switchover to the other site has not finished, so THAT SITE "
                                   "MIGHT BE PROMOTING ITSELF NOW. Check its status first.");

@@ -265,6 +265,15 @@ static void a_replica_can_see_the_second_primary(void **unused)
     assert_false(warns("two-primaries"));
 }
 
+static void promote_names_a_later_promotion_of_the_other_site(void **unused)
+{
+    (void)unused;
+    state->instances[ORDERS].copy.unsure = true;
+    enter(DB1, HF_RECOVERING);
+    see(HF_SITE_PRIMARY, 5, 0, "");
+    expect_text(ASK(PROMOTE, ORDERS, .dry_run = true), "text", "WAS PROMOTED LATER");
+}
+
 static void two_primaries_are_critical(void **unused)
 {
     (void)unused;
@@ -544,6 +553,7 @@ int main(void)
         SITE_TEST(the_cause_is_shown_while_nothing_replicates),
         SITE_TEST(a_former_primary_that_rejects_the_login_is_critical),
         SITE_TEST(a_replica_can_see_the_second_primary),
+        SITE_TEST(promote_names_a_later_promotion_of_the_other_site),
         SITE_TEST(two_primaries_are_critical),
         SITE_TEST(a_switchover_ends_when_the_other_site_serves),
         SITE_TEST(a_demotion_that_is_rolled_back_fails),
