@@ -81,6 +81,7 @@ struct sim_site {
     bool newest;              /* it was promoted after this site last began to serve */
     bool split;               /* by mistake, so both sites serve until this one notices */
     bool unlisted;            /* it does not connect to this site */
+    bool third_serves;        /* a cluster that this site does not list has been promoted */
     bool rescues;             /* its administrator promotes it when this site is down */
     bool proved[SIM_WRITERS]; /* the promotion that began a writer's timeline, at either site */
     uint64_t site_term;

@@ -227,6 +227,7 @@ static const struct directed {
     {HF_PLANT_OFFER_STAYS, sim_standby_stories},
     {HF_PLANT_STANDBY_LEADER_STAYS, sim_standby_stories},
     {HF_PLANT_RECOPY_REWINDS_DEMOTED, sim_standby_stories},
+    {HF_PLANT_SITE_BELIEVES_OUTSIDER, sim_standby_stories},
     {HF_PLANT_SITE_ANY_STANDBY, sim_standby_stories},
     {HF_PLANT_PROOF_OUTLIVES_LEADER, sim_standby_stories},
     {HF_PLANT_REBUILDS_TOGETHER, sim_standby_stories},

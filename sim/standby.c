@@ -356,8 +356,12 @@ static struct hf_site_view scripted_view(const struct sim_family *family, const 
         answer.site.role = HF_SITE_SERVES;
     if (!site->exists && family->site_serves)
         answer.site.term = own->term + 1;
-    const struct hf_site_answer both[] = {answer, {.site = answer.site, .inbound = true}};
-    return hf_site_summarize(own, both, site->unlisted ? 1 : 2, 1);
+    const struct hf_site third = {answer.site.id % HF_SITE_LISTED, own->term + 1, HF_SITE_SERVES,
+                                  0};
+    answer.site.id |= HF_SITE_LISTED;
+    const struct hf_site_answer all[] = {
+        answer, {.site = answer.site, .inbound = true}, {.site = third, .inbound = true}};
+    return hf_site_summarize(own, all, site->unlisted ? 1U : 2U + site->third_serves, 1);
 }
 
 void sim_site_watch(struct sim_world *world, uint8_t n, uint16_t i)

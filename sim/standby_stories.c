@@ -201,6 +201,19 @@ static void offer_for_another_cluster(struct sim_world *world, unsigned variant)
     (void)serves_after(world, 15000);
 }
 
+static void third_cluster_is_promoted(struct sim_world *world, unsigned variant)
+{
+    world->family->site.third_serves = true;
+    pass(world, 15000);
+    expect(world, !root(world)->standby, "a third cluster does not stop the primary");
+    if (variant % 2) {
+        (void)sim_ask(world, sim_member(world), HF_VERB_OFFLINE, 0, HF_NODE_NONE, NULL);
+        pass(world, 15000);
+        (void)sim_ask(world, sim_member(world), HF_VERB_ONLINE, 0, HF_NODE_NONE, NULL);
+    }
+    (void)serves_after(world, 15000);
+}
+
 static void await_turn(struct sim_world *world)
 {
     (void)sim_ask(world, sim_member(world), HF_VERB_HAND_OVER, 0, HF_NODE_NONE, NULL);
@@ -496,6 +509,7 @@ static const struct sim_story stories[] = {
     {"there and back", there_and_back, {THREE}},
     {"the demotion is lost", demotion_is_lost, {THREE}},
     {"an offer for another cluster", offer_for_another_cluster, {STANDBY, .unlisted = true}},
+    {"a third cluster is promoted", third_cluster_is_promoted, {THREE}},
     {"the leader is moved during the demotion", moved_during_demotion, {THREE}},
     {"the demoted primary is lost", demoted_primary_is_lost, {THREE}},
     {"the leader fails", leader_fails, {STANDBY}},

@@ -88,7 +88,6 @@ void hf_update_site_state(const struct hf_group_update *g)
     g->root->site_seen = g->change->number;
     g->root->site_heard = g->change->flags & HF_FLAG_ON;
     g->root->site_followed = g->change->flags & HF_FLAG_PLANNED;
-    g->root->site_unlisted = g->change->flags & HF_FLAG_FENCED;
 }
 
 /* The clock is only a lower limit. Earlier releases use theirs as the term, and it orders two

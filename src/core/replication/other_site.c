@@ -214,7 +214,22 @@ static uint64_t new_identity(const struct hf_replication *g)
 {
     const struct hf_core *core = g->core;
     const uint64_t parts[] = {core->wall_ms, core->config.incarnation, g->members[0]};
-    return hf_hash(core->state.hash, parts, sizeof(parts)) % HF_SITE_NUMBER_MAX | 2;
+    return hf_hash(core->state.hash, parts, sizeof(parts)) % HF_SITE_LISTED | 2;
+}
+
+/* A primary site makes up the pair's identity, and a standby takes it from a site that serves. Any
+ * cluster with the login can do that, but a site connects only to its own standby. */
+static uint64_t next_identity(const struct hf_replication *g, const struct hf_site *other,
+                              bool primary)
+{
+    uint64_t id = g->root->site_id;
+    if (hf_site_is_paired(id, other->id)) {
+        bool told = reported_view(g->core, g->leader).facts & HF_SITE_TOLD;
+        return told && (!primary || other->id & HF_SITE_LISTED) ? id | HF_SITE_LISTED : id;
+    }
+    if (primary)
+        return id ? id : new_identity(g);
+    return other->id && other->role == HF_SITE_SERVES ? (other->id % HF_SITE_LISTED) ^ 1 : id;
 }
 
 /* A node that has yielded begins no further start, so its report can be of an earlier one. */
@@ -238,7 +253,6 @@ static uint16_t informant(const struct hf_replication *g)
     return g->leader;
 }
 
-/* A primary site makes up the pair's identity, and a standby takes it from a site that serves. */
 bool hf_record_site(const struct hf_replication *g)
 {
     const struct hf_copy_state *root = g->root;
@@ -251,21 +265,14 @@ bool hf_record_site(const struct hf_replication *g)
     bool heard = root->site_heard || other.role != HF_SITE_UNKNOWN;
     struct hf_change change =
         hf_replication_change(g->leader, HF_COPY_SITE_STATE, HF_REASON_NONE, HF_INSTANCE_NONE);
-    change.key = follows && other.id         ? other.id ^ 1
-                 : primary && !root->site_id ? new_identity(g)
-                                             : root->site_id;
+    change.key = next_identity(g, &other, primary);
     /* A term near the limit is corrupt, and would leave none for the next promotion. */
     bool higher = other.term > root->site_seen && other.term < HF_SITE_NUMBER_MAX / 2;
     change.number = higher ? other.term : root->site_seen;
-    /* Any cluster with the login can follow, but a site connects only to its own standby. */
-    bool told = reported_view(g->core, g->leader).facts & HF_SITE_TOLD;
-    bool unlisted = !primary && (change.key != root->site_id || (root->site_unlisted && !told));
-    change.flags = (heard ? HF_FLAG_ON : 0) |
-                   (opposite || root->site_followed ? HF_FLAG_PLANNED : 0) |
-                   (unlisted ? HF_FLAG_FENCED : 0);
-    bool news = unlisted != root->site_unlisted || change.key != root->site_id ||
-                change.number != root->site_seen || heard != root->site_heard ||
-                (opposite && !root->site_followed);
+    change.flags =
+        (heard ? HF_FLAG_ON : 0) | (opposite || root->site_followed ? HF_FLAG_PLANNED : 0);
+    bool news = change.key != root->site_id || change.number != root->site_seen ||
+                heard != root->site_heard || (opposite && !root->site_followed);
     return news && g->core->state.format >= HF_FORMAT_FIFTH &&
            hf_replication_propose(g, &change, false);
 }
@@ -307,7 +314,8 @@ static bool decide_on_standby(const struct hf_replication *g)
     /* The other site can accept an offer and make its own, without ever being seen to serve. */
     return said & HF_SAID_HANDED_OVER && hf_copy_may_take_over(&g->core->state, g->leader) &&
            hf_member_runs(g->core, g->leader) &&
-           (!g->root->site_unlisted || HF_PLANTED(SITE_ANY_STANDBY)) &&
+           (!g->root->site_id || g->root->site_id & HF_SITE_LISTED ||
+            HF_PLANTED(SITE_ANY_STANDBY)) &&
            propose(g, HF_COPY_PROMOTE, HF_REASON_SITE_HANDED_OVER);
 }
 

@@ -3,11 +3,24 @@
 
 #include "base/planted.h"
 
+bool hf_site_is_paired(uint64_t id, uint64_t other)
+{
+    return id && ((id ^ other) & ~HF_SITE_LISTED) == 1;
+}
+
+bool hf_site_is_outsider(uint64_t id, uint64_t other)
+{
+    return hf_site_is_paired(id, other) && other & ~id & HF_SITE_LISTED &&
+           !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
+}
+
 /* A copy of the cluster has the same database, so only a configured address may rely on that. An
  * instance that was added again has lost its term, and only a later timeline can outrank it. */
 static bool is_comparable(const struct hf_site *own, const struct hf_site_answer *answer)
 {
-    bool paired = own->id && (own->id ^ answer->site.id) == 1;
+    if (answer->inbound && hf_site_is_outsider(answer->site.id, own->id))
+        return false;
+    bool paired = hf_site_is_paired(own->id, answer->site.id);
     bool primary = own->role == HF_SITE_PRIMARY || own->role == HF_SITE_SERVES;
     bool rival = answer->site.role == HF_SITE_PRIMARY || answer->site.role == HF_SITE_SERVES;
     bool earlier_pair = !paired && own->id && answer->site.id && !own->term && primary && rival &&
@@ -19,17 +32,6 @@ static bool is_comparable(const struct hf_site *own, const struct hf_site_answer
 static bool is_newer(const struct hf_site *one, const struct hf_site *than)
 {
     return one->term > than->term || (one->term == than->term && one->role > than->role);
-}
-
-/* Every server of the other site denies this promotion, so a third cluster has made it. */
-static bool is_denied(const struct hf_site_answer *claim, const struct hf_site_answer *answers,
-                      unsigned count, unsigned addresses)
-{
-    unsigned denials = 0;
-    for (const struct hf_site_answer *one = answers; one < answers + count; one++)
-        denials += !one->inbound && one->site.id == claim->site.id &&
-                   one->site.role == HF_SITE_STANDBY && one->site.term < claim->site.term;
-    return denials == addresses;
 }
 
 /* A former leader without a daemon repeats an old statement, so it takes a majority to confirm that
@@ -47,10 +49,6 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         bool serves = one->site.role == HF_SITE_SERVES;
         if (!is_comparable(own, one)) {
             view.facts |= serves && !one->inbound ? HF_SITE_STRANGER : 0;
-            continue;
-        }
-        if (serves && is_denied(one, answers, count, addresses)) {
-            view.facts |= HF_SITE_STRANGER;
             continue;
         }
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
@@ -112,7 +110,8 @@ bool hf_site_offer_binds(const struct hf_site *own, bool offers, bool later_time
  * identities never yields then. */
 static bool wins_tie(const struct hf_site *own, const struct hf_site *other)
 {
-    return own->term && own->term == other->term && (!other->id || other->id > own->id);
+    return own->term && own->term == other->term &&
+           (!other->id || other->id % HF_SITE_LISTED > own->id % HF_SITE_LISTED);
 }
 
 enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_site_view *other,
@@ -131,7 +130,7 @@ enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_si
     if (situation == HF_SITE_RUNNING || situation == HF_SITE_UNFOLLOWED)
         return serves || stranger ? HF_SITE_CONFLICT : HF_SITE_SERVE;
     /* The other site may have been promoted while this one was down, and have a slower clock. */
-    bool replaced = (own->id ^ site->id) == 1 && site->term == own->replaced;
+    bool replaced = hf_site_is_paired(own->id, site->id) && site->term == own->replaced;
     bool rival = site->term == own->term ||
                  (situation == HF_SITE_UNSURE && !replaced && !HF_PLANTED(SITE_BOOT_DISPLACES));
     if (!(other->facts & HF_SITE_ASKED) || stranger || (serves && rival) ||

@@ -11,6 +11,8 @@
 #include <stdint.h>
 
 #define HF_SITE_NUMBER_MAX (UINT64_C(1) << 62) /* of an identity or a term */
+/* Part of an identity: the other site of the pair has connected to this one, and so lists it. */
+#define HF_SITE_LISTED (HF_SITE_NUMBER_MAX / 2)
 
 /* Within one term, a later value replaces an earlier one. The numbers travel between the sites. */
 enum hf_site_role {
@@ -23,11 +25,17 @@ enum hf_site_role {
 };
 
 struct hf_site {
-    uint64_t id;       /* the two sites of a pair differ only in the lowest bit; 0 = none yet */
+    uint64_t id;       /* see hf_site_is_paired; 0 = none yet */
     uint64_t term;     /* of the site's latest promotion; 0 = it was never promoted */
     uint8_t role;      /* enum hf_site_role */
     uint64_t replaced; /* the other site's term, as known at that promotion; it is not stated */
 };
+
+/* Whether two identities differ only in the lowest bit, apart from HF_SITE_LISTED. */
+bool hf_site_is_paired(uint64_t id, uint64_t other);
+/* Whether a site may be a third cluster: the other one has a partner, and has not connected to it.
+ */
+bool hf_site_is_outsider(uint64_t id, uint64_t other);
 
 /* One server's statement. */
 struct hf_site_answer {

@@ -91,18 +91,9 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
         state->instances[leader].phase != HF_ONLINE ||
         hf_site_judge(&own, view, HF_SITE_RUNNING) != HF_SITE_CONFLICT)
         return false;
-    if (view->site.role == HF_SITE_STANDBY && view->facts & HF_SITE_REACHED) {
-        about(state, hf_group_of(state, leader),
-              hf_warning(
-                  list, HF_WARNING_TWO_PRIMARIES,
-                  "%s has two primaries: a server outside the standby cluster accepts writes too",
-                  name),
-              json_string("Check replicas.site. Stop any other cluster that uses this replication "
-                          "login; pg_stat_replication shows its address."));
-        return true;
-    }
     bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&
-                 (!own.id || !view->site.id || (own.id ^ view->site.id) == 1);
+                 (!own.id || !view->site.id || hf_site_is_paired(own.id, view->site.id)) &&
+                 !hf_site_is_outsider(own.id, view->site.id);
     about(state, hf_group_of(state, leader),
           hf_warning(list, HF_WARNING_TWO_PRIMARIES,
                      "%s has two primaries: the other site (%s) accepts writes too", name,
@@ -110,7 +101,7 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
           later ? json_string("This site was promoted later. Stop the database server at the "
                               "other site, or power that site off. Its writes are not merged.")
                 : json_sprintf(
-                      "Holdfast cannot tell which site is newer. Check replicas.site. "
+                      "Holdfast cannot tell which site should serve. Check replicas.site. "
                       "Then, at the site that should not serve, run: holdfast demote %s --anyway",
                       name));
     return true;

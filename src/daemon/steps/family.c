@@ -81,7 +81,6 @@ static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver
     copy->forked = root->standby && state->instances[i].copy.forked;
     copy->offered = root->offered;
     copy->demoted_at = root->demoted_at;
-    copy->unlisted = state->instances[hf_copy_root(state, i)].copy.site_unlisted;
     copy->may_take_over = hf_copy_may_take_over(state, i);
 }
 

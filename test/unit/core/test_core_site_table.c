@@ -159,15 +159,20 @@ static void an_instance_that_was_added_again_does_not_yield_to_older_data(void *
     assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
 }
 
-static void a_promoted_second_standby_is_a_conflict(void **unused)
+/* Until the primary's site has reached its standby, any cluster that follows may be that standby.
+ */
+static void a_site_with_a_partner_believes_no_third_cluster(void **unused)
 {
     (void)unused;
-    const struct hf_site_answer answers[] = {{.site = {11, 2, HF_SITE_SERVES, 0}, .inbound = true},
-                                             {.site = {11, 0, HF_SITE_STANDBY, 0}, .leads = true}};
-    struct hf_site_view view = hf_site_summarize(&own, answers, 2, 1);
-    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_CONFLICT);
-    view = hf_site_summarize(&own, answers, 2, 2); /* the silent address may be the one */
-    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+    for (unsigned n = 0; n < 8; n++) {
+        bool has_partner = n & 1, listed = n & 2, inbound = n & 4;
+        const struct hf_site site = {10 | has_partner * HF_SITE_LISTED, 1, HF_SITE_SERVES, 0};
+        const struct hf_site_answer claim = {
+            .site = {11 | listed * HF_SITE_LISTED, 2, HF_SITE_SERVES, 0}, .inbound = inbound};
+        struct hf_site_view view = hf_site_summarize(&site, &claim, 1, 3);
+        assert_int_equal(hf_site_judge(&site, &view, HF_SITE_RUNNING),
+                         has_partner && inbound && !listed ? HF_SITE_SERVE : HF_SITE_YIELD);
+    }
 }
 
 int main(void)
@@ -180,7 +185,7 @@ int main(void)
         cmocka_unit_test(one_stale_server_cannot_stop_the_primary),
         cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),
         cmocka_unit_test(an_instance_that_was_added_again_does_not_yield_to_older_data),
-        cmocka_unit_test(a_promoted_second_standby_is_a_conflict),
+        cmocka_unit_test(a_site_with_a_partner_believes_no_third_cluster),
         cmocka_unit_test(a_copy_of_the_cluster_cannot_stop_the_primary),
         cmocka_unit_test(a_replica_is_not_adopted_while_its_original_serves),
     };

@@ -571,8 +571,9 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             compare_with_primary(&f);
         if (hf_catch_up_poll(&f.catch_up, f.facts[REPLAYED], f.reply.copies.streams))
             f.moved_ms = now_ms;
-        hf_postgresql_link_poll(request, &f.main, &f.link,
-                                f.facts[RECEIVER] || !f.main.pg || f.verdict, &f.reply.copies);
+        bool no_claim = f.facts[RECEIVER] || !f.main.pg || f.verdict ||
+                        hf_site_is_outsider(request->copy.own_site.id, f.source.site.id);
+        hf_postgresql_link_poll(request, &f.main, &f.link, no_claim, &f.reply.copies);
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;
         if (now_ms >= told_ms + TELL_MS ||

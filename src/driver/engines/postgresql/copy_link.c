@@ -82,7 +82,7 @@ static void choose_timeout(const struct hf_driver_request *request, struct hf_li
 }
 
 void hf_postgresql_link_poll(const struct hf_driver_request *request, struct hf_connection *own,
-                             struct hf_link *link, bool receives,
+                             struct hf_link *link, bool no_claim,
                              const struct hf_driver_copies *copies)
 {
     uint64_t now_ms = hf_monotonic_ms();
@@ -96,8 +96,8 @@ void hf_postgresql_link_poll(const struct hf_driver_request *request, struct hf_
     if (!site && (backlog || (heard && now_ms >= link->backlog_ms + CAUGHT_UP_MS)))
         choose_timeout(request, link, backlog);
     bool open = link->claim.connection.pg && !link->claim.until_ms;
-    if (receives || (site && (!copies->source_serves || request->copy.unlisted)) ||
-        !link->claim_ms || (open && now_ms >= link->claim_ms)) {
+    if (no_claim || (site && !copies->source_serves) || !link->claim_ms ||
+        (open && now_ms >= link->claim_ms)) {
         hf_source_close(&link->claim);
         link->claim_ms = now_ms + PAUSE_MS;
     } else if (now_ms >= link->claim_ms) {

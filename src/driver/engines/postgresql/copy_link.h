@@ -17,7 +17,7 @@ struct hf_link {
 
 /* Call at every poll. receives: a WAL receiver is connected, or the server did not answer. */
 void hf_postgresql_link_poll(const struct hf_driver_request *request, struct hf_connection *own,
-                             struct hf_link *link, bool receives,
+                             struct hf_link *link, bool no_claim,
                              const struct hf_driver_copies *copies);
 /* Like hf_source_init. While this connection is open, the primary frees the replica's slot. */
 void hf_postgresql_claim_init(struct hf_source *claim, const struct hf_driver_request *request);

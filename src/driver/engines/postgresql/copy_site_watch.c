@@ -203,11 +203,8 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
             hf_cut(reply->text, sizeof(reply->text), "%s", peer->failure);
         }
     }
-    /* The missing answers could show that a claim to serve comes from a third cluster. */
-    for (unsigned k = 0; k < watch->inbound_count; k++) {
-        if (asked || watch->inbound[k].site.role != HF_SITE_SERVES)
-            answers[count++] = watch->inbound[k];
-    }
+    for (unsigned k = 0; k < watch->inbound_count; k++)
+        answers[count++] = watch->inbound[k];
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
     reply->copies.other_site.facts |= (asked ? HF_SITE_ASKED : 0) | (rejects ? HF_SITE_REJECTS : 0);
     uint64_t latest = hf_site_latest(&watch->own, watch->leadership, answers, count, watch->count);
