@@ -126,12 +126,14 @@ static uint16_t find_source(struct sim_side *own, const struct sim_side *other)
     unsigned addresses = other->family.count - 1;
     uint16_t leader = leader_of(own);
     for (unsigned i = 1; i < own->family.count; i++)
-        own->latest[i] = own->world->node[i - 1].powered ? own->latest[i] : 0;
+        own->latest[i] =
+            own->world->node[i - 1].powered ? own->latest[i] : (struct hf_leadership){0};
     for (unsigned misses = 0; misses < addresses; misses++) {
         uint16_t i = (uint16_t)((own->source + addresses - 1 + misses) % addresses + 1);
         const struct sim_server *server = server_of(other, i);
         if (answers(other, i) && (server->role == HF_COPY_PRIMARY || server->site.leads) &&
-            !hf_site_is_deposed(server->site.leadership, own->latest[leader]))
+            !hf_site_is_deposed(server->site.own.term, server->site.leadership,
+                                own->latest[leader]))
             return own->source = i;
     }
     return 0;

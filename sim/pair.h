@@ -25,11 +25,11 @@ struct sim_side {
     bool standby;      /* as its state last said */
     uint16_t writer;   /* of its latest primary */
     uint64_t commits, promoted_us, demoted_us, down_us;
-    uint64_t silent_us;              /* it last had no primary that the other site could reach */
-    uint16_t source;                 /* the other site's member that was followed last */
-    uint64_t followed_us;            /* that was last the primary, or no primary answered */
-    uint64_t informed_us;            /* its state last had every term that its leader had seen */
-    uint64_t latest[HF_MEMBERS_MAX]; /* the other site's leadership, as each node knows it */
+    uint64_t silent_us;   /* it last had no primary that the other site could reach */
+    uint16_t source;      /* the other site's member that was followed last */
+    uint64_t followed_us; /* that was last the primary, or no primary answered */
+    uint64_t informed_us; /* its state last had every term that its leader had seen */
+    struct hf_leadership latest[HF_MEMBERS_MAX]; /* of the other site, as each node knows it */
 };
 
 struct sim_pair {

@@ -234,6 +234,7 @@
     X(ADVICE_ENDS_ELECTION, 0, "the advice is to promote while a voter recovers")                  \
     X(UNREACHED_ELECTED, 0, "an election ignores that a candidate cannot be reached")              \
     X(SITE_BELIEVES_OUTSIDER, 0, "a promoted third cluster stops the primary")                     \
+    X(SITE_LEADER_BY_NUMBER, 0, "a former standby leader counts as much as its site's primary")    \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

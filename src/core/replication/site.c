@@ -44,7 +44,8 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
     unsigned answered = 0, stated = 0;
     uint32_t timeline = 0, led_timeline = 0;
     bool ahead = false;
-    uint64_t latest = hf_site_latest(own, 0, answers, count, addresses);
+    struct hf_leadership latest =
+        hf_site_latest(own, (struct hf_leadership){0}, answers, count, addresses);
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         bool serves = one->site.role == HF_SITE_SERVES;
         if (!is_comparable(own, one)) {
@@ -54,7 +55,7 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
             view.site = one->site;
-        bool leads = one->leads && !hf_site_is_deposed(one->leadership, latest);
+        bool leads = one->leads && !hf_site_is_deposed(one->site.term, one->leadership, latest);
         view.facts |= one->inbound ? HF_SITE_TOLD : leads ? HF_SITE_REACHED : 0;
         if (one->inbound)
             continue;
@@ -80,23 +81,32 @@ bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_vie
            (view->facts & HF_SITE_TOLD || !view->site.id || !own->id);
 }
 
-/* A majority can lower the number, because a restart can lose the decision that raised it. */
-uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
-                        const struct hf_site_answer *answers, unsigned count, unsigned addresses)
+static bool precedes(struct hf_leadership one, struct hf_leadership other)
 {
-    uint64_t latest = 0;
-    unsigned answered = 0;
-    for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
-        answered += !one->inbound;
-        if (is_comparable(own, one) && one->leadership > latest)
-            latest = one->leadership;
-    }
-    return 2 * answered > addresses || latest > known ? latest : known;
+    return one.term == other.term || HF_PLANTED(SITE_LEADER_BY_NUMBER) ? one.number < other.number
+                                                                       : one.term < other.term;
 }
 
-bool hf_site_is_deposed(uint64_t leadership, uint64_t latest)
+/* A majority can lower the number, because a restart can lose the decision that raised it. */
+struct hf_leadership hf_site_latest(const struct hf_site *own, struct hf_leadership known,
+                                    const struct hf_site_answer *answers, unsigned count,
+                                    unsigned addresses)
 {
-    return leadership && leadership < latest && !HF_PLANTED(SITE_FOLLOWS_DEPOSED);
+    struct hf_leadership latest = {0};
+    unsigned answered = 0;
+    for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
+        const struct hf_leadership stated = {one->site.term, one->leadership};
+        answered += !one->inbound;
+        if (stated.number && is_comparable(own, one) && precedes(latest, stated))
+            latest = stated;
+    }
+    return 2 * answered > addresses || precedes(known, latest) ? latest : known;
+}
+
+bool hf_site_is_deposed(uint64_t term, uint64_t leadership, struct hf_leadership latest)
+{
+    return leadership && precedes((struct hf_leadership){term, leadership}, latest) &&
+           !HF_PLANTED(SITE_FOLLOWS_DEPOSED);
 }
 
 /* Until this site has seen the other one serve, the offer may be older than its own data. */

@@ -74,11 +74,18 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
 /* Whether each site has connected to the other. A site without an identity is not expected to. */
 bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_view *view);
 
+/* A restart can lose a change of a standby's leader and use its number again, so the term is
+ * compared first. */
+struct hf_leadership {
+    uint64_t term, number;
+};
+
 /* The other site's latest leadership, given the one that was `known` before these answers. */
-uint64_t hf_site_latest(const struct hf_site *own, uint64_t known,
-                        const struct hf_site_answer *answers, unsigned count, unsigned addresses);
+struct hf_leadership hf_site_latest(const struct hf_site *own, struct hf_leadership known,
+                                    const struct hf_site_answer *answers, unsigned count,
+                                    unsigned addresses);
 /* Whether a server that claims to lead has been replaced, so that a standby must not follow it. */
-bool hf_site_is_deposed(uint64_t leadership, uint64_t latest);
+bool hf_site_is_deposed(uint64_t term, uint64_t leadership, struct hf_leadership latest);
 /* Whether a standby's leader must adopt the history of a demoted source. Otherwise only a source
  * that serves can show that the standby has diverged. */
 bool hf_site_offer_binds(const struct hf_site *own, bool offers, bool later_timeline);

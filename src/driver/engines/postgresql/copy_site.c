@@ -79,15 +79,20 @@ static void save(const struct hf_driver_request *request, const char *name, cons
         (void)hf_server_write_own(request->instance, &user, name, &text);
 }
 
-uint64_t hf_site_known_leadership(const struct hf_driver_request *request)
+struct hf_leadership hf_site_known_leadership(const struct hf_driver_request *request)
 {
-    char text[24];
-    return load(request, LEADERSHIP_FILE, text, sizeof(text)) ? strtoull(text, NULL, 10) : 0;
+    char text[48], *rest = text;
+    if (!load(request, LEADERSHIP_FILE, text, sizeof(text)))
+        return (struct hf_leadership){0};
+    uint64_t term = strtoull(text, &rest, 10);
+    return (struct hf_leadership){term, strtoull(rest, NULL, 10)};
 }
 
-void hf_site_note_leadership(const struct hf_driver_request *request, uint64_t leadership)
+void hf_site_note_leadership(const struct hf_driver_request *request,
+                             struct hf_leadership leadership)
 {
-    save(request, LEADERSHIP_FILE, hf_ship_path("%" PRIu64, leadership).text);
+    save(request, LEADERSHIP_FILE,
+         hf_ship_path("%" PRIu64 " %" PRIu64, leadership.term, leadership.number).text);
 }
 
 struct hf_site_statement hf_site_format(const struct hf_site *site)
@@ -156,8 +161,9 @@ bool hf_site_accept(const struct hf_source *source)
     const struct hf_driver_request *request = source->request;
     restart_ms = 0;
     /* Only the leader's node keeps that number up to date. */
-    uint64_t latest = request->copy.leads ? hf_site_known_leadership(request) : 0;
-    if (!hf_site_leads(source) || hf_site_is_deposed(source->leadership, latest))
+    if (!hf_site_leads(source) ||
+        (request->copy.leads && hf_site_is_deposed(source->site.term, source->leadership,
+                                                   hf_site_known_leadership(request))))
         return false;
     if (strcmp(source->address.text, hf_site_resolve(request, request->copy.site).text) != 0)
         save(request, ADDRESS_FILE, source->address.text);

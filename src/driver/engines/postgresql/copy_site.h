@@ -32,8 +32,9 @@ struct hf_site_address hf_site_resolve(const struct hf_driver_request *request,
 struct hf_site_address hf_site_candidate(const struct hf_driver_request *request);
 void hf_site_missed(void);
 /* The latest leadership that this node has seen at the other site. */
-uint64_t hf_site_known_leadership(const struct hf_driver_request *request);
-void hf_site_note_leadership(const struct hf_driver_request *request, uint64_t leadership);
+struct hf_leadership hf_site_known_leadership(const struct hf_driver_request *request);
+void hf_site_note_leadership(const struct hf_driver_request *request,
+                             struct hf_leadership leadership);
 /* If the local WAL ends at `end` with a clean shutdown, the last leader stays the candidate until
  * it answers, for at most 3 s. */
 void hf_site_await_restart(const struct hf_driver_request *request, uint64_t end);

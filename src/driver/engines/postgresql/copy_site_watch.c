@@ -57,7 +57,8 @@ struct watch {
     struct hf_site own;
     struct hf_connection session;
     struct hf_postgresql_control control;
-    uint64_t files, login_version, leadership;
+    uint64_t files, login_version;
+    struct hf_leadership leadership;
     uint64_t check_ms;         /* wall clock: only later logins count; 0 in a stream */
     struct hf_ship_path login; /* "" = not known */
 };
@@ -207,8 +208,9 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
         answers[count++] = watch->inbound[k];
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
     reply->copies.other_site.facts |= (asked ? HF_SITE_ASKED : 0) | (rejects ? HF_SITE_REJECTS : 0);
-    uint64_t latest = hf_site_latest(&watch->own, watch->leadership, answers, count, watch->count);
-    if (latest != watch->leadership)
+    struct hf_leadership latest =
+        hf_site_latest(&watch->own, watch->leadership, answers, count, watch->count);
+    if (latest.term != watch->leadership.term || latest.number != watch->leadership.number)
         hf_site_note_leadership(watch->request, latest);
     watch->leadership = latest;
 }
