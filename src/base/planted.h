@@ -235,6 +235,7 @@
     X(UNREACHED_ELECTED, 0, "an election ignores that a candidate cannot be reached")              \
     X(SITE_BELIEVES_OUTSIDER, 0, "a promoted third cluster stops the primary")                     \
     X(SITE_LEADER_BY_NUMBER, 0, "a former standby leader counts as much as its site's primary")    \
+    X(OPERATION_BESIDE_FROZEN, 0, "a restore assumes that a silent primary has stopped")           \
     X(SITE_FOLLOWS_DEPOSED, 0, "a standby follows a former leader whose daemon is down")           \
     X(SITE_BOOT_DISPLACES, 0, "a site that was down starts beside a running primary")              \
     X(SITE_UNFOLLOWED_YIELDS, 0, "a newly promoted site yields to one that has only booted")       \

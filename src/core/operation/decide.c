@@ -210,14 +210,13 @@ static bool primaries_settled(const struct hf_run *run)
 {
     EACH_GROUP (run, root) {
         uint16_t i = hf_copy_leader(&run->core->state, root);
-        if (!hf_operation_is_committed(run->operation) &&
-            hf_lost_primary_may_commit(run->core, i)) {
-            if (has_waited(run, i,
-                           HF_OPERATION_WAIT_MS +
-                               run->core->state.spec.cluster.quorum_loss_stop_ms))
-                (void)fail_on(run, i);
+        enum hf_fence_need need = hf_operation_is_committed(run->operation)
+                                      ? HF_FENCE_DONE
+                                      : hf_lost_primary_fence(run->core, i);
+        if (need == HF_FENCE_NEVER)
+            (void)hf_run_stop(run, hf_operation_unfenced(&run->core->state, i));
+        if (need != HF_FENCE_DONE)
             return false;
-        }
         struct hf_reason reason = hf_reason_make(hf_site_obstacle(run->core, i));
         if (!reason.code || !is_stopped(run, i) || hf_operation_is_committed(run->operation))
             continue;

@@ -34,6 +34,8 @@ bool hf_run_stop(const struct hf_run *run, struct hf_reason reason);
 /* request.c */
 void hf_decide_operation(struct hf_core *core, const struct hf_queued *queued,
                          struct hf_proposal *proposal);
+/* The reason why data cannot be replaced beside the lost primary of a replicated instance. */
+struct hf_reason hf_operation_unfenced(const struct hf_state *state, uint16_t i);
 /* Whether an operation refuses a command for the instance, or with HF_INSTANCE_NONE for all. */
 bool hf_operation_refuses(const struct hf_state *state, uint16_t instance,
                           struct hf_change *change);

@@ -170,7 +170,13 @@ bool hf_operation_is_at_standby(const struct hf_state *state, uint16_t i)
            hf_copy_site(state, i).role != HF_SITE_PRIMARY;
 }
 
-static struct hf_reason instance_obstacle(const struct hf_core *core,
+struct hf_reason hf_operation_unfenced(const struct hf_state *state, uint16_t i)
+{
+    return hf_reason_node(HF_REASON_NOT_FENCED,
+                          hf_member_node(&state->spec.instances[hf_copy_leader(state, i)]));
+}
+
+static struct hf_reason instance_obstacle(struct hf_core *core,
                                           const struct hf_operation_wish *wish, uint16_t i)
 {
     const struct hf_state *state = &core->state;
@@ -193,6 +199,8 @@ static struct hf_reason instance_obstacle(const struct hf_core *core,
         return because(HF_REASON_ASKS_SITE, root);
     if (hf_operation_is_at_standby(state, i))
         return because(HF_REASON_IS_STANDBY, root);
+    if (hf_lost_primary_fence(core, i) == HF_FENCE_NEVER)
+        return hf_operation_unfenced(state, i);
     return because(choose_parts(core, wish, i) ? HF_REASON_NONE : HF_REASON_OPERATION_UNAVAILABLE,
                    root);
 }
@@ -210,7 +218,7 @@ static unsigned free_slot(const struct hf_state *state)
     return best;
 }
 
-static struct hf_reason obstacle(const struct hf_core *core, const struct hf_queued *queued,
+static struct hf_reason obstacle(struct hf_core *core, const struct hf_queued *queued,
                                  const struct hf_operation_wish *wish)
 {
     const struct hf_state *state = &core->state;

@@ -96,8 +96,8 @@ bool hf_standby_is_last_copy(const struct hf_replication *g, uint16_t i);
 bool hf_decide_sync_set(const struct hf_replication *g);
 
 /* promotion.c */
-/* Whether the primary's node is not up, and its server may still commit without any replica. */
-bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i);
+/* HF_FENCE_DONE, unless the primary's node is not up and its server may still commit. */
+enum hf_fence_need hf_lost_primary_fence(struct hf_core *core, uint16_t i);
 bool hf_decide_turn(const struct hf_replication *g);
 bool hf_decide_promotion(const struct hf_replication *g);
 /* Returns `usual`, unless the member's promotion will skip changes or it has skipped some. */

@@ -141,27 +141,31 @@ static bool needs_managed_replica(const struct hf_replication *g)
             hf_rule_is_covered(hf_rule_for_commits(state, g->leader), (uint8_t)managed));
 }
 
-/* During an election, the leader is the former primary. */
-bool hf_lost_primary_may_commit(struct hf_core *core, uint16_t i)
+/* During an election, the leader is the former primary. Time alone proves nothing, because a
+ * frozen host commits again when it resumes. */
+enum hf_fence_need hf_lost_primary_fence(struct hf_core *core, uint16_t i)
 {
     const struct hf_replication g = hf_replication_of(core, i, NULL);
     if (!g.replicated || g.root->standby || !g.root->lead || HF_PLANTED(OPERATION_BESIDE_PRIMARY))
-        return false;
+        return HF_FENCE_DONE;
     uint8_t node = hf_member_node(&core->state.spec.instances[g.leader]);
     bool stopped = g.lead->owner == HF_NODE_NONE && g.lead->copy.proof == HF_PROOF_HOLDS;
-    if (hf_up_nodes(core) & hf_bit(node) || stopped || needs_managed_replica(&g) ||
-        core->state.nodes[node].fenced)
-        return false;
+    if (!(hf_state_voters(&core->state) & ~hf_up_nodes(core) & hf_bit(node)) || stopped ||
+        needs_managed_replica(&g) || core->state.nodes[node].fenced ||
+        (HF_PLANTED(OPERATION_BESIDE_FROZEN) && has_stopped(core, node)))
+        return HF_FENCE_DONE;
+    enum hf_fence_need need =
+        hf_node_lost(core, node) ? hf_watchdog_missing(core, node) : HF_FENCE_SOON;
     /* In failsafe mode, its time to stop counts only from the stop of its replicas. */
-    for (unsigned k = 1; k < g.count; k++) {
+    for (unsigned k = 1; need == HF_FENCE_DONE && k < g.count; k++) {
         uint64_t until_ms = core->gave_way[g.members[k]].reported_ms +
                             core->state.spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
         if (hf_member_report(core, g.members[k]) && core->now_ms < until_ms) {
             hf_wake_at(core, until_ms);
-            return true;
+            return HF_FENCE_SOON;
         }
     }
-    return !has_stopped(core, node);
+    return need;
 }
 
 /* A node that has shut down its member cleanly starts nothing until it is resumed. */

@@ -112,9 +112,7 @@ static const struct hint hints[] = {
      "If that site is down and was not promoted, run: holdfast promote {other}"},
     {HF_REASON_OPERATION_BUSY, "To wait for it, run: holdfast operation follow"},
     {HF_REASON_OPERATION_COMMITTED, "Let it finish. To stop it without an undo, add --force."},
-    {HF_REASON_OPERATION_UNAVAILABLE,
-     "If only holdfastd is down on that node, start it or power the node off. For the state of the "
-     "members, run: holdfast status"},
+    {HF_REASON_OPERATION_UNAVAILABLE, "For the state of the members, run: holdfast status"},
     {HF_REASON_IN_MAINTENANCE, "To resume supervision, run: holdfast maintenance off {instance}"},
     {HF_REASON_REQUESTED_OFFLINE, "To start the instance, run: holdfast online {instance}"},
     {HF_REASON_IS_OFFLINE, "To start the instance, run: holdfast online {instance}"},

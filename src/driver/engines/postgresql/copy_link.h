@@ -15,7 +15,8 @@ struct hf_link {
     bool was_unreachable;
 };
 
-/* Call at every poll. receives: a WAL receiver is connected, or the server did not answer. */
+/* Call at every poll. no_claim: for example, a WAL receiver is connected or the server is silent.
+ */
 void hf_postgresql_link_poll(const struct hf_driver_request *request, struct hf_connection *own,
                              struct hf_link *link, bool no_claim,
                              const struct hf_driver_copies *copies);
