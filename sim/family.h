@@ -71,7 +71,7 @@ struct sim_site_settings {
     bool standby, leads, offered, proved;
     bool replaced; /* for the checker: the other site had already replaced this one */
     uint32_t term;
-    uint64_t demoted_at, leadership;
+    uint64_t demoted_at, leadership, partner;
     struct hf_site own;
 };
 
@@ -80,11 +80,10 @@ struct sim_site {
     bool exists, serves, offers;
     bool newest;              /* it was promoted after this site last began to serve */
     bool split;               /* by mistake, so both sites serve until this one notices */
-    bool unlisted;            /* it does not connect to this site */
     bool third_serves;        /* a cluster that this site does not list has been promoted */
     bool rescues;             /* its administrator promotes it when this site is down */
     bool proved[SIM_WRITERS]; /* the promotion that began a writer's timeline, at either site */
-    uint64_t site_term;
+    uint64_t site_term, partner;
     uint64_t accepts_us,
         delay_us;       /* when it takes over on an offer; and how much later than usual */
     uint64_t chosen_us; /* an administrator has promoted this site; 0 = not lately */

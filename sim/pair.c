@@ -95,6 +95,7 @@ struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
             found[count++] = (struct hf_site_answer){
                 .site = statement(other, k, server->site.own),
                 .leadership = server->site.leadership,
+                .partner = server->site.partner,
                 .timeline = timeline_of(other, k),
                 .not_ahead = timeline_of(other, k) <= timeline_of(own, i),
                 .leads = server->role == HF_COPY_PRIMARY || server->site.leads,
@@ -188,6 +189,7 @@ static void mirror(struct sim_side *own, const struct sim_side *other)
         return;
     const struct sim_server *server = server_of(other, source);
     sim_other_site(family)->log = other->family.member[source].log;
+    family->site.partner = server->site.partner;
     family->site.serves = server->role == HF_COPY_PRIMARY;
     family->site.offers = !family->site.serves && server->site.offered &&
                           server->site.demoted_at == sim_log_rows(&sim_other_site(family)->log) + 1;

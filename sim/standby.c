@@ -330,6 +330,7 @@ bool sim_site_begin(struct sim_world *world, uint8_t n, const struct hf_action *
                                    .term = root->term,
                                    .demoted_at = root->demoted_at,
                                    .leadership = hf_copy_leadership(state, i),
+                                   .partner = root->site_partner,
                                    .own = hf_copy_site(state, i)};
     if (!starts)
         return false;
@@ -356,12 +357,11 @@ static struct hf_site_view scripted_view(const struct sim_family *family, const 
         answer.site.role = HF_SITE_SERVES;
     if (!site->exists && family->site_serves)
         answer.site.term = own->term + 1;
-    const struct hf_site third = {answer.site.id % HF_SITE_LISTED, own->term + 1, HF_SITE_SERVES,
+    const struct hf_site third = {answer.site.id ^ UINT64_C(1) << 32, own->term + 1, HF_SITE_SERVES,
                                   0};
-    answer.site.id |= HF_SITE_LISTED;
     const struct hf_site_answer all[] = {
         answer, {.site = answer.site, .inbound = true}, {.site = third, .inbound = true}};
-    return hf_site_summarize(own, all, site->unlisted ? 1U : 2U + site->third_serves, 1);
+    return hf_site_summarize(own, all, site->partner ? 1U : 2U + site->third_serves, 1);
 }
 
 void sim_site_watch(struct sim_world *world, uint8_t n, uint16_t i)
@@ -472,6 +472,8 @@ static uint64_t of_other_site(struct sim_family *family, const struct sim_server
 {
     if (family->site.serves)
         return server->site.offered ? HF_SAID_OTHER_SITE : 0;
+    if (hf_site_is_outsider(server->site.own.id, family->site.partner))
+        return 0;
     /* As in the driver, an offer is outdated if the member has any later record. */
     const struct sim_log *offered = &sim_other_site(family)->log, *own = &family->member[i].log;
     bool outdated = family->replicated && !sim_log_within(own, offered);

@@ -145,8 +145,8 @@ void sim_standby_build(struct sim_world *world, const struct sim_layout *layout,
     struct hf_copies_spec *spec = &world->spec->instances[0].copies;
     (void)snprintf(spec->site, sizeof(spec->site), "10.88.0.100");
     spec->site_copy = standby;
-    family->site =
-        (struct sim_site){.exists = true, .newest = standby, .unlisted = layout->unlisted};
+    family->site = (struct sim_site){
+        .exists = true, .newest = standby, .partner = layout->unlisted ? HF_SITE_ANONYMOUS : 0};
     family->site_cut = !standby;
     if (standby)
         sim_site_happens(world, SIM_SITE_PROMOTED);

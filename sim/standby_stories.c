@@ -197,7 +197,7 @@ static void offer_for_another_cluster(struct sim_world *world, unsigned variant)
     sim_site_happens(world, SIM_SITE_OFFERS);
     pass(world, 15000);
     expect(world, root(world)->standby, "an unlisted standby ignores the offer");
-    world->family->site.unlisted = false;
+    world->family->site.partner = root(world)->site_id;
     (void)serves_after(world, 15000);
 }
 

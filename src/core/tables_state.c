@@ -115,6 +115,7 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(5, I, 194, copy.site_heard),
     HF_BOOL_SINCE(5, I, 195, copy.site_followed),
     HF_U64_SINCE(5, I, 196, copy.site_replaced),
+    HF_U64_SINCE(5, I, 197, copy.site_partner),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

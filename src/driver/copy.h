@@ -35,8 +35,8 @@ struct hf_driver_copy {
     bool forked;  /* a standby's leader has every commit that this member acknowledged */
     bool offered; /* this and demoted_at are as in hf_copy_state */
     uint64_t demoted_at;
-    uint64_t leadership; /* as in hf_site_answer */
-    bool may_take_over;  /* a leader would accept the primary role from the other site */
+    uint64_t leadership, partner; /* as in hf_site_answer */
+    bool may_take_over;           /* a leader would accept the primary role from the other site */
     bool leads;
     bool made;      /* the state takes its disk to hold a copy: it must hear that none is there */
     bool contested; /* see hf_data_case */

@@ -86,6 +86,7 @@ void hf_update_site_state(const struct hf_group_update *g)
 {
     g->root->site_id = g->change->key;
     g->root->site_seen = g->change->number;
+    g->root->site_partner = g->change->noticed_ms;
     g->root->site_heard = g->change->flags & HF_FLAG_ON;
     g->root->site_followed = g->change->flags & HF_FLAG_PLANNED;
 }

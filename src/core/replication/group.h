@@ -97,6 +97,7 @@ struct hf_copy_state {
     uint64_t site_id;       /* as in hf_site */
     uint64_t site_seen;     /* the other site's highest term */
     uint64_t site_replaced; /* the same at this site's latest promotion */
+    uint64_t site_partner;  /* as in hf_site_answer */
     bool site_heard;        /* the other site has answered at least once */
     bool site_followed;     /* it has been seen in the opposite role since this site took its own */
 };
@@ -127,7 +128,8 @@ enum hf_copy_change {
     HF_COPY_DISTRUST, /* the primary might have run without the commit rule */
     HF_COPY_LEAD,     /* a standby's member replicates from the other site */
     HF_COPY_REJOIN,   /* a standby's retained members give up what the other site lacks */
-    /* key = site_id, number = site_seen; flags: on (heard), planned (followed). Needs format 5. */
+    /* key = site_id, number = site_seen, noticed_ms = site_partner; flags: on (heard), planned
+       (followed). Needs format 5. */
     HF_COPY_SITE_STATE,
     HF_COPY_CHANGES
 };

@@ -75,7 +75,9 @@ struct hf_site hf_site_stated(const struct hf_state *state, uint16_t i)
 uint64_t hf_site_statement(const struct hf_state *state, uint16_t i)
 {
     struct hf_site own = hf_copy_site(state, i);
-    return own.id ^ hf_hash(own.role, &own.term, sizeof(own.term));
+    const uint64_t parts[] = {own.id, own.term,
+                              state->instances[hf_copy_root(state, i)].copy.site_partner};
+    return hf_hash(own.role, parts, sizeof(parts));
 }
 
 bool hf_site_yields(const struct hf_core *core, uint16_t i)

@@ -4,6 +4,8 @@
  * The clusters share no state. The leader's node reports what it sees of the other site and what it
  * has concluded (local_site.c), and the coordinator records that.
  */
+#include <string.h>
+
 #include "base/planted.h"
 #include "core/decision.h"
 #include "core/hash.h"
@@ -209,27 +211,31 @@ bool hf_decide_doubt(const struct hf_replication *g)
 
 /* ---- Observations of the other site ---- */
 
-/* The identity only has to differ from that of every other pair. */
-static uint64_t new_identity(const struct hf_replication *g)
-{
-    const struct hf_core *core = g->core;
-    const uint64_t parts[] = {core->wall_ms, core->config.incarnation, g->members[0]};
-    return hf_hash(core->state.hash, parts, sizeof(parts)) % HF_SITE_LISTED | 2;
-}
-
-/* A primary site makes up the pair's identity, and a standby takes it from a site that serves. Any
- * cluster with the login can do that, but a site connects only to its own standby. */
+/* A primary site makes up a name for the pair, and a standby takes it from a site that serves. The
+ * cluster's own part comes out the same if a restart loses this decision. */
 static uint64_t next_identity(const struct hf_replication *g, const struct hf_site *other,
                               bool primary)
 {
-    uint64_t id = g->root->site_id;
-    if (hf_site_is_paired(id, other->id)) {
-        bool told = reported_view(g->core, g->leader).facts & HF_SITE_TOLD;
-        return told && (!primary || other->id & HF_SITE_LISTED) ? id | HF_SITE_LISTED : id;
+    const struct hf_core *core = g->core;
+    uint64_t id = g->root->site_id, cluster = 0;
+    if (primary ? id != 0
+                : !other->id || other->role != HF_SITE_SERVES || hf_site_is_paired(id, other->id))
+        return id;
+    for (unsigned n = 0; n < core->state.node_end; n++) {
+        const char *address = core->state.spec.nodes[n].public_address;
+        cluster = hf_hash(cluster, address, strlen(address));
     }
-    if (primary)
-        return id ? id : new_identity(g);
-    return other->id && other->role == HF_SITE_SERVES ? (other->id % HF_SITE_LISTED) ^ 1 : id;
+    const uint64_t parts[] = {core->wall_ms, core->config.incarnation, g->members[0]};
+    uint64_t pair = primary ? hf_hash(core->state.hash, parts, sizeof(parts)) | 2 : other->id ^ 1;
+    return (cluster << 32 | (uint32_t)pair) % HF_SITE_NUMBER_MAX;
+}
+
+static uint64_t next_partner(const struct hf_replication *g)
+{
+    struct hf_site_view view = reported_view(g->core, g->leader);
+    if (!(view.facts & HF_SITE_REACHED))
+        return g->root->site_partner;
+    return view.site.id ? view.site.id : HF_SITE_ANONYMOUS;
 }
 
 /* A node that has yielded begins no further start, so its report can be of an earlier one. */
@@ -266,13 +272,15 @@ bool hf_record_site(const struct hf_replication *g)
     struct hf_change change =
         hf_replication_change(g->leader, HF_COPY_SITE_STATE, HF_REASON_NONE, HF_INSTANCE_NONE);
     change.key = next_identity(g, &other, primary);
+    change.noticed_ms = next_partner(g);
     /* A term near the limit is corrupt, and would leave none for the next promotion. */
     bool higher = other.term > root->site_seen && other.term < HF_SITE_NUMBER_MAX / 2;
     change.number = higher ? other.term : root->site_seen;
     change.flags =
         (heard ? HF_FLAG_ON : 0) | (opposite || root->site_followed ? HF_FLAG_PLANNED : 0);
-    bool news = change.key != root->site_id || change.number != root->site_seen ||
-                heard != root->site_heard || (opposite && !root->site_followed);
+    bool news = change.noticed_ms != root->site_partner || change.key != root->site_id ||
+                change.number != root->site_seen || heard != root->site_heard ||
+                (opposite && !root->site_followed);
     return news && g->core->state.format >= HF_FORMAT_FIFTH &&
            hf_replication_propose(g, &change, false);
 }
@@ -314,8 +322,7 @@ static bool decide_on_standby(const struct hf_replication *g)
     /* The other site can accept an offer and make its own, without ever being seen to serve. */
     return said & HF_SAID_HANDED_OVER && hf_copy_may_take_over(&g->core->state, g->leader) &&
            hf_member_runs(g->core, g->leader) &&
-           (!g->root->site_id || g->root->site_id & HF_SITE_LISTED ||
-            HF_PLANTED(SITE_ANY_STANDBY)) &&
+
            propose(g, HF_COPY_PROMOTE, HF_REASON_SITE_HANDED_OVER);
 }
 

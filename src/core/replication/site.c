@@ -5,21 +5,32 @@
 
 bool hf_site_is_paired(uint64_t id, uint64_t other)
 {
-    return id && ((id ^ other) & ~HF_SITE_LISTED) == 1;
+    return id && (uint32_t)(id ^ other) == 1;
 }
 
-bool hf_site_is_outsider(uint64_t id, uint64_t other)
+bool hf_site_is_outsider(uint64_t id, uint64_t partner)
 {
-    return hf_site_is_paired(id, other) && other & ~id & HF_SITE_LISTED &&
-           !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
+    return partner && partner != (id ? id : HF_SITE_ANONYMOUS) && !HF_PLANTED(SITE_ANY_STANDBY);
+}
+
+/* Any cluster with the login can join the pair, but the configured addresses say which one is the
+ * other site. */
+static bool is_third(const struct hf_site *own, uint64_t id, const struct hf_site_answer *answers,
+                     unsigned count)
+{
+    bool third = false;
+    for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
+        if (!one->inbound && one->site.id == id)
+            return false;
+        third |= !one->inbound && hf_site_is_paired(own->id, one->site.id);
+    }
+    return third && !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
 }
 
 /* A copy of the cluster has the same database, so only a configured address may rely on that. An
  * instance that was added again has lost its term, and only a later timeline can outrank it. */
 static bool is_comparable(const struct hf_site *own, const struct hf_site_answer *answer)
 {
-    if (answer->inbound && hf_site_is_outsider(answer->site.id, own->id))
-        return false;
     bool paired = hf_site_is_paired(own->id, answer->site.id);
     bool primary = own->role == HF_SITE_PRIMARY || own->role == HF_SITE_SERVES;
     bool rival = answer->site.role == HF_SITE_PRIMARY || answer->site.role == HF_SITE_SERVES;
@@ -48,10 +59,11 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         hf_site_latest(own, (struct hf_leadership){0}, answers, count, addresses);
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         bool serves = one->site.role == HF_SITE_SERVES;
-        if (!is_comparable(own, one)) {
+        if (!is_comparable(own, one) || is_third(own, one->site.id, answers, count)) {
             view.facts |= serves && !one->inbound ? HF_SITE_STRANGER : 0;
             continue;
         }
+        view.facts |= serves && hf_site_is_outsider(own->id, one->partner) ? HF_SITE_STRANGER : 0;
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
             view.site = one->site;
@@ -81,10 +93,13 @@ bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_vie
            (view->facts & HF_SITE_TOLD || !view->site.id || !own->id);
 }
 
+/* A restart can lose a change of a standby's leader and use its number again, so the term counts
+ * first. A forced quorum, which the high bits count, can lose a term. */
 static bool precedes(struct hf_leadership one, struct hf_leadership other)
 {
-    return one.term == other.term || HF_PLANTED(SITE_LEADER_BY_NUMBER) ? one.number < other.number
-                                                                       : one.term < other.term;
+    bool by_term = one.term != other.term && one.number >> 32 == other.number >> 32 &&
+                   !HF_PLANTED(SITE_LEADER_BY_NUMBER);
+    return by_term ? one.term < other.term : one.number < other.number;
 }
 
 /* A majority can lower the number, because a restart can lose the decision that raised it. */
@@ -120,8 +135,7 @@ bool hf_site_offer_binds(const struct hf_site *own, bool offers, bool later_time
  * identities never yields then. */
 static bool wins_tie(const struct hf_site *own, const struct hf_site *other)
 {
-    return own->term && own->term == other->term &&
-           (!other->id || other->id % HF_SITE_LISTED > own->id % HF_SITE_LISTED);
+    return own->term && own->term == other->term && (!other->id || other->id > own->id);
 }
 
 enum hf_site_verdict hf_site_judge(const struct hf_site *own, const struct hf_site_view *other,

@@ -11,8 +11,7 @@
 #include <stdint.h>
 
 #define HF_SITE_NUMBER_MAX (UINT64_C(1) << 62) /* of an identity or a term */
-/* Part of an identity: the other site of the pair has connected to this one, and so lists it. */
-#define HF_SITE_LISTED (HF_SITE_NUMBER_MAX / 2)
+#define HF_SITE_ANONYMOUS 1U                   /* as a partner: a site without an identity */
 
 /* Within one term, a later value replaces an earlier one. The numbers travel between the sites. */
 enum hf_site_role {
@@ -25,22 +24,22 @@ enum hf_site_role {
 };
 
 struct hf_site {
-    uint64_t id;       /* see hf_site_is_paired; 0 = none yet */
+    uint64_t id;       /* the low 32 bits name the pair, the others the cluster; 0 = none yet */
     uint64_t term;     /* of the site's latest promotion; 0 = it was never promoted */
     uint8_t role;      /* enum hf_site_role */
     uint64_t replaced; /* the other site's term, as known at that promotion; it is not stated */
 };
 
-/* Whether two identities differ only in the lowest bit, apart from HF_SITE_LISTED. */
+/* The two sites' names for their pair differ only in the lowest bit. */
 bool hf_site_is_paired(uint64_t id, uint64_t other);
-/* Whether a site may be a third cluster: the other one has a partner, and has not connected to it.
- */
-bool hf_site_is_outsider(uint64_t id, uint64_t other);
+/* Whether the site with this identity is a third cluster for a server that states that partner. */
+bool hf_site_is_outsider(uint64_t id, uint64_t partner);
 
 /* One server's statement. */
 struct hf_site_answer {
     struct hf_site site;
     uint64_t leadership; /* rises with each change of its site's leader; 0 = not stated */
+    uint64_t partner;    /* the site at its configured addresses; 0 = not stated */
     uint32_t timeline;
     bool leads;         /* it is its site's primary or standby leader */
     bool same_database; /* it has this member's system identifier */
@@ -51,7 +50,7 @@ struct hf_site_answer {
 enum {
     HF_SITE_ASKED = 1U << 0,     /* every address has answered or failed */
     HF_SITE_CONFIRMED = 1U << 1, /* a majority of the addresses has given comparable answers */
-    HF_SITE_STRANGER = 1U << 2,  /* a server that cannot be compared accepts writes */
+    HF_SITE_STRANGER = 1U << 2,  /* a server that is not of this pair accepts writes */
     HF_SITE_REACHED = 1U << 3,   /* this node can connect to the other site's leader */
     HF_SITE_TOLD = 1U << 4,      /* the other site has connected to this server */
     /* The node's core adds these two to its report. */
@@ -74,10 +73,8 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
 /* Whether each site has connected to the other. A site without an identity is not expected to. */
 bool hf_site_works_both_ways(const struct hf_site *own, const struct hf_site_view *view);
 
-/* A restart can lose a change of a standby's leader and use its number again, so the term is
- * compared first. */
 struct hf_leadership {
-    uint64_t term, number;
+    uint64_t term, number; /* as a server states them */
 };
 
 /* The other site's latest leadership, given the one that was `known` before these answers. */

@@ -93,7 +93,7 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
         return false;
     bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&
                  (!own.id || !view->site.id || hf_site_is_paired(own.id, view->site.id)) &&
-                 !hf_site_is_outsider(own.id, view->site.id);
+                 !(view->facts & HF_SITE_STRANGER);
     about(state, hf_group_of(state, leader),
           hf_warning(list, HF_WARNING_TWO_PRIMARIES,
                      "%s has two primaries: the other site (%s) accepts writes too", name,

@@ -75,6 +75,7 @@ static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver
                    spec->site_more[0] ? "," : "", spec->site_more);
     copy->site_port = spec->site_port;
     copy->own_site = hf_copy_site(state, i);
+    copy->partner = state->instances[hf_copy_root(state, i)].copy.site_partner;
     copy->leadership = spec->site[0] ? hf_copy_leadership(state, i) : 0;
     copy->standby = root->standby;
     copy->proved = !root->lossy && state->format >= HF_FORMAT_FOURTH;

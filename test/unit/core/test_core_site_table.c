@@ -159,20 +159,37 @@ static void an_instance_that_was_added_again_does_not_yield_to_older_data(void *
     assert_int_equal(hf_site_judge(&fresh, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
 }
 
-/* Until the primary's site has reached its standby, any cluster that follows may be that standby.
- */
-static void a_site_with_a_partner_believes_no_third_cluster(void **unused)
+static void one_configured_address_exposes_a_third_cluster(void **unused)
 {
     (void)unused;
-    for (unsigned n = 0; n < 8; n++) {
-        bool has_partner = n & 1, listed = n & 2, inbound = n & 4;
-        const struct hf_site site = {10 | has_partner * HF_SITE_LISTED, 1, HF_SITE_SERVES, 0};
-        const struct hf_site_answer claim = {
-            .site = {11 | listed * HF_SITE_LISTED, 2, HF_SITE_SERVES, 0}, .inbound = inbound};
-        struct hf_site_view view = hf_site_summarize(&site, &claim, 1, 3);
-        assert_int_equal(hf_site_judge(&site, &view, HF_SITE_RUNNING),
-                         has_partner && inbound && !listed ? HF_SITE_SERVE : HF_SITE_YIELD);
-    }
+    const uint64_t third = 11 + (UINT64_C(1) << 32);
+    struct hf_site_answer answers[] = {{.site = {third, 2, HF_SITE_SERVES, 0}, .inbound = true},
+                                       {.site = {11, 0, HF_SITE_STANDBY, 0}}};
+    struct hf_site_view view = hf_site_summarize(&own, answers, 2, 3);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
+    view = hf_site_summarize(&own, answers, 1, 3); /* the standby may have been created again */
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+    answers[1].site.id = third; /* a former leader repeats an old statement */
+    view = hf_site_summarize(&own, answers, 2, 3);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+}
+
+static void only_a_stated_partner_excludes_a_standby(void **unused)
+{
+    (void)unused;
+    assert_false(hf_site_is_outsider(11, 0)); /* the primary runs version 0.3.0 */
+    assert_false(hf_site_is_outsider(0, HF_SITE_ANONYMOUS));
+    assert_false(hf_site_is_outsider(11, 11));
+    assert_true(hf_site_is_outsider(11, HF_SITE_ANONYMOUS));
+    assert_true(hf_site_is_outsider(0, 11));
+}
+
+static void a_forced_quorum_outranks_a_term_that_it_has_lost(void **unused)
+{
+    (void)unused;
+    const struct hf_leadership known = {.term = 5, .number = 7};
+    assert_true(hf_site_is_deposed(4, 8, known));
+    assert_false(hf_site_is_deposed(4, (UINT64_C(1) << 32) + 6, known));
 }
 
 int main(void)
@@ -185,7 +202,9 @@ int main(void)
         cmocka_unit_test(one_stale_server_cannot_stop_the_primary),
         cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),
         cmocka_unit_test(an_instance_that_was_added_again_does_not_yield_to_older_data),
-        cmocka_unit_test(a_site_with_a_partner_believes_no_third_cluster),
+        cmocka_unit_test(one_configured_address_exposes_a_third_cluster),
+        cmocka_unit_test(only_a_stated_partner_excludes_a_standby),
+        cmocka_unit_test(a_forced_quorum_outranks_a_term_that_it_has_lost),
         cmocka_unit_test(a_copy_of_the_cluster_cannot_stop_the_primary),
         cmocka_unit_test(a_replica_is_not_adopted_while_its_original_serves),
     };

@@ -238,7 +238,7 @@ struct hf_source {
     bool watches;      /* it is one of several, and only its statement is of interest */
     uint64_t system, position;
     struct hf_site site;
-    uint64_t leadership;
+    uint64_t leadership, partner;
     unsigned timeline;
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */

@@ -93,6 +93,7 @@ struct follow {
     uint64_t verified, asked_at;
     uint64_t of_site; /* a leader's observations of the other site */
     bool announced;   /* the connection to the other site is named HF_SITE_READY */
+    bool outsider;    /* the other site has another standby */
     bool unmanaged;   /* Holdfast does not manage the server at the other site */
     bool moved;       /* the other site has a new leader, to which this one must attach */
     bool tried_tls;   /* the connections were reopened because the primary offers TLS */
@@ -279,7 +280,7 @@ static bool is_ready(const struct follow *f)
     const struct hf_driver_copies *copies = &f->reply.copies;
     return f->request->copy.leads && f->request->copy.may_take_over && copies->streams &&
            !copies->replay_paused && copies->apply_lag_ms < READY_LAG_MS && !f->verdict &&
-           hf_site_daemon_listens();
+           !f->outsider && hf_site_daemon_listens();
 }
 
 static void begin_look(struct follow *f)
@@ -367,6 +368,7 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     } else if (answered) {
         copies->source_position = f->source.position;
         f->source_timeline = f->source.timeline;
+        f->outsider = f->request->copy.leads && hf_site_excludes(&f->source);
         compare_starts(f);
     }
     if (f->request->copy.leads)
@@ -571,8 +573,7 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             compare_with_primary(&f);
         if (hf_catch_up_poll(&f.catch_up, f.facts[REPLAYED], f.reply.copies.streams))
             f.moved_ms = now_ms;
-        bool no_claim = f.facts[RECEIVER] || !f.main.pg || f.verdict ||
-                        hf_site_is_outsider(request->copy.own_site.id, f.source.site.id);
+        bool no_claim = f.facts[RECEIVER] || !f.main.pg || f.verdict || f.outsider;
         hf_postgresql_link_poll(request, &f.main, &f.link, no_claim, &f.reply.copies);
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;

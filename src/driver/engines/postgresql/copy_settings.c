@@ -227,8 +227,8 @@ static int write_settings(const struct hf_driver_request *request, const char *b
         hf_strbuf_addf(&out, "%.*s\n", (int)strcspn(unreadable, "\n"), unreadable);
     const char *was = strstr(before, BEGAN);
     if (copy->role != HF_COPY_NONE)
-        hf_strbuf_addf(&out, "hot_standby = on\nholdfast.promoted = '%s %" PRIu64 "'\n",
-                       hf_site_format(&copy->own_site).text, copy->leadership);
+        hf_strbuf_addf(&out, "hot_standby = on\nholdfast.promoted = '%s %" PRIu64 " %" PRIu64 "'\n",
+                       hf_site_format(&copy->own_site).text, copy->leadership, copy->partner);
     if (copy->replicated)
         add_member(request, attach, &out);
     if (copy->role == HF_COPY_FOLLOWS && copy->leads)

@@ -171,12 +171,17 @@ bool hf_site_accept(const struct hf_source *source)
     return true;
 }
 
+bool hf_site_excludes(const struct hf_source *source)
+{
+    return hf_site_is_outsider(source->request->copy.own_site.id, source->partner);
+}
+
 /* demoted_at lies just after the start of the shutdown checkpoint. If other records follow that
  * one, the offer dates from before this site's last time as the primary. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t applied)
 {
     struct hf_wal wal;
-    return source->offers && !source->serves && source->demoted_at &&
+    return source->offers && !source->serves && source->demoted_at && !hf_site_excludes(source) &&
            applied >= source->demoted_at && applied < source->demoted_at + STEP_BYTES &&
            hf_postgresql_read_from(&source->request->engine, source->demoted_at - 1, &wal) == 0 &&
            wal.last == source->demoted_at - 1 && wal.timeline == source->timeline;

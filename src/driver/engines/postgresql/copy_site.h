@@ -42,6 +42,8 @@ void hf_site_await_restart(const struct hf_driver_request *request, uint64_t end
 bool hf_site_accept(const struct hf_source *source);
 /* Whether that leader offers the primary role to a server that has applied this much. */
 bool hf_site_hands_over(const struct hf_source *source, uint64_t applied);
+/* Whether the source's site has another cluster as its standby. */
+bool hf_site_excludes(const struct hf_source *source);
 
 /* At a standby, raises copies->applied_ms to the time of the last replayed commit or checkpoint. */
 void hf_site_date_data(const struct hf_driver_request *request, struct hf_connection *own,

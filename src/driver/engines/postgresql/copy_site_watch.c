@@ -152,6 +152,7 @@ static struct hf_site_answer answer_of(const struct hf_source *source)
 {
     struct hf_site_answer answer = {.site = source->site,
                                     .leadership = source->leadership,
+                                    .partner = source->partner,
                                     .timeline = source->timeline,
                                     .leads = hf_site_leads(source)};
     if (source->serves)
@@ -204,8 +205,11 @@ static void summarize(struct watch *watch, struct hf_driver_reply *reply)
             hf_cut(reply->text, sizeof(reply->text), "%s", peer->failure);
         }
     }
-    for (unsigned k = 0; k < watch->inbound_count; k++)
-        answers[count++] = watch->inbound[k];
+    /* The missing answers could show that a claim to serve comes from a third cluster. */
+    for (unsigned k = 0; k < watch->inbound_count; k++) {
+        if (asked || watch->inbound[k].site.role != HF_SITE_SERVES)
+            answers[count++] = watch->inbound[k];
+    }
     reply->copies.other_site = hf_site_summarize(&watch->own, answers, count, watch->count);
     reply->copies.other_site.facts |= (asked ? HF_SITE_ASKED : 0) | (rejects ? HF_SITE_REJECTS : 0);
     struct hf_leadership latest =

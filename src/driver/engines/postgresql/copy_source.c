@@ -118,8 +118,9 @@ static void take(struct hf_source *source, const char *value)
         source->serves = strcmp(value, "on") != 0;
     } else if (source->asked == PROMOTED) {
         source->site = hf_site_parse(value);
-        if (sscanf(value, "%*s %*s %*s %" SCNu64, &source->leadership) != 1)
-            source->leadership = 0;
+        if (sscanf(value, "%*s %*s %*s %" SCNu64 " %" SCNu64, &source->leadership,
+                   &source->partner) != 2)
+            source->leadership = source->partner = 0;
     } else if (source->asked == ROLE) {
         char *rest = NULL;
         source->demoted_at = strtoull(value, &rest, 10);
