@@ -275,6 +275,8 @@ static void a_comparison_follows_or_changes_nothing(void **unused)
     assert_int_equal(sql(A, "SELECT sum(n) FROM t"), 101);
     members[C].copy.edition++; /* a rebuild that was decided for the previous primary */
     members[C].copy.made = false;
+    expect_refused(C, HF_DATA_SPARE, HF_SAID_FORKED, "on timeline 2");
+    members[C].copy.contested = true; /* no promotion explains the divergence */
     expect_refused(C, HF_DATA_SPARE, HF_SAID_FORKED | HF_SAID_FOREIGN, "on timeline 2");
 }
 
