@@ -564,7 +564,9 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
     if (request->copy.role == HF_COPY_NONE)
         return true;
     /* The gate would take unreadable files for someone else's, and retain the member. */
-    if (request->copy.role == HF_COPY_FOLLOWS && request->copy.made &&
+    bool had_data = request->copy.made || request->copy.data == HF_DATA_REWIND ||
+                    request->copy.data == HF_DATA_COMPARE;
+    if (request->copy.role == HF_COPY_FOLLOWS && had_data &&
         !hf_postgresql_has_file(&request->engine, "global/pg_control") && errno == EACCES)
         return fail(
             &start, 0,
