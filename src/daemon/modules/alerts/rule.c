@@ -110,14 +110,21 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
         watch->first_ms = now_ms;
         watch->first_wall_ms = scene->wall_ms;
     }
-    for (unsigned s = 0; s < count; s++)
+    bool outage = false;
+    for (unsigned s = 0; s < count; s++) {
         watch->fresh[s] = fresh[s];
+        outage |= (fresh[s].traits & HF_SIGN_GRAVE) != 0;
+    }
+    if (!outage || !watch->outage_ms)
+        watch->outage_ms = outage ? now_ms : 0;
     watch->fresh_count = count;
 }
 
+/* Further signs do not postpone the report of an outage, which could end unreported meanwhile. */
 static bool has_settled(const struct hf_watch *watch, const struct hf_scene *scene, uint64_t now_ms)
 {
-    return (!scene->busy && now_ms >= watch->grown_ms + HF_RULE_SETTLE_MS) ||
+    uint64_t since_ms = watch->outage_ms ? watch->outage_ms : watch->grown_ms;
+    return (!scene->busy && now_ms >= since_ms + HF_RULE_SETTLE_MS) ||
            now_ms >= watch->first_ms + HF_RULE_LONGEST_MS || HF_ALERT_PLANTED(NO_SETTLING);
 }
 

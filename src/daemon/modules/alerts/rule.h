@@ -59,6 +59,7 @@ struct hf_watch {
     struct hf_sign gathered[HF_SIGNS_MAX]; /* would be fresh, but for a flood */
     struct hf_fading fading[HF_SIGNS_MAX];
     uint64_t first_ms, grown_ms, first_wall_ms; /* of what is fresh */
+    uint64_t outage_ms;                         /* since when a fresh sign is grave; 0 = none is */
     bool settled;                               /* what is fresh has */
 };
 

@@ -84,6 +84,18 @@ static json_t *see(const char *code, const char *text, const char *instance)
     return warning;
 }
 
+static void further_warnings_do_not_hide_a_short_outage(void **unused)
+{
+    (void)unused;
+    see("commits-wait", "commits on main are blocked", "main");
+    pass(4);
+    see("copies-few", "main has no synchronized replica", "main");
+    pass(4);
+    json_array_clear(seen);
+    pass(60);
+    assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
+}
+
 static void service_is_not_restored_while_commits_are_blocked(void **unused)
 {
     (void)unused;
@@ -495,6 +507,7 @@ int main(void)
         TEST(failovers_in_quick_succession_are_all_named),
         TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
+        TEST(further_warnings_do_not_hide_a_short_outage),
         TEST(service_is_not_restored_while_commits_are_blocked),
         TEST(restarts_are_one_trouble_with_their_count_and_log),
         TEST(failovers_of_a_sick_engine_are_one_trouble),
