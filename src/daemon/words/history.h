@@ -59,6 +59,8 @@ bool hf_history_late(const struct hf_state *state, uint64_t n);
 /* Whether service ended at a time that is not known: by a cause, by the n-th record. */
 bool hf_reason_undated(uint16_t code);
 bool hf_history_undated(const struct hf_state *state, uint64_t n);
+/* Whether the n-th record is about the loss of a node that has been absent since a cold start. */
+bool hf_history_missed_cold_start(const struct hf_state *state, uint64_t n);
 
 /* Why that node; as hf_reason_text. No order has chosen the target of a move. */
 void hf_choice_text(const struct hf_reason *choice, const struct hf_reason *cause,

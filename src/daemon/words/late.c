@@ -75,6 +75,24 @@ static bool was_unwatched(const struct hf_state *state, uint64_t n)
     return follows_standstill(state, n);
 }
 
+bool hf_history_missed_cold_start(const struct hf_state *state, uint64_t n)
+{
+    const struct hf_history_record *loss = record_at(state, n), *record;
+    bool cold = false;
+    if (loss->reason.code != HF_REASON_DAEMON_LOST && loss->reason.code != HF_REASON_NODE_LOST)
+        return false;
+    for (uint64_t age = state->history_count - n; (record = hf_history_at(state, age)) != NULL;
+         age++) {
+        if (record->type == HF_CHANGE_REGIME &&
+            record->number >> loss->reason.node % HF_NODES_MAX & 1)
+            return false;
+        if (record->type == HF_CHANGE_REGIME && cold)
+            return true;
+        cold |= record->type == HF_CHANGE_CLEARED && record->reason.code == HF_REASON_COLD_START;
+    }
+    return false;
+}
+
 /* A takeover keeps when its owner was seen to go. Among few nodes the owner and who saw that had
  * quorum until then; among more, it may have stopped long before. */
 bool hf_history_undated(const struct hf_state *state, uint64_t n)

@@ -108,6 +108,10 @@ static void trace_group(const struct hf_state *state, uint64_t n, struct hf_prom
         ret->undated |= hf_history_undated(state, n);
         if (record->reason.code != HF_REASON_NONE)
             ret->cause = record->reason;
+        if (hf_history_missed_cold_start(state, n)) {
+            ret->undated = true;
+            ret->cause = hf_reason_make(HF_REASON_COLD_START);
+        }
     }
 }
 
