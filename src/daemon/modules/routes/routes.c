@@ -36,6 +36,7 @@ struct routes {
     char private_address[HF_ADDRESS_MAX], public_address[HF_ADDRESS_MAX];
     bool made; /* since the last network change */
     bool muted;
+    bool stuck; /* Corosync has stopped answering since it last formed a ring */
     struct hf_bridge bridge;
     uint64_t ignored;            /* nodes that have a rule */
     uint64_t hold_ms;            /* how long a rule outlasts the last objection */
@@ -200,6 +201,7 @@ static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
     if (quorum->quorate && (quorum->ring.seq != routes->last.ring.seq || !routes->last.quorate))
         hf_bridge_ring(&routes->bridge, quorum->nodes, !absent, now_ms);
     routes->last = *quorum;
+    routes->stuck = false;
     routes->ring_ms = now_ms;
     review_ignored(routes);
     if (routes->failed_joins >= FAILED_JOINS && routes->unreached && hf_count_bits(absent) >= 2)
@@ -210,11 +212,16 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
 {
     struct routes *routes = HF_STATE(host, routes);
     uint64_t known = links->known[0] | links->known[1];
+    bool was_stuck = routes->stuck;
     (void)why;
+    routes->stuck = !known;
     if (!known)
         return;
     routes->reached = known & (links->up[0] | links->up[1]);
     routes->unreached = known & ~routes->reached;
+    /* An attempt to join can also keep Corosync from forming any ring. */
+    if (was_stuck && routes->last.quorate && routes->reached & ~routes->last.nodes)
+        hf_bridge_ring(&routes->bridge, routes->last.nodes, false, hf_host_now_ms(host));
     review_stranded(routes);
 }
 
