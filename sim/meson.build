@@ -15,7 +15,8 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   '../src/driver/heartbeat/rules.c', '../src/driver/heartbeat/pace.c',
   '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c',
   'case_report.c', 'case_text.c', 'draw_instances.c', 'fault_kinds.c', 'plan_case.c', 'story.c',
-  'pair.c', 'pair_faults.c', 'standby.c', 'standby_faults.c', 'standby_stories.c')
+  'pair.c', 'pair_faults.c', 'standby.c', 'standby_faults.c', 'standby_golden.c',
+  'standby_stories.c')
 small = ['-DHF_NODES_MAX=12u', '-DHF_INSTANCES_MAX=40u', '-DHF_PLACE_INSTANCES_MAX=40',
   '-DHF_REPLACED_MAX=16384u', '-DHF_SMALL_INSTANCES']
 # Hardening costs seeds, and a simulator is never installed.

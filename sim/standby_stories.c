@@ -1,7 +1,5 @@
-/* standby_stories.c - scripted cases with a second site, and their commands in golden traces. */
+/* standby_stories.c - scripted cases with a second site. */
 #include "standby.h"
-
-#include <string.h>
 
 #include "replicated_story.h"
 
@@ -569,39 +567,4 @@ unsigned sim_standby_stories(struct sim_world *world)
     bad += bad && world->hunting ? 0 : sim_stories(world, &sim_site_shared_set, 0);
     bad += bad && world->hunting ? 0 : sim_stories(world, &sim_site_power_set, 0);
     return bad;
-}
-
-/* ---- Golden traces ---- */
-
-static void build_quietly(struct sim_world *world, bool standby)
-{
-    FILE *trace = world->trace;
-    struct sim_layout layout = {THREE, .standby = standby};
-    world->trace = NULL;
-    sim_standby_build(world, &layout, 0);
-    world->trace = trace;
-}
-
-bool sim_standby_story(struct sim_world *world, char *const *words, unsigned count)
-{
-    if (count != 2 || strcmp(words[0], "site") != 0)
-        return false;
-    if (!strcmp(words[1], "primary") || !strcmp(words[1], "standby")) {
-        build_quietly(world, !strcmp(words[1], "standby"));
-        return true;
-    }
-    bool hands_over = !strcmp(words[1], "hand-over");
-    if (!world->family || !world->family->site.exists)
-        return false;
-    if (!strcmp(words[1], "offered"))
-        sim_site_happens(world, SIM_SITE_OFFERS);
-    else if (hands_over || !strcmp(words[1], "failover"))
-        (void)sim_wait_reply(world,
-                             sim_ask(world, sim_member(world),
-                                     hands_over ? HF_VERB_HAND_OVER : HF_VERB_FAILOVER, 0,
-                                     HF_NODE_NONE, NULL),
-                             5 * SIM_S);
-    else
-        return false;
-    return true;
 }
