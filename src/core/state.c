@@ -136,6 +136,12 @@ void hf_state_remember(struct hf_state *state, const struct hf_change *change, u
         .reason = change->reason,
         .choice = change->choice,
     };
+    if (state->format >= HF_FORMAT_FIFTH && change->type == HF_CHANGE_PHASE &&
+        change->phase == HF_ONLINE) {
+        record->detection_ms = (uint32_t)hf_spec_detection_ms(&state->spec.cluster);
+        record->required =
+            state->spec.instances[hf_copy_root(state, change->instance)].copies.required;
+    }
     state->history_count++;
 }
 

@@ -203,6 +203,9 @@ struct hf_history_record {
     struct hf_reason reason;
     struct hf_reason choice;
     uint32_t timings[HF_TIMINGS]; /* PHASE online: what the takeover took */
+    /* Since format 5, the settings that an outage's length depends on. detection_ms is 0 before. */
+    uint32_t detection_ms;
+    uint8_t required;
 };
 
 /* About 5 MiB, most of it never touched. */

@@ -183,6 +183,8 @@ static const struct hf_field history_rows[] = {
     HF_STRUCT(Y, 10, reason, &hf_table_reason),
     HF_STRUCT(Y, 11, choice, &hf_table_reason),
     HF_FIXED(Y, 12, HF_FIELD_U32, timings),
+    HF_U32_SINCE(5, Y, 190, detection_ms),
+    HF_U8_SINCE(5, Y, 191, required),
 };
 HF_TABLE(hf_table_history, Y, history_rows);
 #undef Y

@@ -75,6 +75,15 @@ uint64_t hf_detection_ms(const struct hf_state *state, const struct hf_reason *c
     return timed ? cause->number : 0;
 }
 
+static uint64_t past_detection_ms(const struct hf_state *state,
+                                  const struct hf_history_record *online,
+                                  const struct hf_reason *cause)
+{
+    return cause->code == HF_REASON_NODE_LOST && online->detection_ms
+               ? online->detection_ms
+               : hf_detection_ms(state, cause);
+}
+
 /* In failsafe mode, a primary serves after the loss of its node until its replicas lose contact. */
 static bool outlived_node(const struct hf_state *state, const struct hf_promotion *promotion,
                           uint64_t noticed_ms)
@@ -93,7 +102,8 @@ static bool outlived_node(const struct hf_state *state, const struct hf_promotio
 /* How many required replicas a promotion left unsynchronized. History does not show when a
  * never-promoted replica has caught up, so such a replica counts as ready. */
 static unsigned replicas_missing(const struct hf_state *state,
-                                 const struct hf_history_record *promoted)
+                                 const struct hf_history_record *promoted,
+                                 const struct hf_history_record *online)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned ready = (unsigned)__builtin_popcount((uint8_t)promoted->number), voters = 0;
@@ -104,7 +114,8 @@ static unsigned replicas_missing(const struct hf_state *state,
         voters += members[k] != promoted->instance && hf_copy_may_vote(state, members[k]);
         ready += hf_copy_may_be_awaited(state, members[k]) && !hf_copy_may_vote(state, members[k]);
     }
-    unsigned required = state->spec.instances[members[0]].copies.required;
+    unsigned required =
+        online->detection_ms ? online->required : state->spec.instances[members[0]].copies.required;
     return required > ready && required - ready <= voters ? required - ready : 0;
 }
 
@@ -112,7 +123,7 @@ static unsigned replicas_missing(const struct hf_state *state,
 static void add_commit_wait(const struct hf_state *state, uint64_t n,
                             const struct hf_history_record *online, struct hf_outage *outage)
 {
-    unsigned missing = replicas_missing(state, &state->history[n % HF_HISTORY_MAX]);
+    unsigned missing = replicas_missing(state, &state->history[n % HF_HISTORY_MAX], online);
     while (missing && ++n < state->history_count) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool replication = record->type == HF_CHANGE_COPY;
@@ -147,7 +158,8 @@ static struct hf_outage promotion_outage(const struct hf_state *state, uint64_t 
         bool failsafe = promotion->cause.code != HF_REASON_PRIMARY_STALLED &&
                         outlived_node(state, promotion, noticed_ms);
         if (!promotion->planned)
-            outage.detect_ms = failsafe ? HF_CONTACT_MS : hf_detection_ms(state, &promotion->cause);
+            outage.detect_ms =
+                failsafe ? HF_CONTACT_MS : past_detection_ms(state, online, &promotion->cause);
         outage.ms = outage.detect_ms + online->wall_ms - noticed_ms;
     }
     add_commit_wait(state, promotion->record, online, &outage);
@@ -194,7 +206,7 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
         takeover->online_ms - takeover->noticed_ms == online->number)
         past.cause = takeover->cause;
     if (outage.ms && !outage.wanted_ms)
-        outage.detect_ms = hf_detection_ms(state, &past.cause);
+        outage.detect_ms = past_detection_ms(state, online, &past.cause);
     outage.ms += outage.detect_ms;
     return outage;
 }

@@ -294,6 +294,7 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     json_auto_t *figures = json_object();
     (void)unused;
     use_quorum_commit();
+    state->format = HF_FORMAT_FIFTH;
     decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
     lose(DB1);
     promote_member(DB2, HF_REASON_PROMOTED, 0);
@@ -308,6 +309,10 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_int_equal(hf_json_int(last(), "outage_ms"), 0);
     decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
+    int64_t recorded_ms = hf_json_int(last(), "outage_ms");
+    state->spec.instances[ORDERS].copies.required = 0;
+    state->spec.cluster.token_ms += 1000;
+    assert_int_equal(hf_json_int(last(), "outage_ms"), recorded_ms);
 }
 
 static void quarantine_does_not_hide_a_missing_replica(void **unused)
