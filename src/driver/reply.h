@@ -178,6 +178,7 @@ struct hf_driver_reply {
         struct {
             bool raises, lowers; /* a restart changes a limit that replicas must match */
             struct hf_driver_served tls;
+            char version[16]; /* as the running server reports it */
         } reload;
         struct hf_driver_copies copies;
         struct {

@@ -1,11 +1,14 @@
 #include "cli/output/terminal.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #define WIDTH_MIN 40
+#define COMMAND_MAX 60
 
 struct hf_terminal hf_terminal_get(void)
 {
@@ -47,18 +50,19 @@ int hf_terminal_columns(const char *text)
     return columns;
 }
 
-/* A line break would change the quoted argument of a command that is copied from a hint. */
-static bool is_quoted_command(const char *text)
+/* The command at the end of a hint stays on one line, so that it can be copied. */
+static bool is_command(const char *text)
 {
     static const char program[] = "holdfast ";
-    return strncmp(text, program, strlen(program)) == 0 && text[strlen(text) - 1] == '\'' &&
-           !strstr(text + 1, program);
+    return strncmp(text, program, strlen(program)) == 0 && !strstr(text + 1, program) &&
+           (text[strlen(text) - 1] == '\'' ||
+            (strlen(text) <= COMMAND_MAX && !strpbrk(text, ",;")));
 }
 
 /* The length of the next word and the columns it takes. */
 static size_t word_at(const char *text, int *ret_columns)
 {
-    size_t length = is_quoted_command(text) ? strlen(text) : strcspn(text, " ");
+    size_t length = is_command(text) ? strlen(text) : strcspn(text, " ");
     *ret_columns = 0;
     for (size_t i = 0; i < length; i++)
         if (((unsigned char)text[i] & 0xc0) != 0x80)
@@ -88,4 +92,18 @@ void hf_terminal_wrap(const struct hf_terminal *terminal, struct hf_strbuf *out,
         first = false;
     }
     hf_strbuf_add(out, "\n");
+}
+
+void hf_terminal_wrapf(const struct hf_terminal *terminal, struct hf_strbuf *out,
+                       const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    char *text = NULL;
+    int length = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    if (length < 0)
+        return;
+    hf_terminal_wrap(terminal, out, 0, 2, text);
+    free(text);
 }

@@ -29,5 +29,8 @@ void hf_terminal_wrap(const struct hf_terminal *terminal, struct hf_strbuf *out,
 
 /* Columns that a UTF-8 text takes. */
 int hf_terminal_columns(const char *text);
+/* Wraps a whole paragraph, and indents its further lines. */
+void hf_terminal_wrapf(const struct hf_terminal *terminal, struct hf_strbuf *out,
+                       const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -147,7 +147,7 @@ static void show_caveats(const json_t *instance, const struct hf_terminal *termi
     }
 }
 
-static void add_member_row(const json_t *member, struct hf_table *table)
+static void add_member_row(const json_t *member, bool versions, struct hf_table *table)
 {
     bool runs = hf_json_is(member, "state", "running") || hf_json_is(member, "state", "streaming");
     bool replica = hf_json_is(member, "role", "replica");
@@ -166,19 +166,22 @@ static void add_member_row(const json_t *member, struct hf_table *table)
     hf_table_cell(table, HF_PLAIN, text);
     lag_text(json_object_get(member, "lag"), "apply_bytes", "apply_ms", text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
+    if (versions)
+        hf_table_cell(table, HF_PLAIN, hf_json_text(json_object_get(member, "server"), "version"));
 }
 
 void hf_show_members(const json_t *members, const struct hf_terminal *terminal,
                      struct hf_strbuf *out)
 {
-    static const struct hf_table_column columns[] = {{"MEMBER", 0}, {"ROLE", 0},
-                                                     {"STATE", 0},  {"SYNCHRONIZED", 0},
-                                                     {"BEHIND", 1}, {"UNAPPLIED", 2}};
+    static const struct hf_table_column columns[] = {
+        {"MEMBER", 0}, {"ROLE", 0},      {"STATE", 0},  {"SYNCHRONIZED", 0},
+        {"BEHIND", 1}, {"UNAPPLIED", 2}, {"VERSION", 3}};
     if (!json_array_size(members))
         return;
-    struct hf_table *table = hf_table_new(columns, 6);
+    bool versions = json_object_get(json_array_get(members, 0), "server") != NULL;
+    struct hf_table *table = hf_table_new(columns, 6U + versions);
     for (size_t k = 0; k < json_array_size(members); k++)
-        add_member_row(json_array_get(members, k), table);
+        add_member_row(json_array_get(members, k), versions, table);
     hf_strbuf_add(out, "\n");
     hf_table_render(table, terminal, out);
     hf_table_free(table);
@@ -230,12 +233,13 @@ void hf_show_set_aside(const json_t *data, const struct hf_terminal *terminal,
         hf_strbuf_add(out, "\nData set aside (to inspect it, see docs/how-to/retained-data.md):\n");
     for (size_t n = 0; n < json_array_size(all); n++) {
         const json_t *one = json_array_get(all, n);
-        hf_strbuf_addf(out,
-                       "  %s: %s from before the %s. It may have rows that exist nowhere else. To "
-                       "remove it, run on %s:\n    ",
-                       hf_json_text(one, "instance"),
-                       hf_size((double)hf_json_int(one, "bytes")).text, hf_json_text(one, "before"),
-                       hf_json_text(one, "node"));
+        hf_terminal_wrapf(terminal, out,
+                          "  %s: %s from before the %s. It may have rows that exist nowhere else. "
+                          "To remove it, run on %s:",
+                          hf_json_text(one, "instance"),
+                          hf_size((double)hf_json_int(one, "bytes")).text,
+                          hf_json_text(one, "before"), hf_json_text(one, "node"));
+        hf_strbuf_add(out, "    ");
         hf_terminal_add(terminal, out, HF_DIM, hf_json_text(one, "remove"));
         hf_strbuf_add(out, "\n");
     }

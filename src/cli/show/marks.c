@@ -22,33 +22,35 @@ static void ago_cell(struct hf_table *table, int64_t now_ms, const json_t *one, 
     hf_table_cell(table, HF_PLAIN, at_ms ? hf_time_ago(now_ms - at_ms).text : "");
 }
 
-static void show_schedules(const json_t *shipping, int64_t now_ms, struct hf_strbuf *out)
+static void show_schedules(const json_t *shipping, int64_t now_ms,
+                           const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     const json_t *mark = json_object_get(shipping, "mark");
     const json_t *drill = json_object_get(shipping, "drill");
     if (hf_json_text(shipping, "folder")[0])
-        hf_strbuf_addf(
-            out, "backups are kept for %s in %s; last restore point: %s%s%s\n",
+        hf_terminal_wrapf(
+            terminal, out, "backups are kept for %s in %s; last restore point: %s%s%s",
             hf_time_period(hf_json_int(shipping, "keep_ms")).text, hf_json_text(shipping, "folder"),
             hf_json_text(mark, "name"), json_is_object(mark) ? ", " : "none",
             json_is_object(mark) ? hf_time_ago(now_ms - hf_json_int(mark, "time_ms")).text : "");
     if (hf_json_int(drill, "time_ms"))
-        hf_strbuf_addf(out, "restore drill: %s %s (restore point %s, on %s, %s)\n",
-                       hf_json_text(drill, "fault")[0] ? "FAILED" : "passed",
-                       hf_time_ago(now_ms - hf_json_int(drill, "time_ms")).text,
-                       hf_json_text(drill, "mark"), hf_json_text(drill, "node"),
-                       hf_time_took(hf_json_int(drill, "took_ms")).text);
+        hf_terminal_wrapf(terminal, out, "restore drill: %s %s (restore point %s, on %s, %s)",
+                          hf_json_text(drill, "fault")[0] ? "FAILED" : "passed",
+                          hf_time_ago(now_ms - hf_json_int(drill, "time_ms")).text,
+                          hf_json_text(drill, "mark"), hf_json_text(drill, "node"),
+                          hf_time_took(hf_json_int(drill, "took_ms")).text);
     else if (json_is_object(drill))
         hf_strbuf_add(out, "restore drill: none yet\n");
 }
 
-static void show_last_gap(const json_t *instance, struct hf_strbuf *out)
+static void show_last_gap(const json_t *instance, const struct hf_terminal *terminal,
+                          struct hf_strbuf *out)
 {
     const json_t *ranges = json_object_get(instance, "ranges");
     size_t count = json_array_size(ranges);
     if (count > 1)
-        hf_strbuf_addf(
-            out, "%s cannot be restored to a time between %s and %s%s\n",
+        hf_terminal_wrapf(
+            terminal, out, "%s cannot be restored to a time between %s and %s%s",
             hf_json_text(instance, "name"),
             hf_time_zoned(hf_json_int(json_array_get(ranges, count - 2), "to_ms")).text,
             hf_time_zoned(hf_json_int(json_array_get(ranges, count - 1), "from_ms")).text,
@@ -71,7 +73,10 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
     {
         bool fails = hf_json_text(one, "fault")[0];
         hf_table_cell(table, HF_PLAIN, hf_json_text(one, "name"));
-        hf_table_cell(table, HF_PLAIN, hf_json_text(one, "way"));
+        hf_table_cell(table, HF_PLAIN,
+                      !hf_json_is(one, "way", "folder")  ? hf_json_text(one, "way")
+                      : hf_json_bool(shipping, "remote") ? "bucket"
+                                                         : "directory");
         hf_table_cell(table, fails ? HF_RED : HF_PLAIN,
                       fails ? "FAILING"
                       : json_is_integer(json_object_get(one, "lag_ms"))
@@ -89,9 +94,9 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
     hf_table_free(table);
     EACH(one, json_object_get(shipping, "instances"))
     {
-        show_last_gap(one, out);
+        show_last_gap(one, terminal, out);
     }
-    show_schedules(shipping, now_ms, out);
+    show_schedules(shipping, now_ms, terminal, out);
 }
 
 static void add_list(const char *before, const json_t *list, const char *between,

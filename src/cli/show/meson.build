@@ -1,5 +1,6 @@
 cli_sources += files(
   'copies.c',
+  'databases.c',
   'demand.c',
   'event.c',
   'history.c',

@@ -13,6 +13,9 @@
 
 /* data of the reply to status, why, history (docs/reference/control-protocol.md). */
 void hf_show_status(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
+/* The same, with the local resource usage and the free disk space. */
+void hf_show_status_all(const json_t *data, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out);
 void hf_show_why(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 void hf_show_history(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 

@@ -7,6 +7,7 @@
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 #include "cli/show/copies.h"
+#include "cli/show/databases.h"
 #include "cli/show/marks.h"
 #include "cli/show/patience.h"
 #include "cli/show/room.h"
@@ -436,16 +437,15 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     if (hf_json_bool(json_object_get(data, "cluster"), "maintenance"))
         hf_terminal_add(terminal, out, HF_YELLOW, "maintenance mode is on for all instances\n");
     show_stale(data, terminal, out);
-    hf_strbuf_add(out, "\n");
-    show_nodes(data, terminal, out);
     show_instances(data, terminal, out);
     hf_show_copies(data, terminal, out);
+    hf_show_databases(data, terminal, out);
+    hf_show_shipping(data, terminal, out);
+    hf_strbuf_add(out, "\n");
+    show_nodes(data, terminal, out);
     show_pending_restarts(data, terminal, out);
     show_targets(data, terminal, out);
     hf_show_patiences(data, terminal, out);
-    hf_show_use(data, terminal, out);
-    hf_show_room(data, terminal, out);
-    hf_show_shipping(data, terminal, out);
     hf_show_set_aside(data, terminal, out);
     if (json_array_size(json_object_get(data, "instances")) == 0)
         hf_strbuf_add(out, "\nno instances yet: define them in cluster.yaml, then run holdfast "
@@ -466,4 +466,12 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     }
     show_warnings(data, terminal, out);
     show_last(data, terminal, out);
+}
+
+void hf_show_status_all(const json_t *data, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out)
+{
+    hf_show_status(data, terminal, out);
+    hf_show_use(data, terminal, out);
+    hf_show_room(data, terminal, out);
 }

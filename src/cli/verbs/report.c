@@ -82,7 +82,7 @@ static void add_cluster(struct report *report)
     add(report, NULL, "versions.json", versions);
     add(report, NULL, "alerts.json", ask(report, "alerts"));
     add(report, NULL, "status.json", json_incref(report->diagnosis.status));
-    add(report, NULL, "status.txt", as_text(report->diagnosis.status, hf_show_status));
+    add(report, NULL, "status.txt", as_text(report->diagnosis.status, hf_show_status_all));
     int code = hf_history_since(NULL, (int64_t)hf_wall_ms() - HISTORY_MS, 0, &reply);
     json_auto_t *history =
         code ? ask(report, "history") : json_incref(json_object_get(reply, "data"));

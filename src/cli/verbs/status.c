@@ -8,6 +8,8 @@
 #include "cli/show/show.h"
 #include "cli/verbs.h"
 
+#define COLUMNS 100
+
 /* For who monitors by the exit code alone. */
 static int check(const json_t *data)
 {
@@ -34,7 +36,11 @@ static int show(const struct hf_options *options, bool redraw)
         hf_strbuf_init(&out);
         if (redraw && terminal.width)
             hf_strbuf_add(&out, "\033[H\033[2J");
-        hf_show_status(json_object_get(reply, "data"), &terminal, &out);
+        struct hf_terminal page = terminal;
+        if (!options->all && (!page.width || page.width > COLUMNS))
+            page.width = COLUMNS;
+        (options->all ? hf_show_status_all : hf_show_status)(json_object_get(reply, "data"), &page,
+                                                             &out);
         if (redraw && !terminal.width)
             hf_strbuf_add(&out, "\n");
         code = hf_answer_print(&out);
@@ -79,8 +85,9 @@ static int watch_status(const struct hf_options *options)
 int verb_status(int argc, char **argv)
 {
     struct hf_options options;
-    int r = hf_options_parse(argc, argv, HF_OPTION_JSON | HF_OPTION_WATCH | HF_OPTION_CHECK, 0, 0,
-                             "", &options);
+    int r = hf_options_parse(argc, argv,
+                             HF_OPTION_JSON | HF_OPTION_WATCH | HF_OPTION_CHECK | HF_OPTION_ALL, 0,
+                             0, "", &options);
     if (r != 0)
         return r;
     if (options.watch && options.check)

@@ -70,6 +70,9 @@ void hf_status_add_shipping(const struct hf_status_input *input, json_t *status)
     json_auto_t *order = hf_order_cluster(spec);
     json_t *json = json_pack("{s:o, s:O?}", "instances", list, "mark", mark), *drill = NULL;
     take(json, order, (const char *[]){"folder", "keep_ms", NULL});
+    (void)json_object_update_new(json,
+                                 json_pack("{s:b, s:b}", "remote", spec->cluster.shipping.remote,
+                                           "encrypted", spec->cluster.shipping.key[0] != '\0'));
     if (spec->cluster.shipping.drill_ms)
         take(drill = json_object(), told(input, "drill", ""),
              (const char *[]){"time_ms", "took_ms", "mark", "node", "fault", NULL});

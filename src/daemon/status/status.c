@@ -220,8 +220,27 @@ static void add_pending_restart(const struct hf_status_input *input, uint16_t i,
     json_t *pending = json_object_get(check, "pending");
     (void)json_object_set_new(json, "pending_restart",
                               json_is_array(pending) ? json_copy(pending) : json_array());
+    (void)json_object_update_new(json,
+                                 json_pack("{s:O?}", "server", json_object_get(check, "server")));
+    (void)json_object_del(check, "server");
     (void)json_object_del(check, "pending");
     (void)json_object_set_new(json, "settings_check", check ? check : json_null());
+}
+
+static const char *tls_word(const struct hf_spec *spec, const struct hf_instance_spec *one)
+{
+    uint8_t mode = hf_spec_tls(spec, one)->mode;
+    if (!(hf_engine(one->engine.type)->is & HF_HAS_TLS))
+        return NULL;
+    return mode == HF_TLS_REQUIRED ? "required" : mode == HF_TLS_ON ? "on" : "off";
+}
+
+static bool is_failing_over(const struct hf_instance_state *now)
+{
+    uint16_t cause = now->takeover.cause.code;
+    return now->phase != HF_ONLINE && !now->takeover.online_ms &&
+           now->takeover.from != now->owner && now->copy.role != HF_COPY_FOLLOWS &&
+           cause != HF_REASON_NONE && !hf_reason_planned(cause) && !hf_reason_was_down(cause);
 }
 
 /* A replicated instance has its own configuration and the state of its primary. */
@@ -266,6 +285,9 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     (void)json_object_set_new(
         json, "storage", json_string(hf_copy_is_replicated(state, i) ? "replicated" : "shared"));
     (void)json_object_set_new(json, "maintenance", json_boolean(hf_in_maintenance(state, i)));
+    (void)json_object_update_new(
+        json, json_pack("{s:s?, s:b}", "tls", tls_word(&state->spec, spec), "failing_over",
+                        hf_group_wanted(state, named) && is_failing_over(now)));
     add_pending_restart(input, i, json);
     json_decref(size);
     json_decref(more);

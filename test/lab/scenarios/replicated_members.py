@@ -144,7 +144,7 @@ def test_members_mariadb_rebuild_under_load(world):
     with orders.writing():
         with faults.filtered(world.lab, primary, "tcp dport 5413 reject with tcp reset"):
             orders.run("recopy", f"orders@{first}", "--yes", "--no-wait")
-            wait_until(lambda: "prepared XA" in world.cluster.attempt(first, "status").out, DEADLINE_S,
+            wait_until(lambda: "prepared XA" in world.cluster.attempt(first, "status", "--all").out, DEADLINE_S,
                        "no dump is made")
         orders.wait_healthy()
         orders.admin(primary, "CREATE TABLE hf.f (n SERIAL, f FLOAT)")

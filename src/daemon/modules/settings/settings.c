@@ -4,7 +4,7 @@
  *
  * A server is checked after a start, when the configuration or its files have changed, when its
  * certificate is due, and for a dry run of `restart`. The node report gets "settings": {INSTANCE:
- * {"pending","overridden","raises","lowers","checked_ms","asked_ms"}}.
+ * {"pending","overridden","raises","lowers","checked_ms","asked_ms","server"}}.
  */
 #include <stdio.h>
 #include <string.h>
@@ -130,11 +130,14 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     }
     if (json_array_size(overridden)) /* the reload that ends an override changes no file */
         server->retry_s = RETRY_S;
+    const char *version = reply->reload.version;
+    json_t *about = json_pack("{s:s%, s:I}", "version", version, strspn(version, "0123456789."),
+                              "certificate_expires_ms", (json_int_t)reply->reload.tls.expires_ms);
     (void)json_object_set_new(settings->results, name,
-                              json_pack("{s:o, s:o, s:b, s:b, s:I, s:I}", "pending", pending,
-                                        "overridden", overridden, "raises", reply->reload.raises,
-                                        "lowers", reply->reload.lowers, "checked_ms",
-                                        (json_int_t)hf_host_wall_ms(host), "asked_ms",
+                              json_pack("{s:o, s:o, s:o, s:b, s:b, s:I, s:I}", "server", about,
+                                        "pending", pending, "overridden", overridden, "raises",
+                                        reply->reload.raises, "lowers", reply->reload.lowers,
+                                        "checked_ms", (json_int_t)hf_host_wall_ms(host), "asked_ms",
                                         (json_int_t)settings->asked_ms[i]));
     hf_report_changed(host);
 }

@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "driver/engines/mariadb/copy.h"
@@ -174,10 +175,11 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
                             .managed = managed};
     hf_mariadb_init(&reload.own);
     if (pid <= 0 || !file || !managed ||
-        !hf_mariadb_do(&reload.own, request, "SELECT 1", reload.until_ms)) {
+        !hf_mariadb_do(&reload.own, request, "SELECT @@version", reload.until_ms)) {
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot read the server's settings");
         return;
     }
+    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%s", reload.own.value);
     json_auto_t *record = read_record(&reload, pid);
     reconcile(&reload, json_object_get(record, "settings"), settings, reply);
     reconcile(&reload, json_object_get(record, "file"), file, reply);

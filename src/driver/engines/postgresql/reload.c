@@ -18,6 +18,7 @@
 #include <strings.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/postgresql/tls.h"
@@ -231,6 +232,8 @@ static bool list_pending_files(const struct hf_driver_request *request,
     bool answered = hf_postgresql_own_ask(&own, pending_in_files, until_ms);
     own.rows = NULL;
     answered = answered && hf_postgresql_tls_check(request, &own, until_ms, &reply->reload.tls);
+    const char *version = PQparameterStatus(own.pg, "server_version");
+    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%s", version ? version : "");
     hf_connection_close(&own);
     for (char *rest = rows.length ? rows.data : NULL; rest && *rest;) {
         char *row = strsep(&rest, "\n");

@@ -52,17 +52,17 @@ static const char status_json[] =
 static const char status_text[] =
     "cluster bts-prod   quorate (3 nodes + witness, 3 of 4 votes)\n"
     "\n"
-    "NODE  STATE        SINCE      INSTANCES\n"
-    "db1   down         1 min 0 s  -\n"
-    "db2   up, drained  12 days    main, sso\n"
-    "db3   up, passive  12 days    msgbox\n"
-    "\n"
     "INSTANCE  STATE             OWNER       SINCE       ADDRESS      PRIORITY  NEXT  "
     "RECOVERY IF IT FAILS NOW\n"
     "msgbox    online, degraded  db3         59 s        10.77.0.101  runtime   db2   about 0.9 s\n"
     "main      stopping          db2 -> db3  1 s         10.77.0.102  30        -     about 1 min "
     "1 s\n"
     "sso       stranded          -           3 min 12 s  -            -         -     -\n"
+    "\n"
+    "NODE  STATE        SINCE      INSTANCES\n"
+    "db1   down         1 min 0 s  -\n"
+    "db2   up, drained  12 days    main, sso\n"
+    "db3   up, passive  12 days    msgbox\n"
     "\n"
     "! sso is stranded: no node may and can run it now (for 3 min 12 s)\n"
     "  details: exit code 3\n"
@@ -76,15 +76,15 @@ static const char status_text[] =
 
 static const char status_narrow[] = "cluster bts-prod   quorate (3 nodes + witness, 3 of 4 votes)\n"
                                     "\n"
-                                    "NODE  STATE        SINCE      INSTANCES\n"
-                                    "db1   down         1 min 0 s  -\n"
-                                    "db2   up, drained  12 days    main, sso\n"
-                                    "db3   up, passive  12 days    msgbox\n"
-                                    "\n"
                                     "INSTANCE  STATE             OWNER       ADDRESS      NEXT\n"
                                     "msgbox    online, degraded  db3         10.77.0.101  db2\n"
                                     "main      stopping          db2 -> db3  10.77.0.102  -\n"
                                     "sso       stranded          -           -            -\n"
+                                    "\n"
+                                    "NODE  STATE        SINCE      INSTANCES\n"
+                                    "db1   down         1 min 0 s  -\n"
+                                    "db2   up, drained  12 days    main, sso\n"
+                                    "db3   up, passive  12 days    msgbox\n"
                                     "\n"
                                     "! sso is stranded: no node may and can run it now (for 3 min\n"
                                     "  12 s)\n"
@@ -336,6 +336,32 @@ static void a_recovery_time_is_shown_where_it_counts(void **unused)
     }
 }
 
+static void versions_tls_and_backups_precede_the_nodes(void **unused)
+{
+    (void)unused;
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    json_auto_t *data = json_loads(status_json, 0, NULL);
+    json_int_t now_ms = json_integer_value(json_object_get(data, "time_ms")), day_ms = 86400000;
+    for (size_t i = 0; i < 2; i++)
+        json_object_update_new(json_array_get(json_object_get(data, "instances"), i),
+                               json_pack("{s:s, s:s, s:{s:s, s:I}}", "engine", "postgresql", "tls",
+                                         i ? "off" : "required", "server", "version", "15.18",
+                                         "certificate_expires_ms",
+                                         i ? now_ms : now_ms + 20 * day_ms));
+    json_object_set_new(data, "shipping",
+                        json_pack("{s:b, s:b, s:[{s:s, s:s, s:I}]}", "encrypted", 1, "remote", 1,
+                                  "instances", "name", "msgbox", "way", "folder", "base_ms",
+                                  now_ms - 5000));
+    hf_show_status(data, &(struct hf_terminal){.width = 100}, &out);
+    const char *table =
+        strstr(out.data,
+               "DATABASE  SERVER            TLS        CERTIFICATE        LAST BACKUP\n"
+               "msgbox    PostgreSQL 15.18  required   valid for 20 days  5 s ago, encryption on\n"
+               "main      PostgreSQL 15.18  unmanaged  expired            not configured\n\n");
+    assert_true(table && strstr(table, " bucket ") && strstr(table, "\nNODE "));
+}
+
 static void nothing_wraps_at_80(void **unused)
 {
     (void)unused;
@@ -468,6 +494,7 @@ int main(void)
         cmocka_unit_test(the_estimate_excludes_routing_without_an_address),
         cmocka_unit_test(a_standby_shows_its_leader_and_the_other_site),
         cmocka_unit_test(pages_are_golden),
+        cmocka_unit_test(versions_tls_and_backups_precede_the_nodes),
         cmocka_unit_test(nothing_wraps_at_80),
         cmocka_unit_test(survives_strange_replies),
         cmocka_unit_test(colours_only_where_wanted),
