@@ -44,8 +44,7 @@ char *hf_read_raw(const char *verb, const char *name, unsigned most_mib, size_t 
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
     char *text = file ? read_all(file, most + 1, &length) : NULL;
     const char *fault = !text ? strerror(errno) : length > most ? large : NULL;
-    (void)snprintf(large, sizeof(large), "the file is larger than %u MiB%s", most_mib,
-                   most_mib == FILE_MIB ? ", the limit for cluster.yaml" : "");
+    (void)snprintf(large, sizeof(large), "the file is larger than %u MiB", most_mib);
     if (file && file != stdin)
         (void)fclose(file);
     if (!fault) {

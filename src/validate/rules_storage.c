@@ -506,8 +506,9 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.repository", "Every node can read the object storage and has the same backup keys",
      "After a failover to a node without them, archiving stops. A node with other keys cannot "
      "restore the backups.",
-     "Install rclone and age, and copy backup.credentials and backup.encryption_key to every "
-     "node, with the owner root and mode 0600.",
+     "Correct the error above. Each node needs access to the bucket, and the same "
+     "backup.credentials "
+     "and backup.encryption_key, with the owner root and mode 0600.",
      .run = hf_rule_shipping_repository},
 };
 HF_TABLE_OF(storage);

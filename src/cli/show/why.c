@@ -130,6 +130,13 @@ static void show_recovery(const json_t *data, const struct hf_terminal *terminal
     char text[1600], expected[100] = "";
     if (!hf_json_is(data, "phase", "online") || (ms <= 0 && !said[0]))
         return;
+    if (hf_json_bool(data, "last_vote")) {
+        hf_strbuf_add(out, "\nexpected outage: ");
+        hf_terminal_wrap(terminal, out, 17, 2,
+                         "no failover is possible if the owner loses power now, because the "
+                         "cluster would lose quorum.");
+        return;
+    }
     if (ms > 0)
         (void)snprintf(
             expected, sizeof(expected), "about %.1f s%s if it fails now%s", (double)ms / 1000,
@@ -137,10 +144,6 @@ static void show_recovery(const json_t *data, const struct hf_terminal *terminal
     (void)snprintf(text, sizeof(text), "%s%s.%s%s", expected, said, hint[0] ? " " : "", hint);
     hf_strbuf_add(out, "\nexpected outage: ");
     hf_terminal_wrap(terminal, out, 17, 2, text);
-    if (hf_json_bool(data, "last_vote"))
-        hf_terminal_wrap(terminal, out, 0, 2,
-                         "However, no failover is possible if the owner loses power now, because "
-                         "the cluster would lose quorum.");
 }
 
 static void show_attempts(const json_t *data, const struct hf_terminal *terminal,

@@ -149,6 +149,26 @@ static void tell_given_back(const char *node, const json_t *reply)
     json_array_foreach(changes, k, one) printf("  %s\n", json_string_value(one));
 }
 
+static void name_missing_members(const char *node)
+{
+    struct hf_error error = {""};
+    json_auto_t *request = json_pack("{s:s}", "verb", "status");
+    json_auto_t *reply = NULL;
+    (void)hf_control_call(request, &reply, &error);
+    const json_t *instances = json_object_get(json_object_get(reply, "data"), "instances");
+    for (size_t i = 0; i < json_array_size(instances); i++) {
+        const json_t *one = json_array_get(instances, i),
+                     *members = json_object_get(one, "members");
+        bool missing = members != NULL;
+        for (size_t k = 0; k < json_array_size(members); k++)
+            missing &= !hf_json_is(json_array_get(members, k), "node", node);
+        if (missing)
+            printf("%s has no replica on %s. If cluster.yaml allows one there, build it with: "
+                   "holdfast apply cluster.yaml\n",
+                   hf_json_text(one, "name"), node);
+    }
+}
+
 /* A name that was removed and joins again is the same node to whoever planned with it. */
 static void give_back(const char *node)
 {
@@ -169,6 +189,7 @@ static void give_back(const char *node)
     json_decref(reply);
     json_decref(then);
     json_decref(now);
+    name_missing_members(node);
 }
 
 /* What is left to do; counted: the cluster has this node in its list, or may have it. */

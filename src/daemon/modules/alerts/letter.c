@@ -342,6 +342,12 @@ static void add_fresh(const struct hf_desk *desk, const struct hf_watch *watch, 
 
 /* ---- Ends ---- */
 
+static bool is_retained(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[hf_is_group(state, i) ? hf_copy_leader(state, i) : i].copy.role ==
+           HF_COPY_KEPT;
+}
+
 static void add_places(const struct hf_desk *desk, const json_t *head, json_t *body)
 {
     const struct hf_state *state = desk->state;
@@ -363,7 +369,10 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
                 body, "done",
                 line("%s runs on %s", name, hf_name_node(&state->spec, state->instances[i].owner)));
         else if (!hf_group_wanted(state, i))
-            put_text(body, "done", line("%s was taken offline", name));
+            put_text(body, "done",
+                     line(is_retained(state, i) ? "%s is stopped with its data retained"
+                                                : "%s was taken offline",
+                          name));
     }
 }
 
@@ -404,6 +413,10 @@ static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_
         uint16_t i = name ? hf_spec_find_instance(&desk->state->spec, name) : HF_INSTANCE_NONE;
         if (i == HF_INSTANCE_NONE || hf_group_wanted(desk->state, i))
             continue;
+        if (is_retained(desk->state, i)) {
+            title = both(title, line("%s is stopped with its data retained", name));
+            continue;
+        }
         if (hf_code_severity(hf_json_text(head, "code")) != HF_SEVERITY_CRITICAL &&
             was_served(desk->state, hf_group_server(desk->state, i))) {
             title = both(title, line("%s was taken offline", name));
