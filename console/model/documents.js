@@ -8,7 +8,8 @@
  * @typedef {{cpu_milli: number?, memory_bytes: number?}} Amounts
  * @typedef {"view" | "operate" | "administer"} Role
  * @typedef {"ok" | "warning" | "critical"} Severity
- * @typedef {{severity: Severity, code: string?, text?: string?, available?: boolean, checking?: boolean}} Health
+ * @typedef {{severity: Severity, code: string?, text?: string?, available?: boolean, unknown?: boolean,
+ *     checking?: boolean}} Health
  *
  * @typedef {{name: string, state: string, role: string, site: string?, public: string, drained: boolean,
  *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>,
@@ -23,9 +24,11 @@
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
  *     demand?: {counts: Amounts?}, last_owner?: string?, recovery_assumed?: boolean, health?: Health,
  *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
+ *     failing_over?: boolean, tls?: string?, server?: Server?,
  *     primary?: string?, members?: Member[], maintenance?: boolean, pending_restart?: string[]}} Instance
+ * @typedef {{version: string, certificate_expires_ms: number}} Server
  * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
- *     synchronous?: boolean, promote?: boolean, delay_ms?: number, standby_leader?: boolean,
+ *     synchronous?: boolean, promote?: boolean, delay_ms?: number, standby_leader?: boolean, server?: Server?,
  *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}, health?: Health}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,
@@ -44,7 +47,7 @@
  *     verified_ms?: number?, damaged?: {file: string, problem: string}[]?, fault: string?,
  *     base_fault: string?, base_ms: number?, bases: number?, waiting_bytes: number?, used_bytes: number?,
  *     free_bytes: number?, ranges?: {from_ms: number, to_ms: number}[]?}} Backup
- * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?,
+ * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?, folder?: string?, encrypted?: boolean,
  *     drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
  * @typedef {{state: string, paused: boolean, text: string, hint: string?, node: string?, detail: string?}} Patch
  * @typedef {{id: number, kind: string, instance: string, state: string, text: string, by: string, begun_ms: number,

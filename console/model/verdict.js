@@ -41,7 +41,8 @@ export function toneOf({ phase, awaited, copy, health }) {
 
 /** A server that runs but cannot serve is not called online. @param {Instance} instance */
 export function sayPhase(instance) {
-    return instance.phase === "online" && toneOf(instance) === "bad" ? "unavailable" : instance.phase;
+    const problem = instance.health?.unknown ? "unconfirmed" : "unavailable";
+    return instance.phase === "online" && toneOf(instance) === "bad" ? problem : instance.phase;
 }
 
 /** Beside the rows of its replicas, an instance does not repeat that one of them is down. @param {Instance} instance */
@@ -55,7 +56,7 @@ export function sayRole({ name, copy, members, primary, wanted }) {
     if (copy?.standby)
         return "standby of the other site";
     if (members)
-        return primary || !wanted ? "replicated" : "replicated, no primary";
+        return primary ? `replicated, primary ${primary}` : wanted ? "replicated, no primary" : "replicated";
     if (copy?.role === "primary")
         return copy.wanted ? `primary, ${copy.safe_copies} of ${copy.wanted} replicas synchronized` : "primary";
     if (copy?.role === "copy")
@@ -145,7 +146,7 @@ function ofCritical(status) {
         return said("bad", "Unavailable", `${down.length ? names : "The cluster is"} unavailable`, lines);
     if (down.every(one => one.awaited))
         return said("busy", "Waiting", `${names} on an unresponsive node`, lines);
-    const failover = down.every(one => NODE_FAILED.test(one.reason?.code ?? ""));
+    const failover = down.every(one => one.failing_over || NODE_FAILED.test(one.reason?.code ?? ""));
     return said("busy", "Changing", `${names} ${failover ? "failing over" : "starting or moving"}`, lines);
 }
 

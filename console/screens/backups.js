@@ -50,7 +50,7 @@ function range(backup, keepMs, nowMs) {
 }
 
 /** @param {Backup} backup @param {Shipping} shipping @param {number} nowMs */
-function backupCard(backup, { keep_ms }, nowMs) {
+function backupCard(backup, { keep_ms, folder, encrypted }, nowMs) {
     const { name, verified_ms, damaged, fault, base_fault, base_ms, bases } = backup;
     const bytes = (/** @type {number?} */ value) => typeof value === "number" ? size(value) : "unknown";
     return card(name, [damaged?.length ? badge("bad", "Verification failed")
@@ -62,7 +62,9 @@ function backupCard(backup, { keep_ms }, nowMs) {
     facts({ "Last verification": verified_ms && bases ? ago(verified_ms, nowMs) : "unknown",
         "Last base backup": base_ms ? ago(base_ms, nowMs) : "unknown", "Base backups": bases ?? "unknown",
         "Not yet archived": bytes(backup.waiting_bytes), "Space used": bytes(backup.used_bytes),
-        "Space free": bytes(backup.free_bytes) }));
+        "Space free": bytes(backup.free_bytes),
+        ...backup.way === "folder" && { Repository: folder ?? "unknown",
+            Encryption: encrypted === undefined ? "unknown" : encrypted ? "on" : "off" } }));
 }
 
 /** @param {Shipping} shipping */

@@ -19,15 +19,7 @@ const RANK = { bad: 0, busy: 1, warn: 2, good: 3, none: 3 };
 
 const view = { search: "", node: "", most: 50 };
 
-/** @param {number} milli */
-function cores(milli) {
-    return Number((milli / 1000).toFixed(1));
-}
-
-/**
- * The share of its capacity that its instances count for. Until their demand is known, its current use, which only
- * the connected node reports, or else its capacity. @param {Node} node @param {(Instance | Member)[]} own
- */
+/** The share of its capacity that its instances count for. @param {Node} node @param {(Instance | Member)[]} own */
 function meters({ capacity }, own) {
     return /** @type {const} */ ([["CPU", "cpu_milli"], ["Memory", "memory_bytes"]]).map(([label, field]) => {
         const has = capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
@@ -35,9 +27,7 @@ function meters({ capacity }, own) {
             return quiet(`${label}: capacity not measured yet`);
         if (!own.length || needs.some(Boolean))
             return meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has);
-        const used = capacity?.used?.[field], cpu = label === "CPU";
-        const whole = cpu ? count(cores(has), "core") : size(has);
-        return quiet(`${label}: ${used ? `${cpu ? cores(used) : size(used)} of ${whole} in use` : whole}`);
+        return quiet(`${label}: demand not measured yet`);
     });
 }
 
@@ -82,6 +72,13 @@ function wayOf(instance) {
 /** @param {Instance} instance */
 function phaseBadge(instance) {
     return badge(toneOfPrimary(instance), sayPhase(instance));
+}
+
+/** @param {Instance} instance */
+function sayTls({ tls, server }) {
+    const expires = server?.certificate_expires_ms;
+    return tls && `TLS ${tls === "off" && expires ? "unmanaged" : tls}`
+        + (expires ? `, certificate valid until ${new Date(expires).toISOString().slice(0, 10)}` : "");
 }
 
 /** A risk is grey, so that it is not taken for a present fault. @param {ReturnType<wayOf>} way */
@@ -139,9 +136,10 @@ function table({ nodes, instances }) {
     const row = (/** @type {Instance} */ one) => [h("tr", { key: one.name, "data-instance": one.name,
         class: one.copy && found.some(other => other !== one && other.name === one.copy?.leader) && "replica" },
     h("th", { scope: "row" }, whyLink(one.name),
-        [[one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "),
-            sayRole(one), saySite(one),
-            one.copy?.role === "copy" && !one.members && sayLag(one.copy.lag, one.copy.streams)]
+        [[`${one.engine} ${one.server?.version ?? ""}`.trim(), one.network_name || one.address,
+            one.degraded && "degraded"].filter(Boolean).join(" · "), sayTls(one),
+        sayRole(one), saySite(one),
+        one.copy?.role === "copy" && !one.members && sayLag(one.copy.lag, one.copy.streams)]
             .map(line => line && h("span.quiet", null, line)),
         one.maintenance && badge("warn", "maintenance"),
         Boolean(one.pending_restart?.length) && badge("busy", "restart pending")),

@@ -58,10 +58,9 @@ export default {
         await page.reload();
         await sees(page.locator("[data-node=db3]"), "quarantined");
         await sees(page.locator("[data-node=db3]"), "down");
-        for (const [node, lines] of [["db1", ["CPU: 1.3 of 16 cores in use", "Memory: 3 GiB of 64 GiB in use"]],
-            ["db2", ["CPU: 16 cores", "Memory: 64 GiB"]]])
-            assert.deepEqual((await page.locator(`[data-node=${node}] .meters p`).allTextContents())
-                .map(line => line.replaceAll("\u00a0", " ")), lines);
+        for (const node of ["db1", "db2"])
+            assert.deepEqual(await page.locator(`[data-node=${node}] .meters p`).allTextContents(),
+                ["CPU: demand not measured yet", "Memory: demand not measured yet"]);
         await page.unrouteAll({ behavior: "wait" });
     },
 
