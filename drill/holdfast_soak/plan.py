@@ -16,7 +16,8 @@ AT_ONCE = "at-once"         # the second fault does not wait for the cluster's r
 LONG = "long"               # the faults outlast the cluster's timeouts, even if no client notices them
 VERY_LONG = "very-long"     # the faults last until an alert is due
 UNATTENDED = "unattended"   # nobody follows the advice of status, so service must return when the faults end
-MODIFIERS = (AT_ONCE, LONG, VERY_LONG, UNATTENDED)
+HURRIED = "hurried"         # each command that status recommends runs as soon as it appears
+MODIFIERS = (AT_ONCE, LONG, VERY_LONG, UNATTENDED, HURRIED)
 # Combinations that chance would rarely produce.
 INCIDENTS = (
     "hung-holdfastd/primary+kill-server/primary+at-once", "replication-blocked/others+power-cut/primary+required-0",
@@ -82,7 +83,8 @@ def _combine(dice: random.Random, first: str, singles: list[str], setup: Set[str
     for table in (WORKLOADS, HISTORIES):
         if dice.random() < 0.4:
             words.append(dice.choice([word for word in table if Draw("+".join([*words, word])).fits(setup)]))
-    return Draw("+".join(words + [word for word in (LONG, UNATTENDED) if dice.random() < 0.2]))
+    administrator = dice.choice((UNATTENDED, HURRIED))
+    return Draw("+".join(words + [word for word, odds in ((LONG, 0.2), (administrator, 0.4)) if dice.random() < odds]))
 
 
 def draws(seed: int, setup: Set[str]) -> Iterator[Draw]:

@@ -14,7 +14,7 @@ from .expectation import Harm, can_record, intact, must_advise
 from .faults import FAULTS, REACTION_S
 from .history import History, Json, Remedy, Sample, Step
 from .observer import Observer
-from .plan import AT_ONCE, LONG, UNATTENDED, VERY_LONG, Draw
+from .plan import AT_ONCE, HURRIED, LONG, UNATTENDED, VERY_LONG, Draw
 from .sessions import SqlError
 from .timings import RECOVERY_S
 from holdfast_lab import NodeGone
@@ -63,6 +63,7 @@ class Round:
                 return False
             time.sleep(pause_s)
             self._lift_limits()
+            self._hurry()
             if not self._is_broken():
                 self._power_on_fenced()
                 self._remove_named_file()
@@ -129,6 +130,11 @@ class Round:
         hopeless = not intact(self.history.layout, self.history.harms)
         return next((command for command in self._sample().commands if self._is_new(command)
                      and not (hopeless and command.split()[1:3] == ["online", "orders"])), None)
+
+    def _hurry(self) -> None:
+        if HURRIED in self.draw.words and can_record(self.history.layout, self.history.harms):
+            if command := self._advice():
+                self._run(command)
 
     def _follow_advice(self) -> None:
         """Each command must lead to service or to a further command."""

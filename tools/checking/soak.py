@@ -24,6 +24,9 @@ FIXED = {
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
         "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary"),
+    "postgresql/replicated/default-limits": (
+        "power-cut/primary+hurried", "port-blocked/primary+hurried",
+        "rebuild/replica+power-cut/third+at-once+required-1+hurried"),
     "postgresql/replicated/pair/default-limits": (
         "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
         "power-cut/replica+port-blocked/primary", "full-root-disk/primary"),
