@@ -1,7 +1,7 @@
 // Now: how the cluster is, who runs what, and the way each instance would go if its node failed.
 
 import { h } from "../lib/dom.js";
-import { count, duration, matches, size } from "../lib/words.js";
+import { count, duration, matches } from "../lib/words.js";
 import { replicationGroups } from "../model/replication.js";
 import { change, isSure } from "../model/state.js";
 import { hindrance, sayPhase, sayRole, toneOf, toneOfPrimary } from "../model/verdict.js";
