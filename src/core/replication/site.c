@@ -14,17 +14,20 @@ bool hf_site_is_outsider(uint64_t id, uint64_t partner)
 }
 
 /* Any cluster with the login can join the pair, but the configured addresses say which one is the
- * other site. */
-static bool is_third(const struct hf_site *own, uint64_t id, const struct hf_site_answer *answers,
-                     unsigned count)
+ * other site. A clone has that site's identity, so all addresses must deny its promotion. */
+static bool is_third(const struct hf_site *own, const struct hf_site *claim,
+                     const struct hf_site_answer *answers, unsigned count, unsigned addresses)
 {
-    bool third = false;
+    unsigned paired = 0, same = 0, denials = 0;
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
-        if (!one->inbound && one->site.id == id)
-            return false;
-        third |= !one->inbound && hf_site_is_paired(own->id, one->site.id);
+        if (one->inbound)
+            continue;
+        paired += hf_site_is_paired(own->id, one->site.id);
+        same += one->site.id == claim->id;
+        denials += one->site.role == HF_SITE_STANDBY && one->site.term < claim->term;
     }
-    return third && !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
+    return paired && (!same || (denials == addresses && claim->role == HF_SITE_SERVES)) &&
+           !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
 }
 
 /* A copy of the cluster has the same database, so only a configured address may rely on that. An
@@ -59,11 +62,18 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
         hf_site_latest(own, (struct hf_leadership){0}, answers, count, addresses);
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         bool serves = one->site.role == HF_SITE_SERVES;
-        if (!is_comparable(own, one) || is_third(own, one->site.id, answers, count)) {
+        if (!is_comparable(own, one)) {
             view.facts |= serves && !one->inbound ? HF_SITE_STRANGER : 0;
             continue;
         }
-        view.facts |= serves && hf_site_is_outsider(own->id, one->partner) ? HF_SITE_STRANGER : 0;
+        /* A third cluster is reported, but does not keep this site from starting. */
+        if (is_third(own, &one->site, answers, count, addresses)) {
+            view.facts |= serves && own->role == HF_SITE_SERVES ? HF_SITE_STRANGER : 0;
+            continue;
+        }
+        /* This site has been replaced by another partner, which may have the primary by now. */
+        if ((serves || one->site.term > own->term) && hf_site_is_outsider(own->id, one->partner))
+            view.facts |= HF_SITE_STRANGER;
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
             view.site = one->site;

@@ -91,6 +91,16 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
         state->instances[leader].phase != HF_ONLINE ||
         hf_site_judge(&own, view, HF_SITE_RUNNING) != HF_SITE_CONFLICT)
         return false;
+    if (view->site.role == HF_SITE_STANDBY && view->site.term <= own.term) {
+        about(state, hf_group_of(state, leader),
+              hf_warning(
+                  list, HF_WARNING_TWO_PRIMARIES,
+                  "%s has two primaries: a server outside the standby cluster accepts writes too",
+                  name),
+              json_string("Check replicas.site. Stop any other cluster that uses this replication "
+                          "login; pg_stat_replication shows its address."));
+        return true;
+    }
     bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&
                  (!own.id || !view->site.id || hf_site_is_paired(own.id, view->site.id)) &&
                  !(view->facts & HF_SITE_STRANGER);

@@ -167,11 +167,29 @@ static void one_configured_address_exposes_a_third_cluster(void **unused)
                                        {.site = {11, 0, HF_SITE_STANDBY, 0}}};
     struct hf_site_view view = hf_site_summarize(&own, answers, 2, 3);
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
+    view = hf_site_summarize(&(struct hf_site){10, 1, HF_SITE_SERVES, 0}, answers, 2, 3);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_CONFLICT);
     view = hf_site_summarize(&own, answers, 1, 3); /* the standby may have been created again */
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
     answers[1].site.id = third; /* a former leader repeats an old statement */
     view = hf_site_summarize(&own, answers, 2, 3);
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+    view = hf_site_summarize(&own, answers, 2, 1); /* the claim is a clone's */
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
+}
+
+static void the_standby_of_another_cluster_permits_no_start(void **unused)
+{
+    (void)unused;
+    for (uint64_t cluster = 0; cluster < 2; cluster++) {
+        const struct hf_site_answer answer = {.site = {11, 2, HF_SITE_STANDBY, 0},
+                                              .partner = own.id + (cluster << 32),
+                                              .leads = true};
+        struct hf_site_view view = hf_site_summarize(&own, &answer, 1, 1);
+        view.facts |= HF_SITE_ASKED;
+        assert_int_equal(hf_site_judge(&own, &view, HF_SITE_UNSURE),
+                         cluster ? HF_SITE_WAIT : HF_SITE_SERVE);
+    }
 }
 
 static void only_a_stated_partner_excludes_a_standby(void **unused)
@@ -203,6 +221,7 @@ int main(void)
         cmocka_unit_test(an_earlier_release_shows_newer_data_by_its_timeline),
         cmocka_unit_test(an_instance_that_was_added_again_does_not_yield_to_older_data),
         cmocka_unit_test(one_configured_address_exposes_a_third_cluster),
+        cmocka_unit_test(the_standby_of_another_cluster_permits_no_start),
         cmocka_unit_test(only_a_stated_partner_excludes_a_standby),
         cmocka_unit_test(a_forced_quorum_outranks_a_term_that_it_has_lost),
         cmocka_unit_test(a_copy_of_the_cluster_cannot_stop_the_primary),
