@@ -107,6 +107,7 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
             watch->grown_ms = now_ms;
     }
     if (!watch->fresh_count) {
+        watch->outage_ms = 0;
         watch->first_ms = now_ms;
         watch->first_wall_ms = scene->wall_ms;
     }
