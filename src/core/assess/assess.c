@@ -96,6 +96,11 @@ static bool starts(const struct hf_assessment *a, unsigned k)
 static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
 {
     const struct hf_member_evidence *own = &a->evidence.of[k];
+    /* A server without a daemon can still acknowledge commits. */
+    uint64_t link =
+        a->evidence.of[a->lead].said & (HF_SAID_ATTACHED(k) | HF_SAID_SILENT(k) | HF_SAID_LAGS(k));
+    if (hf_member_is_down(a->state, a->members[k]) && link == HF_SAID_ATTACHED(k))
+        return HF_ACTIVITY_RESPONDS;
     if (state_of(a, k)->phase != HF_ONLINE)
         return starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_STOPPED;
     if (own->catches_up)
