@@ -102,6 +102,7 @@ struct hf_site_view sim_pair_view(const struct sim_world *world, uint16_t i)
                 .same_database = is_upgraded(own, i) == is_upgraded(other, k)};
         if (answers(own, i) && watches(other, k))
             found[count++] = (struct hf_site_answer){.site = statement(other, k, server->watch.own),
+                                                     .partner = server_of(own, i)->site.partner,
                                                      .inbound = true};
     }
     own->latest[i] = hf_site_latest(stated, own->latest[i], found, count, other->family.count - 1);

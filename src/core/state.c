@@ -325,6 +325,8 @@ static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_
     bool same_name = from->name[0] && !strcmp(from->name, to->name);
     state->hash ^= hf_hash_instance_spec(state, i) ^ hf_hash_instance(state, i);
     hf_stamp_reconfigure(&state->instances[i].stamp, from, to);
+    if (strcmp(from->copies.site, to->copies.site) != 0)
+        state->instances[i].copy.site_partner = 0;
     *from = *to;
     hf_state_used(state, i);
     if (!same_name) {

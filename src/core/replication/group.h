@@ -97,7 +97,7 @@ struct hf_copy_state {
     uint64_t site_id;       /* as in hf_site */
     uint64_t site_seen;     /* the other site's highest term */
     uint64_t site_replaced; /* the same at this site's latest promotion */
-    uint64_t site_partner;  /* as in hf_site_answer */
+    uint64_t site_partner;  /* the identity last found at the configured addresses */
     bool site_heard;        /* the other site has answered at least once */
     bool site_followed;     /* it has been seen in the opposite role since this site took its own */
 };

@@ -250,11 +250,9 @@ static bool has_yielded(const struct hf_replication *g)
 /* A replica that sees this site's successor serve. If there is none, the leader. */
 static uint16_t informant(const struct hf_replication *g)
 {
-    uint64_t listed = reported_view(g->core, g->leader).site.id;
     for (unsigned k = 1; k < g->count; k++) {
         struct hf_site_view view = reported_view(g->core, g->members[k]);
-        bool third = listed && view.site.id != listed && !(view.facts & HF_SITE_REACHED);
-        if (g->members[k] != g->leader && !third &&
+        if (g->members[k] != g->leader &&
             hf_site_shows_successor(&g->core->state, g->leader, &view))
             return g->members[k];
     }

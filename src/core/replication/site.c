@@ -13,20 +13,23 @@ bool hf_site_is_outsider(uint64_t id, uint64_t partner)
     return partner && partner != (id ? id : HF_SITE_ANONYMOUS) && !HF_PLANTED(SITE_ANY_STANDBY);
 }
 
-/* Any cluster with the login can join the pair, but the configured addresses say which one is the
- * other site. A clone has that site's identity, so all addresses must deny its promotion. */
-static bool is_third(const struct hf_site *own, const struct hf_site *claim,
+/* Any cluster with the login can join the pair. The configured addresses say which one is the other
+ * site, or have said so before. A clone has its identity, so all of them must deny that promotion.
+ */
+static bool is_third(const struct hf_site *own, const struct hf_site_answer *claim,
                      const struct hf_site_answer *answers, unsigned count, unsigned addresses)
 {
-    unsigned paired = 0, same = 0, denials = 0;
+    bool known = hf_site_is_paired(own->id, claim->partner),
+         listed = claim->site.id == claim->partner;
+    unsigned denials = 0;
     for (const struct hf_site_answer *one = answers; one < answers + count; one++) {
         if (one->inbound)
             continue;
-        paired += hf_site_is_paired(own->id, one->site.id);
-        same += one->site.id == claim->id;
-        denials += one->site.role == HF_SITE_STANDBY && one->site.term < claim->term;
+        known |= hf_site_is_paired(own->id, one->site.id);
+        listed |= one->site.id == claim->site.id;
+        denials += one->site.role == HF_SITE_STANDBY && one->site.term < claim->site.term;
     }
-    return paired && (!same || (denials == addresses && claim->role == HF_SITE_SERVES)) &&
+    return known && (!listed || (denials == addresses && claim->site.role == HF_SITE_SERVES)) &&
            !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
 }
 
@@ -67,12 +70,13 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
             continue;
         }
         /* A third cluster is reported, but does not keep this site from starting. */
-        if (is_third(own, &one->site, answers, count, addresses)) {
+        if (one->inbound && is_third(own, one, answers, count, addresses)) {
             view.facts |= serves && own->role == HF_SITE_SERVES ? HF_SITE_STRANGER : 0;
             continue;
         }
         /* This site has been replaced by another partner, which may have the primary by now. */
-        if ((serves || one->site.term > own->term) && hf_site_is_outsider(own->id, one->partner))
+        if (!one->inbound && (serves || one->site.term > own->term) &&
+            hf_site_is_outsider(own->id, one->partner))
             view.facts |= HF_SITE_STRANGER;
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))

@@ -39,7 +39,7 @@ bool hf_site_is_outsider(uint64_t id, uint64_t partner);
 struct hf_site_answer {
     struct hf_site site;
     uint64_t leadership; /* rises with each change of its site's leader; 0 = not stated */
-    uint64_t partner;    /* the site at its configured addresses; 0 = not stated */
+    uint64_t partner;    /* of the site that accepted the connection; 0 = not known */
     uint32_t timeline;
     bool leads;         /* it is its site's primary or standby leader */
     bool same_database; /* it has this member's system identifier */

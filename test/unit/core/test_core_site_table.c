@@ -169,8 +169,11 @@ static void one_configured_address_exposes_a_third_cluster(void **unused)
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
     view = hf_site_summarize(&(struct hf_site){10, 1, HF_SITE_SERVES, 0}, answers, 2, 3);
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_CONFLICT);
-    view = hf_site_summarize(&own, answers, 1, 3); /* the standby may have been created again */
+    view = hf_site_summarize(&own, answers, 1, 3); /* the standby has never been reached */
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);
+    answers[0].partner = 11;
+    view = hf_site_summarize(&own, answers, 1, 3);
+    assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_SERVE);
     answers[1].site.id = third; /* a former leader repeats an old statement */
     view = hf_site_summarize(&own, answers, 2, 3);
     assert_int_equal(hf_site_judge(&own, &view, HF_SITE_RUNNING), HF_SITE_YIELD);

@@ -123,7 +123,9 @@ static void ask_own_server(struct watch *watch)
         log_in_again(watch);
     while (rest && watch->inbound_count < INBOUND_MAX)
         watch->inbound[watch->inbound_count++] =
-            (struct hf_site_answer){.site = hf_site_parse(strsep(&rest, ",")), .inbound = true};
+            (struct hf_site_answer){.site = hf_site_parse(strsep(&rest, ",")),
+                                    .partner = watch->request->copy.partner,
+                                    .inbound = true};
     uint8_t role = serves ? (uint8_t)HF_SITE_SERVES : watch->request->copy.own_site.role;
     if (role != watch->own.role || (watch->login_version && version != watch->login_version))
         log_in_again(watch);
