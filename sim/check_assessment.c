@@ -11,6 +11,8 @@ static void measure(const struct sim_world *world, uint16_t i, uint64_t heard_us
     const struct sim_member *member = &world->family->member[i];
     uint8_t n = (uint8_t)(i - 1);
     own->streams = own->said & HF_SAID_PRIMARY_ANSWERS;
+    own->measured = own->runs && world->node[n].daemon &&
+                    world->node[n].core->local[i].copy.said & HF_SAID_IN_FORCE;
     own->faulty = own->runs &&
                   (member->hung || !sim_disk_works(world, n, i) || !sim_server_runs(world, n, i));
     if (world->family->server[n][i].role == HF_COPY_FOLLOWS)

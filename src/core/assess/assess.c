@@ -269,8 +269,7 @@ static void assess_waits(struct hf_assessment *a)
             a->spare |= (uint8_t)(1U << k & ~(unsigned)rule.members);
     }
     a->required = (uint8_t)(required & ~(unsigned)responding);
-    if (!a->evidence.of[a->lead].said || !hf_rule_is_met(rule, responding))
-        a->held = (uint8_t)(held & ~required & ~(unsigned)responding);
+    a->held = (uint8_t)(held & ~required & ~(unsigned)responding);
 }
 
 /* The primary sends no reports, so only its replicas can vouch for it. */
