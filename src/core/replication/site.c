@@ -33,6 +33,18 @@ static bool is_third(const struct hf_site *own, const struct hf_site_answer *cla
            !HF_PLANTED(SITE_BELIEVES_OUTSIDER);
 }
 
+/* The other site has another partner, and one of the two may serve. With an earlier term, that
+ * partner may be lost, so this site can still start. */
+static bool has_another_primary(const struct hf_site *own, const struct hf_site_answer *answer)
+{
+    const struct hf_site *site = &answer->site;
+    bool follows = site->role == HF_SITE_STANDBY && own->role == HF_SITE_SERVES &&
+                   hf_site_is_paired(own->id, site->id) &&
+                   hf_site_is_paired(site->id, answer->partner);
+    return !answer->inbound && hf_site_is_outsider(own->id, answer->partner) &&
+           (site->role == HF_SITE_SERVES || site->term > own->term || follows);
+}
+
 /* A copy of the cluster has the same database, so only a configured address may rely on that. An
  * instance that was added again has lost its term, and only a later timeline can outrank it. */
 static bool is_comparable(const struct hf_site *own, const struct hf_site_answer *answer)
@@ -74,10 +86,7 @@ struct hf_site_view hf_site_summarize(const struct hf_site *own,
             view.facts |= serves && own->role == HF_SITE_SERVES ? HF_SITE_STRANGER : 0;
             continue;
         }
-        /* This site has been replaced by another partner, which may have the primary by now. */
-        if (!one->inbound && (serves || one->site.term > own->term) &&
-            hf_site_is_outsider(own->id, one->partner))
-            view.facts |= HF_SITE_STRANGER;
+        view.facts |= has_another_primary(own, one) ? HF_SITE_STRANGER : 0;
         bool counts = !one->inbound || (serves && !HF_PLANTED(SITE_ONLY_ASKS));
         if (counts && one->site.role != HF_SITE_UNKNOWN && is_newer(&one->site, &view.site))
             view.site = one->site;

@@ -97,8 +97,8 @@ static bool warn_two_primaries(const struct hf_status_input *input, json_t *list
                   list, HF_WARNING_TWO_PRIMARIES,
                   "%s has two primaries: a server outside the standby cluster accepts writes too",
                   name),
-              json_string("Check replicas.site. Stop any other cluster that uses this replication "
-                          "login; pg_stat_replication shows its address."));
+              json_string("Three clusters use this replication login. Compare their replicas.site, "
+                          "and stop the one that no other cluster lists."));
         return true;
     }
     bool later = view->site.role == HF_SITE_SERVES && own.term > view->site.term &&

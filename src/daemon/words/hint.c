@@ -151,7 +151,8 @@ static const struct hint hints[] = {
     {HF_REASON_COPY_FORKED,
      "Extract the rows that you need, or make the replica the primary "
      "(docs/how-to/retained-data.md). To discard its data, run: holdfast recopy {instance}"},
-    {HF_REASON_COPY_FOREIGN, "Check that this is the right disk. If its data is not needed, run: "
+    {HF_REASON_COPY_FOREIGN, "Check that this is the right disk. If the primary was upgraded, set "
+                             "the same engine.version. If the data is not needed, run: "
                              "holdfast recopy {instance}"},
     {HF_REASON_SUPERSEDED, "If it does not rejoin when its disk is back, and its data is not "
                            "needed, run `holdfast recopy {instance}`. To switch back once it is "

@@ -192,6 +192,10 @@ static void the_standby_of_another_cluster_permits_no_start(void **unused)
         view.facts |= HF_SITE_ASKED;
         assert_int_equal(hf_site_judge(&own, &view, HF_SITE_UNSURE),
                          cluster ? HF_SITE_WAIT : HF_SITE_SERVE);
+        const struct hf_site promoted = {own.id, 3, HF_SITE_SERVES, 0};
+        view = hf_site_summarize(&promoted, &answer, 1, 1);
+        assert_int_equal(hf_site_judge(&promoted, &view, HF_SITE_RUNNING),
+                         cluster ? HF_SITE_CONFLICT : HF_SITE_SERVE);
     }
 }
 

@@ -169,7 +169,7 @@ static bool can_follow(struct retarget *r)
     }
     if (r->request->copy.leads) {
         r->reply->copies.source_serves = source->serves;
-        r->reply->copies.source_rests = !source->serves;
+        r->reply->copies.source_rests = !source->serves && !hf_site_excludes(source);
     }
     if (hf_postgresql_ask_control(&r->request->engine, &control) == 0 &&
         control.system != source->system)

@@ -361,14 +361,14 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     if (answered) /* a working connection is given up only for a login that works */
         write_settings(f);
     copies->source_serves = answered && f->source.serves;
-    copies->source_rests = answered && !f->source.serves && !foreign;
+    f->outsider = answered ? f->request->copy.leads && hf_site_excludes(&f->source) : f->outsider;
+    copies->source_rests = answered && !f->source.serves && !foreign && !f->outsider;
     copies->rested_ms = copies->source_rests && f->request->copy.leads ? f->asked_ms : 0;
     if (answered && foreign) {
         conclude(f, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);
     } else if (answered) {
         copies->source_position = f->source.position;
         f->source_timeline = f->source.timeline;
-        f->outsider = f->request->copy.leads && hf_site_excludes(&f->source);
         compare_starts(f);
     }
     if (f->request->copy.leads)
