@@ -30,9 +30,9 @@ OTHER_CA = "/etc/holdfast/other-site.crt"
 class Region(Cluster):
     """One of the clusters."""
 
-    def __init__(self, lab: Lab, name: str, tolerant: bool) -> None:
+    def __init__(self, lab: Lab, name: str, tolerant: bool, nodes: tuple[str, ...] = ()) -> None:
         super().__init__(lab, name)
-        self.nodes = REGIONS[name]
+        self.nodes = nodes or REGIONS[name]
         self.timings = TOLERANT if tolerant else ""
 
     def members(self) -> list[str]:
@@ -131,13 +131,14 @@ class RegionsWorld(ReplicatedWorld):
     instance_keys = ""      # the same for `orders`
 
     def form_cluster(self) -> None:
-        self.east, self.west = (Region(self.lab, name, TOLERANT in self.yaml) for name in REGIONS)
+        self.clusters = [Region(self.lab, name, TOLERANT in self.yaml, (*nodes,)) for name, nodes in self.sites.items()]
+        self.east, self.west = self.clusters[:2]
         self.repository = Path(tempfile.mkdtemp(dir=self.folder))
         self.repository.chmod(0o755)
         for node in self.lab.nodes:
             node.put(f"replicator\n{PASSWORD}\n", LOGIN_FILE, 0o600)
         with ThreadPoolExecutor() as pool:
-            list(pool.map(Region.form, (self.east, self.west)))
+            list(pool.map(Region.form, self.clusters))
 
     def mount_repository(self, *nodes: str) -> None:
         for node in nodes:
@@ -185,6 +186,10 @@ class RegionsWorld(ReplicatedWorld):
             raise
         found = self.checked["orders"] = client.finish()
         expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
+
+
+class ThreeClustersWorld(RegionsWorld):
+    sites = {"east": ["db1"], "west": ["db2"], "third": ["db3"]}  # noqa: RUF012
 
 
 class AnyPrimaryClient(RowClient):
