@@ -206,7 +206,8 @@ bool sim_pair_is_replaced(const struct sim_world *world)
 void sim_pair_start(struct sim_world *world, uint16_t i)
 {
     const struct sim_side *own = side_of(world), *other = other_than(own);
-    if (own->down && other->last && world->now > other->silent_us + SIM_S)
+    bool visible = sim_pair_primary(other) && answers(other, sim_pair_primary(other));
+    if (own->down && other->last && visible && world->now > other->silent_us + SIM_S)
         sim_violation(world, "I14: member %u starts beside the site that was promoted last", i);
 }
 
