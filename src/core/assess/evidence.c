@@ -15,8 +15,9 @@ static bool was_seen(const struct hf_core *core, uint16_t i)
     const struct hf_report *last = &core->reports[i];
     if (one->owner == HF_NODE_NONE)
         return false;
-    /* In maintenance mode, a server is meant to outlast its daemon. */
-    bool unmanaged = hf_in_maintenance(&core->state, i) && core->quorum.nodes & hf_bit(one->owner);
+    /* In maintenance mode, a server is meant to outlast its daemon. Replicas can confirm that. */
+    bool unmanaged = !hf_copy_is_replicated(&core->state, i) &&
+                     hf_in_maintenance(&core->state, i) && core->quorum.nodes & hf_bit(one->owner);
     if (!core->state.nodes[one->owner].up && !unmanaged)
         return false;
     bool runs = last->phase == HF_ONLINE || last->phase == HF_RECOVERING; /* it is being adopted */
