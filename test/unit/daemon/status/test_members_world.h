@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "core/replication/history.h"
+#include "core/state.h"
 #include "daemon/control/copy_verbs.h"
 #include "daemon/modules/alerts/signs.h"
 #include "daemon/words/apply_refusal.h"
@@ -57,14 +58,10 @@ static inline void enter(uint8_t node, enum hf_phase phase)
     now->since_ms = input.wall_ms;
     now->copy.turn = HF_TURN_NONE;
     now->copy.made |= phase == HF_ONLINE;
-    world_remember(state, &(struct hf_history_record){
-                              .type = HF_CHANGE_PHASE,
-                              .instance = slot(node),
-                              .node = node,
-                              .phase = phase,
-                              .number = phase == HF_ONLINE, /* ms of the start itself */
-
-                              .wall_ms = input.wall_ms});
+    const struct hf_change change = {
+        .type = HF_CHANGE_PHASE, .instance = slot(node), .node = node, .phase = phase};
+    /* The start itself takes 1 ms. */
+    hf_state_remember(state, &change, input.wall_ms, 0, phase == HF_ONLINE);
 }
 
 static inline int begin(void **unused)
