@@ -179,7 +179,7 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot read the server's settings");
         return;
     }
-    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%s", reload.own.value);
+    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%.15s", reload.own.value);
     json_auto_t *record = read_record(&reload, pid);
     reconcile(&reload, json_object_get(record, "settings"), settings, reply);
     reconcile(&reload, json_object_get(record, "file"), file, reply);

@@ -233,7 +233,7 @@ static bool list_pending_files(const struct hf_driver_request *request,
     own.rows = NULL;
     answered = answered && hf_postgresql_tls_check(request, &own, until_ms, &reply->reload.tls);
     const char *version = PQparameterStatus(own.pg, "server_version");
-    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%s", version ? version : "");
+    hf_cut(reply->reload.version, sizeof(reply->reload.version), "%.15s", version ? version : "");
     hf_connection_close(&own);
     for (char *rest = rows.length ? rows.data : NULL; rest && *rest;) {
         char *row = strsep(&rest, "\n");

@@ -329,10 +329,10 @@ void hf_tls_describe(const struct hf_driver_request *request, const char *path,
     X509 *first = sk_X509_value(chain, 0);
     bool ours = strcmp(path, hf_tls_server_file(request).text) == 0;
     bool copied = ours && strncmp(text.data, COPIED, strlen(COPIED)) == 0;
+    ret->expires_ms = first ? hf_certificate_expiry_ms(first) : 0;
     if (first && (copied || !ours)) {
         hf_cut(ret->file, sizeof(ret->file), "%s", copied ? request->tls.certificate : path);
         ret->foreign = !strstr(path, "ssl-cert-snakeoil");
-        ret->expires_ms = hf_certificate_expiry_ms(first);
         ret->renew_ms = hf_certificate_warning_ms(first);
     }
     if (first && request->tls.on)
