@@ -190,3 +190,18 @@ json_t *hf_actions_decisions(const struct hf_state *state, const json_t *message
 {
     return collect(state, message, decision_line);
 }
+
+bool hf_actions_was_served(const struct hf_state *state, uint16_t i)
+{
+    bool asked = false;
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
+        uint8_t type = record->instance == i ? record->type : HF_CHANGE_NONE;
+        if (asked &&
+            (type == HF_CHANGE_PHASE || type == HF_CHANGE_ASSIGN || type == HF_CHANGE_RESTART ||
+             type == HF_CHANGE_GOAL_STOP || type == HF_CHANGE_CLEARED))
+            return type == HF_CHANGE_PHASE && record->phase == HF_ONLINE;
+        asked |= type == HF_CHANGE_WANTED;
+    }
+    return false;
+}

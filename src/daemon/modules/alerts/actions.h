@@ -17,5 +17,7 @@ json_t *hf_actions_decisions(const struct hf_state *state, const json_t *message
 /* The failovers that an incident's first message does not name yet. Its signs describe only the
  * latest start of each instance. */
 json_t *hf_actions_unreported(const struct hf_state *state, const json_t *message);
+/* Whether the instance was online when an administrator took it offline. */
+bool hf_actions_was_served(const struct hf_state *state, uint16_t i);
 
 #endif

@@ -386,22 +386,6 @@ static bool is_of_service(const json_t *head)
     return hf_code_severity(hf_json_text(head, "code")) == HF_SEVERITY_CRITICAL;
 }
 
-/* When people took it offline. */
-static bool was_served(const struct hf_state *state, uint16_t i)
-{
-    bool asked = false;
-    const struct hf_history_record *record;
-    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
-        uint8_t type = record->instance == i ? record->type : HF_CHANGE_NONE;
-        if (asked &&
-            (type == HF_CHANGE_PHASE || type == HF_CHANGE_ASSIGN || type == HF_CHANGE_RESTART ||
-             type == HF_CHANGE_GOAL_STOP || type == HF_CHANGE_CLEARED))
-            return type == HF_CHANGE_PHASE && record->phase == HF_ONLINE;
-        asked |= type == HF_CHANGE_WANTED;
-    }
-    return false;
-}
-
 /* Its warnings go when an instance is taken offline, but its clients have nothing of that. Returns
  * the title for it; NULL = none is. */
 static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_t *body)
@@ -418,7 +402,7 @@ static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_
             continue;
         }
         if (hf_code_severity(hf_json_text(head, "code")) != HF_SEVERITY_CRITICAL &&
-            was_served(desk->state, hf_group_server(desk->state, i))) {
+            hf_actions_was_served(desk->state, hf_group_server(desk->state, i))) {
             title = both(title, line("%s was taken offline", name));
             continue;
         }
