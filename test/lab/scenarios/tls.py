@@ -36,6 +36,9 @@ def _renewal(world, engine):
     primary, replica = orders.primary(), _replica(orders)
     start_web(world.lab, [primary])
     wait_until(lambda: _console_verifies(orders, primary), DEADLINE_S, "the console has an issued certificate")
+    server = wait_until(lambda: orders.members()[primary]["server"], DEADLINE_S, "status describes the server")
+    expect(all(map(str.isdigit, server["version"].split("."))) and server["certificate_expires_ms"],
+           f"status has the version and the certificate's expiry: {server}")
     with orders.load():
         end = datetime.strptime(orders.presented(replica, "-enddate"), "notAfter=%b %d %H:%M:%S %Y GMT")
         world.lab.power_off(replica)
