@@ -144,14 +144,6 @@ static enum result replace(const struct work *w)
                         &staging->log))
         sim_violation(w->world, "I12: the upgraded data lacks acknowledged rows");
     install(w);
-    /* As after a manual promotion, nothing stops a frozen primary in the moment after it resumes.
-     */
-    uint16_t leader = hf_copy_leader(state_of(w), w->i);
-    if (family->site.pair && leader && w->world->node[leader - 1].frozen &&
-        w->operation->kind == HF_OPERATION_RESTORE && !w->operation->replaced &&
-        !(family->server[leader - 1][leader].role == HF_COPY_PRIMARY &&
-          family->server[leader - 1][leader].awaited))
-        family->excused = state_of(w)->instances[0].copy.term + 1;
     if (!w->operation->replaced) {
         w->operation->promised = family->acknowledged;
         sim_log_cut(&family->acknowledged, sim_log_rows(&staging->log) - 1);
