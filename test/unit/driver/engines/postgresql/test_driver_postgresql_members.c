@@ -237,7 +237,7 @@ static void expect_refused(unsigned m, enum hf_copy_data how, uint64_t said, con
     static const char sums[] = "find . -type f ! -name '*.unmanaged' | sort | xargs cksum";
     SHELL("cd %s; %s >../sums; truncate -s 8T large", data(m), sums);
     assert_false(try_start(m, how));
-    assert_int_equal(last.copies.said, said | HF_SAID_BLOCKED);
+    assert_int_equal(last.copies.said, members[m].copy.contested ? said : said | HF_SAID_BLOCKED);
     if (!strstr(last.text, text))
         fail_msg("%s", last.text);
     SHELL("cd %s; rm large; %s | cmp - ../sums", data(m), sums);
