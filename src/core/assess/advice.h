@@ -8,7 +8,7 @@ struct hf_advice {
     enum hf_verb verb; /* HF_VERB_NONE = no command helps now */
     uint16_t instance; /* without a verb: the member that the advice is about, or none */
     uint8_t node;      /* of HF_VERB_RESUME */
-    bool waits;        /* the cluster is restoring service by itself */
+    bool waits;        /* the cluster is restoring service automatically */
 };
 
 /* For a running primary that does not commit, and for a vacancy. */
