@@ -422,7 +422,8 @@ void hf_case_owner_lost(const struct hf_case *v)
         v, HF_CHANGE_ASSIGN, away->down ? HF_REASON_NODE_LOST : HF_REASON_DAEMON_LOST);
     change.reason.node = lost;
     change.noticed_ms = away->wall_ms;
-    if (v->state->goal == HF_GOAL_STOP && v->state->target != HF_NODE_NONE)
+    bool failed_first = v->state->excluded & hf_bit(lost);
+    if (v->state->goal == HF_GOAL_STOP && (v->state->target != HF_NODE_NONE || failed_first))
         change.noticed_ms = v->state->takeover.noticed_ms;
     struct hf_reason blocked;
     if (v->state->wanted && node != HF_NODE_NONE && !comes_later(v) &&

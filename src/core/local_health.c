@@ -192,11 +192,15 @@ void hf_local_health(struct hf_core *core, uint16_t i)
                                           local->probe_ok_ms + timeout_ms, local->engine_sick.text))
         return;
     if (spec->disk_count && silent(core, i, HF_STEP_DISK_IO, local->key_ok_ms + KEY_SILENCE_MS,
-                                   "the disk is not responding"))
+                                   "the disk is not responding")) {
+        local->event_wall_ms -= KEY_SILENCE_MS;
         return;
+    }
     if (local->disk_id && silent(core, i, HF_STEP_DISK_IO, local->write_ok_ms + timeout_ms,
-                                 "a test write to the disk timed out"))
+                                 "a test write to the disk timed out")) {
+        local->event_wall_ms -= timeout_ms - timeout_ms / 6; /* halfway between two test writes */
         return;
+    }
     if (!failed_of(core, i, &local->engine_sick))
         (void)failed_of(core, i, &local->disk_sick);
 }

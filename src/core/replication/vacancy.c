@@ -78,9 +78,12 @@ static uint32_t silence_ms(const struct hf_replication *g)
     uint32_t shortest = UINT32_MAX;
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        if (is_voter(g, i) && hf_member_runs(g->core, i) &&
-            hf_member_report(g->core, i)->silent_ms < shortest)
-            shortest = hf_member_report(g->core, i)->silent_ms;
+        if (!is_voter(g, i) || !hf_member_runs(g->core, i))
+            continue;
+        uint32_t silent_ms = hf_member_report(g->core, i)->silent_ms;
+        if (silent_ms) /* the next answer would have caused another report */
+            silent_ms += (uint32_t)(g->core->now_ms - g->core->gave_way[i].reported_ms);
+        shortest = silent_ms < shortest ? silent_ms : shortest;
     }
     return shortest == UINT32_MAX ? 0 : shortest;
 }
