@@ -135,8 +135,11 @@ struct hf_driver_copies {
     bool apply_fails;      /* replica: it cannot apply a transaction, and might not reconnect */
     bool apply_stuck;      /* replica: a promotion could not override that error */
     bool replay_paused;    /* replica: an administrator has paused replay */
-    uint8_t unreached;     /* set of the replicas whose port does not answer this member's node */
-    bool unanswered;       /* replica: hf_stall_is_unreached; primary: the last poll timed out */
+    /* Set of the replicas that this member cannot log in to for replication. A primary without an
+     * attached replica includes itself while no other host sends anything to its port. */
+    uint8_t unreached;
+    char login_error[HF_COPY_LIST_MAX]; /* of the first of those replicas; "" = no answer */
+    bool unanswered; /* replica: hf_stall_is_unreached; primary: the last poll timed out */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
     uint64_t prepared_ms; /* primary: age of the oldest prepared transaction; 0 = none is known */
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */

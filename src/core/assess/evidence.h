@@ -20,7 +20,9 @@ struct hf_member_evidence {
     bool unpromotable;      /* its data could not start as a primary */
     bool locked_out;        /* its server rejects Holdfast's login */
     bool apply_fails;
-    uint8_t unreached; /* set of the replicas whose port does not answer this member's node */
+    /* Set of the replicas that it cannot log in to. A primary without an attached replica includes
+     * itself while no other host sends anything to its port. */
+    uint8_t unreached;
     uint64_t position, received, heard_ms; /* as last reported; 0 = not known */
 };
 

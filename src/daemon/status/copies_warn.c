@@ -350,11 +350,14 @@ static void warn_unreachable(const struct of *of)
             continue;
         uint16_t other = a.members[__builtin_ctz(a.unreached_by[k])];
         json_t *warning = hf_warning(of->list, HF_WARNING_REPLICA_UNREACHABLE,
-                                     "%s cannot connect to the database port of %s, so a failover "
+                                     "%s cannot open a replication connection to %s, so a failover "
                                      "to that replica might not restore service",
                                      hf_name_node(spec, of->state->instances[other].owner),
                                      spec->instances[a.members[k]].name);
-        hf_warning_hint(warning, "Check the firewall and the routes between the two nodes.");
+        bool first = (unsigned)__builtin_ctz(hf_assessed_member(&a, other)->unreached) == k;
+        said(warning, first ? hf_json_text(hf_copies_now(of->input, other), "login_error") : "");
+        hf_warning_hint(warning, "Check the firewall between the two nodes, and the replica's "
+                                 "access rules and certificate.");
         (void)json_object_set_new(warning, "instance", hf_json_instance(spec, a.members[k]));
     }
 }

@@ -96,6 +96,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
     }
     if (sample->unreached)
         put(json, "unreached", sample->unreached);
+    if (sample->login_error[0])
+        (void)json_object_set_new(json, "login_error", hf_control_text(sample->login_error));
     if (sample->prepared_ms)
         put(json, "prepared_ms", sample->prepared_ms);
     if (sample->apply_fails)

@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/file.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_login.h"
@@ -122,6 +123,16 @@ static enum hf_contact log_in(struct hf_channel *channel)
     return spoke ? HF_CONTACT_REJECTED : HF_CONTACT_FAILED;
 }
 
+static enum hf_contact check_login(struct hf_channel *channel)
+{
+    enum hf_contact result = log_in(channel);
+    MYSQL *client = ((struct session *)channel->state)->connection.client;
+    if (!client || result == HF_CONTACT_ANSWERED || mysql_errno(client) == ER_CON_COUNT_ERROR)
+        return result;
+    hf_cut(channel->error, sizeof(channel->error), "%s", mysql_error(client));
+    return HF_CONTACT_FAILED;
+}
+
 /* Commits also queue behind one that waits for the replica. InnoDB flushes its redo log every
  * second even then, and even if sessions hang before they reach their commit. */
 static struct hf_log_sample interpret(const uint64_t *facts)
@@ -200,6 +211,7 @@ const struct hf_observer_kind hf_mariadb_observer = {.state_size = sizeof(struct
                                                      .login = hf_mariadb_copy_login,
                                                      .find_link = find_link,
                                                      .check_port = log_in,
+                                                     .check_login = check_login,
                                                      .sample = sample,
                                                      .ping = ping,
                                                      .close = close_channel};

@@ -16,6 +16,7 @@
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/tls.h"
 
 #define ASK_MS 1000U
 #define FILE_WAITS 2U /* consecutive samples */
@@ -98,17 +99,27 @@ static void ignore_notice(void *user, const char *notice)
     (void)notice;
 }
 
-static bool begin_login(const struct hf_channel *channel, struct hf_connection *connection)
+/* libpq ignores a parameter without a value. */
+static bool begin_login(const struct hf_channel *channel, struct hf_connection *connection,
+                        bool as_replica)
 {
     const struct hf_credentials *login = channel->login;
+    struct hf_tls_policy tls = {.verify = HF_VERIFY_NOTHING};
     char port[8];
     hf_cut(port, sizeof(port), "%u", channel->port);
-    const char *const names[] = {"host",   "port",       "user",    "password",
-                                 "dbname", "gssencmode", "options", "application_name",
-                                 NULL};
-    const char *const values[] = {channel->host,   port,       login->login,
-                                  login->password, "postgres", "disable",
-                                  options,         "holdfast", NULL};
+    if (as_replica)
+        tls = hf_tls_policy(channel->request, "");
+    const char *mode = tls.verify == HF_VERIFY_NOTHING ? NULL
+                       : tls.verify == HF_VERIFY_FULL  ? "verify-full"
+                                                       : "verify-ca";
+    const char *authorities = mode ? tls.authorities.text : NULL;
+    const char *replication = as_replica ? "true" : NULL;
+    const char *const names[] = {"host",    "port",        "user",        "password",
+                                 "dbname",  "gssencmode",  "options",     "application_name",
+                                 "sslmode", "sslrootcert", "replication", NULL};
+    const char *const values[] = {channel->host, port,        login->login, login->password,
+                                  "postgres",    "disable",   options,      "holdfast",
+                                  mode,          authorities, replication,  NULL};
     connection->pg = PQconnectStartParams(names, values, 0);
     connection->wants = PGRES_POLLING_WRITING;
     connection->state = HF_CONNECTION_OPENING;
@@ -128,6 +139,21 @@ static enum hf_contact result_of(struct hf_channel *channel, enum hf_answer answ
     return connection->sqlstate[0] && strcmp(connection->sqlstate, "57P01") != 0
                ? HF_CONTACT_REJECTED
                : HF_CONTACT_FAILED;
+}
+
+static enum hf_contact check_login(struct hf_channel *channel)
+{
+    struct hf_connection *connection = &((struct session *)channel->state)->connection;
+    if (!connection->pg && !begin_login(channel, connection, true))
+        return HF_CONTACT_FAILED;
+    enum hf_answer answer = hf_connection_open(connection, NULL, 0, NULL, 0);
+    if (answer != HF_ANSWER_ERROR || strcmp(connection->sqlstate, "57P03") == 0 ||
+        strcmp(connection->sqlstate, HF_SERVER_FULL) == 0)
+        return result_of(channel, answer);
+    const char *cause = strstr(connection->text, "failed: ");
+    hf_cut(channel->error, sizeof(channel->error), "%s",
+           cause ? cause + strlen("failed: ") : connection->text);
+    return HF_CONTACT_FAILED;
 }
 
 static unsigned find_report(const struct hf_driver_engine *engine, bool sender_hangs)
@@ -171,7 +197,7 @@ static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *
     const char *next = session->file_waits == FILE_WAITS ? sample_with_commit : SAMPLE;
     enum hf_answer answer = HF_ANSWER_YES;
     uint64_t facts[FACTS];
-    if (!connection->pg && !begin_login(channel, connection))
+    if (!connection->pg && !begin_login(channel, connection, false))
         return HF_CONTACT_FAILED;
     if (connection->state == HF_CONNECTION_OPENING)
         answer = hf_connection_open(connection, NULL, 0, NULL, 0);
@@ -234,6 +260,7 @@ const struct hf_observer_kind hf_postgresql_observer = {.state_size = sizeof(str
                                                         .login = hf_copy_login,
                                                         .find_link = find_link,
                                                         .check_port = check_port,
+                                                        .check_login = check_login,
                                                         .sample = sample,
                                                         .ping = ping,
                                                         .close = close_channel};

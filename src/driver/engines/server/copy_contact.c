@@ -86,19 +86,32 @@ static bool never_connected(const struct hf_contacts *contacts, const struct hf_
     return exchange->channel.wait.events & POLLOUT && is_lost(contacts, exchange);
 }
 
-void hf_contact_check_port(struct hf_contacts *contacts, struct hf_exchange *check,
-                           const char *host, bool begin)
+static void run_check(struct hf_contacts *contacts, struct hf_exchange *check, const char *host,
+                      bool begin, enum hf_contact (*step)(struct hf_channel *))
 {
     if (begin && !check->pending)
         begin_attempt(contacts, check, host);
     if (!check->pending)
         return;
-    enum hf_contact result = contacts->kind->check_port(&check->channel);
+    enum hf_contact result = step(&check->channel);
     if (result == HF_CONTACT_PENDING && !never_connected(contacts, check) &&
         keep_waiting(contacts, check))
         return;
     note_result(contacts, check, result);
     hf_exchange_close(contacts, check);
+}
+
+void hf_contact_check_port(struct hf_contacts *contacts, struct hf_exchange *check,
+                           const char *host, bool begin)
+{
+    run_check(contacts, check, host, begin, contacts->kind->check_port);
+}
+
+void hf_contact_check_login(struct hf_contacts *contacts, struct hf_exchange *check,
+                            const char *host, bool begin)
+{
+    run_check(contacts, check, host, begin && contacts->login.login[0],
+              contacts->kind->check_login);
 }
 
 /* A login can wait for a lock, so only silence that began in an established session counts. */

@@ -34,6 +34,9 @@ void hf_exchange_close(const struct hf_contacts *contacts, struct hf_exchange *e
 /* Continues a check of the host's client port, or begins one if `begin` is set. */
 void hf_contact_check_port(struct hf_contacts *contacts, struct hf_exchange *check,
                            const char *host, bool begin);
+/* The same for a replication login. */
+void hf_contact_check_login(struct hf_contacts *contacts, struct hf_exchange *check,
+                            const char *host, bool begin);
 
 /* A replica's session on its primary. Starts zeroed. */
 struct hf_contact_session {

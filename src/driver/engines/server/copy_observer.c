@@ -9,7 +9,7 @@
  * then checks the replica's port. It calls a replica silent only after testing its own port and
  * disk, because a replica that is dropped cannot take over.
  *
- * Every member also checks the ports of the replicas, which it would need after a failover.
+ * Every member also logs in to each replica, as it would have to after a failover.
  *
  * Failure mode: the thread cannot be created -> the watcher's replies pass unchanged.
  */
@@ -64,6 +64,7 @@ struct observer {
     struct hf_self_test self;
     struct hf_exchange peers[HF_MEMBERS_MAX];
     uint8_t unreached, sent_unreached; /* as in hf_driver_copies: now; in the last reply */
+    char login_error[HF_COPY_LIST_MAX];
 
     /* On a replica: */
     bool attached;
@@ -77,6 +78,8 @@ struct observer {
     struct replica replicas[HF_MEMBERS_MAX];
     uint64_t confirmed;   /* the HF_SAID_SILENT bits that may be reported */
     uint64_t withheld_ms; /* others have been withheld since then; 0 = none */
+    bool alone;           /* no replica is attached, and no remote client sends anything */
+    uint64_t alone_ms;    /* when to check that next */
 };
 
 static _Thread_local struct observer *current; /* of the watcher's thread */
@@ -238,6 +241,10 @@ static void observe_replicas(struct observer *o)
     }
     if (hf_copy_is_undelivered(copy, attached, retransmitting))
         o->said |= HF_SAID_UNDELIVERED;
+    if (attached || o->contacts.now_ms >= o->alone_ms) {
+        o->alone = !attached && is_unreached(o);
+        o->alone_ms = o->contacts.now_ms + HF_CONTACT_MS;
+    }
     confirm_silence(o);
 }
 
@@ -293,12 +300,20 @@ static void check_peers(struct observer *o)
             continue;
         peer->began_ms = peer->began_ms ? peer->began_ms : now_ms;
         bool works = peer->answered_ms && !peer->unanswered_ms;
-        hf_contact_check_port(&o->contacts, peer, copy->nodes[k],
-                              now_ms >= peer->began_ms + (works ? PEER_MS : PORT_MS));
-        if (peer->unanswered_ms && now_ms >= peer->unanswered_ms + HF_STALL_MS)
-            o->unreached |= (uint8_t)(1U << k);
-        o->said |= o->unreached >> k & 1 && !is_primary(o) ? HF_SAID_CANNOT_REACH(k) : 0;
+        bool fails = peer->unanswered_ms && now_ms >= peer->unanswered_ms + HF_STALL_MS;
+        uint64_t rest_ms = works ? PEER_MS : fails ? LOGIN_MS : PORT_MS;
+        hf_contact_check_login(&o->contacts, peer, copy->nodes[k],
+                               now_ms >= peer->began_ms + rest_ms);
+        if (!fails || !peer->unanswered_ms)
+            continue;
+        if (!o->unreached && !peer->pending)
+            memcpy(o->login_error, peer->channel.error, sizeof(o->login_error));
+        o->unreached |= (uint8_t)(1U << k);
+        o->said |= is_primary(o) ? 0 : HF_SAID_CANNOT_REACH(k);
     }
+    if (!o->unreached)
+        o->login_error[0] = '\0';
+    o->unreached |= (uint8_t)((unsigned)o->alone << copy->self);
 }
 
 /* While a silent replica still appears alive, the core would drop a lagging one in its favour. */
@@ -322,6 +337,7 @@ static void report(struct observer *o)
         reply.copies.links[k] = o->replicas[k].link;
     reply.copies.unanswered = o->sent_unanswered = o->unanswered;
     reply.copies.unreached = o->sent_unreached = o->unreached;
+    memcpy(reply.copies.login_error, o->login_error, sizeof(o->login_error));
     if (o->send_error >= 0)
         o->send_error = o->send(o->user, &reply);
     o->reply.copies.held = 0; /* true only at the moment of the watcher's reply */

@@ -28,8 +28,9 @@ struct hf_channel {
     const char *host;
     uint16_t port;
     const struct hf_credentials *login;
-    void *state;        /* the engine's; zeroed before each connection */
-    struct pollfd wait; /* set by the engine; fd is -1 before each connection */
+    void *state;                  /* the engine's; zeroed before each connection */
+    struct pollfd wait;           /* set by the engine; fd is -1 before each connection */
+    char error[HF_COPY_LIST_MAX]; /* why `check_login` has failed */
 };
 
 /* Except for `login` and `find_link`, these run in the observer's thread and must not block. */
@@ -45,6 +46,9 @@ struct hf_observer_kind {
     uint16_t (*find_link)(const struct hf_driver_request *request, unsigned k);
     /* The cheapest proof that the server handles new connections. */
     enum hf_contact (*check_port)(struct hf_channel *channel);
+    /* Connects as a replica would, with the same login and verification of the certificate. A
+     * refusal is HF_CONTACT_FAILED, unless the server is only starting or full. */
+    enum hf_contact (*check_login)(struct hf_channel *channel);
     /* Logs in if necessary, and reads the state of the log. */
     enum hf_contact (*sample)(struct hf_channel *channel, struct hf_log_sample *ret);
     /* A round trip that the server does not log. Follows a successful sample. */
