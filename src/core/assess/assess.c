@@ -191,12 +191,14 @@ uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named)
 /* ---- A stalled primary ---- */
 
 /* A replica that is neither in contact nor synchronized may be the one at fault. One that fails its
- * own test gives no verdict, but still sees a blocked port. */
+ * own test gives no verdict, but still sees a blocked port. So does any other node, which counts if
+ * no client reaches the primary either. */
 static void assess_stall(struct hf_assessment *a)
 {
     uint16_t witness = HF_INSTANCE_NONE;
     unsigned running = 0, stalled = 0;
-    bool unanswered = false;
+    const struct hf_member_evidence *lead = &a->evidence.of[a->lead];
+    bool unanswered = lead->port_silent && lead->unreached >> a->lead & 1;
     for (unsigned k = 0; k < a->count; k++) {
         const struct hf_member_evidence *own = &a->evidence.of[k];
         bool votes = hf_stand_votes(state_of(a, k)->copy.stand);

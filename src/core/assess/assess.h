@@ -40,7 +40,7 @@ struct hf_assessment {
 
     uint16_t stall_witness; /* a replica that finds the primary stalled, or HF_INSTANCE_NONE */
     bool stall_agreed;      /* so do all running voters, which is what deposes a primary */
-    bool unanswered;        /* no replica has a verdict, but a voter cannot connect */
+    bool unanswered;        /* no replica has a verdict, but other nodes cannot connect */
 
     uint8_t unreached_by[HF_MEMBERS_MAX]; /* those that could not connect to it as their primary */
     bool elects;                          /* enough voters run to replace the primary */

@@ -20,6 +20,7 @@ struct hf_member_evidence {
     bool unpromotable;      /* its data could not start as a primary */
     bool locked_out;        /* its server rejects Holdfast's login */
     bool apply_fails;
+    bool port_silent; /* a primary's port has stopped answering another node */
     /* Set of the replicas that it cannot log in to. A primary without an attached replica includes
      * itself while no other host sends anything to its port. */
     uint8_t unreached;

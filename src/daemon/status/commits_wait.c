@@ -156,8 +156,7 @@ static void warn_unanswered(const struct of *of)
     (void)about(
         of,
         hf_warning(of->list, HF_WARNING_COMMITS_BLOCKED,
-                   "the primary of %s does not answer new connections from a synchronized replica",
-                   of->name),
+                   "the primary of %s does not answer new connections from another node", of->name),
         "Check the primary's server and firewall. A failover also needs a replica whose own server "
         "and disk work.");
 }

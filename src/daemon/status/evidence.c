@@ -27,6 +27,11 @@ static struct hf_member_evidence describe(const struct hf_status_input *input, u
     own.locked_out = hf_health_is_locked_out(input, i);
     own.apply_fails = hf_json_bool(now, "apply_fails");
     own.unreached = (uint8_t)hf_json_uint(now, "unreached");
+    for (uint8_t n = 0; one->copy.role == HF_COPY_PRIMARY && n < input->state->node_end; n++)
+        own.port_silent |=
+            input->state->nodes[n].up &&
+            hf_json_contains(json_object_get(hf_status_notes_of(input, n), "silent_ports"),
+                             input->state->spec.instances[i].name);
     own.position = hf_json_uint(last, "position");
     own.received = hf_json_uint(last, "received");
     own.heard_ms = hf_json_uint(last, "heard_ms");

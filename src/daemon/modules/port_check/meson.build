@@ -1,0 +1,1 @@
+module_sources += files('port_check.c')
