@@ -240,6 +240,24 @@ struct hf_advice hf_advise(const struct hf_assessment *a)
                : advice;
 }
 
+/* While the primary is in doubt, as in a crash loop, a voter may have the only usable data. */
+struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t replica)
+{
+    const struct hf_instance_state *one = &a->state->instances[replica];
+    const struct hf_member_evidence *own = hf_assessed_member(a, replica);
+    bool serves = a->commits == HF_COMMITS_FLOW ||
+                  (a->blocker == HF_BLOCKER_REPLICAS && !a->evidence.of[a->lead].faulty);
+    bool in_doubt = a->evidence.wall_ms < a->state->instances[a->leader].since_ms + VERDICT_MS ||
+                    a->stall_witness != HF_INSTANCE_NONE || a->unanswered;
+    if (own->advances || own->catches_up)
+        return wait_for(replica);
+    if (!serves && !hf_copy_is_standby(a->state, replica))
+        return no_command();
+    return hf_stand_votes(one->copy.stand) && in_doubt && !own->apply_fails
+               ? no_command()
+               : advise(HF_VERB_RECOPY, replica);
+}
+
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice)
 {
     struct hf_event_request request = {.verb = (uint8_t)advice->verb,

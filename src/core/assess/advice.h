@@ -15,6 +15,8 @@ struct hf_advice {
 struct hf_advice hf_advise(const struct hf_assessment *a);
 /* The step towards another primary, for an administrator who does not want to wait. */
 struct hf_advice hf_advise_promotion(const struct hf_assessment *a);
+/* For a replica that does not recover: erase and rebuild it, if its data is not needed. */
+struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t replica);
 
 /* The retained member that commits wait for, or would wait for without this replica; or
  * HF_INSTANCE_NONE. */

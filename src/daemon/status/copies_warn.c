@@ -130,42 +130,41 @@ static uint64_t least_free(const struct of *of)
     return least;
 }
 
-static void advise_cut_off(const struct of *of, const json_t *own, bool site,
-                           char ret[HF_ERROR_TEXT_MAX])
+static void advise_cut_off(const struct of *of, const json_t *own, bool site, json_t *warning)
 {
     bool answers = hf_json_bool(own, "source_serves") || hf_json_bool(own, "source_rests");
-    if (hf_json_uint(own, "said") & (HF_SAID_FORKED | HF_SAID_UNMANAGED))
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "This server might have commits that the primary lacks. Keep clients from "
-                       "writing to it, and see docs/how-to/retained-data.md.");
-    else if (least_free(of) < FULL)
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "The replica's disk is full. Enlarge it, or reduce transaction log "
-                       "retention in engine.settings.");
-    else if (hf_json_bool(own, "apply_fails"))
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX, HF_REMEDY_APPLY, of->name);
-    else if ((answers || hf_is_member(of->state, of->i)) &&
-             of->state->spec.instances[of->i].copies.delay_ms)
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "A delayed replica reconnects only "
-                       "after it has applied the WAL that it already received. The primary retains "
-                       "newer WAL until then.");
-    else if (answers && site)
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "The other site answers, and the replica keeps retrying. Check this "
-                       "replica's server log, and pg_stat_replication at the other site.");
-    else if (answers)
-        (void)snprintf(ret, HF_ERROR_TEXT_MAX,
-                       "The primary is reachable and the replica keeps retrying. If the problem "
-                       "persists, erase and rebuild the replica: holdfast recopy %s",
-                       of->name);
-    else
-        (void)snprintf(
-            ret, HF_ERROR_TEXT_MAX,
-            "The replica keeps retrying. Check the network, replicas.credentials and the "
-            "primary's access rules.%s%s",
-            site ? " If the other site is lost, run: holdfast promote " : "",
-            site ? of->state->spec.instances[hf_group_of(of->state, of->i)].name : "");
+    if (hf_json_uint(own, "said") & (HF_SAID_FORKED | HF_SAID_UNMANAGED)) {
+        hf_warning_hint(warning,
+                        "This server might have commits that the primary lacks. Keep clients from "
+                        "writing to it, and see docs/how-to/retained-data.md.");
+    } else if (least_free(of) < FULL) {
+        hf_warning_hint(warning,
+                        "The replica's disk is full. Enlarge it, or reduce transaction log "
+                        "retention in engine.settings.");
+    } else if (hf_json_bool(own, "apply_fails")) {
+        hf_warning_hint(warning, HF_REMEDY_APPLY);
+        hf_remedy_offer_rebuild(of->input, of->i, warning);
+    } else if ((answers || hf_is_member(of->state, of->i)) &&
+               of->state->spec.instances[of->i].copies.delay_ms) {
+        hf_warning_hint(warning,
+                        "A delayed replica reconnects only after it has applied the WAL that it "
+                        "already received. The primary retains newer WAL until then.");
+    } else if (answers && site) {
+        hf_warning_hint(warning,
+                        "The other site answers, and the replica keeps retrying. Check this "
+                        "replica's server log, and pg_stat_replication at the other site.");
+    } else if (answers) {
+        hf_warning_hint(warning, "The primary is reachable and the replica keeps retrying.");
+        hf_remedy_offer_rebuild(of->input, of->i, warning);
+    } else {
+        (void)json_object_set_new(
+            warning, "hint",
+            json_sprintf(
+                "The replica keeps retrying. Check the network, replicas.credentials and the "
+                "primary's access rules.%s%s",
+                site ? " If the other site is lost, run: holdfast promote " : "",
+                site ? of->state->spec.instances[hf_group_of(of->state, of->i)].name : ""));
+    }
 }
 
 static void warn_following(const struct of *of)
@@ -174,7 +173,6 @@ static void warn_following(const struct of *of)
     const json_t *own = hf_copies_now(of->input, of->i);
     const char *amiss = hf_copies_amiss(of->input, of->i);
     bool site = leader == of->i, there = site || of->state->instances[leader].phase == HF_ONLINE;
-    char hint[HF_ERROR_TEXT_MAX];
     if (!own || !there || hf_copy_is_vacant(of->state, of->i) || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
@@ -182,16 +180,16 @@ static void warn_following(const struct of *of)
                  of->state->instances[of->members[0]].copy.offered))
         return; /* other_site_warn.c reports that neither site is the primary */
     if (!hf_json_bool(own, "streams")) {
-        advise_cut_off(of, own, site, hint);
-        said(about(of,
-                   hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s",
-                              of->name,
-                              site ? "the other site" : of->state->spec.instances[leader].name),
-                   hint),
-             amiss);
+        json_t *warning =
+            hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s", of->name,
+                       site ? "the other site" : of->state->spec.instances[leader].name);
+        said(about(of, warning, NULL), amiss);
+        advise_cut_off(of, own, site, warning);
     } else if (amiss[0]) {
-        (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
-                    NULL);
+        json_t *warning =
+            about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss), NULL);
+        if ((hf_json_uint(own, "said") & HF_SAID_SKIPPED) == HF_SAID_SKIPPED)
+            hf_remedy_offer_rebuild(of->input, of->i, warning);
     }
 }
 

@@ -148,6 +148,20 @@ bool hf_remedy_set(const struct hf_status_input *input, json_t *warning, struct 
            json_object_set_new(warning, "command", json_string(command.data)) == 0;
 }
 
+void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t replica, json_t *warning)
+{
+    const struct hf_assessment a = hf_status_assess(input, replica);
+    const struct hf_advice advice = hf_advise_rebuild(&a, replica);
+    const char *hint = hf_json_text(warning, "hint");
+    if (advice.verb == HF_VERB_RECOPY &&
+        (!input->core || hf_advice_is_accepted(input->core, &advice)))
+        (void)json_object_set_new(
+            warning, "hint",
+            json_sprintf(
+                "%s%sIf the problem persists, erase and rebuild the replica: holdfast recopy %s",
+                hint, hint[0] ? " " : "", input->state->spec.instances[replica].name));
+}
+
 void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, json_t *warning)
 {
     const struct hf_assessment a = hf_status_assess(input, instance);

@@ -11,10 +11,8 @@
 #define HF_REMEDY_FULL "its disk is full"
 #define HF_REMEDY_FULL_BYTES (UINT64_C(1) << 20)
 
-/* The hint for a replica with an apply error. It takes the replica's name. */
 #define HF_REMEDY_APPLY                                                                            \
-    "Fix the error on the replica (see Apply errors in docs/concepts/replication.md), or erase "   \
-    "and rebuild the replica: holdfast recopy %s"
+    "Fix the error on the replica (see Apply errors in docs/concepts/replication.md)."
 
 /* evidence.c */
 struct hf_assessment hf_status_assess(const struct hf_status_input *input, uint16_t instance);
@@ -24,6 +22,10 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
 
 /* Whether a member of the instance has that obstacle. */
 bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, const char *cause);
+
+/* Adds a rebuild of the replica to the warning's hint, if the core advises and accepts one. */
+void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t replica,
+                             json_t *warning);
 
 /* Appends the next step for a group whose primary does not serve, and any loss that it accepts. */
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,

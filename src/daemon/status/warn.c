@@ -220,18 +220,6 @@ static void warn_network(const struct hf_status_input *input, json_t *list, unsi
     (void)json_object_set_new(warning, "nodes", nodes);
 }
 
-/* Without a running primary, a failed member might have the only copy of some commits. */
-static void offer_rebuild(const struct hf_state *state, uint16_t i, json_t *warning)
-{
-    const struct hf_instance_state *lead = &state->instances[hf_copy_leader(state, i)];
-    if (!hf_is_replica_member(state, i) || hf_copy_is_vacant(state, i) || lead->phase != HF_ONLINE)
-        return;
-    (void)json_object_set_new(
-        warning, "hint",
-        json_sprintf("%s To erase and rebuild the replica instead, run: holdfast recopy %s",
-                     hf_json_text(warning, "hint"), state->spec.instances[i].name));
-}
-
 /* What is known of an instance that is not as it should be. */
 static void tell_more(const struct hf_status_input *input, uint16_t i, json_t *warning)
 {
@@ -239,8 +227,8 @@ static void tell_more(const struct hf_status_input *input, uint16_t i, json_t *w
     const struct hf_instance_state *now = &state->instances[i];
     const struct hf_reason mend = hf_status_to_mend(state, i);
     hf_warning_advise(warning, &mend, &state->spec, i);
-    if (mend.code == HF_REASON_NO_OWNER_LEFT)
-        offer_rebuild(state, i, warning);
+    if (mend.code == HF_REASON_NO_OWNER_LEFT && now->copy.role == HF_COPY_FOLLOWS)
+        hf_remedy_offer_rebuild(input, i, warning);
     if (now->copy.role != HF_COPY_FOLLOWS)
         hf_remedy_attach_start(input, i, warning);
     (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, i));

@@ -226,7 +226,10 @@ static json_t *refuse_blocking(struct hf_host *host, uint16_t i)
     }
     if (!broken || working >= state->spec.instances[members[0]].copies.required)
         return NULL;
-    (void)snprintf(hint, sizeof(hint), "To restart anyway, add --force. " HF_REMEDY_APPLY, broken);
+    (void)snprintf(hint, sizeof(hint),
+                   "To restart anyway, add --force. " HF_REMEDY_APPLY
+                   " For details, run: holdfast why %s",
+                   broken);
     return hf_control_errorf(hf_reason_word(HF_REASON_COPY_NO_REPLAY), hint,
                              "a restart could block commits: they need %s, which cannot apply its "
                              "relay log and might not reconnect",

@@ -26,7 +26,7 @@
 /* Obstacles to any replica. A dump silently omits what its login cannot see. */
 static const char obstacles[] =
     "SELECT CONCAT_WS('; ', "
-    "IF(@@log_bin, NULL, 'the binary log is off (restart the primary with holdfast move)'), "
+    "IF(@@log_bin, NULL, 'the binary log is off (restart the primary)'), "
     "IF(@@encrypt_binlog, 'turn off encrypt_binlog', NULL), "
     "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the login in replicas.credentials needs "
     "GRANT " HF_MARIADB_PRIVILEGES " ON *.*')) FROM "

@@ -85,10 +85,10 @@ const char *hf_drift_warning(const struct hf_driver_request *request)
 {
     if (hf_mariadb_has_file(&request->engine, HF_MARIADB_SKIPPED))
         return "the replica was made to skip changes, so it is not synchronized and is not "
-               "promoted automatically; rebuild the replica with holdfast recopy";
+               "promoted automatically until it is rebuilt";
     if (hf_mariadb_has_file(&request->engine, HF_MARIADB_FILTERED))
         return "the replica had a replication filter, so it is not synchronized; if the filter "
-               "skipped any changes, rebuild the replica with holdfast recopy; otherwise "
+               "skipped any changes, rebuild the replica; otherwise "
                "delete " HF_MARIADB_FILTERED " from its data directory";
     return NULL;
 }

@@ -273,8 +273,7 @@ static const char *defiance(struct lead *lead, uint64_t now_ms)
     if (facts[CLIENTS] <= count_known_clients(lead) || !lead->alone_ms)
         lead->alone_ms = now_ms;
     if (!facts[LOGS])
-        return "the primary was started without a binary log; restart it, for example with "
-               "holdfast move";
+        return "the primary was started without a binary log; restart it";
     if (facts[ENCRYPTS] || lead->filters)
         return "replication needs a complete, unencrypted binary log; remove encrypt_binlog, "
                "binlog_encryption, binlog_do_db and binlog_ignore_db";

@@ -145,9 +145,8 @@ bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct
     if (!search.table[0] ||
         (hf_mariadb_relay_read(engine, &none, &none, &relay, error) == 0 && !relay.open))
         return false;
-    hf_error_set(error,
-                 "table %s may have lost rows when the replica crashed; take the replica offline, "
-                 "then run holdfast recopy",
-                 search.table);
+    hf_error_set(
+        error, "table %s may have lost rows when the replica crashed; the replica must be rebuilt",
+        search.table);
     return true;
 }

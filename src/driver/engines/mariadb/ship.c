@@ -134,7 +134,7 @@ static int find_log(struct hf_ship *ship)
     if (json_array_size(rows) < 2)
         return hf_ship_fail(
             ship, "the server was started without a binary log; make sure that my.cnf does not "
-                  "disable log_bin, then run `holdfast restart`");
+                  "disable log_bin, then restart the instance");
     if (hf_ship_cell(rows, 0, 2)[0] == '1')
         return hf_ship_fail(ship, "an encrypted binary log cannot be restored; turn off "
                                   "encrypt_binlog or binlog_encryption");
@@ -142,7 +142,7 @@ static int find_log(struct hf_ship *ship)
         return hf_ship_fail(ship, "binlog_do_db or binlog_ignore_db excludes changes from the "
                                   "binary log; remove the setting");
     if (json_array_size(json_array_get(rows, 0)) > 3 && hf_ship_cell(rows, 0, 3)[0] == '0')
-        return hf_ship_fail(ship, "the server was started without GTIDs; run `holdfast restart`");
+        return hf_ship_fail(ship, "the server was started without GTIDs; restart the instance");
     log_now.stem = hf_ship_path("%s", hf_ship_cell(rows, 0, 0));
     log_now.server = (unsigned)strtoul(hf_ship_cell(rows, 0, 1), NULL, 10);
     log_now.line = find_line(ship);

@@ -98,7 +98,7 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
     }
     if (!has_ours && provides(request, options))
         hf_cut(served->problem, sizeof(served->problem),
-               "the server has no certificate from the cluster%s until `holdfast restart`",
+               "the server has no certificate from the cluster%s until its next restart",
                request->tls.required && !path[0] ? " and may accept clients without TLS" : "");
     hf_tls_describe(request, path, served);
     if (has_ours && hf_mariadb_do(own, request, "SELECT IFNULL(@@ssl_cipher, '')", until_ms))

@@ -34,8 +34,8 @@
 /* clang-format off */
 static const char obstacles[] =
     "SELECT CONCAT_WS('; ', "
-    "IF(@@log_bin AND @@gtid_mode = 'ON', NULL, 'the primary has no binary log with GTIDs (run "
-    "holdfast restart)'), IF(@@binlog_encryption, 'turn off binlog_encryption', NULL), "
+    "IF(@@log_bin AND @@gtid_mode = 'ON', NULL, 'the primary has no binary log with GTIDs (restart "
+    "the instance)'), IF(@@binlog_encryption, 'turn off binlog_encryption', NULL), "
     "IF(CONCAT_WS('', @@innodb_data_home_dir, @@innodb_log_group_home_dir, @@innodb_undo_directory, "
     "@@innodb_data_file_path) RLIKE '[^.]/|^/|[.][.]', 'move the InnoDB files into the data directory', NULL), "
     "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the replication login needs "

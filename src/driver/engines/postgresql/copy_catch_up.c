@@ -232,8 +232,7 @@ static bool finish_batch(struct hf_catch_up *catch_up)
     }
     if (result->status < 0) {
         catch_up->retry_ms = hf_monotonic_ms() + RETRY_MS;
-        hf_cut(catch_up->text, sizeof(catch_up->text),
-               "cannot catch up from the backups; fix that, or run `holdfast recopy`: %s",
+        hf_cut(catch_up->text, sizeof(catch_up->text), "cannot catch up from the backups: %s",
                result->error.text);
     }
     return true;

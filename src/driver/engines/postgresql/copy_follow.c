@@ -271,7 +271,7 @@ static void find_out(struct follow *f)
     if (!said && f->source.serves && hf_monotonic_ms() >= f->moved_ms + STUCK_MS)
         hf_cut(f->source.text, sizeof(f->source.text), "%s",
                "replication does not resume although the primary has the required WAL; check the "
-               "replica's server log, or rebuild the replica with `holdfast recopy`");
+               "replica's server log");
 }
 
 /* A leader keeps its connection for as long as it could take over, which the primary sees. */

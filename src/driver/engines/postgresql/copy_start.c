@@ -414,7 +414,7 @@ static bool ensure_space(struct start *start)
                   hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL);
     if (r == 0 && marked && hf_source_is_upstream(&start->source))
         return fail(start, HF_SAID_LOG_GONE, HF_FULL_OF_WAL_TEXT);
-    return fail(start, 0, HF_FULL_OF_WAL_TEXT "; free some space, or run `holdfast recopy`");
+    return fail(start, 0, HF_FULL_OF_WAL_TEXT "; free some space");
 }
 
 static enum hf_data_contents contents_of(const struct hf_driver_request *request)

@@ -99,7 +99,7 @@ static int check(struct hf_ship *ship)
         return r;
     if (strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(ship->order, "command")) != 0)
         return hf_ship_fail(ship, "the server was started before the archiving settings changed; "
-                                  "apply them with `holdfast restart`");
+                                  "restart the instance to apply them");
     if (hf_ship_cell(rows, 0, 2)[0])
         return hf_ship_fail(
             ship, "archive_library overrides Holdfast's archive_command; remove that setting");

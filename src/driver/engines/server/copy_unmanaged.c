@@ -69,7 +69,7 @@ static int forward(void *user, const struct hf_driver_reply *reply)
         if (!warning.text[0])
             hf_cut(warning.text, sizeof(warning.text), "%s",
                    "the primary was " HF_UNMANAGED_UNLOGGED
-                   "; if it changed any data, run `holdfast recopy` on the replica; then "
+                   "; if it changed any data, rebuild the replica; then "
                    "delete " HF_UNMANAGED_FILE " from the primary's data directory");
         return stream->send(stream->user, &warning);
     }

@@ -261,7 +261,7 @@ static void compare_name(struct probe *probe)
     if (strcasecmp(name, has) != 0)
         (void)snprintf(probe->health.misnamed, sizeof(probe->health.misnamed),
                        "the server name is %.40s instead of %.40s; restart the instance to rename "
-                       "it (holdfast offline, then online), and check the server log if that fails",
+                       "it, and check the server log if that fails",
                        has[0] ? has : "not set", name);
 }
 
