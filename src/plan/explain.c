@@ -87,6 +87,9 @@ struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint6
     } else if (!owners) {
         out.why = HF_PLAN_NO_OWNER;
         out.node = HF_PLAN_NOWHERE;
+    } else if (hf_plan_awaits_fence(&input->instances[instance], ~left)) {
+        out.why = HF_PLAN_NOT_FENCED;
+        out.node = HF_PLAN_NOWHERE;
     } else if (too_big || ((beside & ~apart) &&
                            least_shortage(input, beside & ~apart, shared, instance, &shortage))) {
         out.why = too_big ? HF_PLAN_TOO_BIG : HF_PLAN_NO_ROOM;

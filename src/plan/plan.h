@@ -71,6 +71,9 @@ struct hf_plan_instance {
     uint8_t quorum;   /* of a replicated instance: k if commits wait for k of more replicas, or 0 */
     uint8_t needed;   /* of a replicated instance: k under either rule */
     uint8_t cross_site;  /* of a replicated instance: enum hf_cross_site */
+    bool assessed;       /* of a replicated instance: the running cluster has named its... */
+    int8_t successor;    /* ...next primary, or HF_PLAN_NOWHERE */
+    bool unfenced;       /* only an administrator can fence its current owner */
     bool broken;         /* of a member: it cannot start */
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
@@ -99,6 +102,11 @@ static inline bool hf_plan_is_group(const struct hf_plan_input *input, unsigned 
 static inline bool hf_plan_is_member(const struct hf_plan_input *input, unsigned i)
 {
     return input->instances[i].group && !hf_plan_is_group(input, i);
+}
+
+static inline bool hf_plan_awaits_fence(const struct hf_plan_instance *one, uint64_t lost)
+{
+    return one->unfenced && one->now >= 0 && lost >> one->now & 1;
 }
 
 /* Without members. */
@@ -137,6 +145,7 @@ enum hf_plan_why {
     HF_PLAN_NOT_FOUND,        /* no placement was found, and none is proved not to exist */
     HF_PLAN_FEW_REPLICAS,     /* too few members remain for copies.required or cross_site */
     HF_PLAN_NOT_SYNCHRONIZED, /* no remaining member can be promoted automatically */
+    HF_PLAN_NOT_FENCED,       /* nothing can fence its lost owner */
 };
 
 struct hf_plan_left_out {

@@ -326,8 +326,11 @@ static unsigned take_result(struct hf_plan_solver *s, const struct hf_plan_input
             hf_plan_switchover_targets(input, i, place) & hf_plan_bit((unsigned)s->primary[i]))
             place[i] = s->primary[i];
     uint64_t left = hf_plan_in_service(input) & ~lost;
-    for (unsigned i = 0; i < input->n_instances; i++)
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        if (hf_plan_awaits_fence(&input->instances[i], lost))
+            place[i] = HF_PLAN_NOWHERE;
         left_out += place[i] < 0 && hf_plan_needs_place(input, i, left);
+    }
     s->proved |= left_out == 0;
     return left_out;
 }

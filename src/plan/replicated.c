@@ -2,7 +2,9 @@
  * replicated.c - where a replicated instance has its primary after a failure.
  *
  * The optimiser places the members, each with the full demand of a primary. The group needs no
- * capacity of its own, and is placed on the node of the member that would be promoted.
+ * capacity of its own, and is placed on the node of the member that would be promoted. In a running
+ * cluster, the core's assessment names that member. The rules here estimate it for a file, and
+ * after the loss of several members.
  */
 #include "plan/impl.h"
 
@@ -111,6 +113,9 @@ void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, cons
             place[i] = HF_PLAN_NOWHERE;
         else if (members.running & primary)
             place[i] = at;
+        else if (group->assessed && primary && at == group->now &&
+                 (lost & members.wanted) == primary)
+            place[i] = group->successor;
         else if (lost & primary || (primary && !input->nodes[at].up))
             place[i] = most_preferred(group, electable(group, members,
                                                        lost & ~primary & hf_plan_in_service(input),

@@ -201,10 +201,24 @@ static bool only_nodes_vote(const json_t *data)
     return hf_json_int(json_object_get(data, "cluster"), "votes") <= up;
 }
 
+/* An older daemon sends no assessment. */
+static void take_assessment(const json_t *json, struct hf_plan_input *input)
+{
+    int i = hf_plan_find_instance(input, hf_json_text(json, "name"));
+    if (i < 0 || !json_is_boolean(json_object_get(json, "can_fail_over")))
+        return;
+    struct hf_plan_instance *one = &input->instances[i];
+    one->assessed = one->group;
+    one->successor = (int8_t)hf_plan_find_node(input, hf_json_text(json, "next"));
+    one->unfenced = !one->group && one->successor >= 0 && !hf_json_bool(json, "can_fail_over");
+}
+
 void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
 {
     size_t k = 0;
-    const json_t *warning = NULL;
+    const json_t *warning = NULL, *instance = NULL;
+    json_array_foreach(json_object_get(data, "instances"), k, instance)
+        take_assessment(instance, input);
     json_array_foreach(json_object_get(data, "warnings"), k, warning)
     {
         int i = hf_plan_find_instance(input, hf_json_text(warning, "instance"));

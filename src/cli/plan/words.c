@@ -55,6 +55,8 @@ const char *hf_plan_why_word(enum hf_plan_why why)
         return "too-few-replicas";
     case HF_PLAN_NOT_SYNCHRONIZED:
         return "not-synchronized";
+    case HF_PLAN_NOT_FENCED:
+        return "not-fenced";
     }
     return "";
 }
@@ -316,11 +318,16 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
         return;
     case HF_PLAN_NOT_SYNCHRONIZED:
         hf_strbuf_add(
-            out,
-            input->instances[left_out->instance].quorum
-                ? "too few synchronized replicas remain for quorum commit, so none would be "
-                  "promoted automatically"
-                : "no remaining replica is synchronized, so none would be promoted automatically");
+            out, input->instances[left_out->instance].quorum
+                     ? "too few synchronized replicas remain for quorum commit, so none would be "
+                       "promoted automatically"
+                     : "no remaining replica is synchronized and ready, so none would be promoted "
+                       "automatically");
+        return;
+    case HF_PLAN_NOT_FENCED:
+        hf_strbuf_add(out,
+                      "its node has no disk reservation, fence agent or watchdog, so the failover "
+                      "would wait for `holdfast confirm-fenced`");
         return;
     }
 }

@@ -22,6 +22,17 @@ bool hf_state_has_majority(const struct hf_state *state)
     return 2 * up > hf_count_bits(voters) + witness;
 }
 
+bool hf_owner_can_be_fenced(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    bool can = hf_copy_is_replicated(state, i) || hf_spec_reserves(&state->spec, i);
+    for (unsigned f = 0; f < cluster->fencing_count; f++)
+        can |= cluster->fencing[f] == HF_FENCING_AGENT ||
+               (cluster->fencing[f] == HF_FENCING_WATCHDOG &&
+                hf_watchdog_ms(state, state->instances[i].owner));
+    return can;
+}
+
 static bool stays(const struct hf_state *state, uint16_t i)
 {
     uint8_t stand = state->instances[i].copy.stand;

@@ -65,6 +65,8 @@ bool hf_failover_is_due(const struct hf_assessment *a);
  * replica. */
 uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named);
 
+/* Whether the instance could leave its owner after that node's loss, without `confirm-fenced`. */
+bool hf_owner_can_be_fenced(const struct hf_state *state, uint16_t i);
 /* Whether enough nodes are up to record a decision. Otherwise a command needs --force. */
 bool hf_state_has_majority(const struct hf_state *state);
 /* Whether replicas.required or replicas.cross_site is met only with this replica. */

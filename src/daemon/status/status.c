@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/assess/assess.h"
 #include "core/companion.h"
 #include "core/maintenance.h"
 #include "daemon/status/copies.h"
@@ -139,6 +140,19 @@ static json_t *next_json(const struct hf_status_input *input, uint16_t instance)
         hf_in_maintenance(input->state, instance))
         return json_null();
     return hf_json_node(&input->state->spec, hf_status_next(input, instance));
+}
+
+/* Null while the question does not arise. */
+static json_t *can_fail_over_json(const struct hf_status_input *input, uint16_t i,
+                                  const json_t *next)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[i];
+    if (!hf_status_current(input) || now->phase != HF_ONLINE || now->owner == HF_NODE_NONE ||
+        !state->nodes[now->owner].up || hf_in_maintenance(state, i) ||
+        hf_is_replica_member(state, i))
+        return json_null();
+    return json_boolean(json_is_string(next) && hf_owner_can_be_fenced(state, i));
 }
 
 static json_t *calculation_json(const struct hf_recovery_estimate *expected)
@@ -288,6 +302,8 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     (void)json_object_update_new(
         json, json_pack("{s:s?, s:b}", "tls", tls_word(&state->spec, spec), "failing_over",
                         hf_group_wanted(state, named) && is_failing_over(now)));
+    (void)json_object_set_new(json, "can_fail_over",
+                              can_fail_over_json(input, i, json_object_get(json, "next")));
     add_pending_restart(input, i, json);
     json_decref(size);
     json_decref(more);

@@ -20,6 +20,7 @@ struct hf_tolerance {
     json_t *answer; /* {"ok","text"}; the text is empty if a failure is tolerated */
     uint64_t seen_layout, planned_layout, answer_layout;
     uint64_t planned_demand; /* hash of the measured demand and capacity */
+    uint64_t successors;     /* hash of which primaries have one */
     uint64_t seen_ms, started_ms, ended_ms;
     bool explained; /* a more specific warning was present at the last check */
 };
@@ -36,7 +37,7 @@ static uint64_t layout_of(struct hf_host *host)
     hash = hf_hash(hash, &(bool){hf_witness_is_voting(host)}, sizeof(bool));
     for (unsigned n = 0; n < state->node_end; n++) {
         const bool node[] = {state->nodes[n].up, state->nodes[n].drained,
-                             state->nodes[n].quarantined};
+                             state->nodes[n].quarantined, state->nodes[n].watchdog};
         hash = hf_hash(hash, node, sizeof(node));
     }
     for (unsigned i = 0; i < state->instance_end; i++) {
@@ -47,6 +48,18 @@ static uint64_t layout_of(struct hf_host *host)
         hash = hf_hash(hash, instance, sizeof(instance));
     }
     return hash | 1;
+}
+
+static uint64_t successors_of(struct hf_host *host)
+{
+    struct hf_status_input input;
+    uint64_t hash = 0;
+    hf_modules_describe(host, &input);
+    for (uint16_t i = 0; i < input.state->instance_end; i++) {
+        if (hf_spec_is_member(&input.state->spec.instances[i]))
+            hash = hf_hash(hash, &(bool){hf_status_next(&input, i) == HF_NODE_NONE}, sizeof(bool));
+    }
+    return hash;
 }
 
 static uint64_t measurements_of(const struct hf_state *state)
@@ -81,7 +94,9 @@ static void on_tick(struct hf_host *host)
     uint64_t layout = layout_of(host);
     uint64_t now_ms = hf_boottime_ms();
     uint64_t demand = measurements_of(hf_core_state(host->core));
-    if (layout != tolerance->seen_layout) {
+    uint64_t successors = layout ? successors_of(host) : 0;
+    if (layout != tolerance->seen_layout || successors != tolerance->successors) {
+        tolerance->successors = successors;
         tolerance->seen_layout = layout;
         tolerance->seen_ms = now_ms;
         tolerance->planned_layout = tolerance->answer_layout = 0;
