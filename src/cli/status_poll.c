@@ -64,3 +64,10 @@ int hf_status_poll(hf_status_check_fn *check, void *user, uint64_t until_ms, str
         hf_progress_end(&progress);
     }
 }
+
+/* Only a member of a replicated instance has an assessed state. */
+bool hf_status_replicates(const json_t *server)
+{
+    return hf_json_bool(json_object_get(server, "copy"), "streams") &&
+           (!json_object_get(server, "state") || hf_json_is(server, "state", "streaming"));
+}

@@ -2,6 +2,7 @@
 #ifndef HF_CLI_STATUS_POLL_H
 #define HF_CLI_STATUS_POLL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include <jansson.h>
@@ -20,5 +21,8 @@ int hf_status_poll(hf_status_check_fn *check, void *user, uint64_t until_ms, str
 
 /* Finds an instance or a member in a status. Returns a borrowed object, or NULL. */
 const json_t *hf_status_server(const json_t *status, const char *name);
+
+/* Whether that replica has rejoined and receives its primary's log. */
+bool hf_status_replicates(const json_t *server);
 
 #endif

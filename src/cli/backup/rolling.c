@@ -42,7 +42,7 @@ static bool takes_part(const json_t *member)
 {
     const json_t *copy = json_object_get(member, "copy");
     return is_online(member) && (hf_json_is(copy, "role", "primary") ||
-                                 hf_json_bool(copy, "streams") || hf_json_int(copy, "delay_ms"));
+                                 hf_status_replicates(member) || hf_json_int(copy, "delay_ms"));
 }
 
 /* The settings check shows that the owner's report describes the current server. */

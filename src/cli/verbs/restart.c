@@ -195,7 +195,7 @@ static bool has_recovered(const struct restart *restart)
         const json_t *was_copy = json_object_get(was, "copy");
         const json_t *copy = json_object_get(now, "copy");
         if ((is_online(was) && !is_online(now)) ||
-            (hf_json_bool(was_copy, "streams") && !hf_json_bool(copy, "streams") &&
+            (hf_status_replicates(was) && !hf_status_replicates(now) &&
              !hf_json_int(copy, "delay_ms")) ||
             (json_is_object(json_object_get(was, "settings_check")) &&
              !json_is_object(json_object_get(now, "settings_check"))))
