@@ -3,8 +3,6 @@
 
 #include "base/planted.h"
 #include "core/inside.h"
-#include "core/maintenance.h"
-#include "core/node_set.h"
 #include "core/replication/decide.h"
 #include "core/request.h"
 
@@ -13,12 +11,7 @@ static bool was_seen(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_state *one = &core->state.instances[i];
     const struct hf_report *last = &core->reports[i];
-    if (one->owner == HF_NODE_NONE)
-        return false;
-    /* In maintenance mode, a server is meant to outlast its daemon. Replicas can confirm that. */
-    bool unmanaged = !hf_copy_is_replicated(&core->state, i) &&
-                     hf_in_maintenance(&core->state, i) && core->quorum.nodes & hf_bit(one->owner);
-    if (!core->state.nodes[one->owner].up && !unmanaged)
+    if (one->owner == HF_NODE_NONE || !core->state.nodes[one->owner].up)
         return false;
     bool runs = last->phase == HF_ONLINE || last->phase == HF_RECOVERING; /* it is being adopted */
     return (last->generation == one->generation && runs) || HF_PLANTED(GREEN_WITHOUT_EVIDENCE);
