@@ -1,5 +1,7 @@
 #include "web/stream.h"
 
+#include <event2/bufferevent.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -144,6 +146,8 @@ static void begin_stream(struct hf_visit *visit)
     visit->streams = true;
     const char *agent = hf_visit_header(visit, "User-Agent");
     if (agent && strncmp(agent, GUARD_AGENT, strlen(GUARD_AGENT)) == 0) {
+        (void)setsockopt(bufferevent_getfd(visit->buffers), IPPROTO_TCP, TCP_USER_TIMEOUT,
+                         &(unsigned){2 * ALIVE_MS}, sizeof(unsigned)); /* as the guard gives up */
         guards.web = visit->web;
         visit->leaves = on_guards_changed;
         on_guards_changed();
