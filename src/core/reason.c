@@ -137,6 +137,9 @@ size_t hf_reason_text(const struct hf_reason *reason, const struct hf_spec *spec
     const char *from = reason->code < HF_REASON_COUNT
                            ? reasons[reason->code].text
                            : "unknown reason (recorded by a newer Holdfast version)";
+    if (reason->code == HF_REASON_NO_REPLICA_READY && reason->node != HF_NODE_NONE)
+        from =
+            "the replica of %i on %n is not streaming and up to date, or too few other members run";
     for (; *from; from++) {
         if (from[0] == '%' && from[1]) {
             put_input(&out, *++from, reason, spec);

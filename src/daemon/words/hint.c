@@ -177,8 +177,10 @@ static const struct hint hints[] = {
     {HF_REASON_IS_PRIMARY, "To rebuild this instance, first promote one of its replicas."},
     {HF_REASON_PROMOTION_BUSY, "To see what the promotion is waiting for, run: holdfast status"},
     {HF_REASON_NO_REPLICA_READY,
-     "A switchover needs a streaming replica, and enough running members for replicas.required. To "
-     "see their state, run `holdfast why {other}`. If the primary is hung or unreachable, run: "
+     "A switchover needs a streaming replica, and enough running members for replicas.required. "
+     "A lock on a replica can hold it back. To "
+     "see the members' state, run `holdfast why {other}`. If the primary is hung or unreachable, "
+     "run: "
      "holdfast promote {other} --failover"},
     {HF_REASON_NEVER_PROMOTED,
      "Choose another node, or change the member's role in cluster.yaml. While no primary is "

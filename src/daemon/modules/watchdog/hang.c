@@ -25,9 +25,9 @@ static int monitor(void *user, int fd)
         misses = ready ? 0 : misses + 1;
     }
     if (getppid() == daemon && kill(daemon, SIGKILL) == 0)
-        hf_log_error(
-            "holdfastd did not respond for %d s and was killed; the database servers keep running",
-            POLL_MS * MISSES_MAX / 1000);
+        hf_log_error("holdfastd did not respond for %d s and was killed; its restart adopts the "
+                     "database servers, unless the cluster has given them up",
+                     POLL_MS * MISSES_MAX / 1000);
     return 0;
 }
 
