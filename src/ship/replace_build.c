@@ -249,6 +249,7 @@ static int prepare_upgrade(struct hf_replacement *job)
     if (!job->check)
         return hf_replace_save(job, "prepared");
     (void)json_object_set(job->result, "libraries", json_object_get(facts, "libraries"));
+    (void)json_object_set(job->result, "module", json_object_get(facts, "module"));
     return upgrader->try_out(job->ship, job->request, facts);
 }
 

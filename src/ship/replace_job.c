@@ -114,7 +114,11 @@ int hf_job_installed(struct hf_ship *ship, json_t *ret)
         return -EIO;
     if (hf_json_bool(request, "measure"))
         (void)json_object_set(ret, "fits", json_boolean(fits_twice(ship)));
-    return shipper->upgrade->installed(ship, request);
+    json_auto_t *warnings = ship->warnings = json_array();
+    int r = shipper->upgrade->installed(ship, request);
+    ship->warnings = NULL;
+    (void)json_object_set(ret, "warning", json_array_get(warnings, 0));
+    return r;
 }
 
 static int transfer(struct hf_replacement *job)

@@ -140,7 +140,7 @@ static int check_nodes(struct hf_backup_cluster *cluster, const json_t *plan, bo
 {
     json_t *request = json_object_get(plan, "request");
     unsigned online = 0;
-    bool fit = true;
+    bool fit = true, warned = false;
     int code = HF_EXIT_OK;
     for (size_t n = 0; code == HF_EXIT_OK && member_at(plan, n); n++) {
         const char *member = member_at(plan, n);
@@ -153,6 +153,8 @@ static int check_nodes(struct hf_backup_cluster *cluster, const json_t *plan, bo
         const struct hf_backup_step step = {
             "installed", hf_json_text(plan, "name"), member, nodes, asked, false};
         code = hf_backup_run(cluster, &step, output);
+        warned = warned || json_array_append(json_object_get(plan, "warnings"),
+                                             json_object_get(output, "warning")) == 0;
         online += counts;
         fit &= !counts || hf_json_bool(output, "fits");
     }
@@ -232,10 +234,11 @@ static int check_upgrade(struct hf_backup_cluster *cluster, json_t *plan)
         find_current(plan);
         return HF_EXIT_OK;
     }
-    for (const char *const *key = HF_ARGV("mode", "way_back", "libraries"); *key; key++)
+    for (const char *const *key = HF_ARGV("mode", "way_back", "libraries", "module"); *key; key++)
         (void)json_object_set(request, *key, json_object_get(plan, *key));
-    return json_array_size(json_object_get(plan, "libraries")) ? check_nodes(cluster, plan, false)
-                                                               : HF_EXIT_OK;
+    int code = check_nodes(cluster, plan, false);
+    (void)json_object_del(request, "module");
+    return code;
 }
 
 int hf_backup_check(struct hf_backup_cluster *cluster, json_t *plan)

@@ -260,24 +260,24 @@ static int load_schema(struct hf_ship *ship, const json_t *request, const json_t
                : hf_postgresql_outdated_extensions(ship, ship->into);
 }
 
-static void check_module(struct hf_ship *ship, const json_t *request, const json_t *facts)
+static int installed(struct hf_ship *ship, const json_t *request)
 {
     static struct hf_driver_engine engine;
     char path[PATH_MAX];
     unsigned version = (unsigned)hf_json_int(request, "version");
     hf_cut(engine.bindir, sizeof(engine.bindir), "%s", hf_json_text(request, "bindir"));
     hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
-    if (json_array_size(json_object_get(facts, "module")) &&
+    if (json_array_size(json_object_get(request, "module")) &&
         !hf_postgresql_find_module(&engine, version, path))
         hf_ship_warn(ship, "module-missing",
                      "version %u lacks " HF_MODULE ", so a failover could lose cancelled commits; "
                      "install holdfast-postgresql-%u on all nodes before the upgrade",
                      version, version);
+    return hf_postgresql_libraries_load(ship, request);
 }
 
 static int try_out(struct hf_ship *ship, const json_t *request, json_t *facts)
 {
-    check_module(ship, request, facts);
     return check_live(ship, request, facts) < 0
                ? -EIO
                : stop_server(ship, SIGQUIT, load_schema(ship, request, facts));
@@ -378,7 +378,7 @@ const struct hf_upgrader hf_postgresql_upgrader = {
     .prepare = prepare,
     .try_out = try_out,
     .convert = convert,
-    .installed = hf_postgresql_libraries_load,
+    .installed = installed,
     .catch_up = catch_up,
     .do_without = do_without,
     .finish = finish,
