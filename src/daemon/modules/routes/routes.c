@@ -17,6 +17,8 @@
 
 #include <string.h>
 
+#include "base/json.h"
+#include "base/warning_code.h"
 #include "core/node_set.h"
 #include "daemon/modules/corosync/corosync.h"
 #include "daemon/modules/routes/bridge.h"
@@ -47,7 +49,7 @@ struct routes {
     unsigned mute_ms;      /* of the last pause; 0 after a ring with all nodes */
     uint64_t disturbed_ms; /* when the ring last formed again with the same nodes; 0 = it has not */
     struct {
-        uint64_t reached, at_ms;
+        uint64_t reached, objections, at_ms;
     } reports[HF_NODES_MAX];
 };
 
@@ -171,10 +173,10 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     if (node >= HF_NODES_MAX)
         return;
     routes->reports[node].reached = (uint64_t)json_integer_value(json_object_get(json, "reached"));
+    routes->reports[node].objections = hf_json_uint(json, "objections");
     routes->reports[node].at_ms = hf_host_now_ms(host);
     if (routes->last.quorate)
-        hf_bridge_extend(&routes->bridge,
-                         (uint64_t)json_integer_value(json_object_get(json, "objections")),
+        hf_bridge_extend(&routes->bridge, routes->reports[node].objections,
                          hf_stranded_nodes(hf_core_state(host->core), routes->last.nodes),
                          routes->hold_ms, hf_host_now_ms(host));
 }
@@ -223,6 +225,35 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
     if (was_stuck && routes->last.quorate && routes->reached & ~routes->last.nodes)
         hf_bridge_ring(&routes->bridge, routes->last.nodes, false, hf_host_now_ms(host));
     review_stranded(routes);
+}
+
+static void name_broken_link(const struct routes *routes, json_t *warning)
+{
+    const struct hf_spec *spec = &hf_core_state(routes->host->core)->spec;
+    uint8_t absent = hf_spec_find_node(spec, hf_json_text(warning, "node"));
+    const char *objector = NULL;
+    bool reached = false;
+    for (unsigned n = 0; n < HF_NODES_MAX && absent != HF_NODE_NONE; n++) {
+        if (hf_host_now_ms(routes->host) > routes->reports[n].at_ms + REPORTS_MS)
+            continue;
+        reached |= routes->reports[n].reached >> absent & 1;
+        objector = routes->reports[n].objections >> absent & 1 ? spec->nodes[n].name : objector;
+    }
+    if (reached && objector)
+        (void)json_object_set_new(
+            warning, "hint",
+            json_sprintf(
+                "If %s is running, repair the network between %s and %s. The node stays out "
+                "of the cluster until all members can reach it.",
+                spec->nodes[absent].name, objector, spec->nodes[absent].name));
+}
+
+static void on_warn(struct hf_host *host, json_t *warnings)
+{
+    for (size_t w = 0; w < json_array_size(warnings); w++) {
+        if (hf_warning_is(json_array_get(warnings, w), HF_WARNING_NODE_DOWN))
+            name_broken_link(HF_STATE(host, routes), json_array_get(warnings, w));
+    }
 }
 
 static void on_close(struct hf_host *host)
@@ -281,6 +312,7 @@ const struct hf_module hf_routes_module = {
     .tick = on_tick,
     .quorum = on_quorum,
     .links = on_links,
+    .warn = on_warn,
     .tag = "HFRT",
     .message = on_message,
 };
