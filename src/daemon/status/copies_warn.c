@@ -255,6 +255,23 @@ static bool warn_few_members(const struct of *of)
     return true;
 }
 
+/* Whether the instance is new, and each of its missing replicas is getting its first copy. */
+static bool is_first_copy(const struct of *of)
+{
+    const struct hf_assessment a = hf_status_assess(of->input, of->i);
+    unsigned building = 0;
+    for (unsigned k = 1; k < a.count; k++) {
+        const struct hf_copy_state *copy = &of->state->instances[a.members[k]].copy;
+        if (k == a.lead || copy->stand == HF_STAND_SAFE ||
+            !hf_copy_may_vote(of->state, a.members[k]))
+            continue;
+        if (copy->made || copy->history.had_data || a.activity[k] != HF_ACTIVITY_STARTS)
+            return false;
+        building++;
+    }
+    return building && of->state->instances[a.members[0]].copy.term == 1;
+}
+
 static void warn_few(const struct of *of)
 {
     unsigned safe = hf_copies_safe(of->state, of->i, NULL),
@@ -278,7 +295,7 @@ static void warn_few(const struct of *of)
             hf_copies_say_unsafe(of->input, of->members[k], &why);
         hf_strbuf_add(&why, ".");
     }
-    (void)about(
+    json_t *warning = about(
         of,
         hf_warning(of->list, HF_WARNING_COPIES_FEW,
                    "%s has %u synchronized replica%s but should have %u%s", of->name, safe,
@@ -289,6 +306,8 @@ static void warn_few(const struct of *of)
         why.length
             ? why.data
             : "Add a replica (engine.follows), or lower replicas.preferred or replicas.required.");
+    if (is_first_copy(of))
+        (void)json_object_set_new(warning, "expected", json_true());
 }
 
 static void warn_slots(const struct of *of)

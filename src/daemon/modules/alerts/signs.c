@@ -272,6 +272,7 @@ static void add_warning(struct hf_sight *sight, const struct hf_state *state, js
     char sign[HF_CODE_MAX];
     if (subject < HF_INSTANCES_MAX &&
         ((row.traits & HEALTH && hf_in_maintenance(state, (uint16_t)subject)) ||
+         hf_json_bool(warning, "expected") ||
          follows_switchover(state, row.code, (uint16_t)subject, sight->scene.wall_ms))) {
         hf_subjects_add(&sight->scene.unsure, subject);
         return;
