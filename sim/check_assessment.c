@@ -36,7 +36,8 @@ struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n)
     return hf_assess(hf_core_state(core), 0, &evidence);
 }
 
-/* A deposed primary can acknowledge commits until the election has ended. */
+/* While the primary's node is out of the cluster, the answer may be unknown, and a deposed primary
+ * can acknowledge commits until the election has ended. */
 void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -48,7 +49,9 @@ void sim_check_assessment(struct sim_world *world)
     struct hf_assessment a = {0};
     if (n != HF_NODE_NONE)
         a = sim_assess(world, n);
-    bool wrong = committed ? a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY
+    bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
+    bool heard = a.state && !hf_member_is_down(a.state, a.leader);
+    bool wrong = committed ? denied || (heard && a.commits != HF_COMMITS_FLOW)
                            : a.commits == HF_COMMITS_FLOW;
     if (!wrong || a.commits != audit->commits)
         audit->agreed_us = world->now;
@@ -57,6 +60,6 @@ void sim_check_assessment(struct sim_world *world)
     audit->next_us = world->now + SIM_S;
     if (world->now > audit->agreed_us + NOTICE_US)
         sim_violation(world, "I9: %s finds that commits %s, but they %s (blocker %u)",
-                      sim_node_name(world, n), committed ? "have stopped" : "flow",
+                      sim_node_name(world, n), committed ? "have stopped or are unknown" : "flow",
                       committed ? "flow" : "have stopped", a.blocker);
 }

@@ -34,9 +34,8 @@ def _falsely_available(history: History, gap: Gap) -> Sample | None:
     wrong, admitted, notice_s = 0, False, history.notice_s
     for sample in (sample for sample in history.samples if gap.start < sample.at < gap.end):
         admitted |= not sample.available
-        # Once status has admitted the outage, it can see its end before the clients do. It also needs time to notice
-        # that a server does not recover when its fault ends.
-        excused = admitted and (gap.end - sample.at < RECONNECT_S or 0 <= sample.at - history.repaired < notice_s)
+        # Once status has admitted the outage, it can see its end before the clients do.
+        excused = admitted and gap.end - sample.at < RECONNECT_S
         wrong = wrong + 1 if sample.available and sample.at - gap.start > notice_s and not excused else 0
         if wrong == WRONG_SAMPLES:
             return sample

@@ -29,7 +29,7 @@ FIXED = {
         "rebuild/replica+power-cut/third+at-once+required-1+hurried"),
     "postgresql/replicated/pair/default-limits": (
         "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
-        "power-cut/replica+port-blocked/primary", "full-root-disk/primary"),
+        "power-cut/replica+port-blocked/primary", "full-root-disk/primary", "power-cut/replica+required-1+hurried"),
     "mariadb/replicated/pair": (
         "udp-blocked/primary+kill-server/primary+long", "replication-blocked/replica+power-cut/primary+required-0",
         "power-cut/replica+storm+required-1+unattended", "hung-holdfastd/primary+kill-server/primary+at-once",
