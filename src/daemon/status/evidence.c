@@ -3,6 +3,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
 static struct hf_member_evidence describe(const struct hf_status_input *input, uint16_t i)
