@@ -381,6 +381,24 @@ class Replicated(unittest.TestCase):
                          [("orders", True)])
         self.assertEqual(loss(answer, "db2")["moves"], [])
 
+    def test_a_running_cluster_follows_its_assessment(self):
+        def loss_of_db1(successor, fenced=True):
+            online = {"owner": "db1", "phase": "online", "wanted": True}
+            status = {"nodes": [{"name": f"db{n}", "state": "up"} for n in (1, 2, 3)], "instances": [
+                {**online, "name": "orders", "next": successor, "can_fail_over": bool(successor)},
+                {**online, "name": "app", "next": "db2", "can_fail_over": fenced}]}
+            text = self.cluster(32, "  app:\n    engine: {type: service, unit: app.service}\n")
+            with tempfile.TemporaryDirectory() as folder:
+                daemon = Daemon(folder, {"export": {"text": text}, "status": status})
+                try:
+                    return loss(plan_json(socket_path=daemon.path)[1], "db1")
+                finally:
+                    daemon.close()
+        for node in ("db2", "db3"):
+            self.assertIn(("orders", node), [(one["instance"], one["to"]) for one in loss_of_db1(node)["moves"]])
+        self.assertIn("not-synchronized", str(loss_of_db1(None)["left_out"]))
+        self.assertIn("not-fenced", str(loss_of_db1("db2", fenced=False)["left_out"]))
+
     def test_replicas_use_capacity(self):
         other = "  app:\n    engine: {type: service, unit: app.service}\n    demand: {cpu: 1, memory: 20GiB}\n"
         self.assertEqual(plan("-", text=self.cluster(32, other))[0], NOT_CARRIED)

@@ -265,7 +265,8 @@ static bool is_first_copy(const struct of *of)
         if (k == a.lead || copy->stand == HF_STAND_SAFE ||
             !hf_copy_may_vote(of->state, a.members[k]))
             continue;
-        if (copy->made || copy->history.had_data || a.activity[k] != HF_ACTIVITY_STARTS)
+        if (copy->made || copy->since_ms > of->now->copy.since_ms ||
+            a.activity[k] != HF_ACTIVITY_STARTS)
             return false;
         building++;
     }

@@ -67,6 +67,11 @@ def _stopped_followers(world, orders, host):
     web.start_web(world.lab)
     _wait_route(world, orders, "the route catches up when holdfast-web is back")
 
+    with faults.together(*(faults.port_blocked(world.lab, node.name, web.PORT) for node in world.lab.nodes)):
+        wait_until(lambda: orders.wait_healthy() and _notes_of_move(world) == [("guard-absent", True)], 25,
+                   "a move names a guard behind a firewall before TCP's usual timeout")
+    orders.wait_healthy()
+
     host.systemctl("stop", "holdfast-guard")
     moved = world.cluster.run("db3", "move", "orders")
     expect("note: holdfast-guard on 10.77.0.1 " in moved, f"the move names the stopped guard: {moved}")

@@ -97,6 +97,8 @@ def test_zones_partial_link(world):
                     primary = writers.wait_commits(50)
                 ignored = world.in_node("db5", "ip rule show priority 2").out
                 expect(ignored, "the node that reaches both zones ignores one of them")
+                hints = [one.get("hint", "") for one in orders.cluster.status("db5")["warnings"]]
+                expect(any("repair the network between db" in hint for hint in hints), f"status names a link: {hints}")
             orders.cluster.wait_members(len(lab.nodes), DEADLINE_S)
             orders.wait_healthy()
             expect(not world.in_node("db5", "ip rule show priority 2").out, "no node is ignored after the repair")
