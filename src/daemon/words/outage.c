@@ -99,18 +99,41 @@ static bool outlived_node(const struct hf_state *state, const struct hf_promotio
     return false;
 }
 
+/* Whether the replica turned out, on its first connection after promotion n, to need a repair. */
+static bool could_not_follow(const struct hf_state *state, uint64_t n, uint16_t replica,
+                             uint64_t online_ms)
+{
+    while (++n < state->history_count) {
+        const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+        if (record->wall_ms > online_ms + HF_STALL_MS)
+            break;
+        if (record->type != HF_CHANGE_COPY ||
+            hf_group_of(state, record->instance) != hf_group_of(state, replica))
+            continue;
+        if (record->phase == HF_COPY_VACATE || record->phase == HF_COPY_GIVE_WAY)
+            break;
+        if (record->instance == replica && record->reason.code != HF_REASON_REQUESTED_ANEW &&
+            (record->phase == HF_COPY_COMPARE || record->phase == HF_COPY_REWIND ||
+             record->phase == HF_COPY_ANEW || record->phase == HF_COPY_KEEP))
+            return true;
+    }
+    return false;
+}
+
 /* How many required replicas a promotion left unsynchronized. History does not show when a
  * never-promoted replica has caught up, so such a replica counts as ready. */
-static unsigned replicas_missing(const struct hf_state *state,
-                                 const struct hf_history_record *promoted,
+static unsigned replicas_missing(const struct hf_state *state, uint64_t n,
                                  const struct hf_history_record *online)
 {
+    const struct hf_history_record *promoted = &state->history[n % HF_HISTORY_MAX];
     uint16_t members[HF_MEMBERS_MAX];
     unsigned ready = (unsigned)__builtin_popcount((uint8_t)promoted->number), voters = 0;
     if (!hf_is_member(state, promoted->instance))
         return 0;
     for (unsigned k = 1, count = hf_copy_members(state, promoted->instance, members); k < count;
          k++) {
+        ready -=
+            promoted->number >> k & 1 && could_not_follow(state, n, members[k], online->wall_ms);
         voters += members[k] != promoted->instance && hf_copy_may_vote(state, members[k]);
         ready += hf_copy_may_be_awaited(state, members[k]) && !hf_copy_may_vote(state, members[k]);
     }
@@ -123,7 +146,7 @@ static unsigned replicas_missing(const struct hf_state *state,
 static void add_commit_wait(const struct hf_state *state, uint64_t n,
                             const struct hf_history_record *online, struct hf_outage *outage)
 {
-    unsigned missing = replicas_missing(state, &state->history[n % HF_HISTORY_MAX], online);
+    unsigned missing = replicas_missing(state, n, online);
     while (missing && ++n < state->history_count) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool replication = record->type == HF_CHANGE_COPY;

@@ -315,6 +315,20 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_int_equal(hf_json_int(last(), "outage_ms"), recorded_ms);
 }
 
+static void the_outage_includes_the_repair_of_a_diverged_replica(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    promote_member(DB2, HF_REASON_PROMOTED, 1U << slot(DB3));
+    decide(DB3, HF_COPY_COMPARE, HF_REASON_COPY_FORKED, 0);
+    input.wall_ms += 20000;
+    enter(DB3, HF_ONLINE);
+    decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
+    assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 20300);
+}
+
 static void quarantine_does_not_hide_a_missing_replica(void **unused)
 {
     (void)unused;
@@ -481,6 +495,7 @@ int main(void)
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
+        TEST(the_outage_includes_the_repair_of_a_diverged_replica),
         TEST(an_open_incident_hides_no_promotion),
         TEST(the_end_of_a_failover_names_a_later_outage),
         TEST(a_replica_without_data_is_being_built),
