@@ -285,7 +285,8 @@ static int apply(struct command *command)
         (void)fputs("The data is prepared, but no server is running. Run this command again to add "
                     "the instance.\n",
                     stderr);
-    return code;
+    /* The operation has succeeded although the start is slow. The command then waits for that. */
+    return applied && code == HF_EXIT_TIMED_OUT && hf_operation_is_job() ? HF_EXIT_OK : code;
 }
 
 static int finish(struct command *command, bool existed)
