@@ -247,15 +247,16 @@ struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t repli
     const struct hf_member_evidence *own = hf_assessed_member(a, replica);
     bool serves = a->commits == HF_COMMITS_FLOW ||
                   (a->blocker == HF_BLOCKER_REPLICAS && !a->evidence.of[a->lead].faulty);
+    bool follows_site = a->state->instances[a->leader].copy.role == HF_COPY_FOLLOWS &&
+                        !hf_copy_is_vacant(a->state, replica) && a->evidence.of[a->lead].runs;
     bool in_doubt = a->evidence.wall_ms < a->state->instances[a->leader].since_ms + VERDICT_MS ||
                     a->stall_witness != HF_INSTANCE_NONE || a->unanswered;
     if (own->advances || own->catches_up)
         return wait_for(replica);
-    if (!serves && !hf_copy_is_standby(a->state, replica))
+    if (replica == a->leader || !(serves || follows_site))
         return no_command();
-    return hf_stand_votes(one->copy.stand) && in_doubt && !own->apply_fails
-               ? no_command()
-               : advise(HF_VERB_RECOPY, replica);
+    return hf_stand_votes(one->copy.stand) && in_doubt ? no_command()
+                                                       : advise(HF_VERB_RECOPY, replica);
 }
 
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice)

@@ -64,10 +64,12 @@ static void advise_release(const struct of *of, unsigned k, struct hf_strbuf *hi
             hint,
             " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
             name);
-    hf_strbuf_addf(hint,
-                   " To continue without this replica, with less redundancy for new commits, run: "
-                   "holdfast offline %s%s",
-                   name, hf_state_has_majority(of->state) ? "" : " --force");
+    if (of->advice.verb == HF_VERB_OFFLINE)
+        hf_strbuf_addf(
+            hint,
+            " To continue without this replica, with less redundancy for new commits, run: "
+            "holdfast offline %s%s",
+            name, hf_state_has_majority(of->state) ? "" : " --force");
 }
 
 /* A retained member is already offline, so `holdfast offline` does not release the commits. */

@@ -34,6 +34,13 @@ static void a_crash_loop_does_not_suggest_erasing_a_voter(void **unused)
     assert_non_null(strstr(advice("copy-cut-off", "hint"), "holdfast recopy orders@db2"));
     state->instances[slot(DB1)].since_ms = input.wall_ms - 5000;
     assert_null(strstr(advice("copy-cut-off", "hint"), "recopy"));
+    state->instances[ORDERS].copy.standby = true;
+    state->instances[slot(DB1)].copy.role = HF_COPY_FOLLOWS;
+    enter(DB1, HF_STRANDED);
+    input.wall_ms += 60000;
+    const struct hf_assessment standby = hf_status_assess(&input, ORDERS);
+    assert_int_equal(hf_advise_rebuild(&standby, slot(DB1)).verb, HF_VERB_NONE);
+    assert_int_equal(hf_advise_rebuild(&standby, slot(DB2)).verb, HF_VERB_NONE);
 }
 
 static bool lack_of_replicas_is_expected(void)
