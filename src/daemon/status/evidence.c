@@ -6,6 +6,21 @@
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
+/* From modules/port_check. One answer is enough. */
+static bool is_port_silent(const struct hf_status_input *input, uint16_t i)
+{
+    bool silent = false;
+    for (uint8_t n = 0; n < input->state->node_end; n++) {
+        const json_t *report = input->state->nodes[n].up ? hf_status_notes_of(input, n) : NULL;
+        const json_t *answers = json_object_get(json_object_get(report, "port_answers"),
+                                                input->state->spec.instances[i].name);
+        if (json_is_true(answers))
+            return false;
+        silent |= json_is_false(answers);
+    }
+    return silent;
+}
+
 static struct hf_member_evidence describe(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *one = &input->state->instances[i];
@@ -28,11 +43,7 @@ static struct hf_member_evidence describe(const struct hf_status_input *input, u
     own.locked_out = hf_health_is_locked_out(input, i);
     own.apply_fails = hf_json_bool(now, "apply_fails");
     own.unreached = (uint8_t)hf_json_uint(now, "unreached");
-    for (uint8_t n = 0; one->copy.role == HF_COPY_PRIMARY && n < input->state->node_end; n++)
-        own.port_silent |=
-            input->state->nodes[n].up &&
-            hf_json_contains(json_object_get(hf_status_notes_of(input, n), "silent_ports"),
-                             input->state->spec.instances[i].name);
+    own.port_silent = one->copy.role == HF_COPY_PRIMARY && is_port_silent(input, i);
     own.position = hf_json_uint(last, "position");
     own.received = hf_json_uint(last, "received");
     own.heard_ms = hf_json_uint(last, "heard_ms");

@@ -25,9 +25,9 @@ struct port_check {
     struct hf_host *host;
     struct port {
         int fd;
-        bool pending, has_answered;
+        bool pending, has_answered, watched;
         unsigned misses;
-        uint64_t edition; /* a slot can pass to another member */
+        uint64_t edition; /* of its group, because a slot can pass to another instance */
     } ports[HF_INSTANCES_MAX];
 };
 
@@ -70,9 +70,10 @@ static void collect(struct port *port)
     port->misses = answered ? 0 : port->misses + 1;
 }
 
-static bool is_silent(const struct port *port)
+/* Returns whether the port answers, or NULL. */
+static json_t *result_of(const struct port *port)
 {
-    return port->has_answered && port->misses >= MISSES;
+    return port->watched && port->has_answered ? json_boolean(port->misses < MISSES) : NULL;
 }
 
 static bool has_running_voter(const struct hf_state *state, uint16_t primary)
@@ -86,17 +87,19 @@ static bool has_running_voter(const struct hf_state *state, uint16_t primary)
     return false;
 }
 
-/* A port that has never answered gets a few checks after each start of the primary. */
+/* A port that has never answered gets a few checks after each start of its server. */
 static void check(struct hf_host *host, struct port *port, uint16_t i)
 {
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_instance_state *one = &state->instances[i];
     collect(port);
-    if (port->edition != one->copy.edition)
-        *port = (struct port){.edition = one->copy.edition};
-    if (!hf_is_member(state, i) || one->copy.role != HF_COPY_PRIMARY || one->phase != HF_ONLINE ||
-        one->owner == hf_core_self(host->core) ||
-        (port->has_answered && has_running_voter(state, i))) {
+    uint64_t edition = state->instances[hf_copy_root(state, i)].copy.edition;
+    if (port->edition != edition)
+        *port = (struct port){.edition = edition};
+    bool remote =
+        hf_is_member(state, i) && one->phase == HF_ONLINE && one->owner != hf_core_self(host->core);
+    port->watched = remote && one->copy.role == HF_COPY_PRIMARY && !has_running_voter(state, i);
+    if (!remote || (port->has_answered && !port->watched)) {
         port->misses = 0;
     } else if (port->has_answered || port->misses < MISSES) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
@@ -110,9 +113,9 @@ static void on_tick(struct hf_host *host)
 {
     struct port_check *own = HF_STATE(host, port_check);
     for (uint16_t i = 0; i < hf_core_state(host->core)->instance_end; i++) {
-        bool was_silent = is_silent(&own->ports[i]);
+        const json_t *before = result_of(&own->ports[i]);
         check(host, &own->ports[i], i);
-        if (was_silent != is_silent(&own->ports[i]))
+        if (before != result_of(&own->ports[i]))
             hf_report_send(host);
     }
 }
@@ -121,13 +124,11 @@ static void on_report(struct hf_host *host, json_t *report)
 {
     const struct port_check *own = HF_STATE(host, port_check);
     const struct hf_state *state = hf_core_state(host->core);
-    json_auto_t *names = json_array();
-    for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (is_silent(&own->ports[i]))
-            (void)json_array_append_new(names, json_string(state->spec.instances[i].name));
-    }
-    if (json_array_size(names))
-        (void)json_object_set(report, "silent_ports", names);
+    json_auto_t *results = json_object();
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        (void)json_object_set(results, state->spec.instances[i].name, result_of(&own->ports[i]));
+    if (json_object_size(results))
+        (void)json_object_set(report, "port_answers", results);
 }
 
 static void on_close(struct hf_host *host)

@@ -7,7 +7,8 @@ static json_t *notes[HF_NODES_MAX];
 static void a_silent_port_counts_only_without_clients(void **unused)
 {
     json_auto_t *figures = json_object();
-    json_auto_t *report = json_pack("{s:[s]}", "silent_ports", "orders@db1");
+    json_auto_t *report = json_pack("{s:{s:b}}", "port_answers", "orders@db1", false);
+    json_auto_t *answer = json_pack("{s:{s:b}}", "port_answers", "orders@db1", true);
     (void)unused;
     become_healthy();
     report_figure(figures, DB1, "unreached", 1 << slot(DB1));
@@ -19,6 +20,9 @@ static void a_silent_port_counts_only_without_clients(void **unused)
     input.notes = notes;
     assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_STOPPED);
     assert_true(warns("commits-blocked"));
+    notes[DB2] = answer;
+    assert_false(warns("commits-blocked"));
+    notes[DB2] = NULL;
     json_object_del(own, "unreached");
     assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_FLOW);
     notes[DB3] = NULL;
