@@ -115,7 +115,10 @@ void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, cons
             place[i] = at;
         else if (group->assessed && primary && at == group->now &&
                  (lost & members.wanted) == primary)
-            place[i] = group->successor;
+            place[i] = most_preferred(group, group->successor < 0
+                                                 ? 0
+                                                 : members.running &
+                                                       hf_plan_bit((unsigned)group->successor));
         else if (lost & primary || (primary && !input->nodes[at].up))
             place[i] = most_preferred(group, electable(group, members,
                                                        lost & ~primary & hf_plan_in_service(input),

@@ -209,8 +209,10 @@ static void take_assessment(const json_t *json, struct hf_plan_input *input)
         return;
     struct hf_plan_instance *one = &input->instances[i];
     one->assessed = one->group;
-    one->successor = (int8_t)hf_plan_find_node(input, hf_json_text(json, "next"));
-    one->unfenced = !one->group && one->successor >= 0 && !hf_json_bool(json, "can_fail_over");
+    int next = hf_plan_find_node(input, hf_json_text(json, "next"));
+    bool can = hf_json_bool(json, "can_fail_over");
+    one->successor = (int8_t)(can ? next : HF_PLAN_NOWHERE);
+    one->unfenced = !one->group && next >= 0 && !can;
 }
 
 void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)

@@ -184,6 +184,15 @@ static void assess_election(struct hf_assessment *a)
     a->successor = a->elects ? likely_winner(a) : (uint16_t)HF_INSTANCE_NONE;
 }
 
+bool hf_successor_is_reachable(const struct hf_assessment *a)
+{
+    for (unsigned k = 0; k < a->count; k++) {
+        if (a->members[k] == a->successor && a->unreached_by[k])
+            return false;
+    }
+    return true;
+}
+
 uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named)
 {
     const struct hf_instance_state *lead = state_of(a, a->lead);

@@ -59,6 +59,8 @@ const struct hf_member_evidence *hf_assessed_member(const struct hf_assessment *
 
 /* Whether the primary could be replaced now, without loss. */
 bool hf_can_fail_over(const struct hf_assessment *a);
+/* Whether every member could replicate from the successor. True without one. */
+bool hf_successor_is_reachable(const struct hf_assessment *a);
 /* Whether the replicas will depose a stalled primary within seconds. */
 bool hf_failover_is_due(const struct hf_assessment *a);
 /* A replica that a forced failover can promote now, or HF_INSTANCE_NONE. The root stands for any

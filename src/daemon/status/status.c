@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 
-#include "core/assess/assess.h"
 #include "core/companion.h"
 #include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/patch.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -152,7 +152,9 @@ static json_t *can_fail_over_json(const struct hf_status_input *input, uint16_t 
         !state->nodes[now->owner].up || hf_in_maintenance(state, i) ||
         hf_is_replica_member(state, i))
         return json_null();
-    return json_boolean(json_is_string(next) && hf_owner_can_be_fenced(state, i));
+    const struct hf_assessment a = hf_status_assess(input, i);
+    return json_boolean(json_is_string(next) && hf_owner_can_be_fenced(state, i) &&
+                        hf_successor_is_reachable(&a));
 }
 
 static json_t *calculation_json(const struct hf_recovery_estimate *expected)

@@ -36,6 +36,7 @@ def test_only_replica_with_a_blocked_port_mariadb(world):
     replica, = set(orders.members()) - {orders.wait_healthy()}
     with faults.filtered(world.lab, replica, "tcp dport 3306 drop"):
         _wait_unreachable(orders, replica)
+        expect(orders.cluster.attempt("db1", "plan").rc == 8, "plan promises no failover")
     wait_until(lambda: not _warnings(orders, "replica-unreachable"), DEADLINE_S, "the warning ends")
     replicated_mariadb._sql(world, replica, "SET sql_log_bin = 0; UPDATE mysql.global_priv "
                             "SET priv = JSON_SET(priv, '$.account_locked', true) WHERE user = 'holdfast_replication'; "

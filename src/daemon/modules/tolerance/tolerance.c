@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "core/codec.h"
 #include "daemon/modules/witness/witness.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 
@@ -56,8 +57,11 @@ static uint64_t successors_of(struct hf_host *host)
     uint64_t hash = 0;
     hf_modules_describe(host, &input);
     for (uint16_t i = 0; i < input.state->instance_end; i++) {
-        if (hf_spec_is_member(&input.state->spec.instances[i]))
-            hash = hf_hash(hash, &(bool){hf_status_next(&input, i) == HF_NODE_NONE}, sizeof(bool));
+        if (!hf_spec_is_group(&input.state->spec.instances[i]))
+            continue;
+        const struct hf_assessment a = hf_status_assess(&input, i);
+        bool has_one = a.successor != HF_INSTANCE_NONE && hf_successor_is_reachable(&a);
+        hash = hf_hash(hash, &has_one, sizeof(has_one));
     }
     return hash;
 }
