@@ -35,8 +35,9 @@ struct session {
     enum step step;
 };
 
-/* From the last greeting. Connector/C 3.4 rejects such a server unless TLS is turned off. */
-static _Thread_local bool lacks_tls;
+/* By member, from its last greeting. Connector/C 3.4 rejects such a server unless TLS is turned
+ * off. */
+static _Thread_local bool lacks_tls[HF_MEMBERS_MAX];
 /* From the last login. Unverified TLS is used only if needed, because the library then loads all of
  * the system's authorities for each connection. */
 static _Thread_local bool needs_tls;
@@ -83,13 +84,23 @@ static int ready(const struct hf_channel *channel)
     return channel->wait.events == POLLOUT ? MYSQL_WAIT_WRITE : MYSQL_WAIT_READ;
 }
 
+static unsigned member_of(const struct hf_channel *channel)
+{
+    const struct hf_driver_copy *copy = &channel->request->copy;
+    for (unsigned k = 1; k < copy->count; k++) {
+        if (strcmp(copy->nodes[k], channel->host) == 0)
+            return k;
+    }
+    return 0;
+}
+
 static void begin_login(struct hf_channel *channel)
 {
     struct session *session = channel->state;
     const unsigned no_files = 0;
     MYSQL *client = mysql_init(NULL);
     HF_ASSERT(client);
-    if (lacks_tls)
+    if (lacks_tls[member_of(channel)])
         hf_mariadb_without_tls(client);
     else if (needs_tls || hf_tls_policy(channel->request, "").verify != HF_VERIFY_NOTHING)
         hf_mariadb_tls_client(channel->request, client);
@@ -111,7 +122,7 @@ static enum hf_contact log_in(struct hf_channel *channel)
     unsigned error = mysql_errno(connection->client);
     unsigned long offers = connection->client->server_capabilities;
     if (offers)
-        lacks_tls = !(offers & CLIENT_SSL);
+        lacks_tls[member_of(channel)] = !(offers & CLIENT_SSL);
     needs_tls |= error == ER_ACCESS_DENIED_ERROR || error == HF_MARIADB_TLS_REQUIRED;
     if (!error) {
         connection->state = HF_MARIADB_IDLE;

@@ -90,12 +90,16 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
     if (has_ours != provides(request, options))
         hf_server_add_pending("ssl_cert", reply);
     /* After a failed flush, the file is issued again, so that the next check repeats the flush. */
-    if (has_ours && hf_tls_install(request, served) > 0 &&
+    bool changed = has_ours && hf_tls_install(request, served) > 0;
+    if (changed &&
         !hf_mariadb_do(own, request, HF_SQL("FLUSH LOCAL SSL", "ALTER INSTANCE RELOAD TLS"),
                        until_ms)) {
         (void)hf_tls_remove(request);
         return false;
     }
+    if (changed) /* unblocks the hosts whose handshakes have failed with the old certificate */
+        (void)hf_mariadb_do(own, request, "SET GLOBAL host_cache_size = @@host_cache_size",
+                            until_ms);
     if (!has_ours && provides(request, options))
         hf_cut(served->problem, sizeof(served->problem),
                "the server has no certificate from the cluster%s until its next restart",
