@@ -28,7 +28,8 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     } else if (!outage.failed && !outage.wanted_ms &&
                !hf_reason_is_promotion(takeover->cause.code) &&
                takeover->online_ms > takeover->noticed_ms) {
-        outage.detect_ms = hf_detection_ms(state, &takeover->cause);
+        if (!outage.ms || takeover->cause.code != HF_REASON_NODE_LOST)
+            outage.detect_ms = hf_detection_ms(state, &takeover->cause);
         outage.ms = outage.detect_ms + takeover->online_ms - takeover->noticed_ms;
     }
     return outage;
