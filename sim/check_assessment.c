@@ -37,7 +37,8 @@ struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n)
 }
 
 /* While the primary's node is out of the cluster, the answer may be unknown, and a deposed primary
- * can acknowledge commits until the election has ended. */
+ * can acknowledge commits until the election has ended. So can a new one whose driver has not
+ * reported the promotion. */
 void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -50,7 +51,8 @@ void sim_check_assessment(struct sim_world *world)
     if (n != HF_NODE_NONE)
         a = sim_assess(world, n);
     bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
-    bool heard = a.state && !hf_member_is_down(a.state, a.leader);
+    bool heard = a.state && !hf_member_is_down(a.state, a.leader) &&
+                 a.state->instances[a.leader].phase != HF_RECOVERING;
     bool wrong = committed ? denied || (heard && a.commits != HF_COMMITS_FLOW)
                            : a.commits == HF_COMMITS_FLOW;
     if (!wrong || a.commits != audit->commits)
