@@ -1,5 +1,6 @@
 """The list of expected failures: tests that show a fault of the product that is not fixed yet."""
 
+import re
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -39,7 +40,7 @@ def judge(result: Result, entries: list[Entry]) -> Result:
         return result
     if result.result == "passed":
         return replace(result, result="failed", reason=f"passed unexpectedly: remove it from {LIST.name}")
-    if entry.message in result.reason:
+    if re.search(re.escape(entry.message) + r"(?!\d)", result.reason):
         return replace(result, result="expected", reason=entry.fault)
     return replace(result, reason=f'{result.reason} (only a failure with "{entry.message}" is expected)')
 

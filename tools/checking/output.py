@@ -54,7 +54,7 @@ def results_of(job: Job, status: int, lines: Lines, seconds: float) -> list[Resu
     failure = Result(job.name, "failed", seconds, f"exit status {status}: {last}")
     if report := SANITIZER.search(text):
         return [Result(job.name, "failed", seconds, report[0])]
-    if status == SKIP_STATUS:
+    if status == SKIP_STATUS and not any(one.result == "failed" for one in named_tests(job, lines)):
         return [Result(job.name, "skipped", seconds, last or "no reason given")]
     if not job.counted:
         return [failure] if status else [Result(job.name, "passed", seconds), *skipped_cases(job, text)]
