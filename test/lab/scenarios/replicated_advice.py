@@ -1,12 +1,13 @@
 """What `status` promises and advises while a replicated instance has a fault."""
 
+from contextlib import contextmanager
+
 from scenarios import replicated_mariadb
 from support import faults
 from support.replicated import DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
 CLUSTER = "replicated"
-ON_KERNELS = ("reboot_with_a_full_root_disk",)
 
 
 def _warnings(orders, code):
@@ -16,6 +17,21 @@ def _warnings(orders, code):
 def _wait_unreachable(orders, node):
     wait_until(lambda: any(f"orders@{node}" in one["text"] for one in _warnings(orders, "replica-unreachable")),
                DEADLINE_S, "the replica is reported as unreachable")
+
+
+@contextmanager
+def _wrong_certificate(orders, node, reload, protocol, port):
+    """The server keeps a certificate that it has loaded, although the file is right again."""
+    pem = f"/run/holdfast/orders@{node}/tls.pem"
+    served = f"openssl s_client -starttls {protocol} -connect {node}:{port} </dev/null 2>&1 | grep -q stranger"
+    orders.world.in_node(node, "openssl req -x509 -nodes -subj /CN=stranger -keyout - >/tmp/bad.pem; "
+                               f"cp {pem} /tmp/good.pem; until {served}; do cat /tmp/bad.pem >{pem}; {reload}; done; "
+                               f"cat /tmp/good.pem >{pem}")
+    wait_until(lambda: any("certificate" in one.get("detail", "") for one in _warnings(orders, "replica-unreachable")),
+               DEADLINE_S, "the warning has the cause")
+    yield
+    orders.world.in_node(node, reload)
+    wait_until(lambda: not _warnings(orders, "replica-unreachable"), DEADLINE_S, "the warning ends")
 
 
 def test_next_primary_with_a_blocked_port(world):
@@ -38,27 +54,16 @@ def test_only_replica_with_a_blocked_port_mariadb(world):
         _wait_unreachable(orders, replica)
         expect(orders.cluster.attempt("db1", "plan").rc == 8, "plan promises no failover")
     wait_until(lambda: not _warnings(orders, "replica-unreachable"), DEADLINE_S, "the warning ends")
-    replicated_mariadb._sql(world, replica, "SET sql_log_bin = 0; UPDATE mysql.global_priv "
-                            "SET priv = JSON_SET(priv, '$.account_locked', true) WHERE user = 'holdfast_replication'; "
-                            "FLUSH PRIVILEGES")
-    wait_until(lambda: any("locked" in one.get("detail", "") for one in _warnings(orders, "replica-unreachable")),
-               DEADLINE_S, "a refused login is reported with its cause")
+    flush = f"mariadb --no-defaults --socket=/run/holdfast/orders@{replica}/mariadb.sock -e 'FLUSH LOCAL SSL'"
+    with _wrong_certificate(orders, replica, flush, "mysql", 3306):
+        expect(not orders.cluster.instance("orders")["can_fail_over"], "status promises no failover")
 
 
 def test_next_primary_with_a_wrong_certificate(world):
-    """The server keeps a certificate that it has loaded, although the file is right again."""
     orders = Replicated(world, more="    tls: required\n").begin()
     node = orders.cluster.instance("orders")["next"]
-    pem, reload = f"/run/holdfast/orders@{node}/tls.pem", f"kill -HUP $(head -1 {DATA}/postmaster.pid)"
-    served = "openssl s_client -starttls postgres -connect $(hostname):5432 </dev/null 2>&1 | grep -q stranger"
-    world.in_node(node, f"cp {pem} /tmp/good.pem && openssl req -x509 -nodes -subj /CN=stranger -keyout - >/tmp/bad.pem"
-                        f" && cat /tmp/bad.pem >{pem} && {reload}; until {served}; do :; done; cat /tmp/good.pem >{pem}")
-    _wait_unreachable(orders, node)
-    wait_until(lambda: "certificate" in _warnings(orders, "replica-unreachable")[0].get("detail", ""), DEADLINE_S,
-               "the warning has the cause")
-    wait_until(lambda: orders.cluster.instance("orders")["next"] != node, DEADLINE_S, "the target changes")
-    world.in_node(node, reload)
-    wait_until(lambda: not _warnings(orders, "replica-unreachable"), DEADLINE_S, "the warning ends")
+    with _wrong_certificate(orders, node, f"kill -HUP $(head -1 {DATA}/postmaster.pid)", "postgres", 5432):
+        wait_until(lambda: orders.cluster.instance("orders")["next"] != node, DEADLINE_S, "the target changes")
 
 
 def test_advice_while_the_last_replica_is_copied(world):
@@ -78,15 +83,19 @@ def test_advice_while_the_last_replica_is_copied(world):
     world.lab.power_on(lost)
 
 
-def test_reboot_with_a_full_root_disk(world):
+def test_start_with_a_full_state_disk(world):
+    """One file system has the logs and the cluster state. It fills while the node runs, and again while it is down."""
     orders = Replicated(world).begin()
     node = max(set(orders.members()) - {orders.wait_healthy()})
-    fill = "fallocate -l $(($(stat -f -c '%f * %S' /var) - (1 << 20))) /var/big; dd if=/dev/zero of=/var/rest bs=4k"
-    world.in_node(node, fill, check=False, timeout=120)
-    world.in_node(node, "systemctl stop holdfastd corosync; dd if=/dev/zero bs=4k >>/var/rest; sync", timeout=120)
-    world.lab.reset(node)
-    world.cluster.wait_members(3, DEADLINE_S)
+    stop, start = "systemctl stop holdfastd; systemctl stop corosync", "systemctl start corosync holdfastd"
+    each, fill = "for d in /var/log /var/lib/holdfast /var/lib/corosync; do", "cat /dev/zero >>/mnt/filler"
+    world.in_node(node, f"{stop}; mount -t tmpfs -o size=128M tmpfs /mnt; "
+                        f"{each} cp -a --parents $d /mnt; mount --bind /mnt$d $d; done; {start}", timeout=DEADLINE_S)
     orders.wait_healthy()
-    wait_until(lambda: any(one.get("node") == node and "full" in one["text"] for one in orders.cluster.status()["warnings"]),
-               DEADLINE_S, "status names the full disk")
-    world.in_node(node, "rm /var/big /var/rest")
+    world.in_node(node, f"{fill}; {stop}; {fill}; {start}", timeout=DEADLINE_S)
+    orders.wait_healthy(deadline_s=40)
+    wait_until(lambda: any(one.get("node") == node and "free of 128 MiB" in one["text"]
+                           for one in orders.cluster.status()["warnings"]), 40, "status names the full disk")
+    world.in_node(node, f"rm /mnt/filler; {stop}; {each} umount -l $d; rm -rf $d; cp -a /mnt$d $d; done; "
+                        f"umount -l /mnt; {start}", timeout=DEADLINE_S)
+    orders.wait_healthy()
