@@ -138,7 +138,11 @@ void hf_state_remember(struct hf_state *state, const struct hf_change *change, u
     };
     if (state->format >= HF_FORMAT_FIFTH && change->type == HF_CHANGE_PHASE &&
         change->phase == HF_ONLINE) {
-        record->detection_ms = (uint32_t)hf_spec_detection_ms(&state->spec.cluster);
+        /* An early failover can report its cause after the assignment. */
+        const struct hf_reason *cause = &state->instances[change->instance].takeover.cause;
+        record->detection_ms = (uint32_t)(cause->code == HF_REASON_HEARTBEAT_STOPPED
+                                              ? cause->number
+                                              : hf_spec_detection_ms(&state->spec.cluster));
         record->required =
             state->spec.instances[hf_copy_root(state, change->instance)].copies.required;
     }
