@@ -143,6 +143,8 @@ static uint8_t unreached_by(const struct hf_assessment *a, unsigned k)
 static unsigned readiness(const struct hf_assessment *a, unsigned k)
 {
     const struct hf_member_evidence *own = &a->evidence.of[k];
+    if (state_of(a, 0)->copy.standby)
+        return k != a->lead && own->runs && !(a->evidence.outranked >> k & 1);
     if (state_of(a, k)->copy.stand != HF_STAND_SAFE || !own->runs || own->locked_out ||
         own->unpromotable)
         return 0;
@@ -181,7 +183,8 @@ static void assess_election(struct hf_assessment *a)
     }
     a->elects = hf_votes_elect(a->state, a->leader, (uint8_t)running);
     a->will_elect = hf_votes_elect(a->state, a->leader, (uint8_t)expected);
-    a->successor = a->elects ? likely_winner(a) : (uint16_t)HF_INSTANCE_NONE;
+    a->successor =
+        a->elects || state_of(a, 0)->copy.standby ? likely_winner(a) : (uint16_t)HF_INSTANCE_NONE;
 }
 
 bool hf_successor_is_reachable(const struct hf_assessment *a)

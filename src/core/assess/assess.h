@@ -45,7 +45,7 @@ struct hf_assessment {
     uint8_t unreached_by[HF_MEMBERS_MAX]; /* those that could not connect to it as their primary */
     bool elects;                          /* enough voters run to replace the primary */
     bool will_elect;    /* during a vacancy: enough of them run, or will start without a command */
-    uint16_t successor; /* the likely winner of an election, or HF_INSTANCE_NONE */
+    uint16_t successor; /* the likely next primary or standby leader, or HF_INSTANCE_NONE */
 };
 
 /* i is any member, or an instance without replicas. The result refers to `state`. */

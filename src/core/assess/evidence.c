@@ -20,8 +20,10 @@ static bool was_seen(const struct hf_core *core, uint16_t i)
 void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence)
 {
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
+    uint16_t next_leader = g.root->standby ? hf_standby_successor(&g) : (uint16_t)HF_INSTANCE_NONE;
     for (unsigned k = 0; k < g.count; k++) {
         uint16_t member = g.members[k];
+        evidence->outranked |= (uint8_t)((unsigned)(member != next_leader) << k);
         const struct hf_copy_state *copy = &core->state.instances[member].copy;
         bool primary = copy->role == HF_COPY_PRIMARY;
         evidence->of[k].runs = hf_member_runs(core, member);

@@ -30,8 +30,9 @@ struct hf_member_evidence {
 struct hf_evidence {
     struct hf_member_evidence of[HF_MEMBERS_MAX]; /* in the order of hf_copy_members */
     uint64_t wall_ms;
-    bool paused;     /* the leader's node is silent, and its failover delay has not expired */
-    bool unrecorded; /* too few nodes can write the cluster state */
+    uint8_t outranked; /* set of a standby's members that would not lead next */
+    bool paused;       /* the leader's node is silent, and its failover delay has not expired */
+    bool unrecorded;   /* too few nodes can write the cluster state */
 };
 
 /* Sets the fields that come from the core, and leaves the others. i is any member. */

@@ -20,7 +20,7 @@ static uint8_t failover_target(const struct hf_status_input *input, uint16_t pri
 uint8_t hf_status_next(const struct hf_status_input *input, uint16_t instance)
 {
     if (hf_is_standby_leader(input->state, instance))
-        return hf_other_site_next_leader(input->state, instance);
+        return failover_target(input, instance);
     if (hf_is_member(input->state, instance))
         return hf_is_replica_member(input->state, instance) ? HF_NODE_NONE
                                                             : failover_target(input, instance);

@@ -202,23 +202,6 @@ uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t i
     return best;
 }
 
-/* It follows hf_standby_successor in core/replication/standby.c, for members that are running. */
-uint8_t hf_other_site_next_leader(const struct hf_state *state, uint16_t leader)
-{
-    uint8_t nodes[HF_NODES_MAX], last_resort = HF_NODE_NONE;
-    unsigned count = hf_owners_order(state, hf_copy_root(state, leader), HF_NODE_NONE, nodes);
-    for (unsigned n = 0; n < count; n++) {
-        uint16_t i = hf_copy_member_on(state, leader, nodes[n]);
-        if (i == HF_INSTANCE_NONE || i == leader || state->instances[i].phase != HF_ONLINE ||
-            state->spec.instances[i].copies.delay_ms || state->nodes[nodes[n]].drained)
-            continue;
-        if (!state->spec.instances[i].copies.never_promoted)
-            return nodes[n];
-        last_resort = last_resort == HF_NODE_NONE ? nodes[n] : last_resort;
-    }
-    return last_resort;
-}
-
 uint16_t hf_other_site_retained(const struct hf_state *state, uint16_t instance)
 {
     uint16_t members[HF_MEMBERS_MAX], found = HF_INSTANCE_NONE;

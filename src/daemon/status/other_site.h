@@ -71,9 +71,6 @@ struct hf_site_gap hf_other_site_gap(const struct hf_status_input *input, uint16
 /* The member of a standby that `promote INSTANCE` chooses, or HF_INSTANCE_NONE. */
 uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t instance);
 
-/* The node whose member would replace a standby's leader, or HF_NODE_NONE. */
-uint8_t hf_other_site_next_leader(const struct hf_state *state, uint16_t leader);
-
 /* A member that is stopped with its data retained, the leader if it is; or HF_INSTANCE_NONE. */
 uint16_t hf_other_site_retained(const struct hf_state *state, uint16_t instance);
 
