@@ -188,7 +188,7 @@ static void warn_following(const struct of *of)
     } else if (amiss[0]) {
         json_t *warning =
             about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss), NULL);
-        if ((hf_json_uint(own, "said") & HF_SAID_SKIPPED) == HF_SAID_SKIPPED)
+        if (hf_json_uint(own, "said") & HF_SAID_NO_REPLAY)
             hf_remedy_offer_rebuild(of->input, of->i, warning);
     }
 }

@@ -194,8 +194,7 @@ static bool look(struct lead *lead, bool all)
 static const char *defiance(const struct lead *lead)
 {
     if (!lead->facts[INCLUDED])
-        return "the server was started before replicas were configured; restart it with `holdfast "
-               "move`";
+        return "the server was started before replicas were configured; restart it";
     if (!lead->facts[IN_FORCE])
         return "commits might not wait for replicas, because synchronous_standby_names overrides "
                "the "

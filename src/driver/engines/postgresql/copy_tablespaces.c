@@ -113,9 +113,9 @@ int hf_postgresql_redirect_tablespace(const struct hf_driver_request *request, c
         hf_postgresql_same_file(user, location, target.text))
         return 1;
     hf_error_set(error,
-                 "cannot replay CREATE TABLESPACE: %s is not available on this node; run `holdfast "
-                 "recopy %s`",
-                 location, request->instance);
+                 "cannot replay CREATE TABLESPACE: %s is not available on this node, so the "
+                 "replica must be rebuilt",
+                 location);
     return -ENOENT;
 }
 
