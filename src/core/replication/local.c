@@ -269,6 +269,12 @@ void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_s
         local->copy.role = HF_COPY_PRIMARY;
     else
         hf_local_fail(core, i, HF_STEP_ENGINE_EXIT, step->text);
+    if (local->probe_id) { /* the probe of a replica does not check commits */
+        hf_emit_cancel(core, &local->probe_id);
+        local->probe_id = hf_emit_step(core, HF_STEP_PROBE, i, 0,
+                                       core->state.spec.instances[i].health.timeout_ms / 3);
+        local->probe_ok_ms = core->now_ms;
+    }
 }
 
 void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step)

@@ -7,6 +7,7 @@
 #include "base/finding_wire.h"
 #include "base/json.h"
 #include "daemon/status/members.h"
+#include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
@@ -89,11 +90,26 @@ void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16
                               hf_json_node(spec, input->state->instances[instance].owner));
 }
 
+static void add_health(const struct hf_status_input *input, uint16_t instance, json_t *json)
+{
+    json_auto_t *warnings = json_array();
+    hf_warn_health(input, warnings);
+    for (size_t w = 0; w < json_array_size(warnings); w++) {
+        const json_t *warning = json_array_get(warnings, w);
+        if (!hf_json_is(warning, "instance", input->state->spec.instances[instance].name))
+            continue;
+        (void)json_object_set(json, "condition", json_object_get(warning, "text"));
+        (void)json_object_set(json, "hint", json_object_get(warning, "hint"));
+    }
+}
+
 void hf_status_add_condition(const struct hf_status_input *input, uint16_t instance, json_t *json)
 {
     struct words words;
-    if (!find(input, instance, &words))
+    if (!find(input, instance, &words)) {
+        add_health(input, instance, json);
         return;
+    }
     (void)json_object_set_new(json, "condition", hf_control_text(words.text));
     (void)json_object_set_new(json, "hint", hf_control_text(words.hint));
 }

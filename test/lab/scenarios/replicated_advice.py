@@ -66,6 +66,16 @@ def test_next_primary_with_a_wrong_certificate(world):
         wait_until(lambda: orders.cluster.instance("orders")["next"] != node, DEADLINE_S, "the target changes")
 
 
+def test_promoted_primary_becomes_read_only(world):
+    orders = Replicated(world).begin()
+    orders.run("move", "orders")
+    orders.wait_healthy()
+    orders.sql("ALTER SYSTEM SET default_transaction_read_only = on")
+    orders.sql("SELECT pg_reload_conf()")
+    wait_until(lambda: _warnings(orders, "commits-blocked"), DEADLINE_S, "status reports the blocked commits")
+    expect("default_transaction_read_only" in orders.run("why", "orders"), "why names the cause")
+
+
 def test_advice_while_the_last_replica_is_copied(world):
     orders = Replicated(world).begin()
     lost, last = sorted(set(orders.members()) - {orders.wait_healthy()})
