@@ -159,16 +159,23 @@ bool hf_primary_is_cut_off(const struct hf_assessment *a)
     return true;
 }
 
-/* Taking a replica offline would prevent a failover, or help no client. */
+/* Taking a replica offline would prevent a failover, or help no client. A new primary that no
+ * running replica can follow is a suspect too. */
 static bool may_be_primarys_fault(const struct hf_assessment *a, uint64_t heard_ms)
 {
-    uint64_t said = 0;
-    for (unsigned k = 0; k < a->count; k++)
+    uint64_t said = 0, now_ms = a->evidence.wall_ms;
+    bool replica_runs = false;
+    for (unsigned k = 0; k < a->count; k++) {
         said |= a->evidence.of[k].said;
-    return (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED) ||
-           (hf_copy_is_replicated(a->state, a->leader) && hf_primary_is_cut_off(a) &&
-            hf_failover_target(a, a->members[0]) != HF_INSTANCE_NONE &&
-            a->evidence.wall_ms < heard_ms + VERDICT_MS);
+        replica_runs |= k != a->lead && a->evidence.of[k].runs;
+    }
+    if (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED)
+        return true;
+    if (!hf_copy_is_replicated(a->state, a->leader) || !hf_primary_is_cut_off(a))
+        return false;
+    return (hf_failover_target(a, a->members[0]) != HF_INSTANCE_NONE &&
+            now_ms < heard_ms + VERDICT_MS) ||
+           (replica_runs && now_ms < a->state->instances[a->leader].since_ms + VERDICT_MS);
 }
 
 /* The replicas that commits may wait for, among those in the set. */
@@ -240,7 +247,8 @@ struct hf_advice hf_advise(const struct hf_assessment *a)
                : advice;
 }
 
-/* While the primary is in doubt, as in a crash loop, a voter may have the only usable data. */
+/* While the primary is in doubt, as in a crash loop, a voter may have the only usable data. A lost
+ * connection alone says nothing against a voter, or against a replica that was current just now. */
 struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t replica)
 {
     const struct hf_instance_state *one = &a->state->instances[replica];
@@ -255,8 +263,11 @@ struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t repli
         return wait_for(replica);
     if (replica == a->leader || !(serves || follows_site))
         return no_command();
-    return hf_stand_votes(one->copy.stand) && in_doubt ? no_command()
-                                                       : advise(HF_VERB_RECOPY, replica);
+    bool broken = !own->runs || own->apply_fails || own->said & HF_SAID_NO_REPLAY;
+    bool spared = hf_stand_votes(one->copy.stand)
+                      ? in_doubt || !broken
+                      : !broken && a->evidence.wall_ms < own->heard_ms + VERDICT_MS;
+    return spared ? no_command() : advise(HF_VERB_RECOPY, replica);
 }
 
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice)

@@ -187,10 +187,13 @@ static void assess_election(struct hf_assessment *a)
         a->elects || state_of(a, 0)->copy.standby ? likely_winner(a) : (uint16_t)HF_INSTANCE_NONE;
 }
 
+/* Under quorum commit, any voter can have the most log, and must then be elected. */
 bool hf_successor_is_reachable(const struct hf_assessment *a)
 {
     for (unsigned k = 0; k < a->count; k++) {
-        if (a->members[k] == a->successor && a->unreached_by[k])
+        bool may_win = a->members[k] == a->successor ||
+                       (state_of(a, 0)->copy.slack && hf_stand_votes(state_of(a, k)->copy.stand));
+        if (may_win && a->unreached_by[k])
             return false;
     }
     return true;

@@ -64,7 +64,11 @@ static void advise_release(const struct of *of, unsigned k, struct hf_strbuf *hi
             hint,
             " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
             name);
-    if (of->advice.verb == HF_VERB_OFFLINE)
+    if (of->advice.verb != HF_VERB_OFFLINE)
+        hf_strbuf_add(
+            hint,
+            " The primary might be at fault: check its firewall, access rules and certificate.");
+    else
         hf_strbuf_addf(
             hint,
             " To continue without this replica, with less redundancy for new commits, run: "

@@ -47,6 +47,27 @@ def test_next_primary_with_a_blocked_port(world):
     wait_until(lambda: not _warnings(orders, "replica-unreachable"), DEADLINE_S, "the warning ends")
 
 
+def test_blocked_replica_has_the_most_log(world):
+    """Under quorum commit it must be elected, and the other replica is not to blame."""
+    orders = Replicated(world).begin()
+    primary = orders.wait_healthy()
+    blocked, other = sorted(set(orders.members()) - {primary})
+
+    def blames_the_primary():
+        warnings = orders.cluster.status(other)["warnings"]
+        expect("holdfast offline" not in str(warnings), f"no replica is to be given up: {warnings}")
+        return any(one["code"] == "commits-blocked" for one in warnings)
+    with faults.port_blocked(world.lab, blocked, 5432):
+        _wait_unreachable(orders, blocked)
+        expect(not orders.cluster.instance("orders")["can_fail_over"], "status promises no failover")
+        with faults.filtered(world.lab, other, "tcp sport 5432 drop"):
+            orders.sql("CREATE TABLE latest ()")
+            world.lab.power_off(primary)
+        wait_until(blames_the_primary, DEADLINE_S, "status names the primary's port")
+    orders.wait_healthy(1, but=primary)
+    world.lab.power_on(primary)
+
+
 def test_only_replica_with_a_blocked_port_mariadb(world):
     orders = replicated_mariadb.begin(world)
     replica, = set(orders.members()) - {orders.wait_healthy()}

@@ -35,6 +35,8 @@ static void a_crash_loop_does_not_suggest_erasing_a_voter(void **unused)
     become_healthy();
     report_figure(figures, DB2, "position", 1);
     json_object_set_new(json_object_get(figures, "orders@db2"), "source_serves", json_true());
+    assert_null(strstr(advice("copy-cut-off", "hint"), "recopy"));
+    json_object_set_new(json_object_get(figures, "orders@db2"), "apply_fails", json_true());
     assert_non_null(strstr(advice("copy-cut-off", "hint"), "holdfast recopy orders@db2"));
     state->instances[slot(DB1)].since_ms = input.wall_ms - 5000;
     assert_null(strstr(advice("copy-cut-off", "hint"), "recopy"));
