@@ -13,9 +13,10 @@
 #define HF_MODULE_LOADED_SQL                                                                       \
     "(pg_catalog.current_setting('shared_preload_libraries') ~ '" HF_MODULE "')"
 
-/* SQL expression on pg_settings: `setting` without the entry that Holdfast has added. */
+/* SQL expression on pg_settings: `setting` without the entry that Holdfast has added.
+ * `pg_ctl restart` removes its quotes. */
 #define HF_WITHOUT_MODULE_SQL                                                                      \
-    "pg_catalog.regexp_replace(setting, ',?\"[^\"]*/" HF_MODULE "\\.so\"$', '')"
+    "pg_catalog.regexp_replace(setting, '(,?\"[^\"]*|(^|,)/[^,\"]*)/" HF_MODULE "\\.so\"?$', '')"
 
 /* SQL condition on pg_settings s: the user's libraries have changed in the files. PostgreSQL cannot
  * tell, because the running list comes from the command line. */
