@@ -136,6 +136,8 @@ static void on_warn(struct hf_host *host, json_t *warnings)
                      hf_warnings_have(warnings, HF_WARNING_NO_NEXT, NULL) ||
                      hf_warnings_have(warnings, HF_WARNING_WOULD_NOT_START, NULL) ||
                      hf_warnings_have(warnings, HF_WARNING_DATA_ELSEWHERE, NULL);
+    for (size_t w = 0; w < json_array_size(warnings); w++) /* the first copy of a new instance */
+        explained |= hf_json_bool(json_array_get(warnings, w), "expected");
     if (tolerance->explained && !explained) /* the answer predates the repair */
         tolerance->planned_layout = tolerance->answer_layout = 0;
     tolerance->explained = explained;
