@@ -162,7 +162,7 @@
     X(CHECK_FAILED, "check-failed", "a query in health.checks failed on %n for %d ms")             \
     X(NETWORK_LOST, "network-lost",                                                                \
       "%n lost the public (client) network, which another node can still reach")                   \
-    X(NETWORK_BAD, "network-bad", "%n is not connected to the public (client) network")            \
+    X(NETWORK_BAD, "network-bad", "%n is not reachable on the public (client) network")            \
     X(COMPANION_ENDED, "companion-ended",                                                          \
       "companion service %c exited or failed to start on %n; retrying")                            \
     X(COMPANION_BACK, "companion-back", "companion service %c is running again on %n")             \

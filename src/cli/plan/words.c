@@ -318,8 +318,8 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
         return;
     case HF_PLAN_NOT_SYNCHRONIZED:
         hf_strbuf_add(out, input->instances[left_out->instance].quorum
-                               ? "too few synchronized replicas remain for quorum commit, or the "
-                                 "next primary is not reachable"
+                               ? "too few synchronized replicas remain for quorum commit, or one "
+                                 "of them is not reachable"
                                : "no remaining replica is synchronized and reachable, so service "
                                  "would not return automatically");
         return;
