@@ -109,6 +109,7 @@ def test_replicated_maintenance(world):
         command(world, "maintenance", "off")
         orders.wait_healthy()
         expect(starts(world) == before, f"the servers are adopted: {starts(world)}")
+        restart(world, [], "--pending")
         pg_ctl(world, "db1", DATA, "-t 5 restart", check=False)
         wait_until(lambda: starts(world) != before, DEADLINE_S, "the adopted server is supervised")
         orders.wait_healthy()
