@@ -1,5 +1,6 @@
 """Restores, rebuilds and drifted replicas: the situations in which Holdfast decides about a member's data."""
 
+import threading
 import time
 from contextlib import ExitStack, suppress
 
@@ -13,6 +14,7 @@ from holdfast_lab import wait_until
 RESTORE_S = 300     # The command also waits for the replicas and for a base backup.
 ANNOUNCEMENT = "COMMITS THAT ARE NOT ARCHIVED LEAVE THE SERVED DATA"
 # Returns when the file $1 has been moved, deleted or replaced.
+THROTTLED_S = 12
 UNTIL_REPLACED = 'while [ "$(stat -c %i "$1")" = "$2" ]; do sleep 0.05; done'
 
 
@@ -51,6 +53,15 @@ def rebuild(cluster: SoakCluster, node: str) -> None:
     inode = cluster.lab[node].run(["stat", "-c", "%i", file]).out.strip()
     cluster.world.cluster.run(node, "recopy", f"orders@{node}", "--yes", "--no-wait")
     cluster.lab[node].run(["sh", "-c", UNTIL_REPLACED, "sh", file, inode], timeout=DEADLINE_S)
+
+
+def slow_rebuild(cluster: SoakCluster, node: str) -> None:
+    """The copy is throttled at first, so that status has time to give advice about it."""
+    with ExitStack() as stack:
+        stack.enter_context(faults.filtered(cluster.lab, node,
+                                            f"tcp sport {cluster.engine.port} limit rate over 1 mbytes/second drop"))
+        rebuild(cluster, node)
+        threading.Timer(THROTTLED_S, stack.pop_all().close).start()
 
 
 def _unlogged(cluster: SoakCluster, node: str, statement: str) -> None:

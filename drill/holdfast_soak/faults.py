@@ -134,5 +134,7 @@ FAULTS = {
     "restore-behind": Kind(data_faults.restore_behind, Harm.ALL, Cause.RESTORE, "replica", 0, "backups one-site",
                            planned=True, alone=True, everywhere=True, restores=True),
     "rebuild": Kind(data_faults.rebuild, Harm.SERVER, Cause.REBUILD, "replica", needs="replicated", leads=True),
+    "slow-rebuild": Kind(data_faults.slow_rebuild, Harm.SERVER, Cause.REBUILD, "replica", needs="postgresql replicated",
+                         leads=True),
     "drift": Kind(data_faults.drift, Harm.NONE, Cause.REBUILD, "replica", needs="binlog replicated", leads=True),
 }

@@ -45,6 +45,10 @@ def advice(history: History) -> Iterator[str]:
     for remedy in history.remedies:
         if remedy.error:
             yield f"bad-advice: `{remedy.command}` {remedy.error}"
+        own = [step.name for step in history.steps
+               if any(f"offline orders@{node} " in remedy.command for node in step.victims)]
+        if own and all(name.endswith("rebuild") for name in own):
+            yield f"bad-advice: `{remedy.command}` stops a rebuild that would have restored service"
     for stage, start, end in history.stages():
         if stage.safe or not stage.lasting:
             continue

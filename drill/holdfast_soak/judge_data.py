@@ -66,7 +66,7 @@ def archive(history: History) -> Iterator[str]:
     """An outage of the repository leaves no gap. A primary that was rebuilt meanwhile no longer has the log."""
     if history.restored is None or history.present is None or history.missing:
         return
-    if any(step.name == "rebuild" and history.served[-1].node in step.victims for step in history.steps):
+    if any(step.name.endswith("rebuild") and history.served[-1].node in step.victims for step in history.steps):
         return
     at = history.steps[0].began
     if gap := [commit for commit in between(history.commits, 0, at - ROUNDING_S)

@@ -238,6 +238,10 @@ class Advice(Case):
         self.rejects(self.blocked(offline), "bad-advice")
         self.rejects(self.blocked(offline._replace(error="exits with 1")), "bad-advice")
 
+    def test_advice_that_stops_a_rebuild(self):
+        offline = Remedy(105, "holdfast offline orders@db2 --yes")
+        self.rejects(replace(played("slow-rebuild/db2"), remedies=[offline]), "bad-advice")
+
     def test_a_command_may_lead_to_another(self):
         self.accepts(self.blocked(Remedy(105, "holdfast online orders@db2"), Remedy(110, "holdfast offline orders@db2"),
                                   outage=11))

@@ -26,7 +26,7 @@ FIXED = {
         "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary"),
     "postgresql/replicated/default-limits": (
         "power-cut/primary+hurried", "port-blocked/primary+hurried",
-        "rebuild/replica+power-cut/third+at-once+required-1+hurried"),
+        "slow-rebuild/replica+power-cut/third+at-once+required-1+hurried"),
     "postgresql/replicated/pair/default-limits": (
         "power-cut/replica+long", "freeze/replica+long", "unplug/replica+long",
         "power-cut/replica+port-blocked/primary", "full-root-disk/primary", "power-cut/replica+required-1+hurried"),
