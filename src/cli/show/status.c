@@ -203,6 +203,10 @@ static const char *failover_obstacle(const json_t *data, const json_t *instance)
     for (size_t w = 0; w < json_array_size(warnings); w++)
         if (hf_warning_is(json_array_get(warnings, w), HF_WARNING_LAST_VOTE))
             return "no failover (quorum)";
+    if (hf_json_text(instance, "next")[0] &&
+        json_is_false(json_object_get(instance, "can_fail_over")))
+        return hf_json_is(instance, "storage", "replicated") ? "uncertain (unreachable)"
+                                                             : "no failover (fencing)";
     /* On shared disks, a primary can also take the node of its replica. */
     bool displaces = json_is_object(json_object_get(instance, "copy")) &&
                      !hf_json_is(instance, "storage", "replicated");

@@ -193,8 +193,11 @@ void hf_status_add_times(const struct hf_status_input *input, uint16_t instance,
     bool assumed;
     uint64_t ms = hf_status_expected_ms(input, instance, &assumed);
     const struct hf_state *state = input->state;
-    if (hf_is_member(state, instance) && hf_status_next(input, instance) == HF_NODE_NONE)
-        ms = 0;
+    if (ms && hf_is_member(state, instance)) {
+        const struct hf_assessment a = hf_status_assess(input, instance);
+        ms = hf_status_next(input, instance) != HF_NODE_NONE && hf_successor_is_reachable(&a) ? ms
+                                                                                              : 0;
+    }
     const json_t *report = ms ? hf_status_notes_of(input, state->instances[instance].owner) : NULL;
     json_t *detection =
         json_object_get(json_object_get(report, "detection"), state->spec.instances[instance].name);

@@ -60,6 +60,7 @@ def test_blocked_replica_has_the_most_log(world):
     with faults.port_blocked(world.lab, blocked, 5432):
         _wait_unreachable(orders, blocked)
         expect(not orders.cluster.instance("orders")["can_fail_over"], "status promises no failover")
+        expect(orders.cluster.instance("orders")["recovery_ms"] is None, "nor does it estimate the outage")
         with faults.filtered(world.lab, other, "tcp sport 5432 drop"):
             orders.sql("CREATE TABLE latest ()")
             world.lab.power_off(primary)
