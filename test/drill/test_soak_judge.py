@@ -192,9 +192,9 @@ class Service(Case):
 
     def test_a_server_must_not_hang_after_its_port_opens(self):
         def hanging(seconds):
-            history = played("full-disk/db2 port-blocked/db1", REPAIRED - FAULT + seconds, layout=PAIR)
-            return saying(history, REPAIRED, REPAIRED + 9, available=True)
+            return played("full-disk/db2 port-blocked/db1", REPAIRED - FAULT + seconds, layout=PAIR)
         self.accepts(hanging(9))
+        self.rejects(saying(hanging(9), REPAIRED, REPAIRED + 9, available=True), "wrong-status")
         self.rejects(hanging(25), "no-service")
 
     def test_a_primary_outlives_its_daemon(self):
