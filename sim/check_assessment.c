@@ -36,6 +36,17 @@ struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n)
     return hf_assess(hf_core_state(core), 0, &evidence);
 }
 
+/* As `status` does, between events. A dry run that sets a timer or emits an action crashes here. */
+static void try_advice(const struct hf_core *core, const struct hf_assessment *a, unsigned turn)
+{
+    const struct hf_advice all[] = {hf_advise(a), hf_advise_promotion(a),
+                                    hf_advise_rebuild(a, a->members[turn % a->count])};
+    for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
+        if (all[k].verb != HF_VERB_NONE)
+            (void)hf_advice_is_accepted(core, &all[k]);
+    }
+}
+
 /* While the primary's node is out of the cluster, the answer may be unknown, and a deposed primary
  * can acknowledge commits until the election has ended. So can a new one whose driver has not
  * reported the promotion. */
@@ -48,8 +59,10 @@ void sim_check_assessment(struct sim_world *world)
     uint8_t n = sim_member(world);
     bool committed = family->acknowledgements != audit->acknowledgements;
     struct hf_assessment a = {0};
-    if (n != HF_NODE_NONE)
+    if (n != HF_NODE_NONE) {
         a = sim_assess(world, n);
+        try_advice(world->node[n].core, &a, (unsigned)(world->now / SIM_S));
+    }
     bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
     bool heard = a.state && !hf_member_is_down(a.state, a.leader) &&
                  a.state->instances[a.leader].phase != HF_RECOVERING;

@@ -48,7 +48,8 @@ enum hf_reason_code hf_standby_obstacle(const struct hf_replication *g, uint16_t
     uint8_t node = node_of(g, i);
     if (state->spec.instances[i].copies.delay_ms)
         return HF_REASON_NEVER_PROMOTED;
-    if (hf_node_lost(g->core, node) || (i != g->leader && !(hf_up_nodes(g->core) & hf_bit(node))))
+    /* hf_node_lost sets a timer, and the assessment asks about the other members between events. */
+    if (i == g->leader ? hf_node_lost(g->core, node) : !(hf_up_nodes(g->core) & hf_bit(node)))
         return HF_REASON_NODE_DOWN;
     if (state->nodes[node].drained)
         return HF_REASON_NODE_DRAINED;
