@@ -10,7 +10,8 @@ CLUSTER = "regions-three"
 
 def _begin(world):
     east, west, third = world.clusters
-    database.unpack(world.lab["db1"], DATA, CLIENTS, database.SETTINGS)
+    # The third cluster has no replication slot, and would otherwise be rebuilt after any checkpoint.
+    database.unpack(world.lab["db1"], DATA, CLIENTS, database.SETTINGS + "wal_keep_size = 256MB\n")
     world.in_node("db1", f"echo 'host all,replication replicator {CLIENTS} scram-sha-256' >>{DATA}/pg_hba.conf")
     east.configure(f", site: [{west.address('db2')}]")
     east.wait_primary(0)
