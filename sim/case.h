@@ -23,7 +23,7 @@ struct sim_generator {
 
 extern const struct sim_generator sim_shared_generator, sim_family_generator,
     sim_replicated_generator, sim_standby_generator, sim_operation_generator, sim_modules_generator,
-    sim_pair_generator, sim_story_generator;
+    sim_pair_generator, sim_hurried_generator, sim_story_generator;
 
 /* ---- case_text.c ---- */
 

@@ -6,9 +6,11 @@
 #include "case.h"
 
 static const struct sim_generator *const generators[] = {
-    &sim_shared_generator,  &sim_family_generator,    &sim_replicated_generator,
-    &sim_standby_generator, &sim_operation_generator, &sim_modules_generator,
-    &sim_pair_generator,    &sim_story_generator,     NULL};
+    &sim_shared_generator,     &sim_family_generator,
+    &sim_replicated_generator, &sim_standby_generator,
+    &sim_operation_generator,  &sim_modules_generator,
+    &sim_pair_generator,       &sim_hurried_generator,
+    &sim_story_generator,      NULL};
 
 bool sim_case_verdict(const char *path, const char *failure)
 {

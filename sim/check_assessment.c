@@ -1,42 +1,65 @@
 /* check_assessment.c - compares the assessment of a replicated instance with its clients (I9). */
 #include "family.h"
 
+#include "core/request.h"
+
 /* The replicas report a stall after HF_STALL_MS, and the cluster then needs time to act on it. */
 #define NOTICE_US (12 * SIM_S)
+#define HEALTH_US (3 * SIM_S) /* a health check has failed by then */
+
+static bool is_broken(const struct sim_world *world, uint16_t i)
+{
+    uint8_t n = (uint8_t)(i - 1);
+    return world->node[n].daemon && sim_reachable(world, n) &&
+           world->node[n].core->local[i].phase == HF_ONLINE &&
+           (world->family->member[i].hung || !sim_disk_works(world, n, i) ||
+            !sim_server_runs(world, n, i));
+}
+
+static bool is_noticed(const struct sim_world *world, uint16_t i)
+{
+    return is_broken(world, i) && world->now > world->family->audit.worked_us[i] + HEALTH_US;
+}
+
+bool sim_has_unnoticed_fault(const struct sim_world *world)
+{
+    bool any = false;
+    for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
+        any |= is_broken(world, i) && !is_noticed(world, i);
+    return any;
+}
 
 /* In the daemon, the statistics and the health checks provide these facts. */
-static void measure(const struct sim_world *world, uint16_t i, uint64_t heard_us,
-                    struct hf_member_evidence *own)
+static void measure(const struct sim_world *world, uint16_t i, struct hf_member_evidence *own)
 {
     const struct sim_member *member = &world->family->member[i];
     uint8_t n = (uint8_t)(i - 1);
     own->streams = own->said & HF_SAID_PRIMARY_ANSWERS;
     own->measured = own->runs && world->node[n].daemon &&
                     world->node[n].core->local[i].copy.said & HF_SAID_IN_FORCE;
-    own->faulty = own->runs &&
-                  (member->hung || !sim_disk_works(world, n, i) || !sim_server_runs(world, n, i));
+    own->faulty = own->runs && is_noticed(world, i);
     if (world->family->server[n][i].role == HF_COPY_FOLLOWS)
         own->unreached = (uint8_t)(own->said / HF_SAID_CANNOT_REACH(0));
     own->blocked = own->said & HF_SAID_BLOCKED;
-    own->unpromotable = member->half;
+    own->unpromotable = member->half || (member->gone && !own->runs);
     own->position = sim_log_rows(&member->log);
-    own->heard_ms = sim_wall_ms(world, n) - (world->now - heard_us) / SIM_MS;
+    own->heard_ms =
+        sim_wall_ms(world, n) - (world->now - world->family->audit.streamed_us[i]) / SIM_MS;
 }
 
 struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n)
 {
     const struct hf_core *core = world->node[n].core;
     struct hf_evidence evidence = {.wall_ms = sim_wall_ms(world, n)};
-    uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(hf_core_state(core), 0);
+    uint16_t members[HF_MEMBERS_MAX];
     hf_evidence_collect(core, 0, &evidence);
     for (unsigned k = 1, count = hf_copy_members(hf_core_state(core), 0, members); k < count; k++)
-        measure(world, members[k],
-                leader ? world->family->server[leader - 1][leader].kept_up_us[k] : 0,
-                &evidence.of[k]);
+        measure(world, members[k], &evidence.of[k]);
     return hf_assess(hf_core_state(core), 0, &evidence);
 }
 
-/* As `status` does, between events. A dry run that sets a timer or emits an action crashes here. */
+/* As `status` and `--dry-run` do, between events. A dry run that sets a timer or emits an action
+ * crashes here. */
 static void try_advice(const struct hf_core *core, const struct hf_assessment *a, unsigned turn)
 {
     const struct hf_advice all[] = {hf_advise(a), hf_advise_promotion(a),
@@ -45,6 +68,12 @@ static void try_advice(const struct hf_core *core, const struct hf_assessment *a
         if (all[k].verb != HF_VERB_NONE)
             (void)hf_advice_is_accepted(core, &all[k]);
     }
+    static const uint8_t verbs[] = {HF_VERB_PROMOTE, HF_VERB_FAILOVER, HF_VERB_RECOPY,
+                                    HF_VERB_DEMOTE, HF_VERB_HAND_OVER};
+    const struct hf_event_request request = {.verb = verbs[turn / a->count % sizeof(verbs)],
+                                             .instance = a->members[turn % a->count],
+                                             .node = HF_NODE_NONE};
+    (void)hf_request_refusal(core, &request);
 }
 
 /* While the primary's node is out of the cluster, the answer may be unknown, and a deposed primary
@@ -54,6 +83,14 @@ void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
     struct sim_audit *audit = &family->audit;
+    for (uint16_t i = 1; family->replicated && i < (uint16_t)family->count; i++) {
+        if (!is_broken(world, i))
+            audit->worked_us[i] = world->now;
+        for (uint16_t of = 1; of < (uint16_t)family->count; of++) {
+            if (family->server[of - 1][of].connected >> i & 1)
+                audit->streamed_us[i] = world->now;
+        }
+    }
     if (!family->replicated || world->now < audit->next_us)
         return;
     uint8_t n = sim_member(world);

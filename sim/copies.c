@@ -7,6 +7,7 @@
  *   copies --replicated ...        the same for a replicated instance (replicated.h), or --stories
  *   copies --standby ...           the same with a second site (standby.h)
  *   copies --pair ...              the same with two real clusters (pair.h)
+ *   copies --hurried ...           the same with an administrator who follows all advice
  *   copies --zones [--trace]       the stories and fixed seeds for a cluster with several sites
  *   copies --single-ack [--trace]  the same for servers that wait for only one acknowledgement
  *   copies --placement             companions and placement rules (placement.h)
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hurried.h"
 #include "operations.h"
 #include "pair.h"
 #include "placement.h"
@@ -43,6 +45,7 @@ static int usage(void)
         "       copies --replicated ... | --seed S --branch B | --stories [--trace]\n"
         "       copies --standby ... | --stories [--trace]\n"
         "       copies --pair --seeds N [--first K] | --seed S\n"
+        "       copies --hurried --seeds N [--first K] | --seed S\n"
         "       copies --zones [--trace]\n"
         "       copies --single-ack [--trace]\n"
         "       copies --placement [--trace]\n"
@@ -81,6 +84,7 @@ static const struct mode {
      sim_replicated_stories},
     {" --standby", &sim_standby_generator, sim_standby_draw, sim_standby_interrupt,
      sim_standby_stories},
+    {" --hurried", &sim_hurried_generator, sim_hurried_draw, NULL, NULL},
     {" --pair", &sim_pair_generator, sim_pair_draw, NULL, NULL},
     {" --operations", &sim_operation_generator, sim_operation_draw, NULL, NULL},
 };

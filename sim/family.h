@@ -155,6 +155,8 @@ struct sim_drift {
 struct sim_audit {
     uint64_t next_us, acknowledgements;
     uint64_t agreed_us;
+    uint64_t streamed_us[HF_MEMBERS_MAX];
+    uint64_t worked_us[HF_MEMBERS_MAX]; /* each server and its disk last worked, or did not run */
     enum hf_commits commits;
 };
 
@@ -181,6 +183,8 @@ struct sim_family {
     uint64_t commits;
     uint64_t acknowledgements; /* includes those of a primary that was given up */
     struct sim_audit audit;
+    struct sim_hurry *hurry; /* the administrator of hurried.c, or NULL */
+    uint64_t faults;         /* so many have begun */
     uint16_t writers;
     uint32_t term, excused; /* servers of a term below excused were given up by a person */
     bool site_serves, site_cut;
@@ -227,6 +231,8 @@ void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
 /* check_assessment.c */
 /* What `status` on that node would conclude. */
 struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n);
+/* Whether a server or its disk has failed so recently that no health check shows it. */
+bool sim_has_unnoticed_fault(const struct sim_world *world);
 void sim_check_assessment(struct sim_world *world);
 
 /* check_rows.c */

@@ -4,7 +4,7 @@
 world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions.c', 'check_end.c', 'check_fence.c', 'check_health.c',
   'check_placement.c', 'placement_stories.c',
   'check_relations.c', 'check_replication.c', 'check_retention.c',
-  'check_assessment.c', 'replicated_advice.c',
+  'check_assessment.c', 'hurried.c', 'replicated_advice.c',
   'check_rows.c', 'check_room.c', 'check_state.c', 'check_versions.c', 'client.c', 'clocks.c',
   'companion.c', 'conf.c', 'coverage.c', 'disk.c', 'doubts.c', 'draw.c', 'drift.c', 'driver.c', 'driver_network.c',
   'driver_streams.c', 'family.c', 'family_plan.c', 'family_steps.c', 'family_stories.c', 'faults.c', 'fingerprint.c', 'force.c',

@@ -64,13 +64,14 @@ struct sim_replicated_plan {
     bool own_network, rescues; /* see family.h */
     unsigned faults;
     struct sim_fault fault[SIM_REPLICATED_FAULTS];
-    uint64_t after_us; /* between the end of the last fault and the following steps */
-    uint8_t survivor;  /* only this member survives, and quorum is forced */
-    bool site_cut;     /* the second site is unreachable meanwhile */
-    uint8_t cut_off;   /* after recovery, this member can never replicate again */
-    bool fails_over;   /* and the primary's server then crashes */
-    uint8_t lost_site; /* after recovery, the site of this node fails; nodes count from 1 */
-    bool isolated;     /* that site is isolated instead of powered off */
+    uint64_t after_us;       /* between the end of the last fault and the following steps */
+    uint8_t survivor;        /* only this member survives, and quorum is forced */
+    bool site_cut;           /* the second site is unreachable meanwhile */
+    uint8_t cut_off;         /* after recovery, this member can never replicate again */
+    bool fails_over;         /* and the primary's server then crashes */
+    uint8_t lost_site;       /* after recovery, the site of this node fails; nodes count from 1 */
+    bool isolated;           /* that site is isolated instead of powered off */
+    struct sim_hurry *hurry; /* see family.h */
 };
 
 struct sim_story {

@@ -4,8 +4,8 @@
  */
 #include "core/maintenance.h"
 #include "core/node_set.h"
+#include "hurried.h"
 #include "patch_work.h"
-#include "replicated.h"
 
 static struct sim_patch patch;
 
@@ -20,12 +20,20 @@ static void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t 
     (void)sim_ask(world, n, verb, i, node, verb == HF_VERB_APPLY ? world->spec : NULL);
 }
 
-void sim_replicated_pass(struct sim_world *world, uint64_t us)
+static void pass(struct sim_world *world, uint64_t us)
 {
     if (world->family->patching)
         sim_patch_run(&patch, us);
     else
         sim_run(world, world->now + us);
+}
+
+void sim_replicated_pass(struct sim_world *world, uint64_t us)
+{
+    if (world->family->hurry)
+        sim_hurry_pass(world, us, pass);
+    else
+        pass(world, us);
 }
 
 static void reconfigure(struct sim_world *world, enum sim_command command, uint16_t i,

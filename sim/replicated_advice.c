@@ -2,25 +2,11 @@
  * replicated_advice.c - scripted cases with a hurried administrator, who runs every recommended
  * command as soon as it appears (I17). Member 1 on the first node starts as the primary.
  */
+#include "hurried.h"
 #include "replicated_story.h"
 
 #define LOOK_MS 100U
 #define SLOW_START_S 40U
-
-static void obey(struct sim_world *world, uint8_t n, const struct hf_advice *advice)
-{
-    struct sim_family *family = world->family;
-    sim_trace(world, "the advice is verb %u of %u", advice->verb, advice->instance);
-    if (advice->verb == HF_VERB_OFFLINE) {
-        family->taken_offline = true;
-        family->required = 0;
-    }
-    world->force = !hf_state_has_majority(sim_state_of(world));
-    if (!sim_wait_reply(world,
-                        sim_ask(world, n, advice->verb, advice->instance, advice->node, NULL),
-                        10 * SIM_S))
-        sim_violation(world, "I17: the recommended command is refused");
-}
 
 /* Commits must return within that time, after at most so many commands. */
 static void hurry(struct sim_world *world, unsigned seconds, unsigned commands)
@@ -40,7 +26,8 @@ static void hurry(struct sim_world *world, unsigned seconds, unsigned commands)
         if (commands-- == 0)
             sim_violation(world, "I17: needless advice: verb %u of %u", advice.verb,
                           advice.instance);
-        obey(world, n, &advice);
+        if (!sim_wait_reply(world, sim_obey(world, n, &advice), 10 * SIM_S))
+            sim_violation(world, "I17: the recommended command is refused");
     }
     for (unsigned i = 1; i < world->family->count; i++)
         world->family->member[i].start_us = 0;
@@ -126,6 +113,33 @@ static void next_primary_is_blocked(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 4000) == other, "the other replica is elected");
 }
 
+static void drain_avoids_a_blocked_port(struct sim_world *world, unsigned variant)
+{
+    world->family->member[2 + variant % 2].blocked = true;
+    pass(world, 10000);
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    pass(world, 4000);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == 3 - variant % 2,
+           "the other replica takes over");
+}
+
+static void other_replica_is_drained(struct sim_world *world, unsigned variant)
+{
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, (uint8_t)(1 + variant % 2));
+    (void)serves_after(world, 10000);
+    world->family->member[3 - variant % 2].cut = true;
+    hurry(world, 40, 1);
+    expect(world, member(world, 2)->wanted && member(world, 3)->wanted, "no replica is given up");
+}
+
+/* The primary's node wins the tiebreak, and then releases the commits itself. */
+static void one_of_two_nodes_fails(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    sim_power_off(world, 1);
+    hurry(world, 20, 0);
+}
+
 #define THREE .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true
 
 const struct sim_story sim_advice_stories[] = {
@@ -136,5 +150,10 @@ const struct sim_story sim_advice_stories[] = {
     {"advice when the other replica is offline", other_replica_is_offline, {THREE}},
     {"the primary stays off after a cold start", primary_stays_off_after_a_cold_start, {THREE}},
     {"the next primary's port is blocked", next_primary_is_blocked, {THREE}},
+    {"a drain avoids a blocked port", drain_avoids_a_blocked_port, {THREE}},
+    {"advice when the other replica is drained", other_replica_is_drained, {THREE}},
+    {"advice during a tiebreak",
+     one_of_two_nodes_fails,
+     {.nodes = 2, .members = 2, .preferred = 1, .witness_host = true}},
     {0},
 };

@@ -149,6 +149,7 @@ static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
     struct run *run = world->user;
     if (world->calm)
         return;
+    world->family->faults += !end;
     if (index == SIM_STRIKE) {
         sim_family_strike(world, end, run->late);
         return;
@@ -247,6 +248,7 @@ static struct run *begin(struct sim_world *world, const struct sim_replicated_pl
     run.order = hf_core_state(world->node[0].core)->instances[0].copy.order;
     world->family->on_record = on_record;
     world->family->own_network = plan->own_network;
+    world->family->hurry = plan->hurry;
     world->rng.state = plan->delays;
     return &run;
 }

@@ -221,7 +221,7 @@ static bool is_other_spec(uint8_t type)
     return type == HF_CHANGE_CONFIG || type == HF_CHANGE_NODE_ADD || type == HF_CHANGE_NODE_REMOVE;
 }
 
-uint8_t hf_request_foresee(const struct hf_core *core, const struct hf_head *head)
+struct hf_change hf_request_foresee(const struct hf_core *core, const struct hf_head *head)
 {
     struct hf_core *unchanged = (struct hf_core *)core;
     struct hf_change change = hf_change_make(HF_CHANGE_REFUSED, HF_REASON_NONE);
@@ -232,7 +232,7 @@ uint8_t hf_request_foresee(const struct hf_core *core, const struct hf_head *hea
         decide_on_instance(unchanged, head, NULL, &change);
     else if (!hf_patch_answers(&core->state, head, &change))
         decide_on_node(unchanged, head, &change);
-    return change.type;
+    return change;
 }
 
 void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,

@@ -365,6 +365,7 @@ void hf_decision_message(struct hf_core *core, uint8_t node, struct hf_message *
         return;
     }
     HF_ASSERT(core->state.format <= core->config.speaks);
+    core->clock_lead_ms = (int64_t)(core->wall_ms - core->state.wall_ms);
     /* Everybody says of a new regime, and of a new vote, that it is durable, and with it of all
      * that came before. */
     bool vote = core->vote_index == core->state.index;

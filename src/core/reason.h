@@ -415,6 +415,9 @@ struct hf_reason {
     uint64_t number;   /* %d; %s: a set of node slots */
 };
 
+/* The number of a PROMOTED_UNSAFE that needed no `--lose`. */
+#define HF_NO_LOSS_STATED 1u
+
 /* A node that was considered and not taken, and why. */
 #define HF_REJECTIONS_MAX 8u
 

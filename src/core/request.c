@@ -115,9 +115,20 @@ bool hf_request_would_act(const struct hf_core *core, const struct hf_event_requ
     struct hf_head head = head_of(request);
     if (check_now(core, request).code != HF_REASON_NONE)
         return false;
-    uint8_t type = hf_request_foresee(core, &head);
+    uint8_t type = hf_request_foresee(core, &head).type;
     return type == HF_CHANGE_NOTED ? request->force && request->verb == HF_VERB_OFFLINE
                                    : type != HF_CHANGE_REFUSED;
+}
+
+struct hf_reason hf_request_refusal(const struct hf_core *core,
+                                    const struct hf_event_request *request)
+{
+    struct hf_head head = head_of(request);
+    struct hf_reason reason = check_now(core, request);
+    if (reason.code != HF_REASON_NONE)
+        return reason;
+    struct hf_change change = hf_request_foresee(core, &head);
+    return change.type == HF_CHANGE_REFUSED ? change.reason : reason;
 }
 
 void hf_request_event(struct hf_core *core, const struct hf_event_request *request)

@@ -85,6 +85,12 @@ static bool records_alone(const struct hf_core *core)
            hf_nodes_holding(core, core->tiebreak.index);
 }
 
+bool hf_tiebreak_is_pending(const struct hf_core *core)
+{
+    return core->tiebreak.state == HF_TIE_OPEN ||
+           (core->tiebreak.state == HF_TIE_WON && !records_alone(core));
+}
+
 bool hf_group_can_record(const struct hf_core *core)
 {
     return hf_can_be_durable(core) || records_alone(core);

@@ -30,6 +30,8 @@ void hf_tiebreak_grant(struct hf_core *core);
 /* The winner opens a new epoch and the other node does not, so the winner's state is the newer. */
 bool hf_tiebreak_keeps_epoch(const struct hf_core *core);
 bool hf_tiebreak_needs_epoch(const struct hf_core *core);
+/* Whether this node may earn that right within seconds. */
+bool hf_tiebreak_is_pending(const struct hf_core *core);
 
 bool hf_group_can_record(const struct hf_core *core);
 bool hf_group_is_recorded(const struct hf_core *core, uint64_t index);

@@ -21,6 +21,7 @@ GENERATORS = [
     ("placement", ["copies", "--replicated"], PLACEMENT, 2000, 8000),
     ("standby", ["copies", "--standby"], 0, 10000, 15000),
     ("pair", ["copies", "--pair"], 0, 10000, 6000),
+    ("hurried", ["copies", "--hurried"], 0, 5000, 8000),
     ("operation", ["copies", "--operations"], 0, 2000, 8000),
     ("module", ["modules"], 0, 3000, 3000),
 ]
@@ -65,6 +66,7 @@ def jobs(full: bool) -> Iterator[Job]:
     yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
     yield job("fixed-replicated-seeds", "copies", "--replicated", "--seeds", 1000)
+    yield job("fixed-hurried-seeds", "copies", "--hurried", "--seeds", 1000)
     yield job("operations", "copies", "--operations")
     yield job("restores", "copies", "--restores")
     yield job("replicated-stories", "copies", "--replicated", "--stories")

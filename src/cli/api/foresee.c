@@ -151,6 +151,19 @@ static json_t *refuse_unserved(const struct sight *sight, const json_t *instance
                              hf_json_text(instance, "phase"), hf_json_text(reason, "text"));
 }
 
+static bool is_unreachable(const struct sight *sight, const char *member)
+{
+    size_t k = 0;
+    const json_t *warning = NULL;
+    json_array_foreach(json_object_get(sight->status, "warnings"), k, warning)
+    {
+        if (hf_warning_is(warning, HF_WARNING_REPLICA_UNREACHABLE) &&
+            hf_json_is(warning, "member", member))
+            return true;
+    }
+    return false;
+}
+
 static json_t *refuse_member(const struct sight *sight, const json_t *instance, const char *target)
 {
     const json_t *members = json_object_get(instance, "members");
@@ -162,6 +175,9 @@ static json_t *refuse_member(const struct sight *sight, const json_t *instance, 
         if (hf_json_is(member, "node", target) &&
             hf_json_bool(json_object_get(member, "lag"), "apply_fails"))
             return hf_control_apply_fails(hf_json_text(member, "name"));
+        if (hf_json_is(member, "node", target) &&
+            is_unreachable(sight, hf_json_text(member, "name")))
+            return hf_control_unreachable(hf_json_text(member, "name"));
     }
     return sight->request->force ? NULL : hf_control_refuse_slots(instance, target);
 }

@@ -4,12 +4,14 @@
 #include "base/planted.h"
 #include "core/maintenance.h"
 #include "core/node_set.h"
+#include "core/operation/operation.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 #include "core/request.h"
 
+#define JOIN_MS 3000U     /* a node that has joined has inspected its members by then */
 #define VERDICT_MS 15000U /* the replicas have reported a stalled primary by then */
-#define OVERDUE_MS 20000U /* an election that waits for nodes to boot is over by then */
+#define OVERDUE_MS 20000U /* nodes that boot together have joined and voted by then */
 
 static struct hf_advice advise(enum hf_verb verb, uint16_t i)
 {
@@ -19,6 +21,11 @@ static struct hf_advice advise(enum hf_verb verb, uint16_t i)
 static struct hf_advice no_command(void)
 {
     return advise(HF_VERB_NONE, HF_INSTANCE_NONE);
+}
+
+static struct hf_advice resume(uint8_t node)
+{
+    return (struct hf_advice){.verb = HF_VERB_RESUME, .instance = HF_INSTANCE_NONE, .node = node};
 }
 
 static struct hf_advice wait_for(uint16_t i)
@@ -41,7 +48,51 @@ static bool is_drained(const struct hf_state *state, uint16_t i)
            state->instances[i].owner == HF_NODE_NONE;
 }
 
+/* The absent nodes may never learn of a forced command, so it is the last resort. */
+static bool majority_may_return(const struct hf_assessment *a)
+{
+    const struct hf_state *state = a->state;
+    bool recent = a->evidence.tiebreak;
+    for (uint64_t left = hf_state_voters(state); left; left &= left - 1) {
+        const struct hf_node_state *node = &state->nodes[__builtin_ctzll(left)];
+        recent |= !node->up && a->evidence.wall_ms < node->since_ms + OVERDUE_MS;
+    }
+    return recent && !hf_state_has_majority(state) && !HF_PLANTED(ADVICE_FORCES_AT_ONCE);
+}
+
 /* ---- No primary ---- */
+
+/* A drained or quarantined node on which a stranded instance could run, or HF_NODE_NONE. */
+static uint8_t drained_owner(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    if (one->reason.code == HF_REASON_NODE_DRAINED ||
+        one->reason.code == HF_REASON_NODE_QUARANTINED)
+        return one->owner == HF_NODE_NONE ? one->reason.node : (uint8_t)HF_NODE_NONE;
+    if (one->reason.code != HF_REASON_NO_OWNER_LEFT || one->excluded || one->stamp.refused)
+        return HF_NODE_NONE;
+    for (uint64_t left = hf_spec_possible(&state->spec, &state->spec.instances[i]); left;
+         left &= left - 1) {
+        const struct hf_node_state *node = &state->nodes[__builtin_ctzll(left)];
+        if (node->up && (node->drained || node->quarantined))
+            return (uint8_t)__builtin_ctzll(left);
+    }
+    return HF_NODE_NONE;
+}
+
+struct hf_advice hf_advise_start(const struct hf_assessment *a, uint16_t i)
+{
+    const struct hf_instance_state *one = &a->state->instances[i];
+    bool failed = one->reason.code == HF_REASON_TOO_MANY_FAILOVERS ||
+                  (one->reason.code == HF_REASON_NO_OWNER_LEFT && one->excluded &&
+                   !one->stamp.refused && !hf_member_is_down(a->state, i));
+    bool alone = one->copy.role == HF_COPY_NONE || hf_promotion_candidate(a) == HF_INSTANCE_NONE;
+    if (hf_in_maintenance(a->state, i))
+        return hf_advise_promotion(a);
+    if (drained_owner(a->state, i) != HF_NODE_NONE)
+        return resume(drained_owner(a->state, i));
+    return failed && alone ? advise(HF_VERB_ONLINE, i) : no_command();
+}
 
 /* A voter that an administrator has stopped, if starting all of those completes an election. */
 static uint16_t stopped_voter(const struct hf_assessment *a)
@@ -73,16 +124,40 @@ struct hf_advice hf_advise_promotion(const struct hf_assessment *a)
         return advise(HF_VERB_MAINTENANCE_OFF, a->members[0]);
     if (state->instances[a->leader].reason.code == HF_REASON_COPY_IN_DOUBT)
         return advise(HF_VERB_ONLINE, a->leader);
+    if (state->instances[a->leader].copy.role == HF_COPY_PRIMARY &&
+        drained_owner(state, a->leader) != HF_NODE_NONE && state->patch.state != HF_PATCH_RUNNING)
+        return resume(drained_owner(state, a->leader));
     if (i == HF_INSTANCE_NONE)
         return no_command();
     if (is_drained(state, i))
-        return (struct hf_advice){.verb = HF_VERB_RESUME,
-                                  .instance = HF_INSTANCE_NONE,
-                                  .node = hf_member_node(&state->spec.instances[i])};
+        return resume(hf_member_node(&state->spec.instances[i]));
     return advise(i == voter ? HF_VERB_ONLINE : HF_VERB_PROMOTE, i);
 }
 
-/* A voter's crash recovery can take long, and a promotion meanwhile could lose its commits. */
+/* Members start, or fail to, just after a node has joined or has restored the quorum. */
+static bool has_new_node(const struct hf_assessment *a)
+{
+    bool any = false;
+    for (unsigned n = 0; n < a->state->node_end; n++)
+        any |= a->state->nodes[n].up && a->evidence.wall_ms < a->state->nodes[n].since_ms + JOIN_MS;
+    return any;
+}
+
+/* Whether an administrator has stopped the whole instance. */
+static bool is_offline(const struct hf_assessment *a)
+{
+    bool retained = true;
+    for (unsigned k = 1; k < a->count; k++) {
+        const struct hf_instance_state *one = &a->state->instances[a->members[k]];
+        if (one->wanted)
+            return false;
+        retained &= one->copy.role == HF_COPY_KEPT;
+    }
+    return !retained;
+}
+
+/* A voter's crash recovery or relay log can take long, and a promotion meanwhile could lose its
+ * commits. */
 static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
 {
     const struct hf_instance_state *root = &a->state->instances[a->members[0]];
@@ -92,30 +167,54 @@ static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
         const struct hf_instance_state *one = &a->state->instances[a->members[k]];
         if (!hf_stand_votes(one->copy.stand))
             continue;
-        starting |= (unsigned)(a->activity[k] == HF_ACTIVITY_STARTS) << k;
+        bool applies = a->evidence.of[k].runs && a->evidence.of[k].said & HF_SAID_DETACHED &&
+                       a->evidence.of[k].said & HF_SAID_APPLYING;
+        starting |= (unsigned)(a->activity[k] == HF_ACTIVITY_STARTS || applies) << k;
         since_ms = one->phase == HF_ONLINE && one->since_ms > since_ms ? one->since_ms : since_ms;
     }
     bool overdue = !starting && a->evidence.wall_ms >= since_ms + OVERDUE_MS;
-    if (!root->copy.term || root->copy.standby)
+    if (!root->copy.term || root->copy.standby || is_offline(a))
         return no_command();
-    return a->will_elect && !overdue ? wait_for(first_of(a, starting)) : hf_advise_promotion(a);
+    if ((a->will_elect && !overdue) || has_new_node(a) || majority_may_return(a))
+        return wait_for(first_of(a, starting));
+    return hf_advise_promotion(a);
 }
 
 /* ---- Commits wait for replicas ---- */
 
-/* A member that commits could wait for, and that was taken offline before that time. */
-static uint16_t offline_replica(const struct hf_assessment *a, uint64_t before_ms)
+/* A member that had already failed keeps its phase when it is taken offline. */
+static uint64_t stopped_ms(const struct hf_state *state, uint16_t i)
+{
+    uint64_t since_ms = state->instances[i].since_ms;
+    for (uint64_t n = state->history_count; n && state->history_count - n < HF_HISTORY_MAX; n--) {
+        const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
+        if (record->type == HF_CHANGE_WANTED && record->instance == i)
+            return record->wall_ms > since_ms ? record->wall_ms : since_ms;
+    }
+    return since_ms;
+}
+
+/* Starts a member that commits could wait for, and that an administrator stopped before that time.
+ * A patch run resumes its node itself. */
+static struct hf_advice start_substitute(const struct hf_assessment *a, uint64_t before_ms,
+                                         bool intact)
 {
     const struct hf_state *state = a->state;
+    unsigned useful = a->remote ? hf_zones_remote(state, a->leader) : ~0U;
+    struct hf_advice advice = no_command();
     for (unsigned k = 1; hf_copy_is_replicated(state, a->leader) && k < a->count; k++) {
         uint16_t i = a->members[k];
         const struct hf_instance_state *one = &state->instances[i];
-        if (one->copy.role == HF_COPY_FOLLOWS && !one->wanted && one->owner == HF_NODE_NONE &&
-            one->since_ms < before_ms && hf_copy_may_be_awaited(state, i) &&
-            !hf_member_is_down(state, i) && !is_drained(state, i))
-            return i;
+        if (one->copy.role != HF_COPY_FOLLOWS || one->owner != HF_NODE_NONE || !(useful >> k & 1) ||
+            stopped_ms(state, i) >= before_ms || !hf_copy_may_be_awaited(state, i) ||
+            hf_member_is_down(state, i) || (intact && !one->copy.made))
+            continue;
+        if (!one->wanted && !is_drained(state, i))
+            return advise(HF_VERB_ONLINE, i);
+        if (one->wanted && is_drained(state, i) && state->patch.state != HF_PATCH_RUNNING)
+            advice = resume(hf_member_node(&state->spec.instances[i]));
     }
-    return HF_INSTANCE_NONE;
+    return advice;
 }
 
 uint16_t hf_retained_substitute(const struct hf_assessment *a, uint16_t replica)
@@ -135,7 +234,8 @@ static bool was_promoted_with_loss(const struct hf_state *state, uint16_t i)
         const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
         if (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE &&
             record->instance == i)
-            return record->reason.code == HF_REASON_PROMOTED_UNSAFE;
+            return record->reason.code == HF_REASON_PROMOTED_UNSAFE &&
+                   record->reason.number != HF_NO_LOSS_STATED;
     }
     return false;
 }
@@ -143,9 +243,9 @@ static bool was_promoted_with_loss(const struct hf_state *state, uint16_t i)
 /* Without an accepted loss, the retained data may be the only copy of acknowledged commits. */
 static struct hf_advice advise_on_retained(const struct hf_assessment *a, uint16_t retained)
 {
-    uint16_t offline = offline_replica(a, UINT64_MAX);
-    if (offline != HF_INSTANCE_NONE)
-        return advise(HF_VERB_ONLINE, offline);
+    struct hf_advice substitute = start_substitute(a, UINT64_MAX, false);
+    if (substitute.verb != HF_VERB_NONE)
+        return substitute;
     return was_promoted_with_loss(a->state, a->leader) ? advise(HF_VERB_RECOPY, retained)
                                                        : no_command();
 }
@@ -191,10 +291,11 @@ static unsigned awaitable(const struct hf_assessment *a, unsigned set)
 /* A copy can take hours, and starting an intact replica does not disturb it. */
 static struct hf_advice await_repair(const struct hf_assessment *a, unsigned set)
 {
-    uint16_t i = first_of(a, set), offline = offline_replica(a, a->state->instances[i].since_ms);
-    bool faster = offline != HF_INSTANCE_NONE && a->state->instances[offline].copy.made &&
-                  !a->state->instances[i].copy.made && hf_state_has_majority(a->state);
-    return faster ? advise(HF_VERB_ONLINE, offline) : wait_for(i);
+    uint16_t i = first_of(a, set);
+    struct hf_advice substitute = start_substitute(a, a->state->instances[i].since_ms, true);
+    bool faster = substitute.verb != HF_VERB_NONE && !a->state->instances[i].copy.made &&
+                  hf_state_has_majority(a->state);
+    return faster ? substitute : wait_for(i);
 }
 
 static struct hf_advice advise_on_waits(const struct hf_assessment *a)
@@ -218,13 +319,17 @@ static struct hf_advice advise_on_waits(const struct hf_assessment *a)
     if (failed & a->required && retained != HF_INSTANCE_NONE)
         return advise_on_retained(a, retained);
     uint64_t heard_ms = hf_assessed_member(a, replica)->heard_ms;
-    if (may_be_primarys_fault(a, heard_ms))
+    if (may_be_primarys_fault(a, heard_ms) || a->evidence.unrecorded)
         return no_command();
-    /* A replica that was taken offline during this outage is no substitute. */
-    uint16_t offline =
-        offline_replica(a, heard_ms ? heard_ms : state->instances[a->leader].since_ms);
-    return offline != HF_INSTANCE_NONE && hf_state_has_majority(state)
-               ? advise(HF_VERB_ONLINE, offline)
+    if (majority_may_return(a))
+        return wait_for(HF_INSTANCE_NONE);
+    /* A replica that was stopped during this outage is no substitute. */
+    struct hf_advice substitute =
+        start_substitute(a, heard_ms ? heard_ms : state->instances[a->leader].since_ms, false);
+    bool suffices =
+        hf_count_bits(usable) + 1 >= state->spec.instances[a->members[0]].copies.required;
+    return substitute.verb != HF_VERB_NONE && suffices && hf_state_has_majority(state)
+               ? substitute
                : advise(HF_VERB_OFFLINE, replica);
 }
 
@@ -277,5 +382,9 @@ bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *a
                                        .node = advice->node,
                                        .force = !hf_state_has_majority(hf_core_state(core))};
     request.text[0] = advice->verb == HF_VERB_PROMOTE ? '!' : '\0';
+    /* During an operation, the core accepts these only for a node that shuts down. */
+    if ((advice->verb == HF_VERB_ONLINE || advice->verb == HF_VERB_OFFLINE) &&
+        hf_operation_locking(hf_core_state(core), advice->instance))
+        return false;
     return hf_request_would_act(core, &request);
 }

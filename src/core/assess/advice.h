@@ -15,6 +15,8 @@ struct hf_advice {
 struct hf_advice hf_advise(const struct hf_assessment *a);
 /* The step towards another primary, for an administrator who does not want to wait. */
 struct hf_advice hf_advise_promotion(const struct hf_assessment *a);
+/* For an instance or a primary that no node runs. */
+struct hf_advice hf_advise_start(const struct hf_assessment *a, uint16_t i);
 /* For a replica that does not recover: erase and rebuild it, if its data is not needed. */
 struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t replica);
 
@@ -30,6 +32,8 @@ bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *a
 /* candidate.c */
 /* Whether the member is known to have every acknowledged commit, so that it needs no --lose. */
 bool hf_member_is_lossless(const struct hf_state *state, uint16_t member);
+/* Whether its promotion would now skip acknowledged changes, or log that it has lost. */
+bool hf_member_lacks_changes(const struct hf_assessment *a, uint16_t member);
 /* Whether the member is a former primary whose data is unchanged since it lost that role. */
 bool hf_member_is_superseded(const struct hf_state *state, uint16_t member);
 /* Whether the member's data is more complete than the other's, as far as the cluster knows. */

@@ -69,12 +69,27 @@ static const struct hf_instance_state *state_of(const struct hf_assessment *a, u
     return &a->state->instances[a->members[k]];
 }
 
-const struct hf_member_evidence *hf_assessed_member(const struct hf_assessment *a, uint16_t i)
+static unsigned index_of(const struct hf_assessment *a, uint16_t i)
 {
     unsigned k = 0;
     while (k + 1 < a->count && a->members[k] != i)
         k++;
-    return &a->evidence.of[k];
+    return k;
+}
+
+const struct hf_member_evidence *hf_assessed_member(const struct hf_assessment *a, uint16_t i)
+{
+    return &a->evidence.of[index_of(a, i)];
+}
+
+bool hf_is_eligible(const struct hf_assessment *a, uint16_t i)
+{
+    return a->eligible >> index_of(a, i) & 1;
+}
+
+bool hf_is_unreached(const struct hf_assessment *a, uint16_t i)
+{
+    return a->unreached_by[index_of(a, i)] != 0;
 }
 
 uint8_t hf_assessed_as(const struct hf_assessment *a, enum hf_activity activity)
@@ -129,7 +144,7 @@ static uint8_t unreached_by(const struct hf_assessment *a, unsigned k)
 {
     unsigned set = 0;
     if (!a->evidence.of[k].streams || !hf_copy_may_vote(a->state, a->members[k]) ||
-        a->evidence.wall_ms < state_of(a, k)->since_ms + HF_STALL_MS)
+        a->evidence.wall_ms < state_of(a, k)->since_ms + HF_STALL_MS + CONNECT_MS)
         return 0;
     for (unsigned other = 0; other < a->count; other++) {
         const struct hf_member_evidence *its = &a->evidence.of[other];
@@ -146,7 +161,7 @@ static unsigned readiness(const struct hf_assessment *a, unsigned k)
     if (state_of(a, 0)->copy.standby)
         return k != a->lead && own->runs && !(a->evidence.outranked >> k & 1);
     if (state_of(a, k)->copy.stand != HF_STAND_SAFE || !own->runs || own->locked_out ||
-        own->unpromotable)
+        own->unpromotable || own->faulty)
         return 0;
     if (a->evidence.of[a->lead].said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) || own->apply_fails ||
         a->unreached_by[k] & ~(1U << a->lead))
@@ -175,8 +190,9 @@ static void assess_election(struct hf_assessment *a)
     unsigned running = 0, expected = 0;
     for (unsigned k = 0; k < a->count; k++) {
         const struct hf_member_evidence *own = &a->evidence.of[k];
-        running |= (unsigned)own->runs << k;
+        running |= (unsigned)(own->runs && !own->locked_out) << k; /* a vote needs a login */
         a->unreached_by[k] = unreached_by(a, k);
+        a->eligible |= (uint8_t)((unsigned)(readiness(a, k) > 0) << k);
         if (hf_member_can_run(a->state, a->members[k]) && !(own->said & HF_SAID_NO_REPLAY) &&
             !own->unpromotable)
             expected |= 1U << k;
@@ -207,7 +223,7 @@ uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named)
         return HF_INSTANCE_NONE;
     for (unsigned k = 0; k < a->count; k++) {
         uint16_t i = a->members[k];
-        if (a->evidence.of[k].runs && state_of(a, k)->copy.stand == HF_STAND_SAFE &&
+        if (a->eligible >> k & 1 && state_of(a, k)->copy.stand == HF_STAND_SAFE &&
             (named == i || (named == a->members[0] && hf_copy_may_vote(a->state, i))))
             return i;
     }
@@ -271,7 +287,7 @@ static bool is_held(const struct hf_assessment *a, unsigned k)
         k != a->lead && state_of(a, k)->copy.role != HF_COPY_GROUP &&
         hf_copy_wanted(a->state, a->leader) && hf_copy_may_be_awaited(a->state, a->members[k]);
     return (state_of(a, k)->copy.stand == HF_STAND_LEAVING || unheard) &&
-           !hf_state_has_majority(a->state);
+           (!hf_state_has_majority(a->state) || (!unheard && a->evidence.unrecorded));
 }
 
 /* A replica that the primary is about to release does not count. */
@@ -312,7 +328,7 @@ static enum hf_commits commits_by_replicas(const struct hf_assessment *a)
             (own->streams || hf_member_is_down(a->state, a->members[k])))
             possible |= 1U << k;
     }
-    if (attached && hf_rule_is_met(rule, (uint8_t)attached))
+    if (attached && hf_rule_is_met(rule, (uint8_t)attached) && !a->evidence.of[a->lead].old_rule)
         return HF_COMMITS_FLOW;
     return hf_rule_is_met(rule, (uint8_t)possible) ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
 }

@@ -43,6 +43,7 @@ struct hf_assessment {
     bool unanswered;        /* no replica has a verdict, but other nodes cannot connect */
 
     uint8_t unreached_by[HF_MEMBERS_MAX]; /* those that could not connect to it as their primary */
+    uint8_t eligible;                     /* these could become the next primary */
     bool elects;                          /* enough voters run to replace the primary */
     bool will_elect;    /* during a vacancy: enough of them run, or will start without a command */
     uint16_t successor; /* the likely next primary or standby leader, or HF_INSTANCE_NONE */
@@ -56,6 +57,10 @@ struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
 uint8_t hf_assessed_as(const struct hf_assessment *a, enum hf_activity activity);
 /* The evidence about a member of the assessed instance. */
 const struct hf_member_evidence *hf_assessed_member(const struct hf_assessment *a, uint16_t i);
+/* Whether that member could become the next primary. */
+bool hf_is_eligible(const struct hf_assessment *a, uint16_t i);
+/* Whether some member could not replicate from it after its promotion. */
+bool hf_is_unreached(const struct hf_assessment *a, uint16_t i);
 
 /* Whether the primary could be replaced now, without loss. */
 bool hf_can_fail_over(const struct hf_assessment *a);

@@ -9,6 +9,16 @@ bool hf_member_is_lossless(const struct hf_state *state, uint16_t member)
              state->instances[member].stamp.refused);
 }
 
+bool hf_member_lacks_changes(const struct hf_assessment *a, uint16_t member)
+{
+    const struct hf_state *state = a->state;
+    bool serves =
+        state->instances[a->leader].phase == HF_ONLINE && !hf_copy_is_vacant(state, member);
+    uint64_t said = hf_assessed_member(a, member)->said;
+    return !serves &&
+           (said & HF_SAID_NO_REPLAY || (said & HF_SAID_DETACHED && said & HF_SAID_CONFLICT));
+}
+
 /* Log positions are comparable only between members of equal rank. */
 static unsigned rank_of(const struct hf_state *state, uint16_t i)
 {

@@ -6,6 +6,8 @@
 #include "core/replication/decide.h"
 #include "core/request.h"
 
+#define CLOCKS_MS 1000 /* a smaller difference may be the delay of the message */
+
 /* The last report stays in memory when its node leaves, but not when this daemon restarts. */
 static bool was_seen(const struct hf_core *core, uint16_t i)
 {
@@ -30,8 +32,15 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->of[k].seen = was_seen(core, member);
         evidence->of[k].rejoins = copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS &&
                                   !hf_member_keeps_up(core, member);
+        evidence->of[k].old_rule =
+            primary &&
+            core->reports[member].generation == core->state.instances[member].generation &&
+            core->reports[member].copy_order < g.root->order;
         evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
     }
+    if (core->clock_lead_ms > CLOCKS_MS || core->clock_lead_ms < -CLOCKS_MS)
+        evidence->wall_ms -= (uint64_t)core->clock_lead_ms;
+    evidence->tiebreak = hf_tiebreak_is_pending(core);
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
     evidence->unrecorded = g.count > 1 && hf_is_unrecorded(core);
 }

@@ -6,8 +6,9 @@
 
 struct hf_member_evidence {
     /* From the reports that the decisions use. */
-    bool runs;    /* its node reports the server as online */
-    bool seen;    /* its node has done so, and its daemon may only be restarting */
+    bool runs;     /* its node reports the server as online */
+    bool seen;     /* its node has done so, and its daemon may only be restarting */
+    bool old_rule; /* a primary has not reported under the current commit rule */
     bool rejoins; /* it has restarted while synchronized, and a switchover to it is still refused */
     uint64_t said; /* HF_SAID_*, under the current commit rule and primary */
     /* From the statistics and health checks, which the caller adds. */
@@ -16,7 +17,7 @@ struct hf_member_evidence {
     bool blocked, advances; /* its start waits for something; it reports progress */
     bool catches_up;        /* it receives old log, and confirms no commit yet */
     bool unanswered;        /* a replica's new connections to the primary get no answer */
-    bool faulty;            /* a primary cannot serve, because of its own server or disk */
+    bool faulty;            /* it cannot serve, because of its own server or disk */
     bool unpromotable;      /* its data could not start as a primary */
     bool locked_out;        /* its server rejects Holdfast's login */
     bool apply_fails;
@@ -29,13 +30,15 @@ struct hf_member_evidence {
 
 struct hf_evidence {
     struct hf_member_evidence of[HF_MEMBERS_MAX]; /* in the order of hf_copy_members */
-    uint64_t wall_ms;
+    uint64_t wall_ms;                             /* now, by the clock of the decisions */
     uint8_t outranked; /* set of a standby's members that would not lead next */
     bool paused;       /* the leader's node is silent, and its failover delay has not expired */
+    bool tiebreak;     /* this node may be about to earn the right to record decisions alone */
     bool unrecorded;   /* too few nodes can write the cluster state */
 };
 
-/* Sets the fields that come from the core, and leaves the others. i is any member. */
+/* Sets the fields that come from the core, and leaves the others. wall_ms must be this node's time,
+ * which it converts. i is any member. */
 void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence);
 
 #endif

@@ -150,7 +150,9 @@ static bool promote_member(const struct hf_replication *g, const struct hf_case 
     change->flags = is_forced(g, head) ? HF_FLAG_FORCED : 0;
     bool proved = safe && v->state->copy.proof == HF_PROOF_HOLDS && !change->flags;
     enum hf_reason_code code = proved ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNSAFE;
-    return decide(change, HF_COPY_PROMOTE, hf_promotion_reason(g, v->i, code), g->leader);
+    (void)decide(change, HF_COPY_PROMOTE, hf_promotion_reason(g, v->i, code), g->leader);
+    change->reason.number = safe && !proved ? HF_NO_LOSS_STATED : 0;
+    return true;
 }
 
 /* Replaces a primary that appears to be running, without its cooperation and without loss. Under

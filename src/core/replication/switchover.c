@@ -118,9 +118,21 @@ static bool lacks_slots(const struct hf_core *core, uint16_t i, uint8_t node)
            ~said_by(core, hf_copy_member_on(&core->state, i, node));
 }
 
+static bool is_unreached(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    uint16_t members[HF_MEMBERS_MAX], target = hf_copy_member_on(&core->state, i, node);
+    uint64_t said = 0, unreached = 0;
+    for (unsigned k = 1, count = hf_copy_members(&core->state, i, members); k < count; k++) {
+        said |= members[k] == hf_copy_leader(&core->state, i) ? 0 : said_by(core, members[k]);
+        unreached |= members[k] == target ? HF_SAID_CANNOT_REACH(k) : 0;
+    }
+    return said & unreached && !HF_PLANTED(SWITCHOVER_UNREACHED);
+}
+
 /* An asynchronous member becomes the primary only if an administrator names it. A member with
- * paused replay comes last, because its switchover is rolled back unless replay is resumed. Before
- * it comes a member that lacks a failover slot. Only a drain accepts a target against the rules. */
+ * paused replay comes last, because its switchover is rolled back unless replay is resumed. So does
+ * one that a replica cannot connect to. Before them comes a member that lacks a failover slot.
+ * Only a drain accepts a target against the rules. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
@@ -133,7 +145,7 @@ uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
             continue;
         if (hf_placement_conflict(core, i, nodes[k]).code != HF_REASON_NONE)
             ruled_out = ruled_out == HF_NODE_NONE ? nodes[k] : ruled_out;
-        else if (is_paused(core, i, nodes[k]))
+        else if (is_paused(core, i, nodes[k]) || is_unreached(core, i, nodes[k]))
             paused = paused == HF_NODE_NONE ? nodes[k] : paused;
         else if (lacks_slots(core, i, nodes[k]))
             lacking = lacking == HF_NODE_NONE ? nodes[k] : lacking;
@@ -196,6 +208,7 @@ bool hf_decide_switchover(const struct hf_replication *g)
     for (unsigned p = 0;
          p < group.spec->preferred_count && group.spec->preferred[p] != g->lead->owner; p++) {
         if (!is_paused(g->core, g->leader, group.spec->preferred[p]) &&
+            !is_unreached(g->core, g->leader, group.spec->preferred[p]) &&
             hf_switch_over(g, group.spec->preferred[p], HF_REASON_FAILBACK))
             return true;
     }

@@ -6,6 +6,7 @@
  * how the other site is.
  */
 #include "daemon/control/copy_verbs.h"
+#include "core/request.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -183,10 +184,35 @@ static json_t *refuse_unaccepted(struct hf_copy_ask *ask)
     return hf_control_error("not-accepted", ask->text.data, hint);
 }
 
+static void set_text(const struct hf_copy_ask *ask)
+{
+    struct hf_event_request *event = ask->event;
+    (void)snprintf(event->text, sizeof(event->text), "%s",
+                   ask->swaps_sites                                        ? "nothing"
+                   : rejoins_all(ask)                                      ? HF_REJOIN_ALL
+                   : event->verb == HF_VERB_DEMOTE && ask->request->anyway ? "anyway"
+                                                                           : ask->loss.typed);
+}
+
+/* A dry run fails where the command would. */
+static json_t *refusal_of_core(struct hf_copy_ask *ask)
+{
+    if (!ask->input->core || ask->unchanged)
+        return NULL;
+    struct hf_reason reason = hf_request_refusal(ask->input->core, ask->event);
+    if (reason.code == HF_REASON_NONE)
+        return NULL;
+    ask->settles |= reason.code == HF_REASON_NO_REPLICA_READY;
+    return hf_control_refusal(&reason, &ask->state->spec, ask->i);
+}
+
 static json_t *judge(struct hf_copy_ask *ask)
 {
     const struct hf_control_request *request = ask->request;
     json_t *refusal = foresee(ask);
+    set_text(ask);
+    if (!refusal && request->dry_run)
+        refusal = refusal_of_core(ask);
     if (refusal)
         return refusal;
     bool spare = request->verb == HF_CONTROL_RECOPY && !ask->loss.typed[0];
@@ -220,10 +246,5 @@ json_t *hf_copy_verb_judge(const struct hf_status_input *input,
     hf_strbuf_init(&ask.text);
     json_t *answer = judge(&ask);
     hf_strbuf_release(&ask.text);
-    (void)snprintf(event->text, sizeof(event->text), "%s",
-                   ask.swaps_sites                                    ? "nothing"
-                   : rejoins_all(&ask)                                ? HF_REJOIN_ALL
-                   : event->verb == HF_VERB_DEMOTE && request->anyway ? "anyway"
-                                                                      : ask.loss.typed);
     return answer ? with_loss(&ask, answer) : NULL;
 }

@@ -347,6 +347,8 @@ static json_t *switch_to_member(struct hf_copy_ask *ask)
         return hf_ask_refuse(ask, HF_REASON_NO_REPLICA_READY, hf_copy_root(ask->state, ask->i));
     if (!ask->request->force && hf_json_bool(hf_copies_now(ask->input, ask->i), "replay_paused"))
         return hf_control_replay_paused(ask->name);
+    if (!ask->request->force && hf_is_unreached(&ask->assessment, ask->i))
+        return hf_control_unreachable(ask->name);
     json_t *refusal = check_switchover(ask);
     return refusal ? refusal : check_slots(ask);
 }

@@ -36,6 +36,13 @@ static void say_lower_required(const struct of *of, struct hf_strbuf *hint)
 
 static void advise_patience(const struct of *of, struct hf_strbuf *hint)
 {
+    if (of->advice.instance == HF_INSTANCE_NONE) {
+        hf_strbuf_add(hint, hf_failover_is_due(&of->a)
+                                ? "Wait: the instance is about to fail over automatically."
+                                : "Wait: a majority was lost only seconds ago. Start the missing "
+                                  "nodes if they do not return.");
+        return;
+    }
     hf_strbuf_add(hint, "Wait: ");
     hf_remedy_say_progress(of->input, of->advice.instance, hint);
     hf_strbuf_add(hint, ", and commits continue when it has caught up.");
@@ -68,12 +75,17 @@ static void advise_release(const struct of *of, unsigned k, struct hf_strbuf *hi
         hf_strbuf_add(
             hint,
             " The primary might be at fault: check its firewall, access rules and certificate.");
+    else if (hf_state_has_majority(of->state))
+        hf_strbuf_addf(hint,
+                       " To continue without this replica, with less redundancy for new commits, "
+                       "run: holdfast offline %s",
+                       name);
     else
-        hf_strbuf_addf(
-            hint,
-            " To continue without this replica, with less redundancy for new commits, run: "
-            "holdfast offline %s%s",
-            name, hf_state_has_majority(of->state) ? "" : " --force");
+        hf_strbuf_addf(hint,
+                       " You can also continue without this replica, but NEW COMMITS ARE LOST if "
+                       "the absent nodes later start without this one and promote it. To accept "
+                       "that, run: holdfast offline %s --force",
+                       name);
 }
 
 /* A retained member is already offline, so `holdfast offline` does not release the commits. */
@@ -83,6 +95,14 @@ static void advise(const struct of *of, unsigned k, struct hf_strbuf *hint)
     uint16_t retained = hf_retained_substitute(&of->a, of->a.members[k]);
     if (of->advice.waits) {
         advise_patience(of, hint);
+    } else if (hf_operation_locking(of->state, of->a.leader)) {
+        hf_strbuf_add(hint, "Bring the replica back. An operation is in progress and blocks other "
+                            "commands; run: holdfast operation follow");
+    } else if (of->advice.verb == HF_VERB_NONE && of->a.evidence.unrecorded) {
+        hf_strbuf_add(hint, "No command can release the commits, because " HF_REMEDY_UNRECORDED);
+    } else if (of->advice.verb == HF_VERB_RESUME) {
+        hf_strbuf_addf(hint, "To let another replica take its place, run: holdfast resume %s",
+                       hf_name_node(spec, of->advice.node));
     } else if (of->advice.verb == HF_VERB_FAILOVER) {
         hf_strbuf_addf(
             hint, "The primary is at fault. To replace it, run: holdfast promote %s --failover",
@@ -98,8 +118,11 @@ static void advise(const struct of *of, unsigned k, struct hf_strbuf *hint)
     } else if (of->a.required >> k & 1 && retained != HF_INSTANCE_NONE) {
         hf_strbuf_add(hint, "To continue with less redundancy and keep that data, ");
         say_lower_required(of, hint);
-        hf_strbuf_addf(hint, " If the data is not needed, also run: holdfast recopy %s",
-                       spec->instances[retained].name);
+        if (of->advice.verb == HF_VERB_RECOPY)
+            hf_strbuf_addf(hint, " If the data is not needed, also run: holdfast recopy %s",
+                           spec->instances[retained].name);
+        else
+            hf_strbuf_add(hint, " To recover or discard it, see docs/how-to/retained-data.md.");
     } else {
         advise_release(of, k, hint);
     }
@@ -136,8 +159,10 @@ static void warn_waits(const struct of *of, unsigned k)
     (void)about(of, warning, hint.data);
     if (of->advice.verb != HF_VERB_OFFLINE || of->advice.instance == of->a.members[k])
         (void)hf_remedy_set(of->input, warning, of->advice);
-    if (remote && !of->advice.waits && hf_state_has_majority(of->state))
-        hf_zones_advise_wait(of->state, warning, of->a.leader);
+    bool hinted = of->advice.verb == HF_VERB_ONLINE || of->advice.verb == HF_VERB_RESUME ||
+                  of->advice.verb == HF_VERB_MAINTENANCE_OFF || of->advice.verb == HF_VERB_FAILOVER;
+    if (remote && !of->advice.waits && !hinted && hf_state_has_majority(of->state))
+        hf_zones_advise_wait(of->state, warning, of->a.leader, of->advice.verb == HF_VERB_OFFLINE);
 }
 
 static void warn_stalled(const struct of *of)
@@ -194,6 +219,8 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
                     .name = state->spec.instances[hf_group_served(state, primary)].name,
                     .list = list};
     of.advice = hf_advise(&of.a);
+    if (of.advice.verb != HF_VERB_NONE && !hf_remedy_is_accepted(input, of.advice))
+        of.advice.verb = HF_VERB_NONE;
     if (of.a.stall_witness != HF_INSTANCE_NONE)
         warn_stalled(&of);
     if (of.a.unanswered)

@@ -26,9 +26,10 @@ const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t i)
 
 bool hf_copies_are_current(const struct hf_status_input *input, uint16_t i, const json_t *figures)
 {
+    uint64_t arrived_ms = hf_json_uint(figures, "arrived_ms"); /* the sender's clock may differ */
     return hf_status_current(input) &&
            hf_json_uint(figures, "generation") == input->state->instances[i].generation &&
-           hf_json_uint(figures, "at_ms") + STALE_MS > input->wall_ms;
+           (arrived_ms ? arrived_ms : hf_json_uint(figures, "at_ms")) + STALE_MS > input->wall_ms;
 }
 
 const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t i)

@@ -162,9 +162,8 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
             hf_copies_last(input, leader))
             (void)snprintf(ret->typed, sizeof(ret->typed), "rows of %s",
                            hf_copies_tables_at_risk(input, i));
-        /* It has lost or damaged log that it had confirmed. */
-        if (state->instances[leader].phase != HF_ONLINE &&
-            hf_json_uint(hf_copies_now(input, i), "said") & HF_SAID_NO_REPLAY)
+        const struct hf_assessment a = hf_status_assess(input, i);
+        if (hf_member_lacks_changes(&a, i))
             put_in_words(ret);
         return;
     }

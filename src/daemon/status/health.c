@@ -29,6 +29,8 @@ static const struct problem {
 
 static const json_t *note_of(const struct hf_status_input *input, uint8_t node, const char *key)
 {
+    if (!hf_status_current(input)) /* no reports arrive, not even this node's own */
+        return node == input->self ? json_object_get(input->own_health, key) : NULL;
     return json_object_get(json_object_get(hf_status_notes_of(input, node), HF_HEALTH_NOTE), key);
 }
 
@@ -73,8 +75,11 @@ static json_t *problem_of(const struct hf_status_input *input, uint16_t i, bool 
     uint8_t node = input->state->instances[i].owner;
     const char *name = input->state->spec.instances[i].name;
     json_t *note = json_object_get(note_of(input, node, "probe"), name);
+    json_t *disk = json_object_get(note_of(input, node, "disk"), name);
+    if (disk && hf_warning_is(note, HF_WARNING_HEALTH_UNCHECKED))
+        note = NULL;
     *ret_local = !note || hf_health_refuses_clients(input, i);
-    note = note ? note : json_object_get(note_of(input, node, "disk"), name);
+    note = note ? note : disk;
     return note ? json_incref(note) : unanswered_note(input, i);
 }
 
@@ -140,11 +145,11 @@ static void warn_web(json_t *warnings, const char *node)
 void hf_warn_health(const struct hf_status_input *input, json_t *warnings)
 {
     const struct hf_state *state = input->state;
-    if (!hf_status_current(input))
-        return;
-    for (uint16_t i = 0; i < state->instance_end; i++)
-        warn_clients(input, warnings, i);
-    for (uint8_t n = 0; n < HF_NODES_MAX; n++)
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (hf_status_current(input) || hf_status_failsafe_here(input, i))
+            warn_clients(input, warnings, i);
+    }
+    for (uint8_t n = 0; n < HF_NODES_MAX && hf_status_current(input); n++)
         if (json_is_true(note_of(input, n, "web_down")) && !state->nodes[n].drained)
             warn_web(warnings, state->spec.nodes[n].name);
 }

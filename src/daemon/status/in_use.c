@@ -9,6 +9,7 @@
 #include "base/finding_wire.h"
 #include "base/json.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/hint.h"
@@ -121,6 +122,9 @@ static json_t *refuse_member(const struct hf_status_input *input, uint16_t prima
             continue;
         if (hf_json_bool(hf_copies_now(input, members[k]), "apply_fails"))
             return hf_control_apply_fails(name);
+        const struct hf_assessment a = hf_status_assess(input, primary);
+        if (hf_is_unreached(&a, members[k]))
+            return hf_control_unreachable(name);
         return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused")
                    ? hf_control_replay_paused(name)
                    : hf_control_slots_missing(name, hf_copies_missing_slots(input, members[k]));

@@ -3,6 +3,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/other_site.h"
+#include "daemon/status/remedy.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -19,12 +20,20 @@ static json_t *obstacle_json(const struct hf_status_input *input, uint16_t group
     const struct hf_instance_state *now = &state->instances[member];
     bool may_lead =
         hf_copy_is_standby(state, group) && !state->spec.instances[member].copies.delay_ms;
-    if ((now->copy.stand == HF_STAND_SAFE || may_lead) && now->phase == HF_ONLINE)
+    const struct hf_assessment a = hf_status_assess(input, group);
+    bool runs = (now->copy.stand == HF_STAND_SAFE || may_lead) && now->phase == HF_ONLINE;
+    if (runs && (may_lead || hf_is_eligible(&a, member)))
         return json_null();
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     if (hf_copy_is_standby(state, group))
         hf_strbuf_add(&text, may_lead ? "the member is not running" : "the member is delayed");
+    else if (runs && hf_remedy_obstacle(input, member))
+        hf_strbuf_add(&text, hf_remedy_obstacle(input, member));
+    else if (runs)
+        hf_strbuf_add(&text, hf_assessed_member(&a, member)->locked_out
+                                 ? "its server rejects Holdfast's login"
+                                 : "the member is not running");
     else if (now->copy.role == HF_COPY_FOLLOWS)
         hf_copies_say_unsafe(input, member, &text);
     else

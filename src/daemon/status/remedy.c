@@ -51,6 +51,11 @@ bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, c
     return false;
 }
 
+bool hf_remedy_is_accepted(const struct hf_status_input *input, struct hf_advice advice)
+{
+    return !input->core || hf_advice_is_accepted(input->core, &advice);
+}
+
 /* Returns false if there is no command, or if the core would refuse it. */
 static bool write_command(const struct hf_status_input *input, struct hf_advice advice,
                           struct hf_strbuf *out)
@@ -68,7 +73,7 @@ static bool write_command(const struct hf_status_input *input, struct hf_advice 
     };
     const struct hf_spec *spec = &input->state->spec;
     struct hf_loss loss = {0};
-    if (!forms[advice.verb].verb || (input->core && !hf_advice_is_accepted(input->core, &advice)))
+    if (!forms[advice.verb].verb || !hf_remedy_is_accepted(input, advice))
         return false;
     hf_strbuf_addf(out, "holdfast %s %s%s%s", forms[advice.verb].verb,
                    advice.verb == HF_VERB_RESUME ? hf_name_node(spec, advice.node)
@@ -88,7 +93,7 @@ static const char *purpose_of(const struct hf_status_input *input, struct hf_adv
     if (advice.verb == HF_VERB_MAINTENANCE_OFF)
         return "To allow a failover or a promotion";
     if (advice.verb == HF_VERB_RESUME)
-        return "To let the member on a drained or quarantined node start";
+        return "To use a drained or quarantined node again";
     const struct hf_instance_state *one = &input->state->instances[advice.instance];
     if (advice.verb == HF_VERB_ONLINE)
         return one->reason.code == HF_REASON_COPY_IN_DOUBT
@@ -123,9 +128,7 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
             hint,
             "The cluster would refuse a promotion now. For the cause, run it with --dry-run.");
     else if (input->view.unrecorded)
-        hf_strbuf_add(hint,
-                      "No promotion can finish, because too few nodes can write the cluster state. "
-                      "Start more nodes, or check the disk of /var/lib/holdfast on each node.");
+        hf_strbuf_add(hint, "No promotion can finish, because " HF_REMEDY_UNRECORDED);
     else if (hf_remedy_any_has(input, instance, HF_REMEDY_STUCK))
         hf_strbuf_add(
             hint,
@@ -153,8 +156,7 @@ void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t repli
     const struct hf_assessment a = hf_status_assess(input, replica);
     const struct hf_advice advice = hf_advise_rebuild(&a, replica);
     const char *hint = hf_json_text(warning, "hint");
-    if (advice.verb == HF_VERB_RECOPY &&
-        (!input->core || hf_advice_is_accepted(input->core, &advice)))
+    if (advice.verb == HF_VERB_RECOPY && hf_remedy_is_accepted(input, advice))
         (void)json_object_set_new(
             warning, "hint",
             json_sprintf(
@@ -171,22 +173,8 @@ void hf_remedy_attach(const struct hf_status_input *input, uint16_t instance, js
 
 void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instance, json_t *warning)
 {
-    const struct hf_state *state = input->state;
     const struct hf_assessment a = hf_status_assess(input, instance);
-    struct hf_reason cause = hf_status_to_mend(state, instance);
-    bool failed = cause.code == HF_REASON_TOO_MANY_FAILOVERS ||
-                  (cause.code == HF_REASON_NO_OWNER_LEFT && state->instances[instance].excluded);
-    bool alone = state->instances[instance].copy.role == HF_COPY_NONE ||
-                 hf_promotion_candidate(&a) == HF_INSTANCE_NONE;
-    if (hf_in_maintenance(state, instance))
-        hf_remedy_attach(input, instance, warning);
-    else if (cause.code == HF_REASON_NODE_DRAINED || cause.code == HF_REASON_NODE_QUARANTINED)
-        (void)hf_remedy_set(
-            input, warning,
-            (struct hf_advice){HF_VERB_RESUME, HF_INSTANCE_NONE, cause.node, false});
-    else if (failed && alone)
-        (void)hf_remedy_set(input, warning,
-                            (struct hf_advice){HF_VERB_ONLINE, instance, HF_NODE_NONE, false});
+    (void)hf_remedy_set(input, warning, hf_advise_start(&a, instance));
 }
 
 void hf_remedy_say_progress(const struct hf_status_input *input, uint16_t member,
@@ -194,9 +182,9 @@ void hf_remedy_say_progress(const struct hf_status_input *input, uint16_t member
 {
     const struct hf_instance_state *one = &input->state->instances[member];
     const char *progress = hf_copies_start_text(input, member);
-    const char *doing = one->phase == HF_ONLINE ? "catching up"
-                        : one->copy.made        ? "starting"
-                                                : "being rewound or copied";
+    const char *doing = one->copy.made ? "starting" : "being rewound or copied";
+    if (one->phase == HF_ONLINE)
+        doing = hf_copy_is_vacant(input->state, member) ? "applying its relay log" : "catching up";
     hf_strbuf_addf(out, "%s is %s", input->state->spec.instances[member].name, doing);
     if (progress[0])
         hf_strbuf_addf(out, " (%s)", progress);

@@ -11,6 +11,9 @@
 #define HF_REMEDY_FULL "its disk is full"
 #define HF_REMEDY_FULL_BYTES (UINT64_C(1) << 20)
 
+#define HF_REMEDY_UNRECORDED                                                                       \
+    "too few nodes can write the cluster state. Start more nodes, or check the disk of "           \
+    "/var/lib/holdfast on each node."
 #define HF_REMEDY_APPLY                                                                            \
     "Fix the error on the replica (see Apply errors in docs/concepts/replication.md)."
 
@@ -45,5 +48,8 @@ void hf_remedy_say_progress(const struct hf_status_input *input, uint16_t member
 /* Sets the "command" that starts a stranded or failed instance, if no replica can replace it. */
 void hf_remedy_attach_start(const struct hf_status_input *input, uint16_t instance,
                             json_t *warning);
+
+/* Whether the core accepts the advice in a dry run. */
+bool hf_remedy_is_accepted(const struct hf_status_input *input, struct hf_advice advice);
 
 #endif

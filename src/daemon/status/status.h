@@ -86,11 +86,12 @@ struct hf_status_input {
     const struct hf_status_use *uses;        /* of each instance; NULL = not measured */
     const struct hf_status_machine *machine; /* of this node; NULL = not measured */
     const char *timings_refused;             /* by corosync; NULL or "" = none */
-    json_t *const *names;  /* by node: network names it cannot keep; NULL = not looked at */
-    json_t *const *notes;  /* by node: its report (modules/node_report), or NULL */
-    const json_t *figures; /* by instance: replication statistics (modules/replica_stats) */
-    uint64_t stopped;      /* nodes that are drained only because they were stopped in order */
-    uint64_t untargeted;   /* nodes of a version that does not keep recovery.within */
+    json_t *const *names;     /* by node: network names it cannot keep; NULL = not looked at */
+    json_t *const *notes;     /* by node: its report (modules/node_report), or NULL */
+    const json_t *own_health; /* the health section that this node would report, or NULL */
+    const json_t *figures;    /* by instance: replication statistics (modules/replica_stats) */
+    uint64_t stopped;         /* nodes that are drained only because they were stopped in order */
+    uint64_t untargeted;      /* nodes of a version that does not keep recovery.within */
     uint32_t awaits_ms[HF_NODES_MAX]; /* hf_core_awaits_ms */
     const json_t *shipping;           /* hf_shipping_told */
     const struct hf_past *past;       /* NULL = nothing was kept */

@@ -103,7 +103,8 @@ bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t prima
 }
 
 /* A retained member is already offline, and commits would still wait for it. */
-void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_t primary)
+void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_t primary,
+                          bool may_stop)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned remote = remote_candidates(state, primary);
@@ -116,7 +117,7 @@ void hf_zones_advise_wait(const struct hf_state *state, json_t *warning, uint16_
         retained |= remote >> k & 1 && one->copy.role == HF_COPY_KEPT;
         local += !(remote >> k & 1) && members[k] != primary && one->phase == HF_ONLINE &&
                  hf_copy_may_be_awaited(state, members[k]);
-        if (remote >> k & 1 && one->wanted)
+        if (remote >> k & 1 && one->wanted && may_stop)
             hf_strbuf_addf(
                 &commands, "%sholdfast offline %s",
                 commands.length ? "; " : ", or run: ", state->spec.instances[members[k]].name);

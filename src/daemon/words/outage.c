@@ -150,9 +150,9 @@ static void add_commit_wait(const struct hf_state *state, uint64_t n,
     while (missing && ++n < state->history_count) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool replication = record->type == HF_CHANGE_COPY;
-        if (record->type == HF_CHANGE_CONFIG)
-            return; /* copies.required may have been different */
-        if (hf_group_of(state, record->instance) != hf_group_of(state, online->instance))
+        if (record->type == HF_CHANGE_CONFIG) /* it may have lowered replicas.required */
+            missing = 0;
+        else if (hf_group_of(state, record->instance) != hf_group_of(state, online->instance))
             continue;
         if (replication && (record->phase == HF_COPY_VACATE || record->phase == HF_COPY_GIVE_WAY))
             break;

@@ -120,6 +120,14 @@ json_t *hf_control_replay_paused(const char *member)
         "cannot switch over: WAL replay is paused on %s", member);
 }
 
+json_t *hf_control_unreachable(const char *member)
+{
+    return hf_control_errorf("replica-unreachable",
+                             "The primary was not stopped. Run holdfast status to see the error, "
+                             "move the instance to another node, or use --force.",
+                             "cannot switch over: another member cannot connect to %s", member);
+}
+
 json_t *hf_control_apply_fails(const char *member)
 {
     return hf_control_errorf("copy-cut-off",

@@ -41,6 +41,8 @@ def test_next_primary_with_a_blocked_port(world):
     with faults.filtered(world.lab, blocked, "tcp dport 5432 drop"):
         _wait_unreachable(orders, blocked)
         wait_until(lambda: orders.cluster.instance("orders")["next"] != blocked, DEADLINE_S, "the target changes")
+        refused = orders.cluster.attempt(primary, "move", "orders", blocked, "--json")
+        expect("replica-unreachable" in refused.out, f"a switchover to that replica is refused: {refused.out}")
         orders.kill(primary)
         expect(orders.wait_healthy(1, but=primary) != blocked, "the other replica is elected")
     orders.wait_healthy()
@@ -96,6 +98,17 @@ def test_promoted_primary_becomes_read_only(world):
     orders.sql("SELECT pg_reload_conf()")
     wait_until(lambda: _warnings(orders, "commits-blocked"), DEADLINE_S, "status reports the blocked commits")
     expect("default_transaction_read_only" in orders.run("why", "orders"), "why names the cause")
+
+
+def test_dry_run_agrees_with_the_command(world):
+    orders = Replicated(world).begin()
+    primary = orders.wait_healthy()
+    target = orders.cluster.instance("orders")["next"]
+    orders.run("maintenance", "on", "orders")
+    for options in (["--dry-run"], ["--yes"]):
+        refused = orders.cluster.attempt(primary, "promote", f"orders@{target}", "--json", *options)
+        expect("in-maintenance" in refused.out, f"promote {options} is refused: {refused.out}")
+    orders.run("maintenance", "off", "orders")
 
 
 def test_advice_while_the_last_replica_is_copied(world):

@@ -23,6 +23,7 @@
 struct hf_health {
     struct hf_host *host;
     json_t *probe, *disk; /* by instance name: {"code","text"} */
+    json_t *own;          /* refers to both */
     unsigned seconds, web_misses;
     json_t *cached; /* warnings, because load balancers ask many times a second */
     uint64_t cached_ms, cached_index;
@@ -61,8 +62,12 @@ static void record(struct hf_host *host, json_t **problems, const char *name,
     }
     json_t *problem =
         json_pack("{s:s, s:o}", "code", hf_warning_name(code), "text", hf_control_text(text));
-    if (!*problems)
+    if (!*problems) {
+        struct hf_health *health = HF_STATE(host, health);
         *problems = json_object();
+        json_decref(health->own);
+        health->own = json_pack("{s:O*, s:O*}", "probe", health->probe, "disk", health->disk);
+    }
     if (!json_equal(problem, json_object_get(*problems, name)))
         hf_report_changed(host);
     (void)json_object_set_new(*problems, name, problem);
@@ -96,6 +101,12 @@ static void on_report(struct hf_host *host, json_t *report)
                               json_pack("{s:O*, s:O*, s:b}", "probe", health->probe, "disk",
                                         health->disk, "web_down",
                                         health->web_misses == WEB_MISSES));
+}
+
+static void on_describe(struct hf_host *host, struct hf_status_input *input)
+{
+    struct hf_health *health = HF_STATE(host, health);
+    input->own_health = health->own;
 }
 
 static bool web_is_down(void)
@@ -189,6 +200,7 @@ static void on_close(struct hf_host *host)
     if (health->final)
         leave_final_answer(host, health->final);
     json_decref(health->final);
+    json_decref(health->own);
     json_decref(health->probe);
     json_decref(health->disk);
     json_decref(health->cached);
@@ -273,5 +285,6 @@ const struct hf_module hf_health_module = {
     .disconnected = on_disconnected,
     .observe = on_observe,
     .report = on_report,
+    .describe = on_describe,
     .command = on_command,
 };

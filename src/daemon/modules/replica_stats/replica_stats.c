@@ -195,7 +195,8 @@ static bool should_send(const json_t *now, const json_t *received)
 {
     const char *key = NULL;
     json_t *value = NULL;
-    if (json_object_size(now) != json_object_size(received) ||
+    size_t added = json_object_get(received, "arrived_ms") != NULL; /* by on_message */
+    if (json_object_size(now) + added != json_object_size(received) ||
         json_object_get(now, "unanswered_ms"))
         return true;
     json_object_foreach((json_t *)now, key, value)
@@ -353,6 +354,9 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     {
         const json_t *known = json_object_get(stats->received, name);
         bool relayed = json_object_del(one, "hearsay") == 0;
+        (void)json_object_del(one, "arrived_ms");
+        if (!relayed)
+            put(one, "arrived_ms", hf_host_wall_ms(host));
         if (json_is_object(one) &&
             (!relayed || hf_json_uint(one, "at_ms") > hf_json_uint(known, "at_ms")))
             set(&stats->received, name, one);

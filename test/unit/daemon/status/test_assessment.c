@@ -1,5 +1,7 @@
 /* What status derives from the assessment of a replicated instance. */
+#include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
+#include "daemon/status/verdict.h"
 #include "test_members_world.h"
 
 static json_t *notes[HF_NODES_MAX];
@@ -102,6 +104,186 @@ static void a_refused_switchover_names_its_target(void **unused)
     assert_non_null(strstr(text, "the replica of orders on db2"));
 }
 
+static json_t *health_note(const char *check, const char *member, const char *code)
+{
+    return json_pack("{s:{s:{s:s, s:s}}}", check, member, "code", code, "text", "the cause");
+}
+
+static json_t *report_health(uint8_t node, json_t *note)
+{
+    input.notes = notes;
+    return notes[node] = json_pack("{s:o}", HF_HEALTH_NOTE, note);
+}
+
+static void a_rejected_login_does_not_hide_a_full_disk(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_t *note = health_note("probe", "orders@db1", "health-unchecked");
+    json_auto_t *report = report_health(DB1, note);
+    assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_FLOW);
+    json_object_update_new(note, health_note("disk", "orders@db1", "commits-blocked"));
+    assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_STOPPED);
+    notes[DB1] = NULL;
+}
+
+static void no_failover_is_advised_if_every_disk_is_full(void **unused)
+{
+    json_auto_t *reports = json_array();
+    (void)unused;
+    become_healthy();
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++) {
+        const char *name = state->spec.instances[slot(n)].name;
+        json_array_append_new(reports,
+                              report_health(n, health_note("disk", name, "commits-blocked")));
+        const struct hf_assessment a = hf_status_assess(&input, ORDERS);
+        assert_int_equal(hf_advise(&a).verb, n == DB3 ? HF_VERB_NONE : HF_VERB_FAILOVER);
+    }
+    memset(notes, 0, sizeof(notes));
+}
+
+static void a_voter_without_a_login_prevents_the_election(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    json_auto_t *report =
+        report_health(DB2, health_note("probe", "orders@db2", "health-unchecked"));
+    assert_true(json_is_false(json_object_get(orders(), "can_fail_over")));
+    assert_true(why_says("rejects Holdfast's login"));
+    notes[DB2] = NULL;
+}
+
+static void in_failsafe_mode(void *unused, uint16_t i, struct hf_local_view *ret)
+{
+    (void)unused;
+    *ret = (struct hf_local_view){.failsafe = i == slot(DB1)};
+}
+
+static bool is_available(void)
+{
+    (void)orders();
+    hf_warn_health(&input, json_object_get(status, "warnings"));
+    hf_verdict_status(&input, status);
+    const json_t *instance = json_array_get(json_object_get(status, "instances"), 0);
+    return hf_json_bool(json_object_get(instance, "health"), "available");
+}
+
+static void a_node_without_quorum_uses_its_own_checks(void **unused)
+{
+    json_auto_t *note = health_note("disk", "orders@db1", "commits-blocked");
+    (void)unused;
+    become_healthy();
+    input.self = DB1;
+    input.view.condition = HF_CORE_NO_GROUP;
+    input.local = in_failsafe_mode;
+    assert_true(is_available());
+    input.own_health = note;
+    assert_false(is_available());
+}
+
+static void an_election_may_apply_a_long_relay_log(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    input.wall_ms += 600000;
+    assert_non_null(strstr(advice("no-primary", "command"), "holdfast promote"));
+    report_figure(figures, DB2, "said", HF_SAID_DETACHED | HF_SAID_APPLYING);
+    assert_string_equal(advice("no-primary", "command"), "");
+    assert_non_null(strstr(advice("no-primary", "hint"), "orders@db2 is applying its relay log"));
+}
+
+static void a_conflict_is_a_stated_loss(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    report_figure(figures, DB2, "said", HF_SAID_DETACHED | HF_SAID_CONFLICT);
+    assert_string_equal(str(PROMOTE(slot(DB2), .dry_run = false), "code"), "not-accepted");
+}
+
+static void a_switchover_to_an_unreachable_replica_is_refused(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB2, "position", 1);
+    report_figure(figures, DB3, "unreached", 1 << slot(DB2));
+    json_object_set_new(json_object_get(figures, "orders@db2"), "streams", json_true());
+    json_object_set_new(json_object_get(figures, "orders@db3"), "streams", json_true());
+    assert_string_equal(str(PROMOTE(slot(DB2), .dry_run = true), "code"), "replica-unreachable");
+    assert_null(PROMOTE(slot(DB2), .force = true));
+    json_auto_t *refusal = hf_status_refuse_move(&input, ORDERS, DB2);
+    assert_string_equal(str(json_object_get(refusal, "error"), "code"), "replica-unreachable");
+    assert_null(hf_status_refuse_move(&input, ORDERS, DB3));
+}
+
+static void a_slow_clock_does_not_hide_a_report(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    report_figure(figures, DB2, "arrived_ms", (json_int_t)input.wall_ms);
+    json_object_set_new(json_object_get(figures, "orders@db2"), "at_ms",
+                        json_integer((json_int_t)input.wall_ms - 300000));
+    assert_true(hf_status_assess(&input, ORDERS).evidence.of[slot(DB2)].measured);
+    input.wall_ms += 60000;
+    assert_false(hf_status_assess(&input, ORDERS).evidence.of[slot(DB2)].measured);
+}
+
+static void an_outage_that_apply_ends_keeps_its_length(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED, 0);
+    input.wall_ms += 300;
+    enter(DB2, HF_ONLINE);
+    input.wall_ms += 600000;
+    world_remember(state,
+                   &(struct hf_history_record){.type = HF_CHANGE_CONFIG, .wall_ms = input.wall_ms});
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 600300);
+}
+
+static void a_forced_release_states_its_risk(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    for (uint8_t n = DB2; n <= (uint8_t)DB3; n++) {
+        lose(n);
+        state->nodes[n].since_ms = input.wall_ms;
+    }
+    assert_string_equal(advice("commits-wait", "command"), "");
+    input.wall_ms += 30000;
+    assert_non_null(strstr(advice("commits-wait", "command"), "--force"));
+    assert_non_null(strstr(advice("commits-wait", "hint"), "NEW COMMITS ARE LOST"));
+}
+
+static void retained_data_is_given_up_only_after_a_stated_loss(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    lose(DB3);
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNSAFE, 0);
+    struct hf_history_record *promotion =
+        (struct hf_history_record *)hf_copies_newest(state, slot(DB2), HF_COPY_PROMOTE);
+    enter(DB2, HF_ONLINE);
+    decide(DB1, HF_COPY_KEEP, HF_REASON_COPY_FORKED, 0);
+    enter(DB1, HF_OFFLINE);
+    state->instances[slot(DB1)].copy.stand = HF_STAND_OUT;
+    state->instances[slot(DB3)].copy.stand = HF_STAND_NAMED;
+    input.wall_ms += 60000;
+    assert_string_equal(advice("commits-wait", "command"), "holdfast recopy orders@db1 --yes");
+    promotion->reason.number = HF_NO_LOSS_STATED;
+    assert_string_equal(advice("commits-wait", "command"), "");
+    assert_null(strstr(advice("commits-wait", "hint"), "recopy"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +293,17 @@ int main(void)
         TEST(a_failover_needs_an_election),
         TEST(a_service_needs_a_fence),
         TEST(a_refused_switchover_names_its_target),
+        TEST(a_rejected_login_does_not_hide_a_full_disk),
+        TEST(no_failover_is_advised_if_every_disk_is_full),
+        TEST(a_voter_without_a_login_prevents_the_election),
+        TEST(a_node_without_quorum_uses_its_own_checks),
+        TEST(an_election_may_apply_a_long_relay_log),
+        TEST(a_conflict_is_a_stated_loss),
+        TEST(a_switchover_to_an_unreachable_replica_is_refused),
+        TEST(a_slow_clock_does_not_hide_a_report),
+        TEST(an_outage_that_apply_ends_keeps_its_length),
+        TEST(a_forced_release_states_its_risk),
+        TEST(retained_data_is_given_up_only_after_a_stated_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,6 +92,28 @@ static void the_hint_names_every_remote_replica(void **unused)
     assert_null(strstr(advice("commits-wait", "hint"), "holdfast offline"));
 }
 
+static void the_hint_gives_up_no_replica_in_maintenance_mode(void **unused)
+{
+    (void)unused;
+    use_sites("aab", HF_CROSS_SITE_REQUIRED);
+    lose(DB3);
+    state->instances[ORDERS].maintenance = HF_MAINTENANCE_ON;
+    assert_string_equal(advice("commits-wait", "command"), "holdfast maintenance off orders");
+    assert_null(strstr(advice("commits-wait", "hint"), "holdfast offline"));
+}
+
+static void a_local_replica_is_no_substitute(void **unused)
+{
+    (void)unused;
+    use_sites("aab", HF_CROSS_SITE_REQUIRED);
+    leave_rule(DB2);
+    enter(DB2, HF_OFFLINE);
+    state->instances[slot(DB2)].wanted = false;
+    state->instances[slot(DB2)].since_ms = 1;
+    lose(DB3);
+    assert_non_null(strstr(advice("commits-wait", "command"), "holdfast offline orders@db3"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +123,8 @@ int main(void)
         TEST(an_unlabelled_primary_is_reported),
         TEST(the_last_remote_replica_blocks_commits),
         TEST(the_hint_names_every_remote_replica),
+        TEST(the_hint_gives_up_no_replica_in_maintenance_mode),
+        TEST(a_local_replica_is_no_substitute),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
