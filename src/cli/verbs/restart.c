@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/engine.h"
 #include "base/json.h"
+#include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/operation/operation.h"
@@ -149,10 +150,12 @@ static uint32_t plan(const struct restart *restart)
 {
     const json_t *primary = primary_of(restart);
     const json_t *check = json_object_get(primary, "settings_check");
+    const json_t *health = json_object_get(primary, "health");
+    /* Replicas can rejoin a full primary, and need a higher max_connections before it. */
+    bool serves =
+        hf_json_bool(health, "available") || hf_warning_is(health, HF_WARNING_CONNECTIONS_FULL);
     bool primary_first =
-        hf_json_bool(check, "lowers") ||
-        (primary &&
-         (!is_online(primary) || !hf_json_bool(json_object_get(primary, "health"), "available")));
+        hf_json_bool(check, "lowers") || (primary && (!is_online(primary) || !serves));
     uint32_t options = primary_first ? HF_WITH_REPLICAS_LAST : 0;
     if (!primary_first || (hf_json_bool(check, "raises") && hf_json_bool(check, "lowers")))
         options |= HF_WITH_REPLICAS_FIRST;
