@@ -152,7 +152,7 @@ static void review_stranded(struct routes *routes)
         return;
     uint64_t reached = routes->reached | routes->ignored;
     uint64_t objections = hf_bridge_objections(&routes->bridge, routes->unreached, now_ms);
-    if (objections || reached & hf_stranded_nodes(state, partition.ring))
+    if (objections || routes->ignored || reached & hf_stranded_nodes(state, partition.ring))
         (void)hf_message_send(host, &hf_routes_module,
                               json_pack("{s:I, s:I}", "reached", (json_int_t)reached, "objections",
                                         (json_int_t)objections));
