@@ -58,7 +58,7 @@ int main(int argc, char **argv)
                                     .wall_ms = hf_wall_ms(),
                                     .next = next_in_line};
     while (state.node_end < HF_NODES_MAX && state.spec.nodes[state.node_end].name[0])
-        state.nodes[state.node_end++].up = true;
+        state.nodes[state.node_end++] = (struct hf_node_state){.up = true, .watchdog = true};
     while (state.instance_end < HF_INSTANCES_MAX &&
            state.spec.instances[state.instance_end].name[0])
         start(state.instance_end++, input.wall_ms);
