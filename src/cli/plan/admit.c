@@ -101,6 +101,7 @@ static int judge(const struct hf_admit_action *action, const struct hf_admit_pla
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
+    hf_admit_say_moves(action, plans, &out);
     if (hf_admit_is_worse(plans))
         hf_admit_say_worse(action, plans, &out);
     else
@@ -114,6 +115,7 @@ static int foretell(const struct hf_admit_action *action, const struct hf_admit_
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
+    hf_admit_say_moves(action, plans, &out);
     hf_admit_say_verdict("afterwards", plans, &out);
     if (hf_admit_is_worse(plans))
         hf_admit_say_worse(action, plans, &out);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/plan/source.h"
 #include "cli/plan/words.h"
 
 #define LOSSES_TOLD 5u
@@ -147,6 +148,33 @@ static void say_crowds(const struct hf_plan *plan, const struct hf_plan_case *c,
     hf_plan_say_permille(fullest.permille, out);
     hf_strbuf_addf(out, " of the %s capacity of %s\n", hf_plan_resource(fullest.resource),
                    plan->input->nodes[fullest.node].name);
+}
+
+static bool stays_now(const struct hf_plan *before, const char *name)
+{
+    int i = hf_plan_find_instance(before->input, name);
+    return i >= 0 && before->cases[0].place[i] == before->input->instances[i].now;
+}
+
+void hf_admit_say_moves(const struct hf_admit_action *action, const struct hf_admit_plans *plans,
+                        struct hf_strbuf *out)
+{
+    const struct hf_plan_input *input = plans->after->input;
+    unsigned count = 0;
+    for (unsigned i = 0; strcmp(action->verb, "apply") == 0 && i < input->n_instances; i++) {
+        const struct hf_plan_instance *one = &input->instances[i];
+        int8_t to = plans->after->cases[0].place[i];
+        if (one->now < 0 || to < 0 || to == one->now || !stays_now(plans->before, one->name) ||
+            count++ >= INSTANCES_TOLD)
+            continue;
+        hf_strbuf_addf(
+            out, "this change is expected to %s %s from %s to %s, which disconnects its clients\n",
+            hf_plan_is_group(input, i) ? "switch over" : "move", one->name,
+            input->nodes[one->now].name, input->nodes[to].name);
+    }
+    if (count > INSTANCES_TOLD)
+        hf_strbuf_addf(out, "other instances that are expected to move: %u\n",
+                       count - INSTANCES_TOLD);
 }
 
 void hf_admit_say_good(const struct hf_admit_plans *plans, struct hf_strbuf *out)

@@ -13,6 +13,10 @@ void hf_admit_say_action(const struct hf_admit_action *action, struct hf_strbuf 
 void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_admit_plans *plans,
                         struct hf_strbuf *out);
 
+/* One line for each instance that a new configuration would move or switch over. */
+void hf_admit_say_moves(const struct hf_admit_action *action, const struct hf_admit_plans *plans,
+                        struct hf_strbuf *out);
+
 /* Where nothing becomes worse: one line, or nothing. */
 void hf_admit_say_good(const struct hf_admit_plans *plans, struct hf_strbuf *out);
 

@@ -66,6 +66,18 @@ def test_placement_follows_the_primary(world):
         expect(world.cluster.why("orders")["because"]["code"] == "companion-fails", "why names the companion")
 
 
+def test_apply_announces_a_switchover(world):
+    _install(world, "far")
+    far = "  far:\n    engine: {type: service, unit: far.service}\n    owners: {possible: [db1]}\n"
+    orders = Replicated(world, more=far).begin()
+    orders.more += "    apart_from: [orders]\n"
+    world.node("db1").put(orders.yaml(), "/tmp/new.yaml")
+    announced = world.cluster.run("db1", "apply", "/tmp/new.yaml", "--dry-run")
+    world.cluster.apply(orders.yaml(), "db1", "--yes")
+    wait_until(lambda: orders.primary() != "db1", DEADLINE_S, "the rule causes a switchover")
+    expect(f"switch over orders from db1 to {orders.wait_healthy()}" in announced, announced)
+
+
 def test_platform_example_runs(world):
     _install(world, "keyserver", "pgagent")
     text = (REPOSITORY / "examples/bts-replicated.yaml").read_text()
