@@ -74,7 +74,7 @@ struct hf_plan_instance {
     bool assessed;       /* of a replicated instance: the running cluster has named its... */
     int8_t successor;    /* ...next primary, or HF_PLAN_NOWHERE */
     bool unfenced;       /* only an administrator can fence its current owner */
-    bool broken;         /* of a member: it cannot start */
+    bool broken;         /* of a member: it cannot start, or cannot replicate */
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
 

@@ -399,6 +399,23 @@ class Replicated(unittest.TestCase):
         self.assertIn("not-synchronized", str(loss_of_db1(None)["left_out"]))
         self.assertIn("not-fenced", str(loss_of_db1("db2", fenced=False)["left_out"]))
 
+    def test_a_replica_that_cannot_replicate_confirms_no_commit(self):
+        def loss_of_db3(**of_db2):
+            online = {"phase": "online", "wanted": True}
+            members = [{**online, "name": f"orders@db{n}", "owner": f"db{n}", "role": "replica" if n > 1 else "primary",
+                        **(of_db2 if n == 2 else {})} for n in (1, 2, 3)]
+            status = {"nodes": [{"name": f"db{n}", "state": "up"} for n in (1, 2, 3)],
+                      "instances": [{**online, "name": "orders", "owner": "db1", "members": members}]}
+            with tempfile.TemporaryDirectory() as folder:
+                daemon = Daemon(folder, {"export": {"text": self.cluster(32, "")}, "status": status})
+                try:
+                    return loss(plan_json(socket_path=daemon.path)[1], "db3")["left_out"]
+                finally:
+                    daemon.close()
+        self.assertEqual(loss_of_db3(state="streaming"), [])
+        self.assertIn("few-replicas", str(loss_of_db3(state="disconnected")))
+        self.assertIn("few-replicas", str(loss_of_db3(lag={"apply_fails": True})))
+
     def test_replicas_use_capacity(self):
         other = "  app:\n    engine: {type: service, unit: app.service}\n    demand: {cpu: 1, memory: 20GiB}\n"
         self.assertEqual(plan("-", text=self.cluster(32, other))[0], NOT_CARRIED)
