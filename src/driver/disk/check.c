@@ -38,6 +38,7 @@
 #include "driver/process/process.h"
 #include "driver/process/turns.h"
 
+#define FULL_AGAIN_MS 1000u
 #define INTERVAL_DEFAULT_MS 10000u
 #define BLOCK 4096
 #define CHECK_FILE "/.holdfast-check"
@@ -265,6 +266,15 @@ static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn se
     return r == 0 ? send(user, &check->found) : r;
 }
 
+/* While a disk is reported as full, `status` recommends a failover. */
+static uint64_t due_ms(const struct check *check, uint64_t usual_ms)
+{
+    bool full =
+        check->found.status == HF_DRV_DISK_FULL || check->found.status == HF_DRV_DISK_CRAMMED;
+    uint64_t soon_ms = hf_monotonic_ms() + FULL_AGAIN_MS;
+    return full && soon_ms < usual_ms ? soon_ms : usual_ms;
+}
+
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct check check = {.request = request};
@@ -285,7 +295,7 @@ void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn s
     (void)sem_init(&check.written, 0, 0);
     do
         next_ms = hf_turns_next(hf_monotonic_ms(), interval_ms);
-    while (turn(&check, interval_ms, send, user) == 0 && hf_turns_sleep(next_ms));
+    while (turn(&check, interval_ms, send, user) == 0 && hf_turns_sleep(due_ms(&check, next_ms)));
     if (!check.writes)
         return;
     check.writes = false;
