@@ -20,7 +20,7 @@
       "the cluster started and the instance was not running on any node")                          \
     X(NODE_LOST, "node-lost", "%n stopped responding on all networks")                             \
     X(DAEMON_LOST, "daemon-lost",                                                                  \
-      "holdfastd or corosync on %n stopped and did not restart in time")                           \
+      "holdfastd or corosync on %n stopped and did not restart in time, or that node is off")      \
     X(NODE_BACK, "node-back", "%n is a member of the cluster")                                     \
     X(NEW_REGIME, "new-regime", "cluster membership changed (members: %d, coordinator: %n)")       \
     X(REQUESTED_MOVE, "requested-move", "an administrator requested a move to %n")                 \
