@@ -139,11 +139,8 @@ static bool changes_primary(const struct hf_core *core, uint16_t group)
     if (!(failing || hf_copy_is_vacant(state, group)) || hf_in_maintenance(state, group) ||
         !hf_group_can_record(core))
         return false;
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned running = 0;
-    for (unsigned k = 0, count = hf_copy_members(state, group, members); k < count; k++)
-        running |= (unsigned)hf_member_runs(core, members[k]) << k;
-    return hf_rule_is_covered(hf_rule_for_elections(state, group), (uint8_t)running);
+    const struct hf_replication g = hf_replication_of((struct hf_core *)core, group, NULL);
+    return hf_election_is_possible(&g);
 }
 
 uint16_t hf_placement_waits_for(const struct hf_core *core, uint16_t i)
