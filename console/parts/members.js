@@ -37,7 +37,7 @@ export function memberDetail({ role, state, synchronized, lag, progress, synchro
         : [synchronous === false && "asynchronous", promote === false && "never promoted"].filter(Boolean).join(", ");
     const standing = standby_leader ? "standby leader"
         : synchronized ? "synchronized" : configured || "not synchronized";
-    return `${standing} · ${sayLag(lag, state === "streaming")}`;
+    return `${state === "streaming" ? "streaming · " : ""}${standing} · ${sayLag(lag, state === "streaming")}`;
 }
 
 /** Replication to or from the other site; "" if there is none. @param {Instance} instance */
