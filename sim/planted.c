@@ -155,6 +155,7 @@ static const struct directed {
     {HF_PLANT_ADVICE_STOPS_REPAIR, sim_replicated_stories},
     {HF_PLANT_ADVICE_FORCES_AT_ONCE, sim_replicated_stories},
     {HF_PLANT_SWITCHOVER_UNREACHED, sim_replicated_stories},
+    {HF_PLANT_ADVICE_PROMOTES_BUSY, sim_replicated_stories},
     {HF_PLANT_ADVICE_ENDS_ELECTION, sim_replicated_stories},
     {HF_PLANT_UNREACHED_ELECTED, sim_replicated_stories},
     {HF_PLANT_CREATED_UNSURVEYED, sim_replicated_stories},

@@ -140,6 +140,42 @@ static void one_of_two_nodes_fails(struct sim_world *world, unsigned variant)
     hurry(world, 20, 0);
 }
 
+static void replicas_finish_a_long_transaction(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    world->family->member[2].slow_to_detach = world->family->member[3].slow_to_detach = true;
+    sim_power_off(world, 0);
+    for (unsigned second = 0; second < SLOW_START_S; second++) {
+        pass(world, 1000);
+        const struct hf_assessment a = sim_assess(world, 1);
+        if (hf_advise(&a).verb != HF_VERB_NONE)
+            sim_violation(world, "I17: needless advice while the replicas apply their log");
+    }
+    world->family->member[2].slow_to_detach = world->family->member[3].slow_to_detach = false;
+    hurry(world, 10, 0);
+}
+
+static void one_replica_never_detaches(struct sim_world *world, unsigned variant)
+{
+    world->family->member[2 + variant % 2].slow_to_detach = true;
+    sim_power_off(world, 0);
+    pass(world, 25000);
+    const struct hf_assessment a = sim_assess(world, 1);
+    expect(world,
+           hf_advise(&a).verb == HF_VERB_PROMOTE && hf_advise(&a).instance == 3 - variant % 2,
+           "the advice is to promote the other replica");
+    world->family->member[2 + variant % 2].slow_to_detach = false;
+}
+
+static void primary_exits_in_maintenance_mode(struct sim_world *world, unsigned variant)
+{
+    (void)variant;
+    ask(world, HF_VERB_MAINTENANCE_ON, 0, HF_NODE_NONE);
+    sim_engine_exit(world, 0, 1);
+    sim_doubt_members(world);
+    hurry(world, 20, 1);
+}
+
 #define THREE .nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true
 
 const struct sim_story sim_advice_stories[] = {
@@ -155,5 +191,8 @@ const struct sim_story sim_advice_stories[] = {
     {"advice during a tiebreak",
      one_of_two_nodes_fails,
      {.nodes = 2, .members = 2, .preferred = 1, .witness_host = true}},
+    {"advice while the replicas apply a transaction", replicas_finish_a_long_transaction, {THREE}},
+    {"advice when a replica never detaches", one_replica_never_detaches, {THREE}},
+    {"advice in maintenance mode", primary_exits_in_maintenance_mode, {THREE}},
     {0},
 };

@@ -233,6 +233,7 @@
     X(ADVICE_STOPS_REPAIR, 0, "the advice is to stop the replica that is being rebuilt")           \
     X(ADVICE_FORCES_AT_ONCE, 0, "the advice is to force a command while a majority returns")       \
     X(SWITCHOVER_UNREACHED, 0, "a drain chooses a replica that another one cannot connect to")     \
+    X(ADVICE_PROMOTES_BUSY, 0, "the advice is to promote a replica that has not detached")         \
     X(ADVICE_ENDS_ELECTION, 0, "the advice is to promote while a voter recovers")                  \
     X(UNREACHED_ELECTED, 0, "an election ignores that a candidate cannot be reached")              \
     X(SITE_BELIEVES_OUTSIDER, 0, "a promoted third cluster stops the primary")                     \

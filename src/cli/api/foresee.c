@@ -151,35 +151,16 @@ static json_t *refuse_unserved(const struct sight *sight, const json_t *instance
                              hf_json_text(instance, "phase"), hf_json_text(reason, "text"));
 }
 
-static bool is_unreachable(const struct sight *sight, const char *member)
-{
-    size_t k = 0;
-    const json_t *warning = NULL;
-    json_array_foreach(json_object_get(sight->status, "warnings"), k, warning)
-    {
-        if (hf_warning_is(warning, HF_WARNING_REPLICA_UNREACHABLE) &&
-            hf_json_is(warning, "member", member))
-            return true;
-    }
-    return false;
-}
-
 static json_t *refuse_member(const struct sight *sight, const json_t *instance, const char *target)
 {
     const json_t *members = json_object_get(instance, "members");
     for (size_t m = 0; m < json_array_size(members) && !sight->request->force; m++) {
         const json_t *member = json_array_get(members, m);
-        if (hf_json_is(member, "node", target) &&
-            hf_json_bool(json_object_get(member, "lag"), "apply_paused"))
-            return hf_control_replay_paused(hf_json_text(member, "name"));
-        if (hf_json_is(member, "node", target) &&
-            hf_json_bool(json_object_get(member, "lag"), "apply_fails"))
-            return hf_control_apply_fails(hf_json_text(member, "name"));
-        if (hf_json_is(member, "node", target) &&
-            is_unreachable(sight, hf_json_text(member, "name")))
-            return hf_control_unreachable(hf_json_text(member, "name"));
+        json_t *error = json_object_get(member, "switchover_error");
+        if (hf_json_is(member, "node", target) && json_is_object(error))
+            return json_pack("{s:b, s:O}", "ok", false, "error", error);
     }
-    return sight->request->force ? NULL : hf_control_refuse_slots(instance, target);
+    return NULL;
 }
 
 static json_t *refuse_drain(const struct sight *sight)

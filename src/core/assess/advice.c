@@ -177,7 +177,12 @@ static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
         return no_command();
     if ((a->will_elect && !overdue) || has_new_node(a) || majority_may_return(a))
         return wait_for(first_of(a, starting));
-    return hf_advise_promotion(a);
+    struct hf_advice advice = hf_advise_promotion(a);
+    if (advice.verb != HF_VERB_PROMOTE || !a->will_elect || HF_PLANTED(ADVICE_PROMOTES_BUSY))
+        return advice;
+    /* A replica detaches only after its current transaction, which its promotion awaits too. */
+    const struct hf_member_evidence *own = hf_assessed_member(a, advice.instance);
+    return own->detaches && !own->faulty && !own->locked_out ? wait_for(advice.instance) : advice;
 }
 
 /* ---- Commits wait for replicas ---- */
@@ -250,7 +255,7 @@ static struct hf_advice advise_on_retained(const struct hf_assessment *a, uint16
                                                        : no_command();
 }
 
-bool hf_primary_is_cut_off(const struct hf_assessment *a)
+static bool is_cut_off(const struct hf_assessment *a)
 {
     for (unsigned k = 0; k < a->count; k++) {
         if (k != a->lead && (a->evidence.of[k].streams || a->evidence.of[k].catches_up))
@@ -271,7 +276,7 @@ static bool may_be_primarys_fault(const struct hf_assessment *a, uint64_t heard_
     }
     if (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED)
         return true;
-    if (!hf_copy_is_replicated(a->state, a->leader) || !hf_primary_is_cut_off(a))
+    if (!hf_copy_is_replicated(a->state, a->leader) || !is_cut_off(a))
         return false;
     return (hf_failover_target(a, a->members[0]) != HF_INSTANCE_NONE &&
             now_ms < heard_ms + VERDICT_MS) ||
@@ -346,6 +351,8 @@ struct hf_advice hf_advise(const struct hf_assessment *a)
         return advise(HF_VERB_FAILOVER, hf_copy_is_replicated(state, a->leader)
                                             ? a->members[0]
                                             : hf_failover_target(a, a->members[0]));
+    if (a->evidence.of[a->lead].faulty && hf_in_maintenance(state, a->leader))
+        return advise(HF_VERB_MAINTENANCE_OFF, a->members[0]);
     struct hf_advice advice = a->blocker == HF_BLOCKER_REPLICAS ? advise_on_waits(a) : no_command();
     return advice.verb != HF_VERB_NONE && hf_in_maintenance(state, a->leader)
                ? advise(HF_VERB_MAINTENANCE_OFF, a->members[0])

@@ -23,8 +23,6 @@ struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t repli
 /* The retained member that commits wait for, or would wait for without this replica; or
  * HF_INSTANCE_NONE. */
 uint16_t hf_retained_substitute(const struct hf_assessment *a, uint16_t replica);
-/* Whether no replica receives the primary's log. */
-bool hf_primary_is_cut_off(const struct hf_assessment *a);
 
 /* Whether the core would accept the advice now, with any loss confirmed. It changes nothing. */
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice);

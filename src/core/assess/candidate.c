@@ -84,12 +84,18 @@ static bool is_better(const struct hf_assessment *a, uint16_t i, uint16_t best)
 {
     const struct hf_state *state = a->state;
     bool ahead = hf_member_is_ahead(a, i, best);
-    bool measured = hf_assessed_member(a, i)->position != 0;
+    const struct hf_member_evidence *own = hf_assessed_member(a, i),
+                                    *its = hf_assessed_member(a, best);
+    bool measured = own->position != 0;
     if (has_failed(state, i) != has_failed(state, best))
         return has_failed(state, best);
+    /* A member that has not detached might be hung. */
+    if (own->runs && its->runs && own->detaches != its->detaches &&
+        rank_of(state, i) == rank_of(state, best))
+        return its->detaches;
     if (ahead || hf_member_is_ahead(a, best, i))
         return ahead;
-    if (measured != (hf_assessed_member(a, best)->position != 0))
+    if (measured != (its->position != 0))
         return measured;
     return hf_copy_may_vote(state, i) && !hf_copy_may_vote(state, best);
 }

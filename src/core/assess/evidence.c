@@ -37,6 +37,8 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
             core->reports[member].generation == core->state.instances[member].generation &&
             core->reports[member].copy_order < g.root->order;
         evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
+        evidence->of[k].detaches = evidence->of[k].runs && hf_copy_is_vacant(&core->state, i) &&
+                                   !(evidence->of[k].said & HF_SAID_DETACHED);
     }
     if (core->clock_lead_ms > CLOCKS_MS || core->clock_lead_ms < -CLOCKS_MS)
         evidence->wall_ms -= (uint64_t)core->clock_lead_ms;

@@ -8,6 +8,7 @@ struct hf_member_evidence {
     /* From the reports that the decisions use. */
     bool runs;     /* its node reports the server as online */
     bool seen;     /* its node has done so, and its daemon may only be restarting */
+    bool detaches; /* it runs during a vacancy, and has not stopped receiving yet */
     bool old_rule; /* a primary has not reported under the current commit rule */
     bool rejoins; /* it has restarted while synchronized, and a switchover to it is still refused */
     uint64_t said; /* HF_SAID_*, under the current commit rule and primary */

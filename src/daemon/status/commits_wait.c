@@ -2,6 +2,7 @@
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
+#include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/status/zones.h"
 #include "daemon/words/group.h"
@@ -65,12 +66,8 @@ static void advise_release(const struct of *of, unsigned k, struct hf_strbuf *hi
                             : "Start more nodes.");
     if (of->a.activity[k] == HF_ACTIVITY_STARTS || of->a.activity[k] == HF_ACTIVITY_CATCHES_UP)
         return;
-    if (hf_primary_is_cut_off(&of->a) && hf_failover_target(&of->a, replica) == replica &&
-        hf_can_fail_over(&of->a))
-        hf_strbuf_addf(
-            hint,
-            " If clients cannot reach the primary either, run `holdfast promote %s --failover`.",
-            name);
+    if (of->advice.verb != HF_VERB_OFFLINE && hf_member_is_down(of->state, replica))
+        return;
     if (of->advice.verb != HF_VERB_OFFLINE)
         hf_strbuf_add(
             hint,
@@ -223,7 +220,7 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
         of.advice.verb = HF_VERB_NONE;
     if (of.a.stall_witness != HF_INSTANCE_NONE)
         warn_stalled(&of);
-    if (of.a.unanswered)
+    if (of.a.unanswered && !hf_health_is_stopped(input, primary))
         warn_unanswered(&of);
     if (of.a.blocker == HF_BLOCKER_FAILSAFE)
         warn_failsafe_waits(&of);

@@ -219,12 +219,12 @@ static void warn_readiness(const struct of *of)
                           "transactions on the replica."
                         : "Check the replica's server log and load.");
     if (own && hf_copies_differ(of->input, of->i, "rules_sum"))
-        (void)about(of,
-                    hf_warning(of->list, HF_WARNING_COPY_RULES_DIFFER,
-                               "the access rules of %s differ from those of %s", of->name,
-                               primary->name),
-                    "A promotion changes who can log in. Run holdfast status to see why the rules "
-                    "are not copied, and make sure that the primary was reloaded.");
+        (void)about(
+            of,
+            hf_warning(of->list, HF_WARNING_COPY_RULES_DIFFER,
+                       "the access rules of %s differ from those of %s", of->name, primary->name),
+            "A promotion changes who can log in. The primary's rules are copied after it has "
+            "reloaded them; a copy-amiss warning reports any error.");
     if (of->now->copy.stand == HF_STAND_SAFE && !hf_is_member(of->state, of->i) &&
         of->now->owner != HF_NODE_NONE && !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
         (void)about(of,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
 #include "daemon/status/verdict.h"
@@ -29,8 +30,9 @@ static const struct problem {
 
 static const json_t *note_of(const struct hf_status_input *input, uint8_t node, const char *key)
 {
-    if (!hf_status_current(input)) /* no reports arrive, not even this node's own */
-        return node == input->self ? json_object_get(input->own_health, key) : NULL;
+    const json_t *own = node == input->self ? json_object_get(input->own_health, key) : NULL;
+    if (own || !hf_status_current(input)) /* no reports arrive then, not even this node's own */
+        return own;
     return json_object_get(json_object_get(hf_status_notes_of(input, node), HF_HEALTH_NOTE), key);
 }
 
@@ -41,6 +43,16 @@ bool hf_health_is_locked_out(const struct hf_status_input *input, uint16_t i)
            hf_warning_is(json_object_get(note_of(input, now->owner, "probe"),
                                          input->state->spec.instances[i].name),
                          HF_WARNING_HEALTH_UNCHECKED);
+}
+
+/* In maintenance mode, the phase stays online while the server is stopped (modules/maintenance). */
+bool hf_health_is_stopped(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    const json_t *report = hf_status_notes_of(input, state->instances[i].owner);
+    const json_t *server =
+        json_object_get(json_object_get(report, "maintenance"), state->spec.instances[i].name);
+    return hf_in_maintenance(state, i) && json_is_false(json_object_get(server, "running"));
 }
 
 bool hf_health_refuses_clients(const struct hf_status_input *input, uint16_t i)
@@ -75,6 +87,11 @@ static json_t *problem_of(const struct hf_status_input *input, uint16_t i, bool 
     uint8_t node = input->state->instances[i].owner;
     const char *name = input->state->spec.instances[i].name;
     json_t *note = json_object_get(note_of(input, node, "probe"), name);
+    if (hf_health_is_stopped(input, i)) {
+        *ret_local = true;
+        return json_pack("{s:s, s:s}", "code", hf_warning_name(HF_WARNING_CONNECTIONS_FAIL), "text",
+                         "the server is not running");
+    }
     json_t *disk = json_object_get(note_of(input, node, "disk"), name);
     if (disk && hf_warning_is(note, HF_WARNING_HEALTH_UNCHECKED))
         note = NULL;
@@ -90,12 +107,18 @@ bool hf_health_is_faulty(const struct hf_status_input *input, uint16_t i)
     return local && hf_code_severity(hf_json_text(note, "code")) == HF_SEVERITY_CRITICAL;
 }
 
-static bool advise_failover(const struct hf_status_input *input, uint16_t i, json_t *warning)
+static void advise(const struct hf_status_input *input, uint16_t i, json_t *warning)
 {
     const struct hf_assessment a = hf_status_assess(input, i);
     const struct hf_advice advice = hf_advise(&a);
-    return i == a.leader && advice.verb == HF_VERB_FAILOVER &&
-           hf_remedy_set(input, warning, advice);
+    bool fails_over = advice.verb == HF_VERB_FAILOVER;
+    if (i == a.leader && (fails_over || advice.verb == HF_VERB_MAINTENANCE_OFF) &&
+        hf_remedy_set(input, warning, advice))
+        (void)json_object_set_new(warning, "hint",
+                                  json_sprintf("%s To %s, run: %s", hf_json_text(warning, "hint"),
+                                               fails_over ? "continue on a replica"
+                                                          : "let Holdfast restart it or fail over",
+                                               hf_json_text(warning, "command")));
 }
 
 static void warn_clients(const struct hf_status_input *input, json_t *warnings, uint16_t i)
@@ -123,11 +146,8 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
                                      problems[p].text, text[0] ? ": " : "", text);
         (void)json_object_update_new(warning, json_pack("{s:s, s:s, s:s}", "instance", name, "node",
                                                         node, "hint", problems[p].hint));
-        if (local && advise_failover(input, i, warning))
-            (void)json_object_set_new(warning, "hint",
-                                      json_sprintf("%s To continue on a replica, run: %s",
-                                                   problems[p].hint,
-                                                   hf_json_text(warning, "command")));
+        if (local)
+            advise(input, i, warning);
     }
 }
 

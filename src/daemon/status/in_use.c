@@ -109,27 +109,36 @@ static json_t *refuse(const struct hf_status_input *input, uint16_t i, uint8_t n
 }
 
 /* Without replay, the switchover would stop the primary, wait, and then be rolled back. */
+json_t *hf_status_refuse_target(const struct hf_status_input *input, uint16_t member)
+{
+    const char *name = input->state->spec.instances[member].name;
+    const struct hf_assessment a = hf_status_assess(input, member);
+    const struct hf_member_evidence *own = hf_assessed_member(&a, member);
+    if (member == a.leader)
+        return NULL;
+    if (own->apply_fails)
+        return hf_control_apply_fails(name);
+    if (hf_is_unreached(&a, member))
+        return hf_control_unreachable(name);
+    if (own->runs && own->faulty)
+        return hf_control_errorf(
+            hf_reason_word(HF_REASON_NO_REPLICA_READY),
+            "The primary was not stopped. Run holdfast status to see the cause.",
+            "cannot switch over: the server or the disk of %s fails its health check", name);
+    return hf_json_bool(hf_copies_now(input, member), "replay_paused")
+               ? hf_control_replay_paused(name)
+               : hf_control_slots_missing(name, hf_copies_missing_slots(input, member));
+}
+
 static json_t *refuse_member(const struct hf_status_input *input, uint16_t primary, uint8_t node)
 {
     const struct hf_state *state = input->state;
-    uint16_t members[HF_MEMBERS_MAX];
     uint8_t target = node != HF_NODE_NONE ? node
                      : input->next        ? input->next(input->local_user, primary)
                                           : hf_status_next(input, primary);
-    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++) {
-        const char *name = state->spec.instances[members[k]].name;
-        if (state->instances[members[k]].owner != target)
-            continue;
-        if (hf_json_bool(hf_copies_now(input, members[k]), "apply_fails"))
-            return hf_control_apply_fails(name);
-        const struct hf_assessment a = hf_status_assess(input, primary);
-        if (hf_is_unreached(&a, members[k]))
-            return hf_control_unreachable(name);
-        return hf_json_bool(hf_copies_now(input, members[k]), "replay_paused")
-                   ? hf_control_replay_paused(name)
-                   : hf_control_slots_missing(name, hf_copies_missing_slots(input, members[k]));
-    }
-    return NULL;
+    uint16_t member = target == HF_NODE_NONE ? (uint16_t)HF_INSTANCE_NONE
+                                             : hf_copy_member_on(state, primary, target);
+    return member == HF_INSTANCE_NONE ? NULL : hf_status_refuse_target(input, member);
 }
 
 json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t instance, uint8_t node)

@@ -1,12 +1,12 @@
 /* members.c - the role, state and progress of each member of a replicated instance. */
 #include "daemon/status/members.h"
 
-#include "core/maintenance.h"
 #include "core/node_set.h"
 #include "core/replication/zones.h"
 #include "daemon/status/commit_rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/remedy.h"
+#include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -46,16 +46,6 @@ static const char *starting_state(const struct hf_copy_state *copy)
     return copy->made || compares ? "starting" : "building";
 }
 
-/* In maintenance mode, the phase stays online while the server is stopped (modules/maintenance). */
-static bool is_stopped_manually(const struct hf_status_input *input, uint16_t member)
-{
-    const struct hf_state *state = input->state;
-    const json_t *report = hf_status_notes_of(input, state->instances[member].owner);
-    const json_t *server =
-        json_object_get(json_object_get(report, "maintenance"), state->spec.instances[member].name);
-    return hf_in_maintenance(state, member) && json_is_false(json_object_get(server, "running"));
-}
-
 static const char *replica_state(const struct hf_status_input *input, uint16_t member)
 {
     uint16_t leader = hf_copy_leader(input->state, member);
@@ -88,9 +78,12 @@ const char *hf_member_state(const struct hf_status_input *input, uint16_t member
         return "failed";
     if (now->phase != HF_ONLINE)
         return starting_state(&now->copy);
-    if (is_stopped_manually(input, member))
+    if (hf_health_is_stopped(input, member))
         return "stopped";
-    return now->copy.role == HF_COPY_PRIMARY ? "running" : replica_state(input, member);
+    if (now->copy.role != HF_COPY_PRIMARY)
+        return replica_state(input, member);
+    const struct hf_assessment a = hf_status_assess(input, member);
+    return hf_assessed_member(&a, member)->seen ? "running" : "unknown";
 }
 
 json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
@@ -113,6 +106,10 @@ json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
         json_boolean(copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS));
     (void)json_object_set_new(json, "standby_leader",
                               json_boolean(hf_is_standby_leader(input->state, member)));
+    json_auto_t *refusal =
+        hf_copy_is_standby(input->state, member) ? NULL : hf_status_refuse_target(input, member);
+    (void)json_object_set(json, "switchover_error",
+                          refusal ? json_object_get(refusal, "error") : json_null());
     (void)json_object_update_new(json, hf_member_role_json(input->state, member));
     return json;
 }

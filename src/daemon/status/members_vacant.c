@@ -89,7 +89,10 @@ static void describe_votes(const struct hf_status_input *input, const struct hf_
             (a->evidence.of[k].said & (HF_SAID_DETACHED | HF_SAID_NO_REPLAY)) == HF_SAID_DETACHED;
         const char *cause = voted ? "" : hf_copies_amiss(input, i);
         hf_strbuf_addf(text, "%s %s (%s%s%s)", listed++ ? "," : "", node_name(state, i),
-                       hf_member_state(input, i), cause[0] ? ": " : "", cause);
+                       voted                        ? "has voted"
+                       : a->evidence.of[k].detaches ? "has not stopped replicating yet"
+                                                    : hf_member_state(input, i),
+                       cause[0] ? ": " : "", cause);
     }
 }
 

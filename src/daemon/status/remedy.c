@@ -184,7 +184,8 @@ void hf_remedy_say_progress(const struct hf_status_input *input, uint16_t member
     const char *progress = hf_copies_start_text(input, member);
     const char *doing = one->copy.made ? "starting" : "being rewound or copied";
     if (one->phase == HF_ONLINE)
-        doing = hf_copy_is_vacant(input->state, member) ? "applying its relay log" : "catching up";
+        doing = hf_copy_is_vacant(input->state, member) ? "applying the log that it has received"
+                                                        : "catching up";
     hf_strbuf_addf(out, "%s is %s", input->state->spec.instances[member].name, doing);
     if (progress[0])
         hf_strbuf_addf(out, " (%s)", progress);

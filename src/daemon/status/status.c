@@ -254,7 +254,7 @@ static const char *tls_word(const struct hf_spec *spec, const struct hf_instance
     return mode == HF_TLS_REQUIRED ? "required" : mode == HF_TLS_ON ? "on" : "off";
 }
 
-static bool is_failing_over(const struct hf_instance_state *now)
+bool hf_status_fails_over(const struct hf_instance_state *now)
 {
     uint16_t cause = now->takeover.cause.code;
     return now->phase != HF_ONLINE && !now->takeover.online_ms &&
@@ -306,7 +306,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     (void)json_object_set_new(json, "maintenance", json_boolean(hf_in_maintenance(state, i)));
     (void)json_object_update_new(
         json, json_pack("{s:s?, s:b}", "tls", tls_word(&state->spec, spec), "failing_over",
-                        hf_group_wanted(state, named) && is_failing_over(now)));
+                        hf_group_wanted(state, named) && hf_status_fails_over(now)));
     (void)json_object_set_new(json, "can_fail_over",
                               can_fail_over_json(input, i, json_object_get(json, "next")));
     add_pending_restart(input, i, json);

@@ -221,6 +221,10 @@ json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t inst
 
 /* The same of a drain: of the first instance of node that could not move. */
 json_t *hf_status_refuse_drain(const struct hf_status_input *input, uint8_t node);
+/* Whether an unplanned change of owner or primary is in progress. */
+bool hf_status_fails_over(const struct hf_instance_state *now);
+/* Why a switchover to that member needs --force, or NULL. */
+json_t *hf_status_refuse_target(const struct hf_status_input *input, uint16_t member);
 
 /* not_served.c: of why instance is not served, what a person is to mend. */
 struct hf_reason hf_status_to_mend(const struct hf_state *state, uint16_t instance);

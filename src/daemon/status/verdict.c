@@ -188,9 +188,12 @@ static json_t *summary(const struct hf_state *state, const struct verdict *verdi
         return json_string(hf_json_text(verdict->cluster.warning, "text"));
     if (verdict->cluster.severity == HF_SEVERITY_OK)
         return json_null();
+    bool fails_over =
+        hf_status_fails_over(&state->instances[hf_group_server(state, verdict->down)]);
     return json_sprintf(verdict->instances[verdict->down].unknown
                             ? "it is not known whether %s is available"
-                            : "%s is unavailable",
+                        : fails_over ? "%s is failing over"
+                                     : "%s is unavailable",
                         state->spec.instances[verdict->down].name);
 }
 

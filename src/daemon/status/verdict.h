@@ -38,5 +38,7 @@ void hf_verdict_status(const struct hf_status_input *input, json_t *status);
 /* Adds the same verdict to the answer to `serving`, and the usable replicas on this node. */
 void hf_verdict_serving(const struct hf_status_input *input, const json_t *warnings,
                         json_t *serving);
+/* Whether the server of an instance in maintenance mode has stopped. */
+bool hf_health_is_stopped(const struct hf_status_input *input, uint16_t i);
 
 #endif

@@ -41,8 +41,9 @@ def test_next_primary_with_a_blocked_port(world):
     with faults.filtered(world.lab, blocked, "tcp dport 5432 drop"):
         _wait_unreachable(orders, blocked)
         wait_until(lambda: orders.cluster.instance("orders")["next"] != blocked, DEADLINE_S, "the target changes")
-        refused = orders.cluster.attempt(primary, "move", "orders", blocked, "--json")
-        expect("replica-unreachable" in refused.out, f"a switchover to that replica is refused: {refused.out}")
+        for options in (["--dry-run"], []):
+            refused = orders.cluster.attempt(primary, "move", "orders", blocked, "--json", *options)
+            expect("replica-unreachable" in refused.out, f"move {options} to that replica is refused: {refused.out}")
         orders.kill(primary)
         expect(orders.wait_healthy(1, but=primary) != blocked, "the other replica is elected")
     orders.wait_healthy()

@@ -192,7 +192,7 @@ static void an_election_may_apply_a_long_relay_log(void **unused)
     assert_non_null(strstr(advice("no-primary", "command"), "holdfast promote"));
     report_figure(figures, DB2, "said", HF_SAID_DETACHED | HF_SAID_APPLYING);
     assert_string_equal(advice("no-primary", "command"), "");
-    assert_non_null(strstr(advice("no-primary", "hint"), "orders@db2 is applying its relay log"));
+    assert_non_null(strstr(advice("no-primary", "hint"), "orders@db2 is applying the log"));
 }
 
 static void a_conflict_is_a_stated_loss(void **unused)
@@ -284,6 +284,33 @@ static void retained_data_is_given_up_only_after_a_stated_loss(void **unused)
     assert_null(strstr(advice("commits-wait", "hint"), "recopy"));
 }
 
+static void a_stopped_primary_in_maintenance_mode_has_a_command(void **unused)
+{
+    json_auto_t *report = json_pack("{s:{s:{s:b}}}", "maintenance", "orders@db1", "running", false);
+    json_auto_t *warnings = json_array();
+    (void)unused;
+    become_healthy();
+    state->instances[ORDERS].maintenance = HF_MAINTENANCE_ON;
+    notes[DB1] = report;
+    input.notes = notes;
+    assert_false(is_available());
+    hf_warn_health(&input, warnings);
+    assert_string_equal(str(by(warnings, "code", "connections-fail"), "command"),
+                        "holdfast maintenance off orders");
+    notes[DB1] = NULL;
+}
+
+static void a_switchover_to_a_full_disk_is_refused(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_auto_t *report = report_health(DB2, health_note("disk", "orders@db2", "commits-blocked"));
+    assert_string_equal(str(json_object_get(member("db2"), "switchover_error"), "code"),
+                        "no-replica-ready");
+    assert_true(json_is_null(json_object_get(member("db3"), "switchover_error")));
+    notes[DB2] = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -299,6 +326,8 @@ int main(void)
         TEST(a_node_without_quorum_uses_its_own_checks),
         TEST(an_election_may_apply_a_long_relay_log),
         TEST(a_conflict_is_a_stated_loss),
+        TEST(a_stopped_primary_in_maintenance_mode_has_a_command),
+        TEST(a_switchover_to_a_full_disk_is_refused),
         TEST(a_switchover_to_an_unreachable_replica_is_refused),
         TEST(a_slow_clock_does_not_hide_a_report),
         TEST(an_outage_that_apply_ends_keeps_its_length),

@@ -275,7 +275,7 @@ static void blocked_commits_have_a_way_out(void **unused)
         (json_int_t)state->instances[slot(DB1)].copy.edition, "at_ms", (json_int_t)input.wall_ms,
         "said", (json_int_t)(HF_SAID_SILENT(2) | HF_SAID_SILENT(3)));
     input.figures = figures;
-    assert_non_null(strstr(advice("commits-wait", "hint"), "promote orders@db2 --failover"));
+    assert_null(strstr(advice("commits-wait", "hint"), "promote orders@db2 --failover"));
     state->instances[slot(DB2)].copy.role = HF_COPY_KEPT;
     assert_non_null(strstr(advice("commits-wait", "hint"), "lower replicas.required"));
     state->instances[slot(DB3)].wanted = false;
