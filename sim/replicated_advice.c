@@ -142,7 +142,6 @@ static void one_of_two_nodes_fails(struct sim_world *world, unsigned variant)
 
 static void replicas_finish_a_long_transaction(struct sim_world *world, unsigned variant)
 {
-    (void)variant;
     world->family->member[2].slow_to_detach = world->family->member[3].slow_to_detach = true;
     sim_power_off(world, 0);
     for (unsigned second = 0; second < SLOW_START_S; second++) {
@@ -150,6 +149,7 @@ static void replicas_finish_a_long_transaction(struct sim_world *world, unsigned
         const struct hf_assessment a = sim_assess(world, 1);
         if (hf_advise(&a).verb != HF_VERB_NONE)
             sim_violation(world, "I17: needless advice while the replicas apply their log");
+        world->family->member[2 + variant % 2].slow_to_detach = second < SLOW_START_S - 10;
     }
     world->family->member[2].slow_to_detach = world->family->member[3].slow_to_detach = false;
     hurry(world, 10, 0);

@@ -167,8 +167,10 @@ static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
         const struct hf_instance_state *one = &a->state->instances[a->members[k]];
         if (!hf_stand_votes(one->copy.stand))
             continue;
-        bool applies = a->evidence.of[k].runs && a->evidence.of[k].said & HF_SAID_DETACHED &&
-                       a->evidence.of[k].said & HF_SAID_APPLYING;
+        const struct hf_member_evidence *own = &a->evidence.of[k];
+        bool applies = own->runs && own->said & HF_SAID_DETACHED && own->said & HF_SAID_APPLYING;
+        /* Replicas finish the same long transaction at about the same time. */
+        applies |= own->detaches && a->evidence.voted_ago_ms < OVERDUE_MS;
         starting |= (unsigned)(a->activity[k] == HF_ACTIVITY_STARTS || applies) << k;
         since_ms = one->phase == HF_ONLINE && one->since_ms > since_ms ? one->since_ms : since_ms;
     }

@@ -23,6 +23,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
 {
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
     uint16_t next_leader = g.root->standby ? hf_standby_successor(&g) : (uint16_t)HF_INSTANCE_NONE;
+    evidence->voted_ago_ms = UINT64_MAX;
     for (unsigned k = 0; k < g.count; k++) {
         uint16_t member = g.members[k];
         evidence->outranked |= (uint8_t)((unsigned)(member != next_leader) << k);
@@ -39,6 +40,9 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
         evidence->of[k].detaches = evidence->of[k].runs && hf_copy_is_vacant(&core->state, i) &&
                                    !(evidence->of[k].said & HF_SAID_DETACHED);
+        uint64_t ago_ms = core->now_ms - core->gave_way[member].reported_ms;
+        if (!primary && evidence->of[k].said & HF_SAID_DETACHED && ago_ms < evidence->voted_ago_ms)
+            evidence->voted_ago_ms = ago_ms;
     }
     if (core->clock_lead_ms > CLOCKS_MS || core->clock_lead_ms < -CLOCKS_MS)
         evidence->wall_ms -= (uint64_t)core->clock_lead_ms;

@@ -31,11 +31,12 @@ struct hf_member_evidence {
 
 struct hf_evidence {
     struct hf_member_evidence of[HF_MEMBERS_MAX]; /* in the order of hf_copy_members */
-    uint64_t wall_ms;                             /* now, by the clock of the decisions */
-    uint8_t outranked; /* set of a standby's members that would not lead next */
-    bool paused;       /* the leader's node is silent, and its failover delay has not expired */
-    bool tiebreak;     /* this node may be about to earn the right to record decisions alone */
-    bool unrecorded;   /* too few nodes can write the cluster state */
+    uint64_t voted_ago_ms; /* since the latest vote of an election; UINT64_MAX = none */
+    uint64_t wall_ms;      /* now, by the clock of the decisions */
+    uint8_t outranked;     /* set of a standby's members that would not lead next */
+    bool paused;           /* the leader's node is silent, and its failover delay has not expired */
+    bool tiebreak;         /* this node may be about to earn the right to record decisions alone */
+    bool unrecorded;       /* too few nodes can write the cluster state */
 };
 
 /* Sets the fields that come from the core, and leaves the others. wall_ms must be this node's time,
