@@ -121,7 +121,8 @@ def test_replicated_retains_manual_promotion(world):
         _boot(world, "db1", "db2", "db3")
         primary = orders.wait_healthy(1, but="db3")
         _expect_retained(orders, "db3")
-    expect("on timeline 2" in _follow_manual(world, "Find where the data diverged", "db3"), "status has the position")
+    unwrapped = " ".join(_follow_manual(world, "Find where the data diverged", "db3").split())
+    expect("on timeline 2" in unwrapped, "status has the position")
     expect(_extract(world, "PostgreSQL", "db3").count("INSERT") == 100, "the rows are intact")
     orders.sql(LATER_ROW)
 
