@@ -23,7 +23,7 @@ def _break(orders, primary, replicas, index):
         _unlogged(orders, node, f"CREATE INDEX {index} ON hf.t (n)")
     orders.admin(primary, f"CREATE INDEX {index} ON hf.t (n)")
     for node in replicas:
-        _warning(orders, primary, "cannot apply", "Duplicate key name", f"recopy orders@{node}")
+        _warning(orders, primary, "cannot apply", "Duplicate key name", f"orders@{node}")
 
 
 def _warning(orders, node, *words):
@@ -96,6 +96,8 @@ def _lasting_errors(orders):
         _warning(orders, primary, "cannot apply", f"orders@{node}")
     _refused(orders, primary, "move", "orders", replicas[1])
     _warning(orders, primary, "copy-apply-lag")
+    for node in replicas:
+        _warning(orders, primary, "cannot apply", f"recopy orders@{node}")
     expect(orders.insert(primary, "late"), "commits continue")
     _refused(orders, primary, "restart", "orders", "--dry-run")
     _refused(orders, primary, "restart", "orders")
