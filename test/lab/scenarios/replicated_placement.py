@@ -69,7 +69,10 @@ def test_placement_follows_the_primary(world):
 def test_apply_announces_a_switchover(world):
     _install(world, "far")
     far = "  far:\n    engine: {type: service, unit: far.service}\n    owners: {possible: [db1]}\n"
-    orders = Replicated(world, more=far).begin()
+    orders = Replicated(world).begin()
+    orders.more = far
+    world.cluster.apply(orders.yaml(), "db1", "--yes")
+    world.cluster.wait_online("far", "db1")
     orders.more += "    apart_from: [orders]\n"
     world.node("db1").put(orders.yaml(), "/tmp/new.yaml")
     announced = world.cluster.run("db1", "apply", "/tmp/new.yaml", "--dry-run")
