@@ -26,6 +26,8 @@ bool sim_has_unnoticed_fault(const struct sim_world *world)
     bool any = false;
     for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
         any |= is_broken(world, i) && !is_noticed(world, i);
+    for (unsigned n = 0; n < world->nodes; n++) /* only the next decision reveals this */
+        any |= world->node[n].journal.busy_until > world->now + HEALTH_US;
     return any;
 }
 

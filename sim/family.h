@@ -231,7 +231,7 @@ void sim_check_discard(struct sim_world *world, uint16_t i, uint16_t primary);
 /* check_assessment.c */
 /* What `status` on that node would conclude. */
 struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n);
-/* Whether a server or its disk has failed so recently that no health check shows it. */
+/* Whether a server or a disk has failed, and no health check shows it yet. */
 bool sim_has_unnoticed_fault(const struct sim_world *world);
 void sim_check_assessment(struct sim_world *world);
 

@@ -153,5 +153,6 @@ void sim_hurried_draw(void *any, uint64_t seed)
     sim_replicated_draw(plan, seed, 0);
     for (unsigned f = 0; f < plan->faults; f++)
         plan->fault[f].lasts *= 1 + seed % DURATION_FACTOR;
+    plan->layout.old_format = false; /* such nodes report too little for the advice */
     plan->survivor = plan->lost_site = plan->cut_off = 0;
 }

@@ -120,6 +120,7 @@ struct hf_gave_way {
     uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
     uint64_t contact_ms;        /* until then the member replicated without its node (failsafe.c) */
     uint64_t reported_ms;       /* its owner's last report arrived then */
+    uint64_t voted_ms;          /* the same for the report that it has detached */
 };
 
 /* What this node has seen of an instance that has another site (other_site.c). */

@@ -90,6 +90,8 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
         core->unclean[i] |= hf_bit(node);
     if (core->state.instances[i].owner != node)
         return;
+    if (report->copy_said & ~core->reports[i].copy_said & HF_SAID_DETACHED)
+        core->gave_way[i].voted_ms = core->now_ms;
     memcpy(&core->reports[i], report, sizeof(*report));
     core->report_node[i] = node;
     core->gave_way[i].reported_ms = core->now_ms;

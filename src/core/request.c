@@ -22,8 +22,6 @@
 #include "core/stage.h"
 #include "core/witness_state.h"
 
-#define RECORD_MS 3000u /* a working disk has stored a decision by then */
-
 static struct hf_waiting *find_waiting(struct hf_core *core, uint64_t id)
 {
     for (unsigned w = 0; w < HF_REQUESTS_MAX; w++) {
@@ -262,7 +260,7 @@ bool hf_is_unrecorded(const struct hf_core *core)
     for (uint64_t n = state->history_count; n && state->history_count - n < HF_HISTORY_MAX; n--) {
         const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
         bool acknowledged = record->type == HF_CHANGE_COPY || record->type == HF_CHANGE_REGIME;
-        if (acknowledged && record->wall_ms + RECORD_MS <= core->wall_ms)
+        if (acknowledged && record->wall_ms + HF_RECORD_MS <= core->wall_ms)
             return hf_can_be_durable(core) && !hf_is_durable(core, record->index);
     }
     return false;

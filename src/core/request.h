@@ -5,6 +5,8 @@
 #include "core/event.h"
 #include "core/message.h"
 
+#define HF_RECORD_MS 3000u /* a working disk has stored a decision by then */
+
 struct hf_core;
 
 struct hf_proposal;

@@ -349,7 +349,10 @@ struct hf_advice hf_advise(const struct hf_assessment *a)
         return hf_copy_is_vacant(state, a->leader) ? advise_on_vacancy(a) : no_command();
     if (hf_failover_is_due(a)) /* a forced failover could hit the successor */
         return wait_for(HF_INSTANCE_NONE);
-    if ((a->stall_agreed || a->evidence.of[a->lead].faulty) && hf_can_fail_over(a))
+    /* Until the replicas have followed a new primary, it would win the election again. */
+    bool is_new = hf_copy_is_replicated(state, a->leader) &&
+                  a->evidence.wall_ms < state->instances[a->leader].since_ms + VERDICT_MS;
+    if ((a->stall_agreed || (a->evidence.of[a->lead].faulty && !is_new)) && hf_can_fail_over(a))
         return advise(HF_VERB_FAILOVER, hf_copy_is_replicated(state, a->leader)
                                             ? a->members[0]
                                             : hf_failover_target(a, a->members[0]));

@@ -19,6 +19,16 @@ static bool was_seen(const struct hf_core *core, uint16_t i)
     return (last->generation == one->generation && runs) || HF_PLANTED(GREEN_WITHOUT_EVIDENCE);
 }
 
+/* History does not have every change of the commit rule. */
+static bool awaits_journal(const struct hf_replication *g)
+{
+    bool leaves = false;
+    for (unsigned k = 0; k < g->count; k++)
+        leaves |= g->core->state.instances[g->members[k]].copy.stand == HF_STAND_LEAVING;
+    return leaves && g->core->wall_ms >= g->core->state.wall_ms + HF_RECORD_MS &&
+           hf_can_be_durable(g->core) && !hf_is_durable(g->core, g->root->order);
+}
+
 void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence)
 {
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
@@ -40,7 +50,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
         evidence->of[k].detaches = evidence->of[k].runs && hf_copy_is_vacant(&core->state, i) &&
                                    !(evidence->of[k].said & HF_SAID_DETACHED);
-        uint64_t ago_ms = core->now_ms - core->gave_way[member].reported_ms;
+        uint64_t ago_ms = core->now_ms - core->gave_way[member].voted_ms;
         if (!primary && evidence->of[k].said & HF_SAID_DETACHED && ago_ms < evidence->voted_ago_ms)
             evidence->voted_ago_ms = ago_ms;
     }
@@ -48,5 +58,5 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         evidence->wall_ms -= (uint64_t)core->clock_lead_ms;
     evidence->tiebreak = hf_tiebreak_is_pending(core);
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
-    evidence->unrecorded = g.count > 1 && hf_is_unrecorded(core);
+    evidence->unrecorded = g.count > 1 && (hf_is_unrecorded(core) || awaits_journal(&g));
 }
