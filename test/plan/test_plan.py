@@ -413,6 +413,7 @@ class Replicated(unittest.TestCase):
                 finally:
                     daemon.close()
         self.assertEqual(loss_of_db3(state="streaming"), [])
+        self.assertEqual(loss_of_db3(state="disconnected", synchronized=True), [])      # only for a moment
         self.assertIn("few-replicas", str(loss_of_db3(state="disconnected")))
         self.assertIn("few-replicas", str(loss_of_db3(lag={"apply_fails": True})))
 

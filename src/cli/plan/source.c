@@ -156,7 +156,8 @@ static void take_members(const json_t *json, struct hf_plan_input *input)
         one->recovery_ms = HF_PLAN_RECOVERY_UNKNOWN;
         one->wanted |= hf_json_is(member, "role", "primary") && hf_json_bool(json, "wanted");
         one->broken = hf_json_is(member, "state", "failed") ||
-                      hf_json_is(member, "state", "disconnected") ||
+                      (hf_json_is(member, "state", "disconnected") &&
+                       !hf_json_bool(member, "synchronized")) ||
                       hf_json_bool(json_object_get(member, "lag"), "apply_fails");
         /* With enough synchronized replicas, another that streams would replace one that leaves. */
         const json_t *copy = json_object_get(member, "copy");
