@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "base/size.h"
-#include "core/operation/operation.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/orders.h"
@@ -121,21 +120,13 @@ static bool restart_explains_mark(const struct hf_status_input *input)
     return false;
 }
 
-/* A restore or an upgrade has stopped the server. */
-static bool is_replaced(const struct hf_state *state, uint16_t i)
-{
-    uint16_t leader = hf_copy_leader(state, i);
-    return hf_operation_locking(state, i) &&
-           (hf_is_held(state, leader) || state->instances[leader].phase != HF_ONLINE);
-}
-
 static void warn_instance(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     const char *name = input->state->spec.instances[i].name;
     const json_t *look = told_of(input, "look", i), *tidy = told_of(input, "tidy", i);
     json_int_t waiting = hf_json_int(look, "waiting_bytes"),
                left = hf_json_int(look, "source_free_bytes");
-    bool expected = (look || tidy) && (awaits_restart(input, i) || is_replaced(input->state, i));
+    bool expected = (look || tidy) && awaits_restart(input, i);
     if (!expected && hf_json_text(look, "fault")[0])
         about(hf_warning(list, HF_WARNING_SHIPPING_FAILS, "%s: log archiving is failing: %s", name,
                          hf_json_text(look, "fault")),
