@@ -111,6 +111,7 @@ struct seen {
     unsigned ends;
     struct hf_driver_reply last;
     unsigned statuses[HF_DRV_FAILED + 1];
+    bool hung_in_reply; /* the loop may reap the worker in the same iteration */
     bool free_in_reply;
     uint64_t cancel_in_reply;
 };
@@ -122,6 +123,7 @@ static void on_reply(void *user, const struct hf_driver_reply *reply)
     seen->ends += !reply->more;
     seen->last = *reply;
     seen->statuses[reply->status]++;
+    seen->hung_in_reply = seen->pool && hf_pool_hangs(seen->pool, reply->id);
     if (seen->cancel_in_reply)
         hf_pool_cancel(seen->pool, seen->cancel_in_reply);
     if (seen->free_in_reply) {
@@ -221,7 +223,7 @@ static void hang_ends_at_its_deadline(void **unused)
     assert_in_range(took_ms, 49, 1000);
     assert_int_equal(seen->last.status, HF_DRV_TIMEOUT);
     assert_int_equal(seen->last.id, 1);
-    assert_true(hf_pool_hangs(seen->pool, 1)); /* nobody has seen its end */
+    assert_true(seen->hung_in_reply); /* nobody has seen its end */
     submit(seen, 2, DO_ANSWER, 5000);
     run_until(seen, &seen->ends, 2);
     assert_int_equal(seen->last.status, HF_DRV_OK);
