@@ -121,6 +121,9 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
         return;
     }
     hf_strbuf_add(hint, hint->length ? " " : "");
+    if (advice.verb == HF_VERB_PROMOTE && !hf_state_has_majority(input->state))
+        hf_strbuf_add(hint, "An absent node might still run a primary; first make sure that it "
+                            "does not. ");
     if (write_command(input, advice, &command))
         hf_strbuf_addf(hint, "%s, run: %s", purpose_of(input, advice), command.data);
     else if (advice.verb != HF_VERB_NONE)

@@ -264,6 +264,18 @@ static void a_forced_release_states_its_risk(void **unused)
     assert_non_null(strstr(advice("commits-wait", "hint"), "NEW COMMITS ARE LOST"));
 }
 
+static void a_forced_promotion_warns_of_a_second_primary(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    lose(DB3);
+    input.wall_ms += 30000;
+    assert_non_null(strstr(advice("no-primary", "command"), "--force"));
+    assert_non_null(strstr(advice("no-primary", "hint"), "might still run a primary"));
+}
+
 static void retained_data_is_given_up_only_after_a_stated_loss(void **unused)
 {
     (void)unused;
@@ -332,6 +344,7 @@ int main(void)
         TEST(a_slow_clock_does_not_hide_a_report),
         TEST(an_outage_that_apply_ends_keeps_its_length),
         TEST(a_forced_release_states_its_risk),
+        TEST(a_forced_promotion_warns_of_a_second_primary),
         TEST(retained_data_is_given_up_only_after_a_stated_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
