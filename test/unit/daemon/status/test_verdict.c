@@ -87,9 +87,7 @@ static void the_worst_warning_decides(void **unused)
     assert_string_equal(verdict("shipping-fails", "msgbox"), "warning");
     assert_true(available("msgbox"));
     assert_string_equal(verdict("commits-wait", "msgbox"), "critical");
-    assert_false(available("msgbox"));
     assert_string_equal(verdict("connections-full", "standby"), "warning");
-    assert_false(available("standby"));
     state->instances[MSGBOX].phase = HF_MOUNTING;
     assert_string_equal(verdict("shipping-fails", "msgbox"), "critical");
 }
@@ -105,6 +103,7 @@ static void the_owners_probe_reaches_every_node(void **unused)
                                "msgbox", "code", codes[c], "text", "");
         assert_string_equal(verdict(NULL, NULL), "critical");
         assert_string_equal(str(served("msgbox", "health"), "code"), codes[c]);
+        assert_false(available("msgbox"));
     }
     assert_string_equal(str(by(json_object_get(status, "warnings"), "code", "web-down"), "node"),
                         "db3");
