@@ -1,4 +1,4 @@
-/* check_assessment.c - compares the assessment of a replicated instance with its clients (I9). */
+/* check_assessment.c - compares the assessment of an instance with its clients (I9). */
 #include "family.h"
 
 #include "core/request.h"
@@ -78,9 +78,9 @@ static void try_advice(const struct hf_core *core, const struct hf_assessment *a
     (void)hf_request_refusal(core, &request);
 }
 
-/* While the primary's node is out of the cluster, the answer may be unknown, and a deposed primary
- * can acknowledge commits until the election has ended. So can a new one whose driver has not
- * reported the promotion. */
+/* While the primary's node is out of the cluster or the state may be old, the answer may be
+ * unknown, and a deposed primary can acknowledge commits until the election has ended. So can a new
+ * one whose driver has not reported the promotion. */
 void sim_check_assessment(struct sim_world *world)
 {
     struct sim_family *family = world->family;
@@ -103,7 +103,7 @@ void sim_check_assessment(struct sim_world *world)
         try_advice(world->node[n].core, &a, (unsigned)(world->now / SIM_S));
     }
     bool denied = a.commits == HF_COMMITS_STOPPED && a.blocker != HF_BLOCKER_NO_PRIMARY;
-    bool heard = a.state && !hf_member_is_down(a.state, a.leader) &&
+    bool heard = a.state && !a.evidence.unheard && !hf_member_is_down(a.state, a.leader) &&
                  a.state->instances[a.leader].phase != HF_RECOVERING;
     bool wrong = committed ? denied || (heard && a.commits != HF_COMMITS_FLOW)
                            : a.commits == HF_COMMITS_FLOW;
@@ -116,4 +116,43 @@ void sim_check_assessment(struct sim_world *world)
         sim_violation(world, "I9: %s finds that commits %s, but they %s (blocker %u)",
                       sim_node_name(world, n), committed ? "have stopped or are unknown" : "flow",
                       committed ? "flow" : "have stopped", a.blocker);
+}
+
+/* What the owner's health checks find. */
+static bool is_faulty(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct sim_real *real = &world->node[n].real[i];
+    return world->node[n].daemon && sim_reachable(world, n) &&
+           (!real->engine || !real->ready || !sim_disk_works(world, n, i) ||
+            !sim_disk_may_write(&world->disk[i], n));
+}
+
+/* An instance on a shared disk must not count as available while its clients cannot commit. */
+void sim_check_shared_assessment(struct sim_world *world)
+{
+    uint8_t n = world->now < world->assessed_us + SIM_S ? HF_NODE_NONE : sim_member(world);
+    if (n == HF_NODE_NONE)
+        return;
+    const struct hf_core *core = world->node[n].core;
+    const struct hf_state *state = hf_core_state(core);
+    bool watched = world->now < world->assessed_us + 2 * SIM_S;
+    world->assessed_us = world->now;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *spec = &state->spec.instances[i];
+        struct sim_disk *disk = &world->disk[i];
+        uint8_t owner = state->instances[i].owner;
+        if (!watched || !spec->name[0] || !spec->disk_count || !spec->address[0] ||
+            sim_is_member(world, i) || owner == HF_NODE_NONE)
+            disk->agreed_us = world->now;
+        if (world->now < disk->agreed_us + SIM_S)
+            continue;
+        struct hf_evidence evidence = {.wall_ms = sim_wall_ms(world, n)};
+        hf_evidence_collect(core, i, &evidence);
+        evidence.of[0].faulty = is_faulty(world, owner, i);
+        if (hf_assess(state, i, &evidence).commits != HF_COMMITS_FLOW)
+            disk->agreed_us = world->now;
+        if (world->now > disk->agreed_us + NOTICE_US)
+            sim_violation(world, "I9: %s finds that %s commits, but its clients cannot",
+                          sim_node_name(world, n), spec->name);
+    }
 }

@@ -116,6 +116,7 @@ static void commit(struct sim_world *world, const struct hf_state *state, uint16
     if (disk->rows < real->rows)
         disk->rows = real->rows;
     disk->acknowledged = real->rows;
+    disk->agreed_us = world->now;
 }
 
 void sim_client(struct sim_world *world)
@@ -135,6 +136,7 @@ void sim_client(struct sim_world *world)
     }
     for (; addresses; addresses &= addresses - 1)
         commit(world, state, (uint16_t)__builtin_ctzll(addresses));
+    sim_check_shared_assessment(world);
     if (world->family)
         sim_family_tick(world);
     sim_heartbeats(world);

@@ -32,7 +32,8 @@ struct sim_disk {
     uint64_t old_stamp, old_nodes;   /* an older copy, and the set of nodes that see it instead */
     uint64_t rows;                   /* length of the log of committed rows */
     uint64_t acknowledged;           /* of these, told to clients */
-    uint64_t refused;                /* writes the array turned down */
+    uint64_t agreed_us; /* a client last committed, or the assessment did not claim that it could */
+    uint64_t refused;   /* writes the array turned down */
 };
 
 enum sim_take { SIM_TAKE_OK, SIM_TAKE_NEWER, SIM_TAKE_FOREIGN };

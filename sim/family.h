@@ -234,6 +234,7 @@ struct hf_assessment sim_assess(const struct sim_world *world, uint8_t n);
 /* Whether a server or a disk has failed, and no health check shows it yet. */
 bool sim_has_unnoticed_fault(const struct sim_world *world);
 void sim_check_assessment(struct sim_world *world);
+void sim_check_shared_assessment(struct sim_world *world);
 
 /* check_rows.c */
 void sim_check_rows(struct sim_world *world);

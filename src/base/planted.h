@@ -229,6 +229,7 @@
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
     X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
     X(SITE_REPLICAS_STAY, 0, "replicas keep a superseded primary in failsafe mode")                \
+    X(STALE_NODE_ASSESSES, 0, "a node with an old state denies that another primary commits")      \
     X(GREEN_WITHOUT_EVIDENCE, 0, "a primary counts as serving although its node has not reported") \
     X(ADVICE_STOPS_REPAIR, 0, "the advice is to stop the replica that is being rebuilt")           \
     X(ADVICE_FORCES_AT_ONCE, 0, "the advice is to force a command while a majority returns")       \

@@ -228,7 +228,7 @@ struct hf_change hf_request_foresee(const struct hf_core *core, const struct hf_
     HF_ASSERT(head->verb != HF_VERB_MOVE && head->verb != HF_VERB_RESTART);
     if (head->verb == HF_VERB_MAINTENANCE_OFF)
         hf_decide_maintenance(unchanged, head, &change);
-    else if (head->verb != HF_VERB_RESUME)
+    else if (head->verb != HF_VERB_RESUME && head->verb != HF_VERB_CONFIRM_FENCED)
         decide_on_instance(unchanged, head, NULL, &change);
     else if (!hf_patch_answers(&core->state, head, &change))
         decide_on_node(unchanged, head, &change);

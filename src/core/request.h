@@ -36,7 +36,7 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
 uint32_t hf_node_flags(const struct hf_node_state *node);
 
 /* A dry run: whether the command would be accepted now, and change something. It works on any
- * member, for the commands that core/assess advises, and for `demote`. */
+ * member, for the commands that core/assess advises, and for `demote` and `confirm-fenced`. */
 bool hf_request_would_act(const struct hf_core *core, const struct hf_event_request *request);
 /* The same dry run. Returns why the command would be refused, or HF_REASON_NONE. */
 struct hf_reason hf_request_refusal(const struct hf_core *core,

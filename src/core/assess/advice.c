@@ -4,6 +4,7 @@
 #include "base/planted.h"
 #include "core/maintenance.h"
 #include "core/node_set.h"
+#include "core/operation/decide.h"
 #include "core/operation/operation.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
@@ -52,7 +53,7 @@ static bool is_drained(const struct hf_state *state, uint16_t i)
 static bool majority_may_return(const struct hf_assessment *a)
 {
     const struct hf_state *state = a->state;
-    bool recent = a->evidence.tiebreak;
+    bool recent = a->evidence.tiebreak || a->evidence.unheard;
     for (uint64_t left = hf_state_voters(state); left; left &= left - 1) {
         const struct hf_node_state *node = &state->nodes[__builtin_ctzll(left)];
         recent |= !node->up && a->evidence.wall_ms < node->since_ms + OVERDUE_MS;
@@ -89,6 +90,8 @@ struct hf_advice hf_advise_start(const struct hf_assessment *a, uint16_t i)
     bool alone = one->copy.role == HF_COPY_NONE || hf_promotion_candidate(a) == HF_INSTANCE_NONE;
     if (hf_in_maintenance(a->state, i))
         return hf_advise_promotion(a);
+    if (majority_may_return(a))
+        return wait_for(HF_INSTANCE_NONE);
     if (drained_owner(a->state, i) != HF_NODE_NONE)
         return resume(drained_owner(a->state, i));
     return failed && alone ? advise(HF_VERB_ONLINE, i) : no_command();
@@ -120,6 +123,8 @@ struct hf_advice hf_advise_promotion(const struct hf_assessment *a)
     uint16_t i = voter != HF_INSTANCE_NONE ? voter : hf_promotion_candidate(a);
     if (a->evidence.unrecorded)
         return no_command();
+    if (majority_may_return(a))
+        return wait_for(HF_INSTANCE_NONE);
     if (hf_in_maintenance(state, a->leader))
         return advise(HF_VERB_MAINTENANCE_OFF, a->members[0]);
     if (state->instances[a->leader].reason.code == HF_REASON_COPY_IN_DOUBT)
@@ -387,16 +392,34 @@ struct hf_advice hf_advise_rebuild(const struct hf_assessment *a, uint16_t repli
     return spared ? no_command() : advise(HF_VERB_RECOPY, replica);
 }
 
+static struct hf_event_request request_of(const struct hf_advice *advice)
+{
+    struct hf_event_request request = {
+        .verb = (uint8_t)advice->verb, .instance = advice->instance, .node = advice->node};
+    request.text[0] = advice->verb == HF_VERB_PROMOTE ? '!' : '\0';
+    return request;
+}
+
+/* During an operation, the core accepts `online` and `offline` only for a node that shuts down. */
+static bool is_locked(const struct hf_core *core, const struct hf_advice *advice)
+{
+    return (advice->verb == HF_VERB_ONLINE || advice->verb == HF_VERB_OFFLINE) &&
+           hf_operation_locking(hf_core_state(core), advice->instance);
+}
+
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice)
 {
-    struct hf_event_request request = {.verb = (uint8_t)advice->verb,
-                                       .instance = advice->instance,
-                                       .node = advice->node,
-                                       .force = !hf_state_has_majority(hf_core_state(core))};
-    request.text[0] = advice->verb == HF_VERB_PROMOTE ? '!' : '\0';
-    /* During an operation, the core accepts these only for a node that shuts down. */
-    if ((advice->verb == HF_VERB_ONLINE || advice->verb == HF_VERB_OFFLINE) &&
-        hf_operation_locking(hf_core_state(core), advice->instance))
-        return false;
-    return hf_request_would_act(core, &request);
+    struct hf_event_request request = request_of(advice);
+    request.force = !hf_state_has_majority(hf_core_state(core));
+    return !is_locked(core, advice) && hf_request_would_act(core, &request);
+}
+
+struct hf_reason hf_advice_refusal(const struct hf_core *core, const struct hf_advice *advice)
+{
+    const struct hf_event_request request = request_of(advice);
+    struct hf_change change = {0};
+    if (is_locked(core, advice) &&
+        hf_operation_refuses(hf_core_state(core), advice->instance, &change))
+        return change.reason;
+    return hf_request_refusal(core, &request);
 }

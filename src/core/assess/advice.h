@@ -26,6 +26,8 @@ uint16_t hf_retained_substitute(const struct hf_assessment *a, uint16_t replica)
 
 /* Whether the core would accept the advice now, with any loss confirmed. It changes nothing. */
 bool hf_advice_is_accepted(const struct hf_core *core, const struct hf_advice *advice);
+/* Why the core would refuse the command now without --force, or HF_REASON_NONE. */
+struct hf_reason hf_advice_refusal(const struct hf_core *core, const struct hf_advice *advice);
 
 /* candidate.c */
 /* Whether the member is known to have every acknowledged commit, so that it needs no --lose. */

@@ -350,7 +350,9 @@ static enum hf_blocker find_blocker(struct hf_assessment *a)
     if (a->required | a->held)
         return HF_BLOCKER_REPLICAS;
     bool stalled = a->stall_witness != HF_INSTANCE_NONE || a->unanswered;
-    return stalled || a->evidence.of[a->lead].faulty ? HF_BLOCKER_PRIMARY : HF_BLOCKER_NONE;
+    if (stalled || a->evidence.of[a->lead].faulty)
+        return HF_BLOCKER_PRIMARY;
+    return a->evidence.of[a->lead].unusable ? HF_BLOCKER_UNUSABLE : HF_BLOCKER_NONE;
 }
 
 struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
@@ -367,7 +369,7 @@ struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
     assess_election(&a);
     a.blocker = find_blocker(&a);
     if (a.blocker != HF_BLOCKER_NONE)
-        a.commits = HF_COMMITS_STOPPED;
+        a.commits = evidence->unheard ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
     else if (!evidence->paused &&
              (evidence->of[a.lead].seen || commits_by_replicas(&a) == HF_COMMITS_FLOW))
         a.commits = HF_COMMITS_FLOW;

@@ -2,7 +2,10 @@
 #include "core/assess/evidence.h"
 
 #include "base/planted.h"
+#include "core/assess/assess.h"
+#include "core/decide.h"
 #include "core/inside.h"
+#include "core/node_set.h"
 #include "core/replication/decide.h"
 #include "core/request.h"
 
@@ -27,6 +30,21 @@ static bool awaits_journal(const struct hf_replication *g)
         leaves |= g->core->state.instances[g->members[k]].copy.stand == HF_STAND_LEAVING;
     return leaves && g->core->wall_ms >= g->core->state.wall_ms + HF_RECORD_MS &&
            hf_can_be_durable(g->core) && !hf_is_durable(g->core, g->root->order);
+}
+
+/* Corosync counts such nodes, so a minority of the daemons can have quorum with an old state. */
+static uint64_t unheard_nodes(const struct hf_replication *g)
+{
+    const struct hf_core *core = g->core;
+    uint64_t nodes = 0;
+    if (hf_state_has_majority(&core->state) || hf_epoch_of_ring(core) ||
+        HF_PLANTED(STALE_NODE_ASSESSES))
+        return 0;
+    for (unsigned k = 0; k < g->count; k++) {
+        const struct hf_instance_spec *spec = &core->state.spec.instances[g->members[k]];
+        nodes |= hf_spec_is_member(spec) ? hf_bit(hf_member_node(spec)) : 0;
+    }
+    return nodes & core->quorum.nodes & ~core->membership.members;
 }
 
 void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evidence *evidence)
@@ -57,6 +75,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
     if (core->clock_lead_ms > CLOCKS_MS || core->clock_lead_ms < -CLOCKS_MS)
         evidence->wall_ms -= (uint64_t)core->clock_lead_ms;
     evidence->tiebreak = hf_tiebreak_is_pending(core);
+    evidence->unheard = unheard_nodes(&g);
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
     evidence->unrecorded = g.count > 1 && (hf_is_unrecorded(core) || awaits_journal(&g));
 }

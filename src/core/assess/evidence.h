@@ -19,8 +19,9 @@ struct hf_member_evidence {
     bool catches_up;        /* it receives old log, and confirms no commit yet */
     bool unanswered;        /* a replica's new connections to the primary get no answer */
     bool faulty;            /* it cannot serve, because of its own server or disk */
-    bool unpromotable;      /* its data could not start as a primary */
-    bool locked_out;        /* its server rejects Holdfast's login */
+    bool unusable;     /* clients cannot use it, although another server might fare no better */
+    bool unpromotable; /* its data could not start as a primary */
+    bool locked_out;   /* its server rejects Holdfast's login */
     bool apply_fails;
     bool port_silent; /* a primary's port has stopped answering another node */
     /* Set of the replicas that it cannot log in to. A primary without an attached replica includes
@@ -37,6 +38,8 @@ struct hf_evidence {
     bool paused;           /* the leader's node is silent, and its failover delay has not expired */
     bool tiebreak;         /* this node may be about to earn the right to record decisions alone */
     bool unrecorded;       /* too few nodes can write the cluster state */
+    uint64_t
+        unheard; /* set of members' nodes that run without a daemon, and may have a newer state */
 };
 
 /* Sets the fields that come from the core, and leaves the others. wall_ms must be this node's time,

@@ -349,6 +349,8 @@ static json_t *switch_to_member(struct hf_copy_ask *ask)
         return hf_control_replay_paused(ask->name);
     if (!ask->request->force && hf_is_unreached(&ask->assessment, ask->i))
         return hf_control_unreachable(ask->name);
+    if (!ask->request->force && hf_assessed_member(&ask->assessment, ask->i)->faulty)
+        return hf_control_unhealthy(ask->name);
     json_t *refusal = check_switchover(ask);
     return refusal ? refusal : check_slots(ask);
 }

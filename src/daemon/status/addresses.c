@@ -7,13 +7,24 @@
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
+static const json_t *note_of(const struct hf_status_input *input, uint16_t instance)
+{
+    const json_t *report = hf_status_notes_of(input, input->state->instances[instance].owner);
+    return json_object_get(json_object_get(report, "addresses"),
+                           input->state->spec.instances[instance].name);
+}
+
+bool hf_address_is_lost(const struct hf_status_input *input, uint16_t instance)
+{
+    return json_is_string(json_object_get(note_of(input, instance), "text"));
+}
+
 void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t instance)
 {
     const struct hf_spec *spec = &input->state->spec;
     const struct hf_instance_spec *own = &spec->instances[instance];
     uint8_t owner = input->state->instances[instance].owner;
-    const json_t *one =
-        json_object_get(json_object_get(hf_status_notes_of(input, owner), "addresses"), own->name);
+    const json_t *one = note_of(input, instance);
     const char *why = json_string_value(json_object_get(one, "text"));
     char hint[HF_ERROR_TEXT_MAX];
     if (!why)

@@ -38,10 +38,10 @@ static void say_lower_required(const struct of *of, struct hf_strbuf *hint)
 static void advise_patience(const struct of *of, struct hf_strbuf *hint)
 {
     if (of->advice.instance == HF_INSTANCE_NONE) {
-        hf_strbuf_add(hint, hf_failover_is_due(&of->a)
-                                ? "Wait: the instance is about to fail over automatically."
-                                : "Wait: a majority was lost only seconds ago. Start the missing "
-                                  "nodes if they do not return.");
+        if (hf_failover_is_due(&of->a))
+            hf_strbuf_add(hint, "Wait: the instance is about to fail over automatically.");
+        else
+            hf_remedy_say_absent(&of->a, hint);
         return;
     }
     hf_strbuf_add(hint, "Wait: ");
@@ -90,7 +90,9 @@ static void advise(const struct of *of, unsigned k, struct hf_strbuf *hint)
 {
     const struct hf_spec *spec = &of->state->spec;
     uint16_t retained = hf_retained_substitute(&of->a, of->a.members[k]);
-    if (of->advice.waits) {
+    if (of->a.evidence.unheard) {
+        hf_remedy_say_absent(&of->a, hint);
+    } else if (of->advice.waits) {
         advise_patience(of, hint);
     } else if (hf_operation_locking(of->state, of->a.leader)) {
         hf_strbuf_add(hint, "Bring the replica back. An operation is in progress and blocks other "
@@ -228,6 +230,7 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
         if ((of.a.required | of.a.held) >> k & 1)
             warn_waits(&of, k);
     }
-    return of.a.blocker == HF_BLOCKER_PRIMARY ? of.a.stall_agreed && hf_can_fail_over(&of.a)
-                                              : of.a.blocker != HF_BLOCKER_NONE;
+    return of.a.blocker == HF_BLOCKER_PRIMARY
+               ? of.a.stall_agreed && hf_can_fail_over(&of.a)
+               : of.a.blocker != HF_BLOCKER_NONE && of.a.blocker != HF_BLOCKER_UNUSABLE;
 }

@@ -77,6 +77,12 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
     return true;
 }
 
+bool hf_condition_is_recovery(const struct hf_status_input *input, uint16_t instance)
+{
+    struct words words;
+    return find(input, instance, &words) && words.code == HF_WARNING_ENGINE_RECOVERS;
+}
+
 void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance)
 {
     const struct hf_spec *spec = &input->state->spec;

@@ -10,6 +10,7 @@
 #include "daemon/status/remedy.h"
 #include "daemon/status/warning.h"
 #include "daemon/status/zones.h"
+#include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 #include "driver/copy.h"
@@ -89,8 +90,8 @@ static void warn_kept(const struct of *of)
                                  : superseded ? HF_WARNING_SUPERSEDED
                                               : HF_WARNING_COPY_KEPT,
                                  "%s is stopped: %s%s", of->name, text, history.data);
-    hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
-                      &of->state->spec, of->i);
+    struct hf_advice command = {.verb = HF_VERB_RECOPY, .instance = of->i};
+    (void)about(of, warning, NULL);
     if (of->now->copy.history.lacks_space) {
         (void)snprintf(text, sizeof(text),
                        "Free space and run `holdfast online %s`, which sets the data aside and "
@@ -100,20 +101,24 @@ static void warn_kept(const struct of *of)
                        hf_copy_is_standby(of->state, of->i)
                            ? of->state->spec.instances[of->members[0]].name
                            : of->name);
-        hf_warning_hint(warning, text);
+        command.verb = HF_VERB_ONLINE;
     } else if (hf_copy_is_standby(of->state, of->i)) {
         (void)snprintf(text, sizeof(text),
                        "Save any commits that you need (docs/how-to/retained-data.md). To discard "
                        "them and replicate again, run: holdfast recopy %s",
                        of->state->spec.instances[of->members[0]].name);
-        hf_warning_hint(warning, text);
+        command.instance = of->members[0];
     } else if (rejoins) {
         (void)snprintf(text, sizeof(text),
                        "Repair the disk. The instance rejoins as a replica when the primary's node "
                        "can read that disk. If it does not, run: holdfast recopy %s",
                        of->name);
-        hf_warning_hint(warning, text);
+    } else {
+        (void)hf_hint_text(superseded || own ? reason : &kept, &of->state->spec, of->i, text,
+                           sizeof(text));
     }
+    hf_warning_hint(warning, text);
+    hf_warning_check(of->input, warning, command);
     since(warning, of->now->copy.since_ms);
     said(warning, own ? of->now->detail : "");
 }
@@ -164,6 +169,8 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site, js
                 "primary's access rules.%s%s",
                 site ? " If the other site is lost, run: holdfast promote " : "",
                 site ? of->state->spec.instances[hf_group_of(of->state, of->i)].name : ""));
+        if (site)
+            hf_other_site_check(of->input, warning, HF_VERB_PROMOTE, of->i);
     }
 }
 
@@ -394,7 +401,7 @@ static void warn_primary(const struct of *of)
     if (of->now->phase != HF_ONLINE)
         return;
     if (!hf_warn_commits_wait(of->input, of->list, of->i) && !warn_few_members(of) &&
-        !hf_warn_one_site(of->state, of->list, of->i))
+        !hf_warn_one_site(of->input, of->list, of->i))
         warn_few(of);
     warn_unreachable(of);
     warn_unprotected(of);
@@ -439,7 +446,7 @@ static void warn_gives_way(const struct of *of)
                          "%s will be promoted once the lost node %s can no longer be running %s",
                          next, of->state->spec.nodes[lost].name, of->name);
     if (lost != HF_NODE_NONE)
-        hf_warning_advise(warning, &reason, &of->state->spec, of->i);
+        hf_warning_advise(of->input, warning, &reason, of->i);
     since(about(of, warning, NULL), of->now->since_ms);
 }
 
@@ -453,7 +460,7 @@ static void warn_promoted(const struct of *of)
                     "%s will accept writes once a majority of nodes has recorded its promotion",
                     of->name),
                 "Start more nodes, or repair the network between them. If they are permanently "
-                "lost, run: holdfast force-quorum"),
+                "lost, run: holdfast force-quorum --dry-run"),
           of->now->copy.since_ms);
 }
 

@@ -21,12 +21,22 @@ static bool is_port_silent(const struct hf_status_input *input, uint16_t i)
     return silent;
 }
 
+bool hf_status_is_unusable(const struct hf_status_input *input, uint16_t i)
+{
+    if (!hf_status_current(input)) /* only this node's own health check is recent */
+        return hf_status_failsafe_here(input, i) && hf_health_stops_clients(input, i);
+    return hf_health_stops_clients(input, i) || hf_condition_is_recovery(input, i) ||
+           hf_address_is_lost(input, i);
+}
+
 static struct hf_member_evidence describe(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *one = &input->state->instances[i];
     bool runs = one->phase == HF_ONLINE && !hf_member_is_down(input->state, i);
-    struct hf_member_evidence own = {
-        .runs = runs && one->wanted, .seen = runs, .faulty = hf_health_is_faulty(input, i)};
+    struct hf_member_evidence own = {.runs = runs && one->wanted,
+                                     .seen = runs,
+                                     .faulty = hf_health_is_faulty(input, i),
+                                     .unusable = hf_status_is_unusable(input, i)};
     if (one->copy.role == HF_COPY_NONE || one->copy.role == HF_COPY_GROUP)
         return own;
     const json_t *now = hf_copies_now(input, i), *last = hf_copies_last(input, i);

@@ -48,6 +48,9 @@ static json_t *warn_shut(const struct hf_status_input *input, json_t *list, uint
                        "sure that the node is off or was reset, run: holdfast confirm-fenced %s",
                        name, name);
     hf_warning_hint(warning, hint);
+    if (agent && !agent->leave_off && !back)
+        hf_warning_check(input, warning,
+                         (struct hf_advice){.verb = HF_VERB_CONFIRM_FENCED, .node = n});
     return warning;
 }
 

@@ -107,6 +107,17 @@ bool hf_health_is_faulty(const struct hf_status_input *input, uint16_t i)
     return local && hf_code_severity(hf_json_text(note, "code")) == HF_SEVERITY_CRITICAL;
 }
 
+/* A replica that cannot commit still answers queries. */
+bool hf_health_stops_clients(const struct hf_status_input *input, uint16_t i)
+{
+    bool local = false;
+    json_auto_t *note = problem_of(input, i, &local);
+    return input->state->instances[i].phase == HF_ONLINE &&
+           hf_code_severity(hf_json_text(note, "code")) == HF_SEVERITY_CRITICAL &&
+           !(hf_warning_is(note, HF_WARNING_COMMITS_BLOCKED) &&
+             input->state->instances[i].copy.role == HF_COPY_FOLLOWS);
+}
+
 static void advise(const struct hf_status_input *input, uint16_t i, json_t *warning)
 {
     const struct hf_assessment a = hf_status_assess(input, i);

@@ -121,10 +121,7 @@ json_t *hf_status_refuse_target(const struct hf_status_input *input, uint16_t me
     if (hf_is_unreached(&a, member))
         return hf_control_unreachable(name);
     if (own->runs && own->faulty)
-        return hf_control_errorf(
-            hf_reason_word(HF_REASON_NO_REPLICA_READY),
-            "The primary was not stopped. Run holdfast status to see the cause.",
-            "cannot switch over: the server or the disk of %s fails its health check", name);
+        return hf_control_unhealthy(name);
     return hf_json_bool(hf_copies_now(input, member), "replay_paused")
                ? hf_control_replay_paused(name)
                : hf_control_slots_missing(name, hf_copies_missing_slots(input, member));

@@ -76,7 +76,7 @@ static void warn(const struct hf_status_input *input, json_t *list, uint8_t node
         hf_warning(list, disk ? HF_WARNING_NO_DISK : HF_WARNING_NO_SERVER,
                    "%s cannot take over %s: %s on that node", spec->nodes[node].name, names.data,
                    disk ? "the disk is not visible" : "the server software is not installed");
-    hf_warning_advise(warning, &reason, spec, first);
+    hf_warning_advise(input, warning, &reason, first);
     (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
 }
 

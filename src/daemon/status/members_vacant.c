@@ -114,7 +114,7 @@ static bool explain_election(const struct hf_status_input *input, uint16_t group
                             "replayed its log and a majority of nodes has recorded the change."
                           : "Start or repair the missing members to avoid data loss.");
     }
-    if (!advice.waits) {
+    if (!advice.waits || a.evidence.unheard) {
         hf_remedy_advise(input, group, hint);
     } else if (advice.instance != HF_INSTANCE_NONE) {
         hf_strbuf_add(hint, " Wait: ");

@@ -83,6 +83,10 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
 
 /* ---- other_site_warn.c ---- */
 
+/* hf_warning_check for a command that names the whole instance of member i. */
+void hf_other_site_check(const struct hf_status_input *input, json_t *warning, enum hf_verb verb,
+                         uint16_t i);
+
 /* Adds the warnings of a leader about replication between the sites. */
 void hf_warn_other_site(const struct hf_status_input *input, json_t *list, uint16_t instance);
 

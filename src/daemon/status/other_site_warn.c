@@ -11,11 +11,19 @@
 #define SWITCHOVER_MS 3000U /* a normal switchover is over by then */
 #define BEHIND_MS 30000U
 
-/* Takes over the hint. */
-static void about(const struct hf_state *state, uint16_t i, json_t *warning, json_t *hint)
+/* Takes over the hint, and returns the warning. */
+static json_t *about(const struct hf_state *state, uint16_t i, json_t *warning, json_t *hint)
 {
     (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, i));
     (void)json_object_set_new(warning, "hint", hint);
+    return warning;
+}
+
+void hf_other_site_check(const struct hf_status_input *input, json_t *warning, enum hf_verb verb,
+                         uint16_t i)
+{
+    const struct hf_advice command = {.verb = verb, .instance = hf_group_of(input->state, i)};
+    hf_warning_check(input, warning, command);
 }
 
 static const char *name_of(const struct hf_state *state, uint16_t i)
@@ -64,21 +72,26 @@ static void warn_no_primary(const struct hf_status_input *input, json_t *list, u
     bool offered = state->instances[hf_copy_root(state, leader)].copy.offered;
     if (input->wall_ms < state->instances[leader].since_ms + SWITCHOVER_MS)
         return;
+    json_t *warning = NULL;
     if (offered)
-        about(state, hf_group_of(state, leader),
-              hf_warning(list, HF_WARNING_NO_PRIMARY,
-                         "the switchover of %s is waiting: this site is demoted, and the other "
-                         "site is not known to accept writes yet",
-                         name),
-              json_sprintf("The other site promotes itself when it has every commit. Run `holdfast "
-                           "status` there. Only if that site is off, cancel the switchover here: "
-                           "holdfast promote %s",
-                           name));
+        warning = about(
+            state, hf_group_of(state, leader),
+            hf_warning(list, HF_WARNING_NO_PRIMARY,
+                       "the switchover of %s is waiting: this site is demoted, and the other "
+                       "site is not known to accept writes yet",
+                       name),
+            json_sprintf("The other site promotes itself when it has every commit. Run `holdfast "
+                         "status` there. Only if that site is off, cancel the switchover here: "
+                         "holdfast promote %s",
+                         name));
     else if (hf_json_bool(hf_other_site_view(input, leader), "source_rests"))
-        about(state, hf_group_of(state, leader),
-              hf_warning(list, HF_WARNING_NO_PRIMARY,
-                         "%s has no primary: it is a read-only replica at both sites", name),
-              json_sprintf("Run at one of the two sites: holdfast promote %s", name));
+        warning =
+            about(state, hf_group_of(state, leader),
+                  hf_warning(list, HF_WARNING_NO_PRIMARY,
+                             "%s has no primary: it is a read-only replica at both sites", name),
+                  json_sprintf("Run at one of the two sites: holdfast promote %s", name));
+    if (warning)
+        hf_other_site_check(input, warning, HF_VERB_PROMOTE, leader);
 }
 
 static bool warn_two_primaries(const struct hf_status_input *input, json_t *list, uint16_t leader,
@@ -244,6 +257,8 @@ void hf_warn_site_unheard(const struct hf_status_input *input, json_t *list, uin
                     "while this site was down",
                     name, hf_other_site_addresses(state, primary).text);
     about(state, primary, warning, unheard_hint(&own, &contact.view, name));
+    if (!rival && contact.view.site.term <= own.term)
+        hf_other_site_check(input, warning, HF_VERB_PROMOTE, primary);
     if (detail[0])
         (void)json_object_set_new(warning, "detail", hf_control_text(detail));
 }
@@ -282,7 +297,8 @@ void hf_warn_standby_stopped(const struct hf_status_input *input, json_t *list, 
                    : one->reason.code == HF_REASON_COPY_AHEAD      ? HF_WARNING_COPY_AHEAD
                                                                    : HF_WARNING_COPY_KEPT,
                    "%s", text.data);
-    about(state, group, warning, hf_control_text(hint.data));
+    hf_other_site_check(input, about(state, group, warning, hf_control_text(hint.data)),
+                        HF_VERB_RECOPY, group);
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)one->copy.since_ms));
     const char *range = hf_json_text(hf_other_site_successor(input, retained), "text");
     const char *detail = range[0] ? range : one->detail;

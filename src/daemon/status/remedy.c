@@ -107,6 +107,19 @@ static const char *purpose_of(const struct hf_status_input *input, struct hf_adv
                : "To promote without data loss";
 }
 
+void hf_remedy_say_absent(const struct hf_assessment *a, struct hf_strbuf *hint)
+{
+    if (a->evidence.unheard)
+        hf_strbuf_addf(
+            hint,
+            "Start holdfastd on %s, which is running and might have a newer primary. If that is "
+            "impossible, power that node off.",
+            hf_name_node(&a->state->spec, (uint8_t)__builtin_ctzll(a->evidence.unheard)));
+    else
+        hf_strbuf_add(hint, "Wait: a majority was lost only seconds ago. Start the missing nodes "
+                            "if they do not return.");
+}
+
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
                       struct hf_strbuf *hint)
 {
@@ -130,6 +143,8 @@ void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,
         hf_strbuf_add(
             hint,
             "The cluster would refuse a promotion now. For the cause, run it with --dry-run.");
+    else if (advice.waits)
+        hf_remedy_say_absent(&a, hint);
     else if (input->view.unrecorded)
         hf_strbuf_add(hint, "No promotion can finish, because " HF_REMEDY_UNRECORDED);
     else if (hf_remedy_any_has(input, instance, HF_REMEDY_STUCK))

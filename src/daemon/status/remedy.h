@@ -19,6 +19,8 @@
 
 /* evidence.c */
 struct hf_assessment hf_status_assess(const struct hf_status_input *input, uint16_t instance);
+/* Whether its node reports that clients cannot use the running server. */
+bool hf_status_is_unusable(const struct hf_status_input *input, uint16_t i);
 
 /* Why the member's data could not start as a primary, as its node reports; or NULL. */
 const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t member);
@@ -29,6 +31,9 @@ bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, c
 /* Adds a rebuild of the replica to the warning's hint, if the core advises and accepts one. */
 void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t replica,
                              json_t *warning);
+
+/* Appends what to do while the advice is to wait for a majority. */
+void hf_remedy_say_absent(const struct hf_assessment *a, struct hf_strbuf *hint);
 
 /* Appends the next step for a group whose primary does not serve, and any loss that it accepts. */
 void hf_remedy_advise(const struct hf_status_input *input, uint16_t instance,

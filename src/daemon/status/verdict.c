@@ -112,6 +112,8 @@ static bool is_up(const struct hf_status_input *input, uint16_t i)
 static struct health assess(const struct hf_status_input *input, uint16_t i)
 {
     uint8_t role = input->state->instances[i].copy.role;
+    if (hf_status_is_unusable(input, i))
+        return (struct health){0};
     if (!hf_status_current(input) || (role != HF_COPY_NONE && role != HF_COPY_PRIMARY))
         return (struct health){.available = is_up(input, i), .unknown = !hf_status_current(input)};
     enum hf_commits commits = hf_status_assess(input, i).commits;
@@ -142,19 +144,16 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
         if (state->spec.instances[i].name[0])
             ret->instances[i] = assess(input, i);
     for (uint16_t i = 0; i < state->instance_end; i++) /* a replica vouches for its primary */
-        if (ret->instances[i].available && !hf_status_current(input))
+        if (ret->instances[i].available && !hf_status_current(input) &&
+            !hf_status_is_unusable(input, hf_copy_leader(state, i)))
             ret->instances[hf_copy_leader(state, i)].available = true;
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         const json_t *warning = json_array_get(warnings, at);
         enum hf_severity severity = hf_warning_severity(state, warning);
         uint16_t i = instance_of(state, warning);
         (void)worsen(&ret->cluster, severity, warning);
-        if (i == HF_INSTANCE_NONE)
-            continue;
-        (void)worsen(&ret->instances[i], severity, warning);
-        if (row_of(hf_json_text(warning, "code"))->severity == HF_SEVERITY_CRITICAL &&
-            !hf_warning_is(warning, HF_WARNING_TWO_PRIMARIES)) /* this one serves */
-            ret->instances[i].available = ret->instances[i].unknown = false;
+        if (i != HF_INSTANCE_NONE)
+            (void)worsen(&ret->instances[i], severity, warning);
     }
     /* An instance that is starting or moving has no warning, but clients cannot use it. */
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {

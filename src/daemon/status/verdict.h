@@ -28,6 +28,8 @@ void hf_warn_health(const struct hf_status_input *input, json_t *warnings);
 bool hf_health_is_locked_out(const struct hf_status_input *input, uint16_t i);
 /* Whether it cannot serve, because of its own server or disk. */
 bool hf_health_is_faulty(const struct hf_status_input *input, uint16_t i);
+/* Whether its health check finds that clients cannot use it, for any cause. */
+bool hf_health_stops_clients(const struct hf_status_input *input, uint16_t i);
 /* Whether its health check gets no answer or no new connection. */
 bool hf_health_refuses_clients(const struct hf_status_input *input, uint16_t i);
 

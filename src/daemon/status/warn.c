@@ -125,7 +125,7 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
         (void)hf_reason_text(&reason, spec, text, sizeof(text));
         warning = hf_warning(list, HF_WARNING_NODE_DOWN, "%s is down%s%s", name,
                              text[0] ? ": " : "", text);
-        hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
+        hf_warning_advise(input, warning, &reason, HF_INSTANCE_NONE);
         (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)node->since_ms));
         (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
     }
@@ -151,7 +151,7 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
         hf_warning_hint(warning, "The node's update might still be running. Before resuming the "
                                  "node, run: holdfast patch status");
     else
-        hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
+        hf_warning_advise(input, warning, &reason, HF_INSTANCE_NONE);
     (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
 }
 
@@ -226,7 +226,7 @@ static void tell_more(const struct hf_status_input *input, uint16_t i, json_t *w
     const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[i];
     const struct hf_reason mend = hf_status_to_mend(state, i);
-    hf_warning_advise(warning, &mend, &state->spec, i);
+    hf_warning_advise(input, warning, &mend, i);
     if (mend.code == HF_REASON_NO_OWNER_LEFT && now->copy.role == HF_COPY_FOLLOWS)
         hf_remedy_offer_rebuild(input, i, warning);
     if (now->copy.role != HF_COPY_FOLLOWS)
@@ -310,7 +310,7 @@ static void warn_unclean(const struct hf_status_input *input, json_t *list, uint
         list, HF_WARNING_UNCLEAN,
         "%s: %s has not finished cleaning up after the instance and cannot run it until then",
         spec->instances[i].name, input->self_name);
-    hf_warning_advise(warning, &reason, spec, i);
+    hf_warning_advise(input, warning, &reason, i);
     hf_warning_failure(input, i, input->self, warning);
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
 }

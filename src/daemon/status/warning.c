@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/reply.h"
 
@@ -24,10 +25,27 @@ void hf_warning_hint(json_t *warning, const char *hint)
     (void)json_object_set_new(warning, "hint", hf_control_text(hint));
 }
 
-void hf_warning_advise(json_t *warning, const struct hf_reason *reason, const struct hf_spec *spec,
-                       uint16_t instance)
+void hf_warning_check(const struct hf_status_input *input, json_t *warning, struct hf_advice advice)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    if (!input->core || advice.verb == HF_VERB_NONE)
+        return;
+    const struct hf_reason refusal = hf_advice_refusal(input->core, &advice);
+    if (refusal.code == HF_REASON_NONE)
+        return;
+    (void)hf_reason_text(&refusal, &input->state->spec, text, sizeof(text));
+    (void)json_object_set_new(
+        warning, "hint",
+        json_sprintf("The cluster would refuse the following command now: %s. %s", text,
+                     hf_json_text(warning, "hint")));
+}
+
+void hf_warning_advise(const struct hf_status_input *input, json_t *warning,
+                       const struct hf_reason *reason, uint16_t instance)
 {
     char hint[HF_ERROR_TEXT_MAX];
-    if (hf_hint_text(reason, spec, instance, hint, sizeof(hint)))
-        hf_warning_hint(warning, hint);
+    if (!hf_hint_text(reason, &input->state->spec, instance, hint, sizeof(hint)))
+        return;
+    hf_warning_hint(warning, hint);
+    hf_warning_check(input, warning, hf_hint_command(reason, instance));
 }

@@ -3,6 +3,7 @@
 #define HF_DAEMON_STATUS_WARNING_H
 
 #include "base/warning_code.h"
+#include "core/assess/advice.h"
 #include "daemon/status/status.h"
 
 /* Appends {"code","text"} and returns it, borrowed, for more fields. */
@@ -13,9 +14,13 @@ __attribute__((format(printf, 3, 4))) json_t *hf_warning_named(json_t *list, con
                                                                const char *format, ...);
 
 /* What a person can do: for the reason, if there is something; or as it stands. */
-void hf_warning_advise(json_t *warning, const struct hf_reason *reason, const struct hf_spec *spec,
-                       uint16_t instance);
+void hf_warning_advise(const struct hf_status_input *input, json_t *warning,
+                       const struct hf_reason *reason, uint16_t instance);
 void hf_warning_hint(json_t *warning, const char *hint);
+
+/* Tries the command of the warning's hint in a dry run, and adds the reason of a refusal. */
+void hf_warning_check(const struct hf_status_input *input, json_t *warning,
+                      struct hf_advice advice);
 
 /* notes.c: of an instance, of a node; by what the nodes told of themselves. */
 void hf_warn_instance_notes(const struct hf_status_input *input, json_t *list, uint16_t instance);
@@ -43,6 +48,7 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
 void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t node);
 
 /* condition.c */
+bool hf_condition_is_recovery(const struct hf_status_input *input, uint16_t instance);
 void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
 /* target.c */
@@ -70,6 +76,7 @@ void hf_status_add_set_aside(const struct hf_status_input *input, json_t *status
 void hf_warn_votes(const struct hf_status_input *input, json_t *list);
 
 /* addresses.c */
+bool hf_address_is_lost(const struct hf_status_input *input, uint16_t instance);
 void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
 /* in_use.c */

@@ -11,6 +11,7 @@
 #include "daemon/status/said.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/status.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
@@ -80,10 +81,8 @@ static json_t *candidate_json(const struct hf_status_input *input, uint16_t inst
                                             : "could";
     json_t *json = json_pack("{s:o, s:s, s:o}", "node", hf_json_node(&state->spec, node), "role",
                              role, "reason", why);
-    char hint[HF_ERROR_TEXT_MAX];
-    bool served = now->phase == HF_ONLINE || !now->wanted;
-    if (!served && hf_hint_text(&reason, &state->spec, instance, hint, sizeof(hint)))
-        (void)json_object_set_new(json, "hint", hf_control_text(hint));
+    if (now->phase != HF_ONLINE && now->wanted)
+        hf_warning_advise(input, json, &reason, instance);
     return json;
 }
 
@@ -405,7 +404,11 @@ static json_t *hint_json(const struct hf_status_input *input, uint16_t i)
     (void)hf_hint_text(&reason, &state->spec, i, hint, sizeof(hint));
     if (!now->wanted)
         add_reserved(input, i, hint, sizeof(hint));
-    return hint[0] ? hf_control_text(hint) : json_null();
+    if (!hint[0])
+        return json_null();
+    json_auto_t *checked = json_pack("{s:o}", "hint", hf_control_text(hint));
+    hf_warning_check(input, checked, hf_hint_command(&reason, i));
+    return json_incref(json_object_get(checked, "hint"));
 }
 
 /* Whether the node it left was cut off from the disks, and how; null when it was not in question: a

@@ -43,7 +43,9 @@ static uint8_t remote_candidates(const struct hf_state *state, uint16_t primary)
     return (uint8_t)set & hf_zones_remote(state, primary);
 }
 
-static void advise_one_site(const struct hf_state *state, uint16_t primary, struct hf_strbuf *hint)
+/* Returns the command that the hint names. */
+static struct hf_advice advise_one_site(const struct hf_state *state, uint16_t primary,
+                                        struct hf_strbuf *hint)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned remote = remote_candidates(state, primary);
@@ -53,18 +55,21 @@ static void advise_one_site(const struct hf_state *state, uint16_t primary, stru
             state->nodes[hf_member_node(&state->spec.instances[members[k]])].up) {
             hf_strbuf_addf(hint, "To use another site again, run: holdfast online %s",
                            state->spec.instances[members[k]].name);
-            return;
+            return (struct hf_advice){.verb = HF_VERB_ONLINE, .instance = members[k]};
         }
     }
     unsigned retained = 0;
     for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
         retained |= (unsigned)(state->instances[members[k]].copy.role == HF_COPY_KEPT) << k;
-    if (remote && !(remote & ~retained))
+    if (remote && !(remote & ~retained)) {
         hf_strbuf_addf(hint,
                        "The members at the other sites are stopped with their data retained. To "
                        "discard that data and use one again, run: holdfast recopy %s",
                        state->spec.instances[members[__builtin_ctz(remote)]].name);
-    else if (remote)
+        return (struct hf_advice){.verb = HF_VERB_RECOPY,
+                                  .instance = members[__builtin_ctz(remote)]};
+    }
+    if (remote)
         hf_strbuf_addf(hint,
                        "Commits use another site automatically when a replica there has caught "
                        "up. For details, run: holdfast why %s",
@@ -72,10 +77,13 @@ static void advise_one_site(const struct hf_state *state, uint16_t primary, stru
     else
         hf_strbuf_add(hint, "Add a synchronous member at another site, or set "
                             "replicas.cross_site to off.");
+    return (struct hf_advice){0};
 }
 
-bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t primary)
+bool hf_warn_one_site(const struct hf_status_input *input, json_t *list, uint16_t primary)
 {
+    const struct hf_state *state = input->state;
+    struct hf_advice command = {0};
     const char *site = hf_zones_site(state, primary);
     const char *name = state->spec.instances[hf_group_served(state, primary)].name;
     if (hf_zones_mode(state, primary) == HF_CROSS_SITE_OFF ||
@@ -89,7 +97,7 @@ bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t prima
                              "commits on %s wait for no replica outside site %s: if that site "
                              "fails, there will be no automatic failover and commits can be lost",
                              name, site);
-        advise_one_site(state, primary, &hint);
+        command = advise_one_site(state, primary, &hint);
     } else {
         warning = hf_warning(list, HF_WARNING_COMMITS_ONE_SITE,
                              "commits on %s might reach only one site, because the primary's node "
@@ -99,6 +107,7 @@ bool hf_warn_one_site(const struct hf_state *state, json_t *list, uint16_t prima
     }
     (void)json_object_set_new(warning, "instance", hf_json_instance(&state->spec, primary));
     hf_warning_hint(warning, hint.data);
+    hf_warning_check(input, warning, command);
     return true;
 }
 

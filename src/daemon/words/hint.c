@@ -219,6 +219,42 @@ static const struct hint member_hints[] = {
                            "holdfast recopy {instance}"},
 };
 
+/* The first command of each hint that changes something, if the core has a dry run for it. */
+static const struct {
+    uint16_t code;
+    enum hf_verb verb;
+} commands[] = {
+    {HF_REASON_DATA_OLDER, HF_VERB_OFFLINE},
+    {HF_REASON_ENGINE_START_FAILED, HF_VERB_ONLINE},
+    {HF_REASON_READ_ONLY, HF_VERB_ONLINE},
+    {HF_REASON_FOREIGN_KEY, HF_VERB_ONLINE},
+    {HF_REASON_FILESYSTEM_CORRUPT, HF_VERB_OFFLINE},
+    {HF_REASON_MOUNT_FAILED, HF_VERB_ONLINE},
+    {HF_REASON_TOO_MANY_FAILOVERS, HF_VERB_ONLINE},
+    {HF_REASON_NO_OWNER_LEFT, HF_VERB_ONLINE},
+    {HF_REASON_NOT_FENCED, HF_VERB_CONFIRM_FENCED},
+    {HF_REASON_ASKS_SITE, HF_VERB_PROMOTE},
+    {HF_REASON_REQUESTED_OFFLINE, HF_VERB_ONLINE},
+    {HF_REASON_IS_OFFLINE, HF_VERB_ONLINE},
+    {HF_REASON_NODE_DRAINED, HF_VERB_RESUME},
+    {HF_REASON_DRAINED, HF_VERB_RESUME},
+    {HF_REASON_NODE_QUARANTINED, HF_VERB_RESUME},
+    {HF_REASON_NODE_FAILED_HERE, HF_VERB_ONLINE},
+    {HF_REASON_COPY_AHEAD, HF_VERB_RECOPY},
+    {HF_REASON_COPY_FORKED, HF_VERB_RECOPY},
+    {HF_REASON_COPY_FOREIGN, HF_VERB_RECOPY},
+    {HF_REASON_SUPERSEDED, HF_VERB_RECOPY},
+    {HF_REASON_OTHER_SITE_SERVES, HF_VERB_RECOPY},
+};
+
+struct hf_advice hf_hint_command(const struct hf_reason *reason, uint16_t instance)
+{
+    struct hf_advice advice = {.instance = instance, .node = reason->node};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+        advice.verb = commands[i].code == reason->code ? commands[i].verb : advice.verb;
+    return advice;
+}
+
 static bool is_member(const struct hf_spec *spec, uint16_t instance)
 {
     return instance < HF_INSTANCES_MAX && hf_spec_is_member(&spec->instances[instance]);

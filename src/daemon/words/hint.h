@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/assess/advice.h"
 #include "core/reason.h"
 #include "core/spec.h"
 
@@ -15,5 +16,8 @@
  * Returns false, and "", when there is nothing to do. */
 bool hf_hint_text(const struct hf_reason *reason, const struct hf_spec *spec, uint16_t instance,
                   char *text, size_t room);
+
+/* The command that the hint recommends. Its verb is HF_VERB_NONE if no dry run applies. */
+struct hf_advice hf_hint_command(const struct hf_reason *reason, uint16_t instance);
 
 #endif

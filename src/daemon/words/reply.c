@@ -128,6 +128,14 @@ json_t *hf_control_unreachable(const char *member)
                              "cannot switch over: another member cannot connect to %s", member);
 }
 
+json_t *hf_control_unhealthy(const char *member)
+{
+    return hf_control_errorf(
+        hf_reason_word(HF_REASON_NO_REPLICA_READY),
+        "The primary was not stopped. Run holdfast status to see the cause.",
+        "cannot switch over: the server or the disk of %s fails its health check", member);
+}
+
 json_t *hf_control_apply_fails(const char *member)
 {
     return hf_control_errorf("copy-cut-off",

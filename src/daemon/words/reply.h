@@ -32,6 +32,7 @@ json_t *hf_control_replay_paused(const char *member);
 /* The same for a replica with an apply error. */
 json_t *hf_control_apply_fails(const char *member);
 json_t *hf_control_unreachable(const char *member);
+json_t *hf_control_unhealthy(const char *member);
 /* The same if the replica lacks failover slots. NULL if that list is empty. */
 #define HF_CONTROL_SLOTS_MISSING "slot-not-synchronized"
 json_t *hf_control_slots_missing(const char *member, const char *slots);

@@ -112,6 +112,25 @@ def test_dry_run_agrees_with_the_command(world):
     orders.run("maintenance", "off", "orders")
 
 
+def test_hint_states_a_refusal(world):
+    orders = Replicated(world).begin()
+    primary = orders.wait_healthy()
+    stopped, lost = sorted(set(orders.members()) - {primary})
+    orders.run("offline", f"orders@{stopped}", "--yes")
+
+    def hint():
+        return orders.cluster.attempt(primary, "why", f"orders@{stopped}").out
+    expect("holdfast online" in hint() and "would refuse" not in hint(), f"the command is accepted: {hint()}")
+    for node in (stopped, lost):
+        world.in_node(node, "systemctl stop holdfastd")
+    wait_until(lambda: "would refuse" in hint(), DEADLINE_S, "the hint says that a majority is missing")
+    for node in (stopped, lost):
+        world.in_node(node, "systemctl start holdfastd")
+    wait_until(lambda: "would refuse" not in hint(), DEADLINE_S, "the command is accepted again")
+    orders.run("online", f"orders@{stopped}")
+    orders.wait_healthy()
+
+
 def test_advice_while_the_last_replica_is_copied(world):
     orders = Replicated(world).begin()
     lost, last = sorted(set(orders.members()) - {orders.wait_healthy()})

@@ -12,6 +12,7 @@
 #include "daemon/modules/requests/requests.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
+#include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -150,13 +151,14 @@ static void warn_group(struct hf_host *host, uint16_t root, json_t *warnings)
         if (server && !hf_json_bool(server, "running"))
             (void)json_array_append_new(stopped, json_string(spec->name));
     }
-    struct hf_reason reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
-    reason.instance = root;
+    const struct hf_reason reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
+    char hint[HF_ERROR_TEXT_MAX];
     json_t *warning =
         hf_warning(warnings, HF_WARNING_MAINTENANCE,
                    "%s is in maintenance mode and will not be restarted or failed over",
                    state->spec.instances[root].name);
-    hf_warning_advise(warning, &reason, &state->spec, root);
+    (void)hf_hint_text(&reason, &state->spec, root, hint, sizeof(hint));
+    hf_warning_hint(warning, hint);
     (void)json_object_update_new(
         warning,
         json_pack("{s:o, s:o, s:o}", "instance", hf_json_instance(&state->spec, root), "stopped",

@@ -320,7 +320,48 @@ static void a_switchover_to_a_full_disk_is_refused(void **unused)
     assert_string_equal(str(json_object_get(member("db2"), "switchover_error"), "code"),
                         "no-replica-ready");
     assert_true(json_is_null(json_object_get(member("db3"), "switchover_error")));
+    assert_string_equal(str(PROMOTE(slot(DB2), .dry_run = true), "code"), "no-replica-ready");
     notes[DB2] = NULL;
+}
+
+static void a_full_primary_is_unavailable_but_stays(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_auto_t *report =
+        report_health(DB1, health_note("probe", "orders@db1", "connections-full"));
+    const struct hf_assessment a = hf_status_assess(&input, ORDERS);
+    assert_int_equal(a.commits, HF_COMMITS_STOPPED);
+    assert_int_equal(hf_advise(&a).verb, HF_VERB_NONE);
+    assert_false(is_available());
+    notes[DB1] = NULL;
+}
+
+static void a_lost_address_stops_commits(void **unused)
+{
+    json_auto_t *report = json_pack("{s:{s:{s:s}}}", "addresses", "orders@db1", "text", "no link");
+    (void)unused;
+    become_healthy();
+    notes[DB1] = report;
+    input.notes = notes;
+    assert_false(is_available());
+    notes[DB1] = NULL;
+}
+
+static void no_forced_promotion_is_advised_at_once(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    lose(DB3);
+    state->nodes[DB3].since_ms = input.wall_ms;
+    struct hf_assessment a = hf_status_assess(&input, ORDERS);
+    assert_true(hf_advise_promotion(&a).waits);
+    a.evidence.wall_ms += 30000;
+    assert_int_equal(hf_advise_promotion(&a).verb, HF_VERB_PROMOTE);
+    a.evidence.unheard = 1U << DB1;
+    assert_true(hf_advise_promotion(&a).waits);
 }
 
 int main(void)
@@ -341,6 +382,9 @@ int main(void)
         TEST(a_stopped_primary_in_maintenance_mode_has_a_command),
         TEST(a_switchover_to_a_full_disk_is_refused),
         TEST(a_switchover_to_an_unreachable_replica_is_refused),
+        TEST(a_full_primary_is_unavailable_but_stays),
+        TEST(a_lost_address_stops_commits),
+        TEST(no_forced_promotion_is_advised_at_once),
         TEST(a_slow_clock_does_not_hide_a_report),
         TEST(an_outage_that_apply_ends_keeps_its_length),
         TEST(a_forced_release_states_its_risk),
