@@ -94,7 +94,8 @@ inline restore(m, commit) {
 inline acknowledge(p) {
     confirmed[c] = confirmed[c] | (THOSE(CONFIRMS_C) & server[p].followers);
     if
-    :: COUNT(confirmed[c] & server[p].rule.replicas) >= server[p].rule.k ->
+    :: COUNT(confirmed[c] & server[p].rule.replicas) >= server[p].rule.k ||
+       (PLANTED(FAULT_WAIT_TIMES_OUT) && !server[p].followers) ->
         REQUIRE(one_primary, HAS(server[newest].flushed | forfeited, c) || HAS(restored, newest));
         set = PEERS(p);
         REQUIRE(commit_is_elsewhere, !sites || confirmed[c] & ~set);
@@ -102,6 +103,7 @@ inline acknowledge(p) {
         REACH(GOAL_QUORUM_COMMIT, !SUBSET(server[p].rule.replicas, confirmed[c]));
         REACH(GOAL_OLD_RULE_COMMIT, group.turn == SERVING && p == group.leader && server[p].rule.k < COMMIT_K);
         REACH(GOAL_DEPOSED_COMMIT, p != newest);
+        REACH(GOAL_DEPOSED_WAITS, p != 0 && server[0].primary && server[0].waiting);
         ADD(acknowledged, c);
         REMOVE(server[p].waiting, c);
         confirmed[c] = 0
@@ -109,7 +111,8 @@ inline acknowledge(p) {
     fi
 }
 
-/* failsafe.c: a primary may serve without quorum while the attached replicas meet its rule. */
+/* failsafe.c: a primary may serve without quorum while the attached replicas meet its rule.
+ * Otherwise it waits. No step stops it for that, so the properties hold for a wait of any length. */
 inline check_failsafe(p) {
     set = server[p].followers & server[p].rule.replicas;
     if
