@@ -29,6 +29,7 @@
 #define KEY_SILENCE_MS (HF_PLANTED(CONTROLLER_IS_LOSS) ? 10000u : 15000u)
 #define SLOW_TIMEOUTS 10u /* so many timeouts progress excuses an engine's silence */
 #define WRITE_HANGS_MS 5000u
+#define PAUSE_MS (HF_TILT_GAP_MS + 1u)
 #define NEVER 6u
 
 /* The least level at which it is a failure. */
@@ -139,7 +140,8 @@ static bool silent(struct hf_core *core, uint16_t i, uint8_t status, uint64_t at
     if (!counts(core, i, status))
         return false;
     if (core->now_ms < at) {
-        hf_wake_at(core, at);
+        /* The earlier timer reveals a pause of this node that ends just after the deadline. */
+        hf_wake_at(core, core->now_ms + PAUSE_MS < at ? at - PAUSE_MS : at);
         return false;
     }
     hf_local_fail(core, i, status, text);
