@@ -72,7 +72,8 @@ static void nodes_fail_one_after_the_other(struct sim_world *world, unsigned var
     sim_power_off(world, 1);
     pass(world, 3000 + 100 * variant);
     sim_power_off(world, 0);
-    pass(world, 3000);
+    pass(world,
+         HF_STALL_MS + 2000); /* the failover waits longer, because it cannot restore commits */
     expect(world, hf_copy_leader(sim_state_of(world), 0) == 3, "the last replica is elected");
 }
 
