@@ -1,8 +1,9 @@
 /*
  * check_fence.c - I7 and I8.
  *
- * I7: a node that lost quorum serves nothing after the promised time, except in failsafe mode. I8:
- * no engine starts on a node while another one's engine could still write.
+ * I7: a node that lost quorum serves nothing after the promised time, except in failsafe mode. A
+ * member may run for twice that time, without its address. I8: no engine starts on a node while
+ * another one's engine could still write.
  */
 #include "family.h"
 
@@ -72,6 +73,13 @@ void sim_check_i7(struct sim_world *world)
             }
             uint64_t since =
                 real->stuck_us > node->unserved_us ? real->stuck_us : node->unserved_us;
+            uint64_t waited = state->spec.cluster.quorum_loss_stop_ms * SIM_MS;
+            if (sim_is_member(world, i) && world->family->replicated &&
+                sim_server_runs(world, n, i) && world->now - since > limit + waited)
+                sim_violation(world,
+                              "I7: %s has had no quorum for %llu ms and still runs member %u",
+                              sim_node_name(world, n),
+                              (unsigned long long)((world->now - since) / SIM_MS), i);
             if (serves(world, n, i) && world->now - since > limit)
                 sim_violation(world, "I7: %s has no quorum for %llu ms and serves instance %u",
                               sim_node_name(world, n),

@@ -139,7 +139,7 @@ extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
     sim_partial_separate_stories[], sim_zone_stories[];
 
 /* replicated_drift.c and replicated_advice.c */
-extern const struct sim_story sim_drift_stories[], sim_advice_stories[];
+extern const struct sim_story sim_drift_stories[], sim_advice_stories[], sim_outage_stories[];
 
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];

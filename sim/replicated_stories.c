@@ -383,22 +383,22 @@ static void play_single_ack(struct sim_world *world, const struct sim_story *sto
 
 const struct sim_story_set sim_replicated_set = {.name = "replicated",
                                                  .separate = {sim_partial_separate_stories},
-                                                 .lists = {sim_advice_stories, sim_partial_stories,
-                                                           sim_drift_stories, stories,
-                                                           sim_quorum_stories},
+                                                 .lists = {sim_outage_stories, sim_advice_stories,
+                                                           sim_partial_stories, sim_drift_stories,
+                                                           stories, sim_quorum_stories},
                                                  .variants = VARIANTS,
                                                  .play = sim_replicated_play};
 const struct sim_story_set sim_zone_set = {.name = "zones",
                                            .lists = {sim_zone_stories},
                                            .variants = VARIANTS,
                                            .play = sim_replicated_play};
-const struct sim_story_set sim_single_set = {.name = "single-ack",
-                                             .lists = {sim_single_stories, sim_zone_stories,
-                                                       sim_quorum_stories, stories,
-                                                       sim_partial_stories, sim_drift_stories},
-                                             .variants = VARIANTS,
-                                             .applies = suits_single_ack,
-                                             .play = play_single_ack};
+const struct sim_story_set sim_single_set = {
+    .name = "single-ack",
+    .lists = {sim_single_stories, sim_zone_stories, sim_quorum_stories, stories,
+              sim_partial_stories, sim_drift_stories, sim_outage_stories},
+    .variants = VARIANTS,
+    .applies = suits_single_ack,
+    .play = play_single_ack};
 
 static unsigned stories_then_seeds(struct sim_world *world, const struct sim_story_set *set,
                                    uint64_t first, unsigned seeds)

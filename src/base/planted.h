@@ -229,6 +229,12 @@
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
     X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
     X(SITE_REPLICAS_STAY, 0, "replicas keep a superseded primary in failsafe mode")                \
+    X(NO_QUORUM_WAIT, 0, "a primary that cannot commit stops after a short loss of quorum")        \
+    X(COMMITTING_PRIMARY_WAITS, 0, "a primary that can commit waits for quorum")                   \
+    X(WAITING_ADDRESS_STAYS, 0, "a primary keeps its address while it waits for quorum")           \
+    X(WAITING_NOT_AWAITED, 0, "a manual promotion ignores a primary that waits for quorum")        \
+    X(NEEDLESS_FAILOVER_REPEATS, 0, "every pause of the primary causes a failover")                \
+    X(SUCCESSOR_ALONE_HURRIES, 0, "a pause causes a failover to a member that cannot commit")      \
     X(STALE_NODE_ASSESSES, 0, "a node with an old state denies that another primary commits")      \
     X(GREEN_WITHOUT_EVIDENCE, 0, "a primary counts as serving although its node has not reported") \
     X(ADVICE_STOPS_REPAIR, 0, "the advice is to stop the replica that is being rebuilt")           \

@@ -158,7 +158,7 @@ static const struct hf_key timing_keys[] = {
      .max = 5 * MINUTE,
      .example = "5s",
      .doc = "time within which a node that has lost quorum stops its instances, except in failsafe "
-            "mode"},
+            "mode. A member of a replicated instance that cannot commit may run for twice as long"},
     {.name = "daemon_grace",
      .kind = HF_KIND_DURATION,
      CLUSTER(daemon_grace_ms),

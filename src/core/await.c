@@ -6,10 +6,11 @@
  * the ring: it is not lost for that, the next in line goes on watching, and when it is back in time
  * nothing has happened but two regimes. A stated patience also holds for a node that owns nothing:
  * its pauses would else count towards its quarantine.
- * Failure modes: nobody is next in line, or the owner writes and is only cut off - it is lost when
- * the longest patience of what it runs has passed once more, counted from when it left: a node
- * needs about as long to come back into the ring as to drop out of it. An older version neither
- * asks for patience nor grants it.
+ * A replicated primary gets as long as a stalled one if a quick failover is unlikely to help,
+ * unless that would delay another instance. Failure modes: nobody is next in line, or the owner
+ * writes and is only cut off - it is lost when the longest patience of what it runs has passed once
+ * more, counted from when it left: a node needs about as long to come back into the ring as to drop
+ * out of it. An older version neither asks for patience nor grants it.
  */
 #include "core/await.h"
 #include "base/planted.h"
@@ -17,6 +18,8 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/patience.h"
+
+#define NEEDLESS_MS 300000U /* a needless failover lengthens the delay for this long */
 
 void hf_await_event(struct hf_core *core, const struct hf_event_patience *patience)
 {
@@ -66,6 +69,57 @@ static uint32_t after_ring_loss_ms(const struct hf_cluster_spec *cluster, uint32
     return ms > waited_ms ? ms - waited_ms : 0;
 }
 
+/* Whether the former primary's node was back within the longer delay, and had not restarted. */
+static bool failed_over_needlessly(const struct hf_core *core, uint16_t root)
+{
+    const struct hf_takeover *last = &core->state.instances[root].takeover;
+    uint64_t ago_ms = core->wall_ms - last->noticed_ms;
+    uint32_t within_ms = core->state.spec.instances[root].recovery.within_ms;
+    if (last->cause.code != HF_REASON_NODE_LOST || last->from >= HF_NODES_MAX ||
+        ago_ms > NEEDLESS_MS || (within_ms && within_ms <= HF_STALL_MS))
+        return false;
+    const struct hf_node_state *node = &core->state.nodes[last->from];
+    return node->up && node->since_ms < last->noticed_ms + HF_STALL_MS &&
+           core->now_ms > core->hellos[last->from].since_ms + ago_ms &&
+           !HF_PLANTED(NEEDLESS_FAILOVER_REPEATS);
+}
+
+/* Whether commits would stay blocked after a failover. It would also interrupt any rewind. */
+static bool successor_lacks_replicas(const struct hf_state *state, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned running = 0, wanted = 0, count = hf_copy_members(state, primary, members);
+    for (unsigned k = 1; k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        if (members[k] == primary || !one->wanted || !hf_copy_may_be_awaited(state, members[k]))
+            continue;
+        wanted++;
+        running += one->phase == HF_ONLINE && one->copy.made && state->nodes[one->owner].up;
+    }
+    return wanted && running <= state->spec.instances[members[0]].copies.required &&
+           state->spec.instances[members[0]].copies.required &&
+           !HF_PLANTED(SUCCESSOR_ALONE_HURRIES);
+}
+
+bool hf_core_waits_longer(const struct hf_core *core, uint8_t node)
+{
+    const struct hf_state *state = &core->state;
+    bool any = false;
+    for (uint16_t i = 0; i < state->instance_end && !state->spec.cluster.patience_stated; i++) {
+        const struct hf_instance_state *one = &state->instances[i];
+        bool member = hf_copy_is_replicated(state, i);
+        if (one->owner != node || !state->spec.instances[i].name[0] ||
+            (member && one->copy.role != HF_COPY_PRIMARY))
+            continue;
+        if (!member || !one->wanted || one->phase != HF_ONLINE ||
+            !(failed_over_needlessly(core, hf_copy_root(state, i)) ||
+              successor_lacks_replicas(state, i)))
+            return false;
+        any = true;
+    }
+    return any;
+}
+
 uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
 {
     const struct hf_cut *cut = &core->cut[node];
@@ -83,6 +137,9 @@ uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
         longest_ms = ms > longest_ms ? ms : longest_ms;
         owns = true;
     }
+    uint32_t longer_ms = after_ring_loss_ms(&core->state.spec.cluster, HF_STALL_MS);
+    if (longer_ms > longest_ms && hf_core_waits_longer(core, node))
+        return longer_ms;
     return owns ? longest_ms : standby_ms(core, node);
 }
 

@@ -398,8 +398,8 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .engine_up = local->engine_up,
         .unclean = local->unclean,
         .disk_hangs = hf_local_disk_hangs(core, instance),
-        .failsafe = core->quorum_lost_ms && local->phase == HF_ONLINE &&
-                    local->copy.proof_ms > core->quorum_lost_ms + HF_CONTACT_MS,
+        .failsafe = local->phase == HF_ONLINE && hf_failsafe_has_served(core, instance) &&
+                    !local->copy.withdrawn,
         .replica = hf_failsafe_is_replica(core, instance),
         .patience_ms = local->patience_ms,
     };

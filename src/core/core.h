@@ -136,6 +136,9 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
 /* A node has left the ring and may only stand still: for how long in all it is not lost. 0 = it is
  * not waited for. */
 uint32_t hf_core_awaits_ms(const struct hf_core *core, uint8_t node);
+/* Whether the node would be lost only after HF_STALL_MS of silence, because its primaries have just
+ * failed over needlessly, or their successors could not commit. */
+bool hf_core_waits_longer(const struct hf_core *core, uint8_t node);
 
 /* What a member promises with each feeding of the watchdog: to be a member still at that time, or
  * to serve nothing except in failsafe mode. It outlives the daemon. 0: this node is neither a

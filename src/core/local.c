@@ -132,7 +132,7 @@ static bool duty_to_stop(struct hf_core *core, uint16_t i)
     uint32_t limit = core->state.spec.cluster.quorum_loss_stop_ms;
     if (!core->quorum_lost_ms || !hf_local_holds(local) || HF_PLANTED(SERVE_WITHOUT_QUORUM))
         return false;
-    uint64_t since = hf_failsafe_unproved_since(core, i);
+    uint64_t since = hf_failsafe_duty_since(core, i);
     if (since == UINT64_MAX)
         return false;
     if (core->now_ms < since + limit / 2) {
@@ -213,7 +213,7 @@ static void begin(struct hf_core *core, uint16_t i)
     local->key = 0;
     local->handover_ms = local->stop_by_ms = local->retry_ms = 0;
     local->companions_down = local->companions_failing = 0;
-    local->companions_known = false;
+    local->companions_known = local->copy.withdrawn = false;
     memset(local->timings, 0, sizeof(local->timings));
     memset(local->text, 0, sizeof(local->text));
     hf_local_move(core, i, HF_START);
@@ -470,6 +470,7 @@ void hf_local_run(struct hf_core *core)
         if (!hf_local_inspected(core, i))
             continue;
         run_to(core, i, want_of(core, i));
+        hf_failsafe_run(core, i);
         hf_local_maintenance(core, i);
         hf_site_run(core, i);
         hf_heir_watch(core, i);

@@ -261,6 +261,7 @@ void hf_hello_message(struct hf_core *core, uint8_t node, const struct hf_head *
     }
     *hello = (struct hf_hello){.heard = true,
                                .incarnation = head->incarnation,
+                               .since_ms = other ? core->now_ms : hello->since_ms,
                                .epoch = head->epoch,
                                .index = head->index,
                                .hash = head->hash,

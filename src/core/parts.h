@@ -97,8 +97,11 @@ struct hf_local_copy {
     uint64_t switchover;   /* turn_order of the switchover that position belongs to; 0 = none */
     uint64_t position;     /* see hf_report.copy_position */
     uint64_t proof_ms;     /* until then it was allowed to run without quorum (failsafe.c) */
-    uint64_t answered_ms;  /* its primary last answered then; 0 = it still does, or never did */
+    uint64_t waits_ms; /* until then it could not commit, and so was allowed to wait for quorum */
+    uint64_t enforced; /* the order whose commit rule the server has confirmed; 0 = none */
+    uint64_t answered_ms; /* its primary last answered then; 0 = it still does, or never did */
     bool source_fails, source_gone, former_back;
+    bool withdrawn;     /* it runs without quorum, and has released its addresses */
     bool among_several; /* its stream began in a group with more than one replica */
     uint64_t statement; /* hf_site_statement, which that stream makes the server publish */
 };
@@ -242,7 +245,7 @@ struct hf_ahead {
 
 struct hf_hello {
     bool heard;
-    uint64_t incarnation;
+    uint64_t incarnation, since_ms; /* this daemon first heard that incarnation then */
     uint64_t epoch, index, hash;
     uint64_t configured; /* set of voters its state knows */
     uint16_t speaks;     /* newest format; 0 = it has not said so since it came */

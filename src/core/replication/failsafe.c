@@ -5,6 +5,8 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/inside.h"
+#include "core/local.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
@@ -33,19 +35,28 @@ static bool is_eligible(const struct hf_state *state, uint16_t i)
 
 /* ---- On the node without quorum ---- */
 
+static uint8_t attached_replicas(const struct hf_core *core, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned attached = 0;
+    for (unsigned k = 1, count = hf_copy_members(&core->state, i, members); k < count; k++) {
+        if (members[k] != i && core->local[i].copy.said & HF_SAID_ATTACHED(k))
+            attached |= 1U << k;
+    }
+    return (uint8_t)attached;
+}
+
 /* An election needs one of the replicas that meet the commit rule. An administrator's promotion
  * needs another member and a majority of the nodes, one of which would detach its replica. */
 static bool excludes_other_primary(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned attached = 0, count = hf_copy_members(state, i, members);
+    unsigned attached = attached_replicas(core, i), count = hf_copy_members(state, i, members);
     uint64_t others = hf_state_voters(state) & ~hf_bit(core->config.node);
     for (unsigned k = 1; k < count; k++) {
-        if (members[k] != i && core->local[i].copy.said & HF_SAID_ATTACHED(k)) {
-            attached |= 1U << k;
+        if (attached >> k & 1)
             others &= ~hf_bit(hf_member_node(&state->spec.instances[members[k]]));
-        }
     }
     if (HF_PLANTED(FAILSAFE_ALONE) && !hf_copy_awaited(state, i))
         return true;
@@ -95,12 +106,87 @@ static void observe_passively(struct hf_core *core, uint16_t i)
     copy->subject = PASSIVE;
 }
 
-uint64_t hf_failsafe_unproved_since(struct hf_core *core, uint16_t i)
+/* The time since which the instance has had neither quorum nor a proof, or UINT64_MAX. */
+static uint64_t unproved_since(struct hf_core *core, uint16_t i)
 {
-    observe_passively(core, i);
     uint64_t until_ms =
         held_until(core, &core->local[i].copy.proof_ms, hf_failsafe_has_proof(core, i));
     return until_ms > core->quorum_lost_ms ? until_ms : core->quorum_lost_ms;
+}
+
+/* An older coordinator does not allow for the wait. */
+uint32_t hf_failsafe_wait_ms(const struct hf_state *state)
+{
+    return state->format >= HF_FORMAT_FIFTH && !HF_PLANTED(NO_QUORUM_WAIT)
+               ? state->spec.cluster.quorum_loss_stop_ms
+               : 0;
+}
+
+/* Whether nothing on this node can commit. No rule fences a companion, or a server that was started
+ * by hand. A suspended server reports nothing, so its last confirmation of the rule counts. */
+static bool may_wait(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_state *state = &core->state;
+    const struct hf_local *local = &core->local[i];
+    bool keeps_address = local->copy.withdrawn && local->address_up && !local->side.id;
+    if (!runs_here(core, i) || keeps_address || local->companions_up || hf_in_maintenance(state, i))
+        return false;
+    if (state->instances[i].copy.role != HF_COPY_PRIMARY)
+        return hf_failsafe_is_replica(core, i) &&
+               !hf_site_shows_successor(state, i, &local->site.view);
+    return HF_PLANTED(COMMITTING_PRIMARY_WAITS) ||
+           (local->copy.enforced == state->instances[hf_copy_root(state, i)].copy.order &&
+            !hf_rule_is_met(hf_rule_for_commits(state, i), attached_replicas(core, i)));
+}
+
+uint64_t hf_failsafe_duty_since(struct hf_core *core, uint16_t i)
+{
+    observe_passively(core, i);
+    uint64_t since_ms = unproved_since(core, i);
+    uint64_t waited_ms = held_until(core, &core->local[i].copy.waits_ms, may_wait(core, i));
+    uint64_t limit_ms = core->quorum_lost_ms + hf_failsafe_wait_ms(&core->state);
+    waited_ms = waited_ms < limit_ms ? waited_ms : limit_ms;
+    return waited_ms > since_ms ? waited_ms : since_ms;
+}
+
+bool hf_failsafe_has_served(const struct hf_core *core, uint16_t i)
+{
+    return core->quorum_lost_ms &&
+           core->local[i].copy.proof_ms > core->quorum_lost_ms + HF_CONTACT_MS;
+}
+
+/* Once a primary has served in failsafe mode, the other nodes can have quorum, and replace it as
+ * soon as its replicas have left. An agent may need too long to restore an address. */
+static bool must_withdraw(struct hf_core *core, uint16_t i)
+{
+    uint64_t at_ms = core->quorum_lost_ms ? unproved_since(core, i) : UINT64_MAX;
+    if (at_ms == UINT64_MAX || HF_PLANTED(WAITING_ADDRESS_STAYS))
+        return false;
+    if (!hf_failsafe_has_served(core, i) || hf_failsafe_is_replica(core, i) ||
+        hf_spec_uses_address_agent(&core->state.spec, i))
+        at_ms += core->state.spec.cluster.quorum_loss_stop_ms / 2;
+    if (core->now_ms < at_ms)
+        hf_wake_at(core, at_ms);
+    return core->now_ms >= at_ms;
+}
+
+void hf_failsafe_run(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    if ((!core->quorum_lost_ms && !local->copy.withdrawn) || !runs_here(core, i) || local->side.id)
+        return;
+    bool withdraws = must_withdraw(core, i);
+    if (withdraws == local->copy.withdrawn ||
+        !(withdraws || hf_may_act(core) || hf_failsafe_has_proof(core, i)))
+        return;
+    local->copy.withdrawn = withdraws;
+    local->announce_ms = 0;
+    if (!hf_copy_has_address(&core->state, i))
+        return;
+    local->address_before = local->address_up;
+    local->address_up = true;
+    hf_local_submit(core, i, &local->side, withdraws ? HF_STEP_ADDRESS_DOWN : HF_STEP_ADDRESS_UP,
+                    hf_spec_address_timeout_ms(&core->state.spec, i));
 }
 
 bool hf_failsafe_is_replica(const struct hf_core *core, uint16_t i)

@@ -317,6 +317,9 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.answered_ms = core->now_ms - HF_CONTACT_MS;
         say(local, with_interruption(core, i, ok && step->more ? step->found : 0) |
                        kept_for_election(core, i));
+        if (local->copy.role == HF_COPY_PRIMARY &&
+            local->copy.said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
+            local->copy.enforced = local->copy.said & HF_SAID_DEFIED ? 0 : local->copy.subject;
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         if (ok && compared && step->position > local->copy.position) {
             local->copy.position = step->position;

@@ -13,6 +13,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/decide.h"
+#include "core/replication/failsafe.h"
 #include "core/replication/rule.h"
 #include "core/request.h"
 
@@ -107,9 +108,24 @@ bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node
            possible_owners(core, i) & hf_bit(node);
 }
 
-/* A node that has lost only its daemon keeps its quorum, so only a watchdog stops its servers. */
-static bool has_stopped(struct hf_core *core, uint8_t n)
+/* A primary that waits for quorum could commit again with a replica that this cluster cannot
+ * detach. */
+static uint32_t waiting_ms(const struct hf_replication *g, uint8_t primary_node)
 {
+    const struct hf_state *state = &g->core->state;
+    for (unsigned k = 1; g->replicated && k < g->count && !HF_PLANTED(WAITING_NOT_AWAITED); k++) {
+        uint8_t node = hf_member_node(&state->spec.instances[g->members[k]]);
+        if (node != primary_node && !(hf_up_nodes(g->core) & hf_bit(node)) &&
+            !state->nodes[node].fenced)
+            return hf_failsafe_wait_ms(state);
+    }
+    return 0;
+}
+
+/* A node that has lost only its daemon keeps its quorum, so only a watchdog stops its servers. */
+static bool has_stopped(const struct hf_replication *g, uint8_t n)
+{
+    struct hf_core *core = g->core;
     if (core->state.nodes[n].fenced || HF_PLANTED(LOST_SOURCE_NOT_AWAITED))
         return true;
     if (!hf_node_lost(core, n))
@@ -118,7 +134,8 @@ static bool has_stopped(struct hf_core *core, uint8_t n)
         return hf_watchdog_missing(core, n) == HF_FENCE_DONE;
     uint64_t since = core->away[n].since_ms;
     since = since > core->quorum_since_ms ? since : core->quorum_since_ms;
-    uint64_t until = since + core->state.spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+    uint64_t until =
+        since + core->state.spec.cluster.quorum_loss_stop_ms + waiting_ms(g, n) + MARGIN_MS;
     uint64_t soon = core->now_ms + HF_TILT_GAP_MS / 2;
     if (core->now_ms < until)
         hf_wake_at(core, until < soon ? until : soon);
@@ -152,7 +169,7 @@ enum hf_fence_need hf_lost_primary_fence(struct hf_core *core, uint16_t i)
     bool stopped = g.lead->owner == HF_NODE_NONE && g.lead->copy.proof == HF_PROOF_HOLDS;
     if (!(hf_state_voters(&core->state) & ~hf_up_nodes(core) & hf_bit(node)) || stopped ||
         needs_managed_replica(&g) || core->state.nodes[node].fenced ||
-        (HF_PLANTED(OPERATION_BESIDE_FROZEN) && has_stopped(core, node)))
+        (HF_PLANTED(OPERATION_BESIDE_FROZEN) && has_stopped(&g, node)))
         return HF_FENCE_DONE;
     enum hf_fence_need need =
         hf_node_lost(core, node) ? hf_watchdog_missing(core, node) : HF_FENCE_SOON;
@@ -185,9 +202,19 @@ static bool has_given_way(const struct hf_replication *g)
     bool all = !(nodes & up & ~said) || HF_PLANTED(SOURCE_NOT_STOPPED);
     for (uint64_t lost = nodes & ~up; lost; lost &= lost - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(lost);
-        all &= has_shut_down(g, n) || has_stopped(core, n);
+        all &= has_shut_down(g, n) || has_stopped(g, n);
     }
     return all;
+}
+
+/* Without an election, the absent replicas may still confirm the former primary's commits. No time
+ * stops a server whose node has lost only its daemon. */
+static bool former_may_commit(const struct hf_replication *g)
+{
+    uint8_t node = g->lead->takeover.from;
+    return g->replicated && g->root->lossy && node < HF_NODES_MAX &&
+           g->lead->takeover.cause.code == HF_REASON_NODE_LOST && hf_node_lost(g->core, node) &&
+           !(g->core->quorum.nodes & hf_bit(node)) && waiting_ms(g, node) && !has_stopped(g, node);
 }
 
 /* A replica that an administrator chose is promoted even if it has to start first. */
@@ -306,7 +333,7 @@ bool hf_decide_turn(const struct hf_replication *g)
     struct hf_change change =
         hf_replication_change(g->leader, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE);
     if (g->lead->copy.turn == HF_TURN_PROMOTED)
-        return hf_replication_is_durable(g) && let_serve(g, &change);
+        return hf_replication_is_durable(g) && !former_may_commit(g) && let_serve(g, &change);
     if (is_called_off(g))
         return stay(g, HF_REASON_PROMOTION_OFF);
     if (g->replicated && g->lead->copy.planned) {

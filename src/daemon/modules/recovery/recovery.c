@@ -234,6 +234,9 @@ static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16
                                             .detect_ms = detect_ms(host, primary, patience_ms),
                                             .takeover_ms = promotion_ms,
                                             .patience_ms = patience_ms};
+    if (expected.detect_ms < HF_STALL_MS &&
+        hf_core_waits_longer(host->core, hf_core_self(host->core)))
+        expected.detect_ms = HF_STALL_MS;
     if (__builtin_popcountll(hf_state_voters(state)) == 2 && !hf_state_on_witness(state))
         expected.detect_ms += state->spec.cluster.quorum_loss_stop_ms + TIEBREAK_MS;
     expected.total_ms = expected.detect_ms + expected.takeover_ms;

@@ -1,0 +1,162 @@
+/*
+ * replicated_outages.c - scripted cases for short outages of the network and pauses of nodes (I7,
+ * I11, I15). Member 1 on the first node starts as the primary.
+ */
+#include "replicated_story.h"
+
+static void split(struct sim_world *world, uint64_t side, bool begins)
+{
+    const struct sim_fault fault = {.kind = SIM_F_PARTITION, .b = side};
+    (begins ? sim_fault_start : sim_fault_end)(world, &fault);
+}
+
+static void isolate_all(struct sim_world *world, bool begins)
+{
+    for (unsigned n = 0; n < world->nodes; n++)
+        split(world, sim_bit(n), begins);
+}
+
+static void pause_node(struct sim_world *world, uint8_t n, uint64_t ms)
+{
+    sim_freeze(world, n);
+    pass(world, ms);
+    sim_thaw(world, n);
+}
+
+static void expect_same_server(struct sim_world *world, uint32_t generation)
+{
+    if (serves_after(world, 3000) != 1 || member(world, 1)->generation != generation)
+        sim_violation(world, "I15: the primary is stopped or replaced after a short outage");
+    expect(world, world->node[0].real[1].address, "the primary has its address again");
+}
+
+static void switch_reboots(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    for (unsigned round = 0; round < 2; round++) {
+        isolate_all(world, true);
+        pass(world, 2000 + 800 * variant);
+        isolate_all(world, false);
+        expect_same_server(world, generation);
+        pass(world, 20000);
+    }
+}
+
+static void last_replica_pauses(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    sim_power_off(world, (uint8_t)(1 + variant % 2));
+    (void)serves_after(world, 15000);
+    pause_node(world, (uint8_t)(2 - variant % 2), 3000 + 600 * variant);
+    expect_same_server(world, generation);
+}
+
+static void waiting_primary_is_replaced(struct sim_world *world, unsigned variant)
+{
+    split(world, 1, true);
+    expect(world, serves_after(world, 4500) != 1, "the majority fails over");
+    if (world->node[0].real[1].address)
+        sim_violation(world, "I7: a primary without quorum or replicas keeps its address");
+    pass(world, 1500 * variant);
+    split(world, 1, false);
+    for (unsigned ms = 0; ms < 5000; ms += 10, pass(world, 10)) {
+        if (world->node[0].real[1].address && world->family->server[0][1].writes)
+            sim_violation(world, "I7: a deposed primary takes its address back");
+    }
+}
+
+/* The primary commits alone, so it must stop as promptly as an instance on a shared disk. */
+static void lone_primary_does_not_wait(struct sim_world *world, unsigned variant)
+{
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 1);
+    (void)serves_after(world, 3000 + 500 * variant);
+    split(world, 1, true);
+    pass(world, 7000);
+    if (sim_server_runs(world, 0, 1))
+        sim_violation(world, "I7: a primary commits without quorum");
+    split(world, 1, false);
+    pass(world, 5000);
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 1);
+}
+
+/* The primary and its only awaited replica are cut off separately, and could meet again. */
+static void promotion_awaits_the_primary(struct sim_world *world, unsigned variant)
+{
+    split(world, 1, true);
+    split(world, 2, true);
+    pass(world, 2500 + 100 * variant);
+    world->family->member[3].accepted = true;
+    ask(world, HF_VERB_PROMOTE, 3, HF_NODE_NONE);
+    pass(world, 2000);
+    world->link[0][1] = world->link[1][0] = true;
+    sim_group_changed(world);
+    for (unsigned ms = 0; ms < 15000; ms += 10, pass(world, 10)) {
+        if (sim_server_runs(world, 0, 1) && world->family->server[2][3].role == HF_COPY_PRIMARY)
+            sim_violation(world, "I7: two primaries can acknowledge commits");
+    }
+    expect(world, serves_after(world, 0) == 3, "the promotion restores service");
+    sim_replicated_heal(world);
+}
+
+static void primary_pauses_repeatedly(struct sim_world *world, unsigned variant)
+{
+    unsigned failovers = 0;
+    for (unsigned round = 0; round < 12; round++) {
+        uint16_t primary = hf_copy_leader(sim_state_of(world), 0);
+        pause_node(world, (uint8_t)(primary - 1), 2000 + (round + variant) % 3 * 500);
+        failovers += serves_after(world, 8000) != primary;
+    }
+    if (failovers > 1)
+        sim_violation(world, "I11: twelve pauses cause %u failovers", failovers);
+    uint8_t n = (uint8_t)(hf_copy_leader(sim_state_of(world), 0) - 1);
+    sim_power_off(world, n);
+    (void)serves_after(world, 8000);
+    sim_power_on(world, n);
+}
+
+/* A quick reboot is no pause. */
+static void primary_reboots_repeatedly(struct sim_world *world, unsigned variant)
+{
+    for (unsigned round = 0; round < 2; round++) {
+        uint8_t n = (uint8_t)(hf_copy_leader(sim_state_of(world), 0) - 1);
+        sim_power_off(world, n);
+        pass(world, 3000);
+        expect(world, !sim_state_of(world)->nodes[n].up, "the failover has no longer delay");
+        sim_power_on(world, n);
+        (void)serves_after(world, 20000 + 1000 * variant);
+    }
+}
+
+static void primary_pauses_during_a_rebuild(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    uint16_t rebuilt = (uint16_t)(2 + variant % 2);
+    world->family->member[rebuilt].start_us = 40 * SIM_S;
+    world->family->member[rebuilt].log_gone = true;
+    (void)serves_after(world, 10000);
+    pause_node(world, 0, 2000 + 250 * variant);
+    expect_same_server(world, generation);
+    world->family->member[rebuilt].start_us = 0;
+    pass(world, 30000);
+}
+
+#define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
+#define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
+
+const struct sim_story sim_outage_stories[] = {
+    {"a switch reboots", switch_reboots, {TRIO, .quorum = true}},
+    {"a switch reboots: all", switch_reboots, {TRIO}},
+    {"a switch reboots: two members", switch_reboots, {DUO}},
+    {"the last replica pauses", last_replica_pauses, {TRIO, .quorum = true}},
+    {"a waiting primary is replaced", waiting_primary_is_replaced, {TRIO, .quorum = true}},
+    {"a lone primary does not wait", lone_primary_does_not_wait, {DUO}},
+    {"a promotion awaits the primary",
+     promotion_awaits_the_primary,
+     {.nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3}},
+    {"the primary pauses repeatedly", primary_pauses_repeatedly, {TRIO, .quorum = true}},
+    {"the primary reboots repeatedly", primary_reboots_repeatedly, {TRIO, .quorum = true}},
+    {"the primary pauses during a rebuild",
+     primary_pauses_during_a_rebuild,
+     {TRIO, .quorum = true}},
+    {0},
+};
