@@ -258,6 +258,7 @@ def test_operations_restore_on_the_last_member(world):
     life.commit(1)
     world.lab.power_off("db1")
     world.cluster.wait_members(2)
+    life.holdfast("confirm-fenced", "db1", "--yes")
     life.holdfast("restore", "orders", "--in-place", "--yes", "--to", target)
     expect(life.sql(CHECKSUM) == checksum, "the surviving member serves the restored data")
     world.lab.power_on("db1")
