@@ -178,6 +178,7 @@ static const struct directed {
     {HF_PLANT_WAITING_NOT_AWAITED, sim_replicated_stories},
     {HF_PLANT_NEEDLESS_FAILOVER_REPEATS, sim_replicated_stories},
     {HF_PLANT_SUCCESSOR_ALONE_HURRIES, sim_replicated_stories},
+    {HF_PLANT_UNOBSERVED_PRIMARY_DEPOSED, sim_replicated_stories},
     {HF_PLANT_NO_FAILSAFE, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_UNPROVED, sim_replicated_stories},
     {HF_PLANT_FAILSAFE_IN_MINORITY, sim_replicated_stories},

@@ -79,6 +79,15 @@ static void lone_primary_does_not_wait(struct sim_world *world, unsigned variant
     ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 1);
 }
 
+static void expect_one_writer(struct sim_world *world)
+{
+    for (unsigned ms = 0; ms < 15000; ms += 10, pass(world, 10)) {
+        if (sim_server_runs(world, 0, 1) && world->family->server[2][3].role == HF_COPY_PRIMARY)
+            sim_violation(world, "I7: two primaries can acknowledge commits");
+    }
+    expect(world, serves_after(world, 0) == 3, "the promotion restores service");
+}
+
 /* The primary and its only awaited replica are cut off separately, and could meet again. */
 static void promotion_awaits_the_primary(struct sim_world *world, unsigned variant)
 {
@@ -90,11 +99,51 @@ static void promotion_awaits_the_primary(struct sim_world *world, unsigned varia
     pass(world, 2000);
     world->link[0][1] = world->link[1][0] = true;
     sim_group_changed(world);
-    for (unsigned ms = 0; ms < 15000; ms += 10, pass(world, 10)) {
-        if (sim_server_runs(world, 0, 1) && world->family->server[2][3].role == HF_COPY_PRIMARY)
-            sim_violation(world, "I7: two primaries can acknowledge commits");
-    }
-    expect(world, serves_after(world, 0) == 3, "the promotion restores service");
+    expect_one_writer(world);
+    sim_replicated_heal(world);
+}
+
+static void unprotected_primary_does_not_wait(struct sim_world *world, unsigned variant)
+{
+    world->family->primary_says = HF_SAID_UNPROTECTED;
+    pass(world, 1000 + 100 * variant);
+    split(world, 1, true);
+    pass(world, 7000);
+    if (sim_server_runs(world, 0, 1))
+        sim_violation(world, "I2: an isolated primary acknowledges cancelled commits for longer");
+    world->family->primary_says = 0;
+    split(world, 1, false);
+}
+
+/* Only the third node has a daemon and quorum, and it has no member. */
+static void nobody_observes_the_primary(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, 1)->generation;
+    world->family->own_network = true;
+    world->node[1].watchdog = 0;
+    sim_daemon_kill(world, 1);
+    sim_daemon_start(world, 1);
+    pass(world, 15000);
+    sim_daemon_kill(world, 1);
+    pass(world, 8000 + 1000 * variant);
+    split(world, 1, true);
+    expect_no_pause(world, 20000);
+    split(world, 1, false);
+    sim_replicated_heal(world);
+    expect_same_server(world, generation);
+}
+
+/* The primary has served in failsafe mode for long when it is cut off with its replica. */
+static void promotion_awaits_failsafe_mode(struct sim_world *world, unsigned variant)
+{
+    sim_group_stop(world, 0);
+    pass(world, 20000 + 100 * variant);
+    split(world, 3, true);
+    for (unsigned ms = 0; ms < 10000 && !hf_copy_is_vacant(sim_state_of(world), 0); ms += 10)
+        pass(world, 10);
+    world->family->member[3].accepted = true;
+    ask(world, HF_VERB_PROMOTE, 3, HF_NODE_NONE);
+    expect_one_writer(world);
     sim_replicated_heal(world);
 }
 
@@ -141,6 +190,7 @@ static void primary_pauses_during_a_rebuild(struct sim_world *world, unsigned va
 }
 
 #define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
+#define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
 
 const struct sim_story sim_outage_stories[] = {
@@ -150,9 +200,12 @@ const struct sim_story sim_outage_stories[] = {
     {"the last replica pauses", last_replica_pauses, {TRIO, .quorum = true}},
     {"a waiting primary is replaced", waiting_primary_is_replaced, {TRIO, .quorum = true}},
     {"a lone primary does not wait", lone_primary_does_not_wait, {DUO}},
-    {"a promotion awaits the primary",
-     promotion_awaits_the_primary,
-     {.nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3}},
+    {"an unprotected primary does not wait",
+     unprotected_primary_does_not_wait,
+     {TRIO, .quorum = true}},
+    {"nobody observes the primary", nobody_observes_the_primary, {DUO, .required = 1}},
+    {"a promotion awaits the primary", promotion_awaits_the_primary, {FIVE}},
+    {"a promotion awaits failsafe mode", promotion_awaits_failsafe_mode, {FIVE}},
     {"the primary pauses repeatedly", primary_pauses_repeatedly, {TRIO, .quorum = true}},
     {"the primary reboots repeatedly", primary_reboots_repeatedly, {TRIO, .quorum = true}},
     {"the primary pauses during a rebuild",

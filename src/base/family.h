@@ -110,6 +110,8 @@ _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */
 #define HF_SAID_REPLAY_PAUSED (UINT64_C(1) << 62)
+/* It adds this for a primary with commits that succeed without a replica. The core removes it. */
+#define HF_SAID_UNPROTECTED HF_SAID_SOURCE_GONE
 /* It adds this for a primary with logical failover slots, and for a replica that could serve them
  * all. A primary keeps it while its stream restarts, so it is no sign of a current report. */
 #define HF_SAID_HAS_SLOTS (UINT64_C(1) << 63)

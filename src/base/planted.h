@@ -229,6 +229,7 @@
     X(SITE_NEEDS_DAEMON, 0, "nobody asks the other site for a primary without a daemon")           \
     X(SITE_ANY_STANDBY, 0, "a standby that the other site does not list accepts its offer")        \
     X(SITE_REPLICAS_STAY, 0, "replicas keep a superseded primary in failsafe mode")                \
+    X(UNOBSERVED_PRIMARY_DEPOSED, 0, "a primary is deposed while no replica can be observed")      \
     X(NO_QUORUM_WAIT, 0, "a primary that cannot commit stops after a short loss of quorum")        \
     X(COMMITTING_PRIMARY_WAITS, 0, "a primary that can commit waits for quorum")                   \
     X(WAITING_ADDRESS_STAYS, 0, "a primary keeps its address while it waits for quorum")           \

@@ -109,9 +109,10 @@ bool hf_core_waits_longer(const struct hf_core *core, uint8_t node)
         const struct hf_instance_state *one = &state->instances[i];
         bool member = hf_copy_is_replicated(state, i);
         if (one->owner != node || !state->spec.instances[i].name[0] ||
-            (member && one->copy.role != HF_COPY_PRIMARY))
+            (member && hf_copy_leader(state, i) != i))
             continue;
-        if (!member || !one->wanted || one->phase != HF_ONLINE ||
+        if (!member || one->copy.role != HF_COPY_PRIMARY || !one->wanted ||
+            one->phase != HF_ONLINE ||
             !(failed_over_needlessly(core, hf_copy_root(state, i)) ||
               successor_lacks_replicas(state, i)))
             return false;

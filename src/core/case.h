@@ -51,7 +51,7 @@ enum hf_fence_need {
 /* It ran, and an administrator has taken first offline: it fails over without that one. */
 bool hf_does_without(const struct hf_core *core, uint16_t i, uint16_t first);
 /* Whether the time of a lost node's watchdog is over. */
-enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost);
+enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost, uint32_t waits_ms);
 /* Whether a lost node may still write: of its owner; of anybody for what has no disk. */
 enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lost);
 enum hf_fence_need hf_fences_missing(struct hf_core *core, uint16_t i);

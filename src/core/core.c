@@ -399,7 +399,7 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .unclean = local->unclean,
         .disk_hangs = hf_local_disk_hangs(core, instance),
         .failsafe = local->phase == HF_ONLINE && hf_failsafe_has_served(core, instance) &&
-                    !local->copy.withdrawn,
+                    local->copy.addresses != HF_ADDRESSES_WITHDRAWN,
         .replica = hf_failsafe_is_replica(core, instance),
         .patience_ms = local->patience_ms,
     };

@@ -264,7 +264,7 @@ static bool waits_for_others(const struct hf_case *v)
     return true;
 }
 
-enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
+enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost, uint32_t waits_ms)
 {
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
     bool watchdog = false;
@@ -277,7 +277,8 @@ enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
     uint64_t since = core->away[lost].since_ms;
     if (since < core->quorum_since_ms)
         since = core->quorum_since_ms;
-    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + HF_FENCE_MARGIN_MS;
+    uint64_t until =
+        since + waits_ms + cluster->quorum_loss_stop_ms + watchdog_ms + HF_FENCE_MARGIN_MS;
     if (core->now_ms >= until)
         return HF_FENCE_DONE;
     /* Often enough to notice when the own clock runs ahead of what happens. */
@@ -296,7 +297,7 @@ enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lo
         hf_path_fences(&core->state, i, lost) || HF_PLANTED(OWNER_NOT_AWAITED) ||
         (HF_PLANTED(PREEMPT_IS_FENCE) && hf_spec_keyed(&core->state.spec, i)))
         return HF_FENCE_DONE;
-    enum hf_fence_need missing = hf_watchdog_missing(core, lost);
+    enum hf_fence_need missing = hf_watchdog_missing(core, lost, 0);
     return missing == HF_FENCE_NEVER && hf_power_pending(core, lost) ? HF_FENCE_SOON : missing;
 }
 

@@ -213,7 +213,8 @@ static void begin(struct hf_core *core, uint16_t i)
     local->key = 0;
     local->handover_ms = local->stop_by_ms = local->retry_ms = 0;
     local->companions_down = local->companions_failing = 0;
-    local->companions_known = local->copy.withdrawn = false;
+    local->companions_known = false;
+    local->copy.addresses = HF_ADDRESSES_HELD;
     memset(local->timings, 0, sizeof(local->timings));
     memset(local->text, 0, sizeof(local->text));
     hf_local_move(core, i, HF_START);

@@ -209,6 +209,12 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
 static void address_up(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
+    /* A link can return later than quorum. The daemon warns of an address that stays missing. */
+    if (step->status != HF_STEP_OK && local->copy.addresses == HF_ADDRESSES_UNKNOWN) {
+        local->retry_ms = core->now_ms + HF_CLEAN_RETRY_MS;
+        return;
+    }
+    local->copy.addresses = HF_ADDRESSES_HELD;
     local->timings[HF_TIMING_ADDRESS] = step->took_ms;
     if (step->status != HF_STEP_OK) {
         local->address_up = local->address_before || in_doubt(step->status);

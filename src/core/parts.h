@@ -86,6 +86,14 @@ struct hf_early {
     bool no_path; /* not dead: it lost its path to the disk */
 };
 
+/* What failsafe.c has done with the addresses of a running member. */
+enum hf_member_addresses {
+    HF_ADDRESSES_HELD,
+    HF_ADDRESSES_WITHDRAWN,
+    HF_ADDRESSES_UNKNOWN, /* an earlier daemon may have withdrawn them, or their restore has not
+                             succeeded */
+};
+
 /* Of a member of a family (replication/local.c). */
 struct hf_local_copy {
     uint8_t role, addressed; /* enum hf_copy_role: of its engine; by which it has its addresses */
@@ -98,10 +106,10 @@ struct hf_local_copy {
     uint64_t position;     /* see hf_report.copy_position */
     uint64_t proof_ms;     /* until then it was allowed to run without quorum (failsafe.c) */
     uint64_t waits_ms; /* until then it could not commit, and so was allowed to wait for quorum */
-    uint64_t enforced; /* the order whose commit rule the server has confirmed; 0 = none */
+    uint64_t enforced; /* the order whose rule the server applies to every commit; 0 = none */
     uint64_t answered_ms; /* its primary last answered then; 0 = it still does, or never did */
     bool source_fails, source_gone, former_back;
-    bool withdrawn;     /* it runs without quorum, and has released its addresses */
+    uint8_t addresses;  /* enum hf_member_addresses */
     bool among_several; /* its stream began in a group with more than one replica */
     uint64_t statement; /* hf_site_statement, which that stream makes the server publish */
 };

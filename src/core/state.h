@@ -235,6 +235,15 @@ struct hf_state {
     struct hf_versions versions; /* earlier ones of spec; not in the hash */
 };
 
+/* The record at that age, where 0 is the newest; NULL if history no longer has it. */
+static inline const struct hf_history_record *hf_history_at(const struct hf_state *state,
+                                                            uint64_t age)
+{
+    return age < state->history_count && age < HF_HISTORY_MAX
+               ? &state->history[(state->history_count - 1 - age) % HF_HISTORY_MAX]
+               : NULL;
+}
+
 const char *hf_change_word(enum hf_change_type type);
 
 /* The empty state. */

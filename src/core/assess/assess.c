@@ -338,6 +338,7 @@ static enum hf_blocker find_blocker(struct hf_assessment *a)
 {
     const struct hf_instance_state *lead = state_of(a, a->lead);
     if (lead->phase != HF_ONLINE || lead->owner == HF_NODE_NONE ||
+        lead->copy.turn == HF_TURN_PROMOTED ||
         (lead->copy.role != HF_COPY_PRIMARY && lead->copy.role != HF_COPY_NONE))
         return HF_BLOCKER_NO_PRIMARY;
     assess_stall(a);

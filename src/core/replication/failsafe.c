@@ -104,6 +104,8 @@ static void observe_passively(struct hf_core *core, uint16_t i)
     }
     copy->id = hf_emit_step(core, HF_STEP_COPIES, i, 0, 0);
     copy->subject = PASSIVE;
+    if (copy->addresses == HF_ADDRESSES_HELD)
+        copy->addresses = HF_ADDRESSES_UNKNOWN;
 }
 
 /* The time since which the instance has had neither quorum nor a proof, or UINT64_MAX. */
@@ -128,7 +130,8 @@ static bool may_wait(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     const struct hf_local *local = &core->local[i];
-    bool keeps_address = local->copy.withdrawn && local->address_up && !local->side.id;
+    bool keeps_address =
+        local->copy.addresses == HF_ADDRESSES_WITHDRAWN && local->address_up && !local->side.id;
     if (!runs_here(core, i) || keeps_address || local->companions_up || hf_in_maintenance(state, i))
         return false;
     if (state->instances[i].copy.role != HF_COPY_PRIMARY)
@@ -170,20 +173,31 @@ static bool must_withdraw(struct hf_core *core, uint16_t i)
     return core->now_ms >= at_ms;
 }
 
+/* A promotion adds the addresses itself, once the server accepts writes. */
+static bool may_restore(struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    if (core->now_ms < local->retry_ms) {
+        hf_wake_at(core, local->retry_ms);
+        return false;
+    }
+    return hf_may_act(core) ? local->copy.role == core->state.instances[i].copy.role
+                            : hf_failsafe_has_proof(core, i);
+}
+
 void hf_failsafe_run(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
-    if ((!core->quorum_lost_ms && !local->copy.withdrawn) || !runs_here(core, i) || local->side.id)
+    uint8_t addresses = local->copy.addresses;
+    if ((!core->quorum_lost_ms && addresses == HF_ADDRESSES_HELD) || !runs_here(core, i) ||
+        local->side.id)
         return;
     bool withdraws = must_withdraw(core, i);
-    if (withdraws == local->copy.withdrawn ||
-        !(withdraws || hf_may_act(core) || hf_failsafe_has_proof(core, i)))
+    if (withdraws ? addresses == HF_ADDRESSES_WITHDRAWN
+                  : addresses == HF_ADDRESSES_HELD || !may_restore(core, i))
         return;
-    local->copy.withdrawn = withdraws;
+    local->copy.addresses = withdraws ? HF_ADDRESSES_WITHDRAWN : HF_ADDRESSES_UNKNOWN;
     local->announce_ms = 0;
-    if (!hf_copy_has_address(&core->state, i))
-        return;
-    local->address_before = local->address_up;
     local->address_up = true;
     hf_local_submit(core, i, &local->side, withdraws ? HF_STEP_ADDRESS_DOWN : HF_STEP_ADDRESS_UP,
                     hf_spec_address_timeout_ms(&core->state.spec, i));
@@ -213,8 +227,16 @@ static bool may_have_survived(const struct hf_replication *g)
            (!node->up && core->wall_ms > node->since_ms + GRACE_MS);
 }
 
+static bool has_running_replica(const struct hf_replication *g)
+{
+    bool any = HF_PLANTED(UNOBSERVED_PRIMARY_DEPOSED);
+    for (unsigned k = 1; k < g->count; k++)
+        any |= hf_member_report(g->core, g->members[k]) != NULL;
+    return any;
+}
+
 /* Whether the member's node is in the ring, but its daemon has not reported. It gets time to join,
- * without limit while the primary may have survived. */
+ * without limit while the primary may have survived, or no other member could be promoted. */
 static bool report_is_due(const struct hf_replication *g, uint16_t i)
 {
     struct hf_core *core = g->core;
@@ -226,7 +248,7 @@ static bool report_is_due(const struct hf_replication *g, uint16_t i)
     if (core->now_ms < until_ms)
         hf_wake_at(core, until_ms);
     return core->now_ms < until_ms || hf_up_nodes(core) & hf_bit(one->owner) ||
-           may_have_survived(g);
+           may_have_survived(g) || !has_running_replica(g);
 }
 
 /* Without a virtual IP address, a load balancer needs the daemon to find the primary. */

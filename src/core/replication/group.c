@@ -282,3 +282,14 @@ const char *hf_copy_stand_word(uint8_t stand)
                                                  "leaving", "named", "leaving"};
     return stand < HF_STANDS ? words[stand] : "unknown";
 }
+
+const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t i,
+                                                 enum hf_copy_change what)
+{
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
+        if (record->type == HF_CHANGE_COPY && record->phase == what && record->instance == i)
+            return record;
+    }
+    return NULL;
+}

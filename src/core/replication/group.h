@@ -202,6 +202,11 @@ void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX
 /* Changes with every promotion in the cluster. */
 uint64_t hf_copy_terms(const struct hf_state *state);
 
+struct hf_history_record;
+/* The latest such decision about the member that history still has, or NULL. */
+const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t instance,
+                                                 enum hf_copy_change what);
+
 const char *hf_copy_role_word(uint8_t role);
 const char *hf_copy_stand_word(uint8_t stand);
 

@@ -216,6 +216,8 @@ static bool become(struct hf_core *core, uint16_t i, uint8_t role)
     }
     if (role == HF_COPY_PRIMARY && local->copy.addressed == HF_COPY_FOLLOWS && !local->side.id) {
         local->address_before = local->address_up;
+        local->address_up = true;
+        local->copy.addresses = HF_ADDRESSES_HELD;
         hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP,
                         hf_spec_address_timeout_ms(&core->state.spec, i));
     }
@@ -315,11 +317,13 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.answered_ms = 0;
         else if (local->copy.said & HF_SAID_PRIMARY_ANSWERS && core->now_ms > HF_CONTACT_MS)
             local->copy.answered_ms = core->now_ms - HF_CONTACT_MS;
-        say(local, with_interruption(core, i, ok && step->more ? step->found : 0) |
-                       kept_for_election(core, i));
+        say(local,
+            with_interruption(core, i, ok && step->more ? step->found & ~HF_SAID_UNPROTECTED : 0) |
+                kept_for_election(core, i));
         if (local->copy.role == HF_COPY_PRIMARY &&
             local->copy.said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
-            local->copy.enforced = local->copy.said & HF_SAID_DEFIED ? 0 : local->copy.subject;
+            local->copy.enforced =
+                step->found & (HF_SAID_DEFIED | HF_SAID_UNPROTECTED) ? 0 : local->copy.subject;
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
         if (ok && compared && step->position > local->copy.position) {
             local->copy.position = step->position;

@@ -131,7 +131,7 @@ static bool has_stopped(const struct hf_replication *g, uint8_t n)
     if (!hf_node_lost(core, n))
         return false;
     if (core->quorum.nodes & hf_bit(n))
-        return hf_watchdog_missing(core, n) == HF_FENCE_DONE;
+        return hf_watchdog_missing(core, n, 0) == HF_FENCE_DONE;
     uint64_t since = core->away[n].since_ms;
     since = since > core->quorum_since_ms ? since : core->quorum_since_ms;
     uint64_t until =
@@ -171,8 +171,9 @@ enum hf_fence_need hf_lost_primary_fence(struct hf_core *core, uint16_t i)
         needs_managed_replica(&g) || core->state.nodes[node].fenced ||
         (HF_PLANTED(OPERATION_BESIDE_FROZEN) && has_stopped(&g, node)))
         return HF_FENCE_DONE;
-    enum hf_fence_need need =
-        hf_node_lost(core, node) ? hf_watchdog_missing(core, node) : HF_FENCE_SOON;
+    enum hf_fence_need need = hf_node_lost(core, node)
+                                  ? hf_watchdog_missing(core, node, waiting_ms(&g, node))
+                                  : HF_FENCE_SOON;
     /* In failsafe mode, its time to stop counts only from the stop of its replicas. */
     for (unsigned k = 1; need == HF_FENCE_DONE && k < g.count; k++) {
         uint64_t until_ms = core->gave_way[g.members[k]].reported_ms +
@@ -208,13 +209,23 @@ static bool has_given_way(const struct hf_replication *g)
 }
 
 /* Without an election, the absent replicas may still confirm the former primary's commits. No time
- * stops a server whose node has lost only its daemon. */
+ * stops a server whose node has lost only its daemon. In failsafe mode, the former primary's time
+ * begins when its replicas lost contact. */
 static bool former_may_commit(const struct hf_replication *g)
 {
-    uint8_t node = g->lead->takeover.from;
-    return g->replicated && g->root->lossy && node < HF_NODES_MAX &&
-           g->lead->takeover.cause.code == HF_REASON_NODE_LOST && hf_node_lost(g->core, node) &&
-           !(g->core->quorum.nodes & hf_bit(node)) && waiting_ms(g, node) && !has_stopped(g, node);
+    struct hf_core *core = g->core;
+    const struct hf_takeover *takeover = &g->lead->takeover;
+    const struct hf_history_record *promotion =
+        hf_copies_newest(&core->state, g->leader, HF_COPY_PROMOTE);
+    uint8_t node = takeover->from;
+    if (!g->replicated || !promotion || promotion->reason.code != HF_REASON_PROMOTED_UNSAFE ||
+        takeover->cause.code != HF_REASON_NODE_LOST || node >= HF_NODES_MAX ||
+        !hf_node_lost(core, node) || core->quorum.nodes & hf_bit(node) ||
+        core->state.nodes[node].fenced || !waiting_ms(g, node))
+        return false;
+    return !has_stopped(g, node) ||
+           !hf_replication_elapsed(g, takeover->noticed_ms,
+                                   core->state.spec.cluster.quorum_loss_stop_ms + MARGIN_MS);
 }
 
 /* A replica that an administrator chose is promoted even if it has to start first. */

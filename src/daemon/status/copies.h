@@ -99,10 +99,6 @@ bool hf_warn_commits_wait(const struct hf_status_input *input, json_t *list, uin
 
 /* ---- copies_why.c ---- */
 
-/* The newest record of that change of an instance; NULL = history has none. */
-const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t instance,
-                                                 enum hf_copy_change what);
-
 /* Adds "copy", with a "story" of sentences, to the answer of why. */
 void hf_copies_why(const struct hf_status_input *input, uint16_t instance, json_t *why);
 

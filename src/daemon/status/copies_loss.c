@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/engine.h"
+#include "core/replication/failsafe.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/other_site.h"
 #include "daemon/status/remedy.h"
@@ -44,7 +45,8 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
     uint64_t time_ms = heard_ms ? heard_ms : hf_json_uint(figures, "applied_ms");
     /* Its source may have kept running for a while after another member was elected. */
     uint64_t overlap_ms = member && (now->copy.history.term || now->copy.history.unproved)
-                              ? input->state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS
+                              ? input->state->spec.cluster.quorum_loss_stop_ms +
+                                    hf_failsafe_wait_ms(input->state) + MARGIN_MS
                               : 0;
     return time_ms > overlap_ms ? time_ms - overlap_ms : 0;
 }
@@ -67,7 +69,8 @@ static bool may_go_on(const struct hf_history_record *record)
 static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 {
     const struct hf_history_record *first = NULL, *second = NULL;
-    uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+    uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS +
+                         (hf_copy_is_replicated(state, primary) ? hf_failsafe_wait_ms(state) : 0);
     uint64_t maintained_ms = 0;
     const struct hf_history_record *record;
     for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {

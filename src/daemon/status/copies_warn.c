@@ -454,6 +454,18 @@ static void warn_promoted(const struct of *of)
 {
     if (hf_state_has_majority(of->state) && !lasts(of, of->now->copy.since_ms))
         return;
+    uint8_t former = of->now->takeover.from;
+    if (hf_is_member(of->state, of->i) && hf_state_has_majority(of->state) &&
+        !of->input->view.unrecorded && former < HF_NODES_MAX && !of->state->nodes[former].up) {
+        since(about(of,
+                    hf_warning(
+                        of->list, HF_WARNING_PROMOTION_WAITS,
+                        "%s will accept writes once the former primary on %s must have stopped",
+                        of->name, of->state->spec.nodes[former].name),
+                    "Wait: this ends twice timings.quorum_loss_stop after the loss of that node."),
+              of->now->copy.since_ms);
+        return;
+    }
     since(about(of,
                 hf_warning(
                     of->list, HF_WARNING_PROMOTION_WAITS,

@@ -48,17 +48,6 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
     return true;
 }
 
-const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t i,
-                                                 enum hf_copy_change what)
-{
-    const struct hf_history_record *record;
-    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
-        if (record->type == HF_CHANGE_COPY && record->phase == what && record->instance == i)
-            return record;
-    }
-    return NULL;
-}
-
 /* Takes what stands in text. time_ms 0: it is so now. */
 static void tell(json_t *story, uint64_t time_ms, struct hf_strbuf *text)
 {

@@ -83,7 +83,8 @@ bool hf_other_site_explain_vacancy(const struct hf_status_input *input, uint16_t
 
 /* ---- other_site_warn.c ---- */
 
-/* hf_warning_check for a command that names the whole instance of member i. */
+/* hf_warning_check for a command about a site. A promotion needs a member, and a rebuild the group.
+ */
 void hf_other_site_check(const struct hf_status_input *input, json_t *warning, enum hf_verb verb,
                          uint16_t i);
 

@@ -22,7 +22,7 @@ static json_t *about(const struct hf_state *state, uint16_t i, json_t *warning, 
 void hf_other_site_check(const struct hf_status_input *input, json_t *warning, enum hf_verb verb,
                          uint16_t i)
 {
-    const struct hf_advice command = {.verb = verb, .instance = hf_group_of(input->state, i)};
+    const struct hf_advice command = {.verb = verb, .instance = i};
     hf_warning_check(input, warning, command);
 }
 

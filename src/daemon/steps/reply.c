@@ -111,6 +111,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         if (reply->op == HF_OP_ENGINE_START && reply->more &&
             reply->finding == HF_FINDING_START_BLOCKED)
             ret->found |= HF_SAID_BLOCKED;
+        if (reply->op == HF_OP_ENGINE_COPIES && reply->copies.unprotected[0])
+            ret->found |= HF_SAID_UNPROTECTED;
         ret->found |= reply->copies.slots_ready ? HF_SAID_HAS_SLOTS : 0;
         ret->position =
             ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;

@@ -8,15 +8,6 @@
 
 #include "core/state.h"
 
-/* The record at that age, where 0 is the newest; NULL if history no longer has it. */
-static inline const struct hf_history_record *hf_history_at(const struct hf_state *state,
-                                                            uint64_t age)
-{
-    return age < state->history_count && age < HF_HISTORY_MAX
-               ? &state->history[(state->history_count - 1 - age) % HF_HISTORY_MAX]
-               : NULL;
-}
-
 /* A name as a JSON string, or null for none or a free slot. */
 json_t *hf_json_node(const struct hf_spec *spec, uint8_t node);
 json_t *hf_json_instance(const struct hf_spec *spec, uint16_t instance);
