@@ -6,7 +6,7 @@ from functools import partial
 from typing import NamedTuple
 
 from .commits import Change, Gap, between, changes, clock, failovers, gaps, longest_gap
-from .expectation import Harm, has_majority
+from .expectation import Harm, harmed, has_majority
 from .history import History, Json, Sample
 from .timings import QUORUM_LOSS_STOP_S, RECOVERY_S, REPORT_S, Cause
 from support.writers import Commit
@@ -53,6 +53,10 @@ def _falsely_unavailable(history: History, commits: Sequence[Commit], sample: Sa
     if isolated and sample.available is None:
         if sample.at - isolated[0] < history.timings.membership_s + QUORUM_LOSS_STOP_S + REPORT_S:
             return False
+    # A node without a member has no evidence while no member's node takes part in the cluster.
+    members = set(history.layout.members)
+    if sample.available is None and sample.node not in members and members <= harmed(history.harms, Harm.CLUSTER):
+        return False
     steady_s, ahead_s = (1, 1) if isolated and sample.awaited else (STEADY_S, 2)
     # A failover can take less than a second.
     servers = {commit.timeline for commit in commits if -2 < commit.acknowledged - sample.at < ahead_s}

@@ -301,6 +301,14 @@ class Status(Case):
         self.accepts(saying(history, FAULT, REPAIRED, available=None))
         self.rejects(saying(history, FAULT, REPAIRED, available=True), "wrong-status")
 
+    def test_a_primary_that_no_member_can_report(self):
+        unobserved = played("stop-holdfastd/db2 udp-blocked/db1", layout=PAIR)
+        self.accepts(saying(unobserved, 130, 131, available=None, node="db3"))
+        self.rejects(saying(unobserved, 130, 131, available=False, node="db3"), "wrong-status")
+        self.rejects(saying(unobserved, 130, 131, available=None, node="db1"), "wrong-status")
+        self.rejects(saying(played("udp-blocked/db1", layout=PAIR), 130, 131, available=None, node="db3"),
+                     "wrong-status")
+
     def test_unavailable_while_clients_commit(self):
         self.accepts(saying(played("none/db1"), 120, 121, available=False, code="connections-full"))
         for available in (False, None):
