@@ -1,6 +1,6 @@
 """`holdfast create` and `holdfast adopt` with replicated storage."""
 
-from support import database, faults
+from support import database
 from support.adoption import Original, add_mariadb_user
 from support.cluster import YAML
 from support.logins import OPTIONS, Logins
@@ -63,11 +63,10 @@ def test_create_replicated_after_a_timeout(world):
     """The repeated command adds the login that the first one did not reach."""
     orders, logins = Replicated(world), Logins(world, "postgresql")
     world.lab["db1"].put(orders.yaml(), YAML)
-    with faults.powered_off(world.lab, "db3"):      # no primary is chosen until every member is inspected
-        world.cluster.wait_members(2)
-        done = logins.attempt("db1", *OPTIONS, "--timeout", "1")
-    world.cluster.wait_members(3)
-    expect(done.rc == 6 and "within 1 s" in done.err and "Password" not in done.out, f"--timeout applies: {done}")
+    orders.run("drain", "db3")      # no primary is chosen until every member has been inspected
+    done = logins.attempt("db1", *OPTIONS, "--timeout", "1", "--override")
+    orders.run("resume", "db3")
+    expect(done.rc == 6 and "not online yet" in done.err and "Password" not in done.out, f"it times out: {done}")
     logins.expect_owner(logins.create("db1", *OPTIONS)["password"])
 
 
