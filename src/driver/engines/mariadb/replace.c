@@ -9,6 +9,7 @@
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mysql/mysql.h"
+#include "driver/engines/server/locations.h"
 
 static int add(const struct hf_ship *ship, const char *role, const char *directory,
                const char *files, json_t *ret)
@@ -113,6 +114,15 @@ static int distribute(struct hf_ship *ship)
 
 const struct hf_data_layout hf_mariadb_layout = {locations, distribute, "data"};
 
+/* A restore that was interrupted leaves data that no server has used. */
+static bool has_nothing_to_archive(struct hf_ship *ship)
+{
+    struct hf_ship_path record = hf_ship_path("%s/" HF_REPLACE_RECORD, ship->data);
+    return hf_mariadb_classify_data(ship, ship->data) == HF_SHIP_NO_DATABASE ||
+           (hf_theirs_access(ship->user, record.text, F_OK) == 0 &&
+            hf_mariadb_has_no_commits(ship, NULL));
+}
+
 /* After a crash, the next start changes the last file. The archiver then begins a new line. */
 int hf_mariadb_archive_rest(struct hf_ship *ship)
 {
@@ -121,7 +131,7 @@ int hf_mariadb_archive_rest(struct hf_ship *ship)
     unsigned line = (unsigned)hf_json_int(record, "line");
     const char *stem = hf_json_text(record, "stem");
     if (!hf_json_is(record, "to", ship->home))
-        return hf_mariadb_classify_data(ship, ship->data) == HF_SHIP_NO_DATABASE
+        return has_nothing_to_archive(ship)
                    ? 0
                    : hf_ship_fail(ship,
                                   "the server has not archived here since it became the primary");
