@@ -322,13 +322,12 @@ struct sim_world {
     uint16_t aimed, slots; /* faults are of the first so many instances; changes of the file */
     uint64_t faults;       /* injected so far, for the bound on moves */
     uint64_t assigned[SIM_INSTANCES];
-    uint64_t changed_us;           /* when the last decision was applied */
-    uint64_t hard_stops;           /* kills, and unmounts that write nothing more */
-    uint64_t regime_us, thawed_us; /* the last regime began; the last frozen node went on */
-    uint64_t token_us;
-    uint64_t assessed_us; /* of the latest sim_check_shared_assessment */
-    bool cut_on_ack;      /* all power goes right after the first acknowledged apply */
-    bool stale;           /* the next apply is based on an older configuration */
+    uint64_t changed_us;            /* when the last decision was applied */
+    uint64_t hard_stops;            /* kills, and unmounts that write nothing more */
+    uint64_t regime_us, thawed_us;  /* the last regime began; the last frozen node went on */
+    uint64_t token_us, assessed_us; /* the second: of the latest sim_check_shared_assessment */
+    bool cut_on_ack;                /* all power goes right after the first acknowledged apply */
+    bool stale;                     /* the next apply is based on an older configuration */
     enum sim_switch switches;
     bool fabric;     /* the agent of the first level shuts paths, and switches no power */
     bool steady;     /* golden traces: all delays fixed */

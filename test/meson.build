@@ -444,6 +444,7 @@ test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 test('soak_judge', python, args: files('drill/test_soak_judge.py'), timeout: 300)
+test('soak_plan', python, args: files('drill/test_soak_plan.py'), timeout: 300)
 test('soak_data', python, args: files('drill/test_soak_data.py'), timeout: 300)
 test('soak_regions', python, args: files('drill/test_soak_regions.py'), timeout: 300)
 

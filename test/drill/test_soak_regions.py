@@ -9,7 +9,8 @@ from dataclasses import replace
 
 sys.dont_write_bytecode = True
 
-from test_soak_judge import DEFAULT, REPOSITORY, THREE, Commit, soak  # noqa: E402
+from test_soak_judge import DEFAULT, REPOSITORY, THREE, Commit  # noqa: E402
+from checking import soak  # noqa: E402
 from holdfast_soak.history import Remedy, SetAside  # noqa: E402
 from holdfast_soak.plan import Draw  # noqa: E402
 from holdfast_soak.regions import administrator, faults, judge, plan  # noqa: E402
