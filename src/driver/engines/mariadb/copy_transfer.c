@@ -14,11 +14,13 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/file.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
@@ -29,6 +31,7 @@
 #include "driver/engines/server/transfer.h"
 #include "driver/ship/ship.h"
 
+#define SENDER_NAME "hf:backup"
 #define LISTEN_MS 10000u
 #define CONNECT_MS 5000u
 #define RETRY_MS 100u
@@ -228,28 +231,49 @@ static const char *sender_address(const struct hf_driver_request *request)
     return request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
 }
 
-static int run_sender(void *user, int fd)
+/* The sender's standard input. */
+struct offer {
+    struct hf_driver_request request;
+    bool held;
+    char key_path[PATH_MAX];
+};
+
+/* The primary's stream has threads, whose locks would stay held in a copy of that process. The
+ * sender is therefore a new execution of the same program, which continues here instead of in main.
+ */
+__attribute__((constructor)) static void run_sender(int argc, char **argv)
 {
-    struct sender *sender = user;
-    (void)fd;
+    static struct offer offer;
+    if (argc != 1 || strcmp(argv[0], SENDER_NAME) != 0)
+        return;
+    if (pread(STDIN_FILENO, &offer, sizeof(offer), 0) != (ssize_t)sizeof(offer))
+        _exit(HF_CHILD_NOT_RUN);
+    struct sender sender = {.request = &offer.request, .held = offer.held};
+    hf_cluster_key_path = offer.key_path;
+    (void)prctl(PR_SET_NAME, SENDER_NAME);
+    (void)fcntl(HF_CHILD_FD, F_SETFD, FD_CLOEXEC);
     hf_process_be_ordinary(0);
-    if (derive_key(sender_address(sender->request)))
-        serve(sender);
-    hf_mariadb_close(&sender->own);
-    return 0;
+    if (derive_key(sender_address(sender.request)))
+        serve(&sender);
+    hf_mariadb_close(&sender.own);
+    _exit(0);
 }
 
 void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
 {
-    struct sender sender = {.request = request, .held = held};
+    static struct offer offer;
     const struct hf_child_spec spec = {
-        .run = run_sender,
-        .user = &sender,
-        .name = "hf:backup",
+        .program = "/proc/self/exe",
+        .argv = HF_ARGV(SENDER_NAME),
+        .input = (const char *)&offer,
+        .input_length = sizeof(offer),
         .fd = hf_transfer_socket(sender_address(request), HF_TRANSFER_LISTENS),
         .flags = HF_CHILD_DETACH};
     if (spec.fd < 0)
         return; /* a sender is already running */
+    offer.request = *request;
+    offer.held = held;
+    hf_cut(offer.key_path, sizeof(offer.key_path), "%s", hf_cluster_key_path);
     (void)hf_child_spawn(&spec, &(struct hf_child){0});
     (void)close(spec.fd);
 }
