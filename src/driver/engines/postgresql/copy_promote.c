@@ -3,8 +3,8 @@
  *
  * Happy path: slots for the other members, so that they find the log from before; the settings of a
  * primary; all received WAL is applied (copy_replay.c); pg_promote; the note that it is a copy
- * goes. Of a primary nothing is left to do. Failure modes: no answer, or its replay stands still
- * for the whole deadline -> HF_DRV_FAILED.
+ * goes. Of a primary nothing is left to do. Failure modes: no answer, the recovery hangs
+ * (copy_hang.c), or the deadline passes -> HF_DRV_FAILED.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "driver/engines/postgresql/copy_hang.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/copy.h"
 
@@ -82,6 +83,7 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
                     uint64_t until_ms)
 {
     static const char waits[] = "SELECT 1 WHERE pg_is_in_recovery()";
+    struct hf_hang_check hang = {0};
     if (!ask(own, waits, until_ms))
         return false;
     if (!own->value[0])
@@ -105,6 +107,10 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
          looks++) {
         if (!own->value[0])
             return true;
+        if (hf_postgresql_recovery_hangs(request->instance, &hang)) {
+            (void)snprintf(own->text, sizeof(own->text), HF_HANG_TEXT);
+            return false;
+        }
         if (looks % LOOKS_A_WATCH == 0) {
             (void)hf_postgresql_limits_watch(request, own);
             (void)hf_postgresql_own_ask(own, HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2",

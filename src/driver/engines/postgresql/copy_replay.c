@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_hang.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
 
@@ -76,6 +77,7 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
                               uint64_t until_ms)
 {
     uint64_t facts[FACTS] = {0}, received = hf_postgresql_received(request);
+    struct hf_hang_check hang = {0};
     for (unsigned polls = 0, stalled = 0; stalled < STALLED_POLLS; polls++) {
         uint64_t before = facts[REPLAYED];
         if (hf_monotonic_ms() >= until_ms || !hf_postgresql_own_ask(own, question, until_ms) ||
@@ -87,6 +89,11 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
             (facts[WAIT] == HF_WAIT_WAL && next_is_partial(own, facts, until_ms)))
             return true;
         stalled = facts[REPLAYED] == before ? stalled + (facts[WAIT] == HF_WAIT_WAL) : 0;
+        /* A wait for WAL must run its course, so that damage is recorded. */
+        if (facts[WAIT] != HF_WAIT_WAL && hf_postgresql_recovery_hangs(request->instance, &hang)) {
+            (void)snprintf(own->text, sizeof(own->text), HF_HANG_TEXT);
+            return false;
+        }
         if (facts[WAIT] == HF_WAIT_READERS)
             (void)hf_postgresql_own_ask(own, HF_END_READERS_SQL, until_ms);
         if (polls % POLLS_PER_PAUSE_CHECK == 0 &&

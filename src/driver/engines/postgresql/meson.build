@@ -15,6 +15,7 @@ driver_sources += files(
   'copy_directories.c',
   'copy_evidence.c',
   'copy_follow.c',
+  'copy_hang.c',
   'copy_inherited.c',
   'copy_limits.c',
   'copy_link.c',

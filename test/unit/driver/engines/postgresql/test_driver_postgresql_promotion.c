@@ -219,6 +219,34 @@ static void stalled_replay_is_reported(void **unused)
     UNTIL(!next()->said);
 }
 
+static void a_hung_promotion_fails(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    insert_rows();
+    (void)server_stop(&primary, HF_STOP_KILL);
+    UNTIL(number(&replica, "(pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn())::int"));
+    pid_t startup =
+        (pid_t)number(&replica, "pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+    assert_true(startup > 0 && kill(startup, SIGSTOP) == 0);
+    assert_int_equal(fail_over(), HF_DRV_FAILED);
+    assert_non_null(strstr(last.text, "startup process hangs"));
+    expect_start_as_primary();
+}
+
+static void a_slow_promotion_succeeds(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    insert_rows();
+    sql(&replica,
+        "COPY (SELECT $$recovery_end_command = 'sleep 7; touch ended'$$) TO PROGRAM 'cat >> "
+        "postgresql.conf'");
+    assert_int_equal(fail_over(), HF_DRV_OK);
+    assert_true(server_has(&replica, "ended"));
+    expect_promoted();
+}
+
 static void unarchived_wal_is_saved_before_a_standby_starts(void **unused)
 {
     (void)unused;
@@ -267,6 +295,8 @@ static int tests(void)
         TEST(an_aborted_record_and_a_new_timeline_are_not_damage),
         TEST(the_former_primary_is_rewound),
         TEST(stalled_replay_is_reported),
+        TEST(a_hung_promotion_fails),
+        TEST(a_slow_promotion_succeeds),
         TEST(unarchived_wal_is_saved_before_a_standby_starts),
     };
     return cmocka_run_group_tests(all, NULL, NULL);

@@ -1,0 +1,55 @@
+/*
+ * copy_hang.c - measures the work of a server in recovery, from the kernel's statistics.
+ *
+ * A recovery works while its startup process runs or its checkpointer writes. It also works while
+ * either waits for the disk, or while the server runs a command such as recovery_end_command.
+ * Failure mode: the kernel keeps no scheduler statistics -> the recovery never counts as hung.
+ */
+#include "driver/engines/postgresql/copy_hang.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/family.h"
+#include "driver/engines/postgresql/copy.h"
+
+#define CHECK_MS (HF_STALL_MS / 10)
+
+/* Returns 0 if the recovery is working at this moment, or cannot be measured. */
+static uint64_t measure(const char *instance)
+{
+    pid_t pids[HF_SERVER_WORK_MAX];
+    uint64_t ran_us = 0, io_bytes = 0;
+    unsigned programs = 0; /* the postmaster is one */
+    for (int k = 0, count = hf_server_processes(instance, pids, HF_SERVER_WORK_MAX); k < count;
+         k++) {
+        char title[HF_POSTGRESQL_TITLE_MAX];
+        struct hf_process_work process;
+        hf_server_title(pids[k], title, sizeof(title));
+        bool startup = strstr(title, ": startup") != NULL;
+        programs += title[0] && strncmp(title, "postgres:", strlen("postgres:")) != 0;
+        if (!startup && !strstr(title, ": checkpointer"))
+            continue;
+        hf_server_process_look(pids[k], &process);
+        if (process.ready || process.in_kernel)
+            return 0;
+        ran_us += startup ? process.ran_us : 0;
+        io_bytes += process.io_bytes;
+    }
+    return ran_us && programs <= 1 ? ran_us + io_bytes : 0;
+}
+
+bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *check)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    if (!check->checked_ms)
+        check->checked_ms = now_ms; /* most promotions end before the first check */
+    if (now_ms < check->checked_ms + CHECK_MS)
+        return false;
+    uint64_t work = measure(instance);
+    if (!work || work != check->work)
+        check->worked_ms = now_ms;
+    check->work = work;
+    check->checked_ms = now_ms;
+    return now_ms >= check->worked_ms + HF_STALL_MS;
+}

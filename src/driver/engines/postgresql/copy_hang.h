@@ -1,0 +1,19 @@
+/* copy_hang.h - distinguishes a hung startup process from a slow one during a promotion. */
+#ifndef HF_DRIVER_POSTGRESQL_COPY_HANG_H
+#define HF_DRIVER_POSTGRESQL_COPY_HANG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define HF_HANG_TEXT "the server's startup process hangs"
+
+/* Starts zeroed. Times are monotonic. */
+struct hf_hang_check {
+    uint64_t work; /* changes whenever the recovery does anything */
+    uint64_t worked_ms, checked_ms;
+};
+
+/* Call at every poll. Returns whether the recovery has done nothing for HF_STALL_MS. */
+bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *check);
+
+#endif
