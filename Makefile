@@ -39,7 +39,7 @@
 # make bench-soak     compare the outage of each fault with its target; STORAGE=replicated ENGINE=mariadb
 # make bench-rest     compare idle resource use with Pacemaker
 #
-# With STORAGE=replicated, demo, guide, soak, swarm-copies and bench-compare (with Patroni) use no shared disk.
+# With STORAGE=replicated, demo, guide, soak, swarm-copies, bench-rest and bench-compare (with Patroni) use no shared disk.
 
 BUILD ?= build
 PREFIX ?= /usr/local
@@ -171,9 +171,13 @@ bench-drivers bench-zones: stage
 	@tools/install-javascript
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-busy bench-rest: stage
+bench-busy: stage
 	@tools/install-packages pacemaker
-	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
+	@$(IN_LAB) bench/busy $(ARGS)
+
+bench-rest: stage
+	@$(if $(REPLICATED),true,tools/install-packages pacemaker)
+	@$(IN_LAB) bench/rest --storage $(STORAGE) $(ARGS)
 
 sim:
 	@tools/install-packages build test-programs

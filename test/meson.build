@@ -163,6 +163,7 @@ unit_tests = {
   'driver/engines/service/test_driver_service': [driver],
   'driver/engines/test_copy_progress': [driver],
   'driver/engines/test_copy_stall': [driver],
+  'driver/engines/test_idle': [driver],
   'driver/engines/test_driver_availability': [driver],
   'driver/engines/test_driver_guards': [driver],
   'driver/heartbeat/test_driver_heartbeat': [driver],

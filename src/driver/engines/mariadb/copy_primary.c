@@ -5,54 +5,29 @@
  * acknowledge, a commit of our own has come through, and none went unacknowledged meanwhile. An
  * acknowledgement is of all log before it, too. If the rule has slack, that commit does not show
  * who has it, so each replica confirms it (copy_gate.h).
- * Failure modes: commits wait for half a second -> a replica lags if it is still receiving, and is
- * otherwise silent. A setting was changed, it fell back to asynchronous, or another replica
- * acknowledges -> defied. No answer -> nothing is said.
+ * Failure modes: commits wait -> see copy_lag.c. A setting was changed, it fell back to
+ * asynchronous, or another replica acknowledges -> defied. No answer -> nothing is said.
  */
+#include "driver/engines/mariadb/copy_primary.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_lineage.h"
-#include "driver/engines/mariadb/copy_senders.h"
 #include "driver/engines/server/copy_observer.h"
-#include "driver/engines/server/copy_progress.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/engines/server/pace.h"
 #include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
-#define SILENT_MS 500u
-#define UNHEARD_MS 1500u /* three heartbeats */
-#define ENTER_MS 2000u   /* for a replica to reconnect with the login that acknowledges */
-#define NEAR_MS 1000u
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define TELL_MS 1000u
 #define LOWER_MS 10000U /* for the remaining replicas to receive the waiting commits */
 #define PURGE_MS 10000u
 #define RESET_MS 3000u /* a connected replica notices a reset of the binary log in that time */
-#define HEARTBEAT_BYTES 1024u /* the host of a frozen replica still accepts heartbeats */
-
-/* BACKUP: a replica requests one. COUNT: the acknowledgements that a commit waits for. */
-enum {
-    LOGS,
-    ENCRYPTS,
-    ENABLED,
-    STRICT,
-    COUNT,
-    ON,
-    CLIENTS,
-    WAITING,
-    ACKED,
-    UNACKED,
-    UP_S,
-    BACKUP,
-    PORT,
-    RESERVED_PORT,
-    FACTS
-};
 
 #define STATUS(name) "SUM(IF(VARIABLE_NAME =" name ", VARIABLE_VALUE, 0)), "
 #define SEMI(name) STATUS(HF_SQL_COUNTER(name))
@@ -76,59 +51,9 @@ static const char question[] =
 static const char skipped_text[] =
     "a commit succeeded without waiting for the replica, for example after KILL QUERY";
 
-struct replica {
-    bool streams;
-    bool was_steady;      /* at the previous check, it streamed in the way that it should */
-    bool confirms;        /* it holds the lock "has" now */
-    bool confirmed;       /* it has held that lock since the proof */
-    uint64_t sender;      /* the last one that was level while commits came through */
-    uint64_t complete_ms; /* it last held the lock "level" */
-    uint64_t level_ms, entered_ms;
-    uint64_t delivered, delivered_ms; /* bytes sent to it, and when it last made progress */
-    uint64_t measured_ms, heard_ms;   /* those bytes were read; they last grew at all */
-    struct hf_copy_slowness slowness;
-};
-
-struct lead {
-    const struct hf_driver_request *request;
-    const struct hf_driver_copy *copy;
-    struct hf_mariadb main, probe, donor;
-    struct hf_mariadb_schema schema;
-    struct hf_driver_reply reply;
-    struct hf_mariadb_upkeep account;
-    uint64_t facts[FACTS];
-    struct hf_senders senders;
-    struct replica of[HF_MEMBERS_MAX];
-    uint8_t replicas;              /* a set of members */
-    unsigned needed;               /* acknowledgements */
-    bool gated;                    /* copy_gate.h */
-    bool told, filters;            /* the server was; the binary log does */
-    bool looked, proved, answered; /* at its filters; the rule is; the commit of the proof was */
-    uint64_t acked, unacked;       /* commits: at the last look; when the proof began */
-    uint64_t unacked_before;       /* UNACKED at the previous check; UINT64_MAX = none */
-    bool skipped;                  /* a commit succeeded without an acknowledgement */
-    uint64_t began_ms, moved_ms, alone_ms, purge_ms;
-    struct hf_ship_path index; /* of the binary log */
-    uint64_t distrust_ms;      /* until then, the replica may be from before a reset */
-};
-
-#define EACH_REPLICA(lead, k)                                                                      \
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)                                                  \
-        if ((lead)->replicas >> k & 1)
-
 static bool ask(struct lead *lead, const char *statement)
 {
     return hf_mariadb_do(&lead->main, lead->request, statement, hf_monotonic_ms() + ASK_MS);
-}
-
-static bool is_awaited(const struct lead *lead, unsigned k)
-{
-    return lead->copy->awaited >> k & 1;
-}
-
-static bool is_admitted(const struct lead *lead, unsigned k)
-{
-    return !lead->gated || hf_gate_admitted(lead->request) >> k & 1;
 }
 
 static void take_cell(void *user, const char *column, const char *value)
@@ -352,89 +277,6 @@ static void judge_rule(struct lead *lead, uint64_t now_ms)
         prove(lead, now_ms + 40);
 }
 
-/* A replica acknowledges only whole transactions. TCP shows progress even within one event. */
-static void measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
-{
-    struct replica *one = &lead->of[k];
-    uint16_t port = lead->senders.of[k].port;
-    if (!port)
-        return;
-    hf_observer_note_port(k, port);
-    uint64_t bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[PORT], port);
-    if (!bytes && lead->facts[RESERVED_PORT])
-        bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[RESERVED_PORT], port);
-    /* An older reading may be from before the wait. */
-    if (now_ms < one->measured_ms + SILENT_MS && one->delivered &&
-        bytes > one->delivered + HEARTBEAT_BYTES)
-        one->delivered_ms = now_ms;
-    one->heard_ms = bytes != one->delivered ? now_ms : one->heard_ms;
-    one->delivered = bytes;
-    one->measured_ms = now_ms;
-}
-
-/* With slack, commits continue without a replica that an election would still need. */
-static bool has_dropped_out(struct lead *lead, unsigned k, uint64_t now_ms)
-{
-    struct replica *one = &lead->of[k];
-    if (lead->senders.of[k].syncs && now_ms >= one->measured_ms + SILENT_MS)
-        measure_delivery(lead, k, now_ms);
-    return now_ms >= lead->began_ms + UNHEARD_MS && now_ms >= one->heard_ms + UNHEARD_MS;
-}
-
-/* Returns HF_SAID_SILENT, HF_SAID_LAGS or 0 for an awaited replica. */
-static uint64_t judge_wait(struct lead *lead, unsigned k, uint64_t now_ms)
-{
-    struct replica *one = &lead->of[k];
-    uint64_t waited_ms = now_ms - lead->moved_ms;
-    if (!is_admitted(lead, k))
-        return one->streams || now_ms < lead->began_ms + SILENT_MS ? 0 : HF_SAID_SILENT(k);
-    if (lead->gated && one->streams && !lead->senders.of[k].syncs && !one->entered_ms)
-        one->entered_ms = now_ms + ENTER_MS;
-    if (!lead->senders.of[k].syncs && now_ms < one->entered_ms)
-        one->delivered_ms = one->heard_ms = now_ms;
-    if (waited_ms && one->streams)
-        measure_delivery(lead, k, now_ms);
-    uint64_t since_ms = one->delivered_ms > lead->moved_ms ? one->delivered_ms : lead->moved_ms;
-    bool silent = now_ms >= since_ms + SILENT_MS;
-    lead->reply.copies.held |= (uint8_t)(hf_copy_is_held(since_ms, now_ms) << k);
-    if (hf_copy_slowness_note(&one->slowness, waited_ms && !silent, now_ms))
-        hf_cut(lead->reply.text, sizeof(lead->reply.text), HF_COPY_SLOW_TEXT,
-               lead->copy->members[k]);
-    if (silent || (lead->copy->slack && has_dropped_out(lead, k, now_ms)))
-        return HF_SAID_SILENT(k);
-    return waited_ms >= SILENT_MS && now_ms >= one->complete_ms + SILENT_MS ? HF_SAID_LAGS(k) : 0;
-}
-
-/* Whether it fetches a backlog, and does not acknowledge although it may (copy_catchup.c). */
-static bool catches_up(const struct lead *lead, unsigned k)
-{
-    if (!lead->gated)
-        return lead->facts[CLIENTS] < lead->of[k].streams;
-    return lead->senders.of[k].syncs && lead->facts[CLIENTS] < lead->senders.syncing &&
-           !lead->of[k].confirms;
-}
-
-static uint64_t judge_replica(struct lead *lead, unsigned k, uint64_t now_ms)
-{
-    struct replica *one = &lead->of[k];
-    const struct hf_sender *sender = &lead->senders.of[k];
-    if (sender->level && lead->moved_ms == now_ms)
-        one->sender = sender->level;
-    uint64_t late = is_awaited(lead, k) ? judge_wait(lead, k, now_ms) : 0;
-    if (!late && catches_up(lead, k))
-        late = HF_SAID_LAGS(k);
-    bool steady = one->streams && (lead->gated || lead->facts[CLIENTS] == 1);
-    /* A replica that has diverged is also listed, for the moment until it is refused. */
-    if (steady && one->was_steady && sender->level)
-        one->level_ms = now_ms;
-    one->was_steady = steady;
-    bool near = steady && !late && one->level_ms && now_ms < one->level_ms + NEAR_MS;
-    bool proved = lead->proved && is_awaited(lead, k) && (!lead->copy->slack || one->confirmed);
-    if (now_ms < lead->distrust_ms)
-        return late;
-    return (near ? HF_SAID_NEAR(k) : 0) | late | (proved ? HF_SAID_PROVED(k) : 0);
-}
-
 static uint64_t judge_replicas(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
@@ -445,7 +287,7 @@ static uint64_t judge_replicas(struct lead *lead, uint64_t now_ms)
     judge_rule(lead, now_ms);
     EACH_REPLICA(lead, k)
     {
-        said |= judge_replica(lead, k, now_ms);
+        said |= hf_lead_judge_replica(lead, k, now_ms);
     }
     return said;
 }
@@ -492,7 +334,7 @@ static void serve_replicas(struct lead *lead, uint64_t now_ms)
     {
         lead->reply.copies.of[k].streams = lead->of[k].streams;
         if (lead->of[k].streams && hf_observer_needs_port(k))
-            measure_delivery(lead, k, now_ms);
+            hf_lead_measure_delivery(lead, k, now_ms);
     }
 }
 
@@ -544,6 +386,33 @@ static unsigned intervals_to_rest(const struct lead *lead, uint64_t polled_ms)
     return lead->facts[WAITING] ? 1 : 2;
 }
 
+/* Whether only a commit can change what the next poll would find. */
+static bool is_settled(struct lead *lead, uint64_t said, uint64_t polled_ms)
+{
+    bool settled = said & HF_SAID_IN_FORCE && (lead->proved || !lead->needed) && !lead->answered &&
+                   lead->probe.state == HF_MARIADB_CLOSED && !lead->facts[WAITING] &&
+                   lead->alone_ms >= polled_ms;
+    EACH_REPLICA(lead, k)
+    {
+        settled &= said & HF_SAID_NEAR(k) && (!is_awaited(lead, k) || said & HF_SAID_PROVED(k));
+    }
+    if (settled && !lead->idle.directory.text[0] &&
+        ask(lead, "SELECT LEFT(@@log_bin_basename, CHAR_LENGTH(@@log_bin_basename) - "
+                  "LOCATE('/', REVERSE(@@log_bin_basename)))"))
+        lead->idle.directory = hf_ship_path("%s", lead->main.value);
+    return settled;
+}
+
+static void sleep_after_poll(struct lead *lead, uint64_t said, uint64_t polled_ms,
+                             uint64_t report_ms)
+{
+    uint64_t soon_ms = polled_ms + intervals_to_rest(lead, polled_ms) * lead->request->interval_ms;
+    uint64_t late_ms = hf_idle_sooner(report_ms, lead->schema.due_ms);
+    /* No commit has waited while the server was idle. */
+    if (hf_idle_sleep(&lead->idle, soon_ms, is_settled(lead, said, polled_ms) ? late_ms : 0))
+        lead->moved_ms = lead->alone_ms = hf_monotonic_ms();
+}
+
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct lead lead = {.request = request,
@@ -552,6 +421,7 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
                         .replicas = hf_senders_expected(&request->copy),
                         .needed = hf_gate_needed(&request->copy),
                         .gated = hf_gate_applies(&request->copy),
+                        .idle.user = request->engine.user,
                         .began_ms = hf_monotonic_ms(),
                         .unacked_before = UINT64_MAX};
     uint64_t told_ms = 0;
@@ -569,8 +439,9 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
         }
         if (due)
             hf_mariadb_admit(&lead.main, request, &lead.account, &lead.reply);
-        hf_process_sleep(now_ms + intervals_to_rest(&lead, now_ms) * request->interval_ms);
+        sleep_after_poll(&lead, said, now_ms, told_ms + TELL_MS);
     }
+    hf_idle_close(&lead.idle);
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
     hf_mariadb_close(&lead.donor);

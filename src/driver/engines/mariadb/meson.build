@@ -18,6 +18,7 @@ driver_sources += files(
   'copy_follow.c',
   'copy_gate.c',
   'copy_history.c',
+  'copy_lag.c',
   'copy_lineage.c',
   'copy_login.c',
   'copy_loss.c',

@@ -8,6 +8,8 @@
  * then -> it is ahead: only what is flushed is ever sent. Its login is tried now and then, as the
  * file has it by then.
  */
+#include "driver/engines/postgresql/copy_follow.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -17,27 +19,18 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/access.h"
-#include "driver/engines/postgresql/copy_catch_up.h"
-#include "driver/engines/postgresql/copy_link.h"
-#include "driver/engines/postgresql/copy_login.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/copy_site.h"
-#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
 #define LOOK_MS 100u
 #define TELL_MS 1000u
 #define STILL_MS 2000u
-#define SETTINGS_MS 10000u
-#define STUCK_MS 10000u
-#define STALLED_MS 30000u
 #define READY_LAG_MS 3000U
 #define SWITCHING_MS 10000U /* a leader looks often for this long after it last streamed */
-#define ACCESS_MS 5000U
-
-enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
 
 /* A switchover between sites cannot be rolled back, so nothing may hold up replay. */
 #define UNBLOCK_SQL                                                                                \
@@ -65,42 +58,6 @@ static const char timeline_question[] =
     "pg_control_recovery() WHERE NOT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = "
     "'RecoveryApplyDelay')";
 
-struct follow {
-    const struct hf_driver_request *request;
-    struct hf_connection main;
-    struct hf_source source;
-    struct hf_driver_reply reply;
-    struct hf_audit audit;
-    struct hf_sync sync;
-    struct hf_link link;
-    struct hf_catch_up catch_up;
-    struct hf_apply_timer timer;
-    uint64_t replays_ms;      /* replay last advanced, or had a reason not to */
-    uint64_t saved, relinked; /* positions at which those two steps last ran */
-    uint64_t settings_ms;     /* next check for settings that override ours */
-    uint64_t facts[FACTS];
-    uint64_t system, timeline;
-    uint64_t source_timeline, received_ms; /* as last answered; its received WAL last advanced */
-    uint64_t moved_ms, source_ms;          /* its replay advanced; the source is asked next */
-    uint64_t streamed_ms, access_ms;
-    uint64_t asked_ms; /* wall clock: the last look at the source began */
-    /* The last receiver whose source's start is known, that start (0: before it had copies), and
-     * what it had got. */
-    uint64_t receiver, began, got;
-    uint64_t verdict;
-    /* A leader's WAL receiver also connects to a site that has another history. `verified` is the
-     * last one that was seen to follow the current history, by a look that began at `asked_at`. */
-    uint64_t verified, asked_at;
-    uint64_t of_site; /* a leader's observations of the other site */
-    bool announced;   /* the connection to the other site is named HF_SITE_READY */
-    bool outsider;    /* the other site has another standby */
-    bool unmanaged;   /* Holdfast does not manage the server at the other site */
-    bool moved;       /* the other site has a new leader, to which this one must attach */
-    bool tried_tls;   /* the connections were reopened because the primary offers TLS */
-    struct hf_login_check login;
-    char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
-};
-
 static bool ask(struct follow *f, const char *statement)
 {
     enum hf_answer answer = hf_connection_ask(&f->main, statement, hf_monotonic_ms() + ASK_MS);
@@ -111,7 +68,7 @@ static bool ask(struct follow *f, const char *statement)
     return false;
 }
 
-static void write_settings(struct follow *f)
+void hf_follow_write_settings(struct follow *f)
 {
     struct hf_error error;
     if (hf_postgresql_copies_write(f->request, NULL, &error) > 0)
@@ -131,7 +88,7 @@ static bool connect_to(struct follow *f)
     return f->main.pg && ask(f, question);
 }
 
-static void conclude(struct follow *f, uint64_t verdict, const char *text)
+void hf_follow_conclude(struct follow *f, uint64_t verdict, const char *text)
 {
     f->verdict = verdict;
     if (verdict)
@@ -171,8 +128,8 @@ static bool look(struct follow *f, uint64_t now_ms)
     if ((!f->main.pg && !connect_to(f)) || !ask(f, "EXECUTE look"))
         return false;
     if (!f->main.value[0])
-        conclude(f, f->request->copy.replicated ? HF_SAID_FORKED : HF_SAID_UNMANAGED,
-                 HF_PROMOTED_BY_HAND_TEXT);
+        hf_follow_conclude(f, f->request->copy.replicated ? HF_SAID_FORKED : HF_SAID_UNMANAGED,
+                           HF_PROMOTED_BY_HAND_TEXT);
     if (!hf_pace_numbers(f->main.value, f->facts, FACTS))
         return false;
     if (received != f->facts[RECEIVED])
@@ -210,7 +167,7 @@ static void compare_starts(struct follow *f)
         (void)snprintf(text, sizeof(text),
                        "the replica has %" PRIu64 " bytes of WAL that the primary lost in a crash",
                        f->got - source->resumed);
-        conclude(f, HF_SAID_AHEAD, text);
+        hf_follow_conclude(f, HF_SAID_AHEAD, text);
     }
     f->began = source->began;
     f->receiver = f->reply.copies.streams ? f->facts[RECEIVER] : 0;
@@ -218,7 +175,7 @@ static void compare_starts(struct follow *f)
 }
 
 /* The core erases the replica after this verdict, including WAL that is not replayed yet. */
-static uint64_t confirm_log_gone(struct follow *f)
+uint64_t hf_follow_confirm_log_gone(struct follow *f)
 {
     struct hf_error error;
     struct hf_ship_path refusal = hf_ship_path("%s", f->source.text);
@@ -260,14 +217,14 @@ static void find_out(struct follow *f)
         f->facts[REPLAYED]);
     uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED], timeline);
     if (said == HF_SAID_LOG_GONE)
-        said = confirm_log_gone(f);
+        said = hf_follow_confirm_log_gone(f);
     if (said == HF_SAID_LOG_GONE &&
         hf_catch_up_begin(&f->catch_up, &f->source, f->facts[REPLAYED]) != HF_CATCH_UP_IMPOSSIBLE)
         return;
     if (said == HF_SAID_FORKED && hf_source_can_reject(&f->source))
         said = with_proof(f);
     if (hf_source_can_reject(&f->source) || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
-        conclude(f, said, f->source.text);
+        hf_follow_conclude(f, said, f->source.text);
     if (!said && f->source.serves && hf_monotonic_ms() >= f->moved_ms + STUCK_MS)
         hf_cut(f->source.text, sizeof(f->source.text), "%s",
                "replication does not resume although the primary has the required WAL; check the "
@@ -288,7 +245,7 @@ static void begin_look(struct follow *f)
     f->asked_ms = hf_wall_ms();
     f->asked_at = f->facts[RECEIVED];
     if (!f->facts[RECEIVER])
-        write_settings(f);
+        hf_follow_write_settings(f);
     if (f->source.connection.pg)
         return;
     hf_site_await_restart(f->request, f->facts[RECEIVED]);
@@ -359,13 +316,13 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         return;
     bool answered = answer == HF_ANSWER_YES, foreign = f->system && f->source.system != f->system;
     if (answered) /* a working connection is given up only for a login that works */
-        write_settings(f);
+        hf_follow_write_settings(f);
     copies->source_serves = answered && f->source.serves;
     f->outsider = answered ? f->request->copy.leads && hf_site_excludes(&f->source) : f->outsider;
     copies->source_rests = answered && !f->source.serves && !foreign && !f->outsider;
     copies->rested_ms = copies->source_rests && f->request->copy.leads ? f->asked_ms : 0;
     if (answered && foreign) {
-        conclude(f, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);
+        hf_follow_conclude(f, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);
     } else if (answered) {
         copies->source_position = f->source.position;
         f->source_timeline = f->source.timeline;
@@ -404,25 +361,6 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         f->source_ms = now_ms + (known || locked_out || !copies->streams ? TELL_MS : LOOK_MS);
 }
 
-static void save_progress(struct follow *f)
-{
-    if (f->reply.copies.streams && f->saved != f->facts[RECEIVED]) {
-        f->saved = f->facts[RECEIVED];
-        hf_postgresql_note_received(f->request, f->timeline, f->saved);
-    }
-    if (f->relinked != f->facts[REPLAYED]) {
-        f->relinked = f->facts[REPLAYED];
-        hf_postgresql_relink_tablespaces(f->request);
-    }
-}
-
-/* A pause, a delay or a blocking reader does not count, because a promotion ends those. */
-static bool is_stalled(const struct follow *f)
-{
-    return f->main.pg && (f->reply.copies.streams || f->source.offers) && f->replays_ms &&
-           hf_monotonic_ms() >= f->replays_ms + STALLED_MS;
-}
-
 static void compare_with_primary(struct follow *f)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -438,103 +376,6 @@ static void compare_with_primary(struct follow *f)
         hf_postgresql_audit(f->request, &f->main, &f->audit, copies);
 }
 
-/* Of all that is amiss, what weighs most. */
-static void tend(struct follow *f)
-{
-    const struct hf_driver_request *request = f->request;
-    const char *amiss = f->catch_up.text[0] ? f->catch_up.text
-                        : f->of_source[0]   ? f->of_source
-                                            : f->raised;
-    enum hf_copy_replay replay = hf_postgresql_limits_watch(request, &f->main);
-    f->reply.copies.replay_paused = replay == HF_REPLAY_PAUSED;
-    switch (replay) {
-    case HF_REPLAY_GOES_ON:
-        if (is_stalled(f))
-            amiss =
-                "WAL replay has stalled, so the replica cannot be promoted; check its server log";
-        break;
-    case HF_REPLAY_PAUSED:
-        f->replays_ms = hf_monotonic_ms();
-        amiss =
-            "WAL replay is paused, so queries return old data; run SELECT pg_wal_replay_resume()";
-        break;
-    case HF_REPLAY_OUTGROWN:
-        amiss =
-            "restarting the replica to match the primary's higher limits, such as max_connections";
-        break;
-    }
-    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", amiss[0] ? amiss : f->audit.stale);
-    if (hf_monotonic_ms() >= f->settings_ms && hf_postgresql_disinherit_running(request, &f->main))
-        f->settings_ms = hf_monotonic_ms() + SETTINGS_MS;
-    if (!amiss[0] && f->audit.scanned[0])
-        hf_cut(f->reply.text, sizeof(f->reply.text),
-               "the replica's node lacks %s; install it before a promotion", f->audit.scanned);
-    save_progress(f);
-    bool site_follows = request->copy.leads ? !f->reply.copies.source_serves
-                                            : request->copy.replicated && request->copy.site[0];
-    if (f->main.pg)
-        hf_postgresql_tend_slots(request, &f->main, site_follows, 0, &f->reply);
-}
-
-/* The other members connect to a standby's leader. */
-static void maintain_access(struct follow *f, uint64_t now_ms)
-{
-    struct hf_error error;
-    if (!f->request->copy.standby || !f->request->copy.leads || now_ms < f->access_ms)
-        return;
-    hf_postgresql_grant_requests(&f->main, false);
-    if (hf_postgresql_maintain_access(f->request, &f->main, &error) == 0)
-        f->access_ms = now_ms + ACCESS_MS;
-    else
-        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", error.text);
-}
-
-/* A server on a full disk may accept no session. */
-static void repair_full_disk(struct follow *f, uint64_t now_ms)
-{
-    hf_postgresql_free_wal(f->request);
-    f->moved_ms = f->moved_ms ? f->moved_ms : now_ms;
-    if (now_ms < f->moved_ms + STUCK_MS || f->reply.copies.replay_paused ||
-        f->reply.copies.readers_block || !hf_postgresql_is_full_of_wal(f->request))
-        return;
-    hf_cut(f->source.text, sizeof(f->source.text), HF_FULL_OF_WAL_TEXT);
-    uint64_t said = confirm_log_gone(f);
-    if (hf_source_is_upstream(&f->source))
-        conclude(f, said, f->source.text);
-    hf_source_close(&f->source);
-}
-
-/* libpq negotiates TLS only when it connects. New settings make the WAL receiver do that. */
-static void update_tls(struct follow *f)
-{
-    if (hf_postgresql_tls_is_outdated(f->request)) {
-        write_settings(f);
-        hf_source_close(&f->source);
-        hf_source_init(&f->source, f->request, f->request->copy.source);
-        hf_connection_close(&f->sync.primary);
-        f->sync.lacks_tls = false;
-    } else if (f->sync.lacks_tls && !f->tried_tls && !f->reply.copies.unapplied) {
-        f->tried_tls = true;
-        hf_connection_close(&f->sync.primary);
-        if (f->facts[RECEIVER])
-            (void)hf_postgresql_terminate(f->request->instance, (pid_t)f->facts[RECEIVER]);
-    }
-}
-
-static void maintain(struct follow *f, uint64_t now_ms)
-{
-    update_tls(f);
-    if (f->main.pg)
-        tend(f);
-    if (f->main.pg)
-        maintain_access(f, now_ms);
-    hf_postgresql_check_login(f->request, &f->login, now_ms);
-    if (f->login.lock_out[0])
-        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->login.lock_out);
-    if (!f->main.pg || !f->reply.copies.streams)
-        repair_full_disk(f, now_ms);
-}
-
 static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
 {
     f->moved = f->reply.copies.streams = false;
@@ -548,10 +389,21 @@ static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
     return true;
 }
 
+/* When the next poll is due if no WAL arrives, or 0 if the replica needs attention. */
+static uint64_t idle_until(const struct follow *f, uint64_t report_ms)
+{
+    const struct hf_driver_copy *copy = &f->request->copy;
+    if (copy->leads || copy->switchover || !f->reply.copies.streams || f->reply.copies.unapplied)
+        return 0;
+    return hf_idle_sooner(hf_idle_sooner(report_ms, f->source_ms),
+                          hf_idle_sooner(f->sync.next_ms, f->audit.next_scan_ms));
+}
+
 void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
                           void *user)
 {
     static struct follow f;
+    struct hf_idle idle = hf_postgresql_idle(request);
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
@@ -582,14 +434,17 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
             rested_ms != f.reply.copies.rested_ms ||
             (switchover && applied != f.reply.copies.applied)) {
             if (!f.verdict && !switchover)
-                maintain(&f, now_ms);
-            f.reply.copies.said = f.verdict | f.of_site |
-                                  (is_stalled(&f) || f.login.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
+                hf_follow_maintain(&f, now_ms);
+            f.reply.copies.said =
+                f.verdict | f.of_site |
+                (hf_follow_is_stalled(&f) || f.login.lock_out[0] ? HF_SAID_NO_REPLAY : 0);
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }
-        hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
+        (void)hf_idle_sleep(&idle, now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS),
+                            idle_until(&f, told_ms + TELL_MS));
     }
+    hf_idle_close(&idle);
     hf_connection_close(&f.main);
     hf_connection_close(&f.sync.primary);
     hf_connection_close(&f.audit.scan);

@@ -255,6 +255,12 @@ static uint16_t find_link(const struct hf_driver_request *request, unsigned k)
     return (uint16_t)port;
 }
 
+struct hf_idle hf_postgresql_idle(const struct hf_driver_request *request)
+{
+    return (struct hf_idle){.user = request->engine.user,
+                            .directory = hf_ship_path("%s/pg_wal", request->engine.data)};
+}
+
 const struct hf_observer_kind hf_postgresql_observer = {.state_size = sizeof(struct session),
                                                         .log_directory = "pg_wal",
                                                         .login = hf_copy_login,

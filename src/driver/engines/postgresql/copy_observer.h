@@ -4,6 +4,7 @@
 
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/server/copy_observer.h"
+#include "driver/engines/server/idle.h"
 
 extern const struct hf_observer_kind hf_postgresql_observer;
 
@@ -11,5 +12,7 @@ extern const struct hf_observer_kind hf_postgresql_observer;
  * must be a superuser's session. sender_hangs: commits wait because a WAL sender hangs. */
 void hf_postgresql_report_stall(const struct hf_driver_request *request, struct hf_connection *own,
                                 bool sender_hangs);
+
+struct hf_idle hf_postgresql_idle(const struct hf_driver_request *request);
 
 #endif

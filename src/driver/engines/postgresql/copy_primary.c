@@ -537,10 +537,25 @@ static uint64_t one_round(struct lead *lead, bool all)
     return said;
 }
 
+/* Whether only a commit can change what the next poll would find. */
+static bool is_settled(const struct lead *lead, uint64_t said)
+{
+    const struct hf_driver_copy *copy = &lead->request->copy;
+    bool settled = said & HF_SAID_IN_FORCE;
+    for (unsigned k = copy->replicated; k < copy->count; k++) {
+        uint64_t wanted = HF_SAID_NEAR(k) | (copy->awaited >> k & 1 ? HF_SAID_PROVED(k) : 0);
+        settled &=
+            k == copy->self || ((said & wanted) == wanted && !lead->reply.copies.of[k].behind &&
+                                !lead->other[k].confirmed.lag_ms);
+    }
+    return settled;
+}
+
 void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply_fn send,
                         void *user)
 {
     static struct lead lead;
+    struct hf_idle idle = hf_postgresql_idle(request);
     uint64_t told_ms = 0;
     lead = (struct lead){.request = request, .reply.more = true};
     hf_connection_init(&lead.main);
@@ -558,8 +573,11 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
             told_ms = due ? now_ms : told_ms;
         }
         bool watches = request->copy.awaited || !lead.was_in_force;
-        hf_process_sleep(now_ms + (watches ? 1 : 4) * request->interval_ms);
+        uint64_t late_ms = hf_idle_sooner(told_ms + TELL_MS, lead.audit.next_scan_ms);
+        (void)hf_idle_sleep(&idle, now_ms + (watches ? 1 : 4) * request->interval_ms,
+                            is_settled(&lead, said) ? late_ms : 0);
     }
+    hf_idle_close(&idle);
     hf_connection_close(&lead.main);
     hf_connection_close(&lead.probe);
     hf_connection_close(&lead.audit.scan);

@@ -41,6 +41,7 @@ driver_sources += files(
   'copy_tablespaces.c',
   'copy_timeline.c',
   'copy_truncate.c',
+  'copy_upkeep.c',
   'examine.c',
   'files.c',
   'log.c',

@@ -14,6 +14,7 @@ driver_sources += files(
   'credentials.c',
   'examine.c',
   'home.c',
+  'idle.c',
   'locations.c',
   'login.c',
   'manual.c',

@@ -1,0 +1,99 @@
+/*
+ * copy_lag.c - finds out on a primary whether a replica keeps up, lags or is silent.
+ *
+ * When commits have waited for half a second, a replica lags if it is still receiving, and is
+ * otherwise silent. It also lags when it has fetched a backlog for that long.
+ */
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy_primary.h"
+#include "driver/engines/server/copy_observer.h"
+
+#define UNHEARD_MS 1500U /* three heartbeats */
+#define NEAR_MS 1000U
+#define HEARTBEAT_BYTES 1024U /* the host of a frozen replica still accepts heartbeats */
+
+/* A replica acknowledges only whole transactions. TCP shows progress even within one event. */
+void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    struct replica *one = &lead->of[k];
+    uint16_t port = lead->senders.of[k].port;
+    if (!port)
+        return;
+    hf_observer_note_port(k, port);
+    uint64_t bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[PORT], port);
+    if (!bytes && lead->facts[RESERVED_PORT])
+        bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[RESERVED_PORT], port);
+    /* An older reading may be from before the wait. */
+    if (now_ms < one->measured_ms + SILENT_MS && one->delivered &&
+        bytes > one->delivered + HEARTBEAT_BYTES)
+        one->delivered_ms = now_ms;
+    one->heard_ms = bytes != one->delivered ? now_ms : one->heard_ms;
+    one->delivered = bytes;
+    one->measured_ms = now_ms;
+}
+
+/* With slack, commits continue without a replica that an election would still need. */
+static bool has_dropped_out(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    struct replica *one = &lead->of[k];
+    if (lead->senders.of[k].syncs && now_ms >= one->measured_ms + SILENT_MS)
+        hf_lead_measure_delivery(lead, k, now_ms);
+    return now_ms >= lead->began_ms + UNHEARD_MS && now_ms >= one->heard_ms + UNHEARD_MS;
+}
+
+/* Returns HF_SAID_SILENT, HF_SAID_LAGS or 0 for an awaited replica. */
+static uint64_t judge_wait(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    struct replica *one = &lead->of[k];
+    uint64_t waited_ms = now_ms - lead->moved_ms;
+    if (!is_admitted(lead, k))
+        return one->streams || now_ms < lead->began_ms + SILENT_MS ? 0 : HF_SAID_SILENT(k);
+    if (lead->gated && one->streams && !lead->senders.of[k].syncs && !one->entered_ms)
+        one->entered_ms = now_ms + ENTER_MS;
+    if (!lead->senders.of[k].syncs && now_ms < one->entered_ms)
+        one->delivered_ms = one->heard_ms = now_ms;
+    if (waited_ms && one->streams)
+        hf_lead_measure_delivery(lead, k, now_ms);
+    uint64_t since_ms = one->delivered_ms > lead->moved_ms ? one->delivered_ms : lead->moved_ms;
+    bool silent = now_ms >= since_ms + SILENT_MS;
+    lead->reply.copies.held |= (uint8_t)(hf_copy_is_held(since_ms, now_ms) << k);
+    if (hf_copy_slowness_note(&one->slowness, waited_ms && !silent, now_ms))
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), HF_COPY_SLOW_TEXT,
+               lead->copy->members[k]);
+    if (silent || (lead->copy->slack && has_dropped_out(lead, k, now_ms)))
+        return HF_SAID_SILENT(k);
+    return waited_ms >= SILENT_MS && now_ms >= one->complete_ms + SILENT_MS ? HF_SAID_LAGS(k) : 0;
+}
+
+/* Whether it fetches a backlog, and does not acknowledge although it may (copy_catchup.c). */
+static bool catches_up(const struct lead *lead, unsigned k)
+{
+    if (!lead->gated)
+        return lead->facts[CLIENTS] < lead->of[k].streams;
+    return lead->senders.of[k].syncs && lead->facts[CLIENTS] < lead->senders.syncing &&
+           !lead->of[k].confirms;
+}
+
+uint64_t hf_lead_judge_replica(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    struct replica *one = &lead->of[k];
+    const struct hf_sender *sender = &lead->senders.of[k];
+    if (sender->level && lead->moved_ms == now_ms)
+        one->sender = sender->level;
+    uint64_t late = is_awaited(lead, k) ? judge_wait(lead, k, now_ms) : 0;
+    /* A replica that is level also begins each connection in that mode, for a moment. */
+    bool fetches = catches_up(lead, k);
+    one->prompt_ms = fetches && one->prompt_ms ? one->prompt_ms : now_ms;
+    if (!late && now_ms >= one->prompt_ms + SILENT_MS)
+        late = HF_SAID_LAGS(k);
+    bool steady = one->streams && (lead->gated || lead->facts[CLIENTS] == 1);
+    /* A replica that has diverged is also listed, for the moment until it is refused. */
+    if (steady && one->was_steady && sender->level)
+        one->level_ms = now_ms;
+    one->was_steady = steady;
+    bool near = steady && !late && !fetches && one->level_ms && now_ms < one->level_ms + NEAR_MS;
+    bool proved = lead->proved && is_awaited(lead, k) && (!lead->copy->slack || one->confirmed);
+    if (now_ms < lead->distrust_ms)
+        return late;
+    return (near ? HF_SAID_NEAR(k) : 0) | late | (proved ? HF_SAID_PROVED(k) : 0);
+}
