@@ -2,8 +2,9 @@
  * copy_hang.c - measures the work of a server in recovery, from the kernel's statistics.
  *
  * A recovery works while its startup process runs or its checkpointer writes. It also works while
- * either waits for the disk, or while the server runs a command such as recovery_end_command.
- * Failure mode: the kernel keeps no scheduler statistics -> the recovery never counts as hung.
+ * any process waits for the disk, or while the server runs a command such as recovery_end_command.
+ * Failure mode: the kernel keeps no scheduler statistics, or the server has too many processes to
+ * list -> the recovery never counts as hung.
  */
 #include "driver/engines/postgresql/copy_hang.h"
 
@@ -21,20 +22,21 @@ static uint64_t measure(const char *instance)
     pid_t pids[HF_SERVER_WORK_MAX];
     uint64_t ran_us = 0, io_bytes = 0;
     unsigned programs = 0; /* the postmaster is one */
-    for (int k = 0, count = hf_server_processes(instance, pids, HF_SERVER_WORK_MAX); k < count;
-         k++) {
+    int count = hf_server_processes(instance, pids, HF_SERVER_WORK_MAX);
+    if (count >= HF_SERVER_WORK_MAX)
+        return 0;
+    for (int k = 0; k < count; k++) {
         char title[HF_POSTGRESQL_TITLE_MAX];
         struct hf_process_work process;
         hf_server_title(pids[k], title, sizeof(title));
         bool startup = strstr(title, ": startup") != NULL;
         programs += title[0] && strncmp(title, "postgres:", strlen("postgres:")) != 0;
-        if (!startup && !strstr(title, ": checkpointer"))
-            continue;
+        bool recovers = startup || strstr(title, ": checkpointer");
         hf_server_process_look(pids[k], &process);
-        if (process.ready || process.in_kernel)
+        if (process.in_kernel || (recovers && process.ready))
             return 0;
         ran_us += startup ? process.ran_us : 0;
-        io_bytes += process.io_bytes;
+        io_bytes += recovers ? process.io_bytes : 0;
     }
     return ran_us && programs <= 1 ? ran_us + io_bytes : 0;
 }

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/copy_hang.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
 
@@ -91,6 +92,8 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
         stalled = facts[REPLAYED] == before ? stalled + (facts[WAIT] == HF_WAIT_WAL) : 0;
         /* A wait for WAL must run its course, so that damage is recorded. */
         if (facts[WAIT] != HF_WAIT_WAL && hf_postgresql_recovery_hangs(request->instance, &hang)) {
+            hf_postgresql_note_received(request, hf_postgresql_timelines(&request->engine).written,
+                                        facts[RECEIVED]);
             (void)snprintf(own->text, sizeof(own->text), HF_HANG_TEXT);
             return false;
         }
