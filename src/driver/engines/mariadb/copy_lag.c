@@ -83,8 +83,9 @@ uint64_t hf_lead_judge_replica(struct lead *lead, unsigned k, uint64_t now_ms)
     uint64_t late = is_awaited(lead, k) ? judge_wait(lead, k, now_ms) : 0;
     /* A replica that is level also begins each connection in that mode, for a moment. */
     bool fetches = catches_up(lead, k);
-    one->prompt_ms = fetches && one->prompt_ms ? one->prompt_ms : now_ms;
-    if (!late && now_ms >= one->prompt_ms + SILENT_MS)
+    if (!fetches || !one->fetches_ms)
+        one->fetches_ms = fetches ? now_ms : 0;
+    if (!late && fetches && now_ms >= one->fetches_ms + SILENT_MS)
         late = HF_SAID_LAGS(k);
     bool steady = one->streams && (lead->gated || lead->facts[CLIENTS] == 1);
     /* A replica that has diverged is also listed, for the moment until it is refused. */

@@ -394,7 +394,8 @@ static bool is_settled(struct lead *lead, uint64_t said, uint64_t polled_ms)
                    lead->alone_ms >= polled_ms;
     EACH_REPLICA(lead, k)
     {
-        settled &= said & HF_SAID_NEAR(k) && (!is_awaited(lead, k) || said & HF_SAID_PROVED(k));
+        settled &= said & HF_SAID_NEAR(k) && lead->of[k].level_ms >= polled_ms &&
+                   (!is_awaited(lead, k) || said & HF_SAID_PROVED(k));
     }
     if (settled && !lead->idle.directory.text[0] &&
         ask(lead, "SELECT LEFT(@@log_bin_basename, CHAR_LENGTH(@@log_bin_basename) - "
@@ -408,9 +409,14 @@ static void sleep_after_poll(struct lead *lead, uint64_t said, uint64_t polled_m
 {
     uint64_t soon_ms = polled_ms + intervals_to_rest(lead, polled_ms) * lead->request->interval_ms;
     uint64_t late_ms = hf_idle_sooner(report_ms, lead->schema.due_ms);
-    /* No commit has waited while the server was idle. */
-    if (hf_idle_sleep(&lead->idle, soon_ms, is_settled(lead, said, polled_ms) ? late_ms : 0))
-        lead->moved_ms = lead->alone_ms = hf_monotonic_ms();
+    if (!hf_idle_sleep(&lead->idle, soon_ms, is_settled(lead, said, polled_ms) ? late_ms : 0))
+        return;
+    /* While the server was idle, no commit waited and no replica fell behind. */
+    lead->moved_ms = lead->alone_ms = hf_monotonic_ms();
+    EACH_REPLICA(lead, k)
+    {
+        lead->of[k].level_ms = lead->moved_ms;
+    }
 }
 
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

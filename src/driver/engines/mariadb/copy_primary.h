@@ -38,7 +38,7 @@ struct replica {
     uint64_t level_ms, entered_ms;
     uint64_t delivered, delivered_ms; /* bytes sent to it, and when it last made progress */
     uint64_t measured_ms, heard_ms;   /* those bytes were read; they last grew at all */
-    uint64_t prompt_ms;               /* it was last seen not to fetch a backlog */
+    uint64_t fetches_ms;              /* it has fetched a backlog since then; 0 = it does not */
     struct hf_copy_slowness slowness;
 };
 
@@ -67,8 +67,8 @@ struct lead {
 };
 
 #define EACH_REPLICA(lead, k)                                                                      \
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)                                                  \
-        if ((lead)->replicas >> k & 1)
+    for (unsigned(k) = 0; (k) < HF_MEMBERS_MAX; (k)++)                                             \
+        if ((lead)->replicas >> (k)&1)
 
 static inline bool is_awaited(const struct lead *lead, unsigned k)
 {

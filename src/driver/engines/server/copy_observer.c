@@ -50,7 +50,7 @@ struct observer {
     pthread_mutex_t lock; /* of everything here */
     pthread_cond_t polled;
     pthread_t thread;
-    int wake_fd;
+    int wake_fd, unlinked_fd;
     bool runs, ends, has_reply;
     bool settled; /* every member that the watcher calls attached has been heard */
     hf_driver_reply_fn send;
@@ -230,6 +230,7 @@ static void observe_replicas(struct observer *o)
     o->said = silent_bits(o) && is_unreached(o) ? HF_SAID_UNREACHED : 0;
     o->settled = true;
     unsigned attached = 0, retransmitting = 0;
+    bool unlinked = false;
     for (unsigned k = 1; k < copy->count; k++) {
         if (is_attached(o, &o->replicas[k], copy->nodes[k])) {
             o->said |= HF_SAID_ATTACHED(k);
@@ -238,7 +239,10 @@ static void observe_replicas(struct observer *o)
             o->settled = false;
         }
         retransmitting |= (unsigned)o->replicas[k].link.retransmits << k;
+        unlinked |= k != copy->self && !is_linked(&o->replicas[k]);
     }
+    (void)(unlinked ? eventfd_write(o->unlinked_fd, 1)
+                    : eventfd_read(o->unlinked_fd, &(eventfd_t){0}));
     if (hf_copy_is_undelivered(copy, attached, retransmitting))
         o->said |= HF_SAID_UNDELIVERED;
     if (attached || o->contacts.now_ms >= o->alone_ms) {
@@ -269,14 +273,21 @@ bool hf_observer_needs_port(unsigned k)
     return needs;
 }
 
+int hf_observer_unlinked_fd(void)
+{
+    return current ? current->unlinked_fd : -1;
+}
+
 void hf_observer_note_port(unsigned k, uint16_t port)
 {
     struct observer *o = current;
     if (!o)
         return;
     pthread_mutex_lock(&o->lock);
-    if (!is_linked(&o->replicas[k]))
+    if (!is_linked(&o->replicas[k])) {
         o->replicas[k].port = port;
+        (void)eventfd_write(o->wake_fd, 1);
+    }
     pthread_mutex_unlock(&o->lock);
 }
 
@@ -459,6 +470,7 @@ static void finish(struct observer *o)
     hf_self_test_close(&o->contacts, &o->self);
     explicit_bzero(&o->contacts.login, sizeof(o->contacts.login));
     (void)close(o->wake_fd);
+    (void)close(o->unlinked_fd);
 }
 
 void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
@@ -474,6 +486,7 @@ void hf_observer_run(const struct hf_driver_request *request, const struct hf_ob
     struct observer o = {.lock = PTHREAD_MUTEX_INITIALIZER,
                          .polled = PTHREAD_COND_INITIALIZER,
                          .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                         .unlinked_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                          .send = send,
                          .user = user,
                          .contacts = {.request = request, .kind = kind}};

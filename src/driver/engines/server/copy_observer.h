@@ -75,4 +75,7 @@ void hf_observer_note_poll(bool succeeded, uint64_t began_ms);
 bool hf_observer_needs_port(unsigned k);
 void hf_observer_note_port(unsigned k, uint16_t port);
 
+/* A descriptor that is readable while any replica needs its port, or -1. Do not read it. */
+int hf_observer_unlinked_fd(void);
+
 #endif

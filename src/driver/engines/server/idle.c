@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/theirs.h"
+#include "driver/engines/server/copy_observer.h"
 #include "driver/process/process.h"
 
 /* Runs as the engine's user. */
@@ -49,8 +50,10 @@ static bool is_idle(struct hf_idle *idle)
 bool hf_idle_sleep(struct hf_idle *idle, uint64_t soon_ms, uint64_t late_ms)
 {
     bool rests = late_ms > soon_ms && idle->directory.text[0] && is_idle(idle);
+    struct pollfd events[] = {{.fd = idle->fd, .events = POLLIN},
+                              {.fd = hf_observer_unlinked_fd(), .events = POLLIN}};
     if (rests)
-        (void)hf_file_wait(idle->fd, POLLIN, late_ms);
+        (void)poll(events, 2, hf_left_ms(late_ms));
     hf_process_sleep(soon_ms);
     return rests;
 }
