@@ -8,7 +8,7 @@
 
 #include "base/family.h"
 #include "core/replication/site.h"
-#include "driver/engines/server/copy_socket.h"
+#include "driver/engines/server/replication/socket.h"
 
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
 #define HF_COPY_SITE HF_COPY_PREFIX "site"

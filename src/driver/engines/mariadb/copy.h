@@ -2,10 +2,10 @@
  * copy.h - MariaDB as a source, and as a copy: semi-synchronous replication by GTID. README.md says
  * why that keeps the promise.
  *
- * copy_settings.c has the command line and the login; copy_start.c makes the data; copy_primary.c
- * and copy_follow.c are the two streams; copy_replica.c begins and ends following, with what
- * copy_relay.c finds in the relay log; copy_source.c asks the source; copy_purge.c keeps binary
- * logs from filling the disk.
+ * copy_settings.c has the command line and the login; copy_start.c makes the data;
+ * replication/primary.c and copy_follow.c are the two streams; copy_replica.c begins and ends
+ * following, with what copy_relay.c finds in the relay log; copy_source.c asks the source;
+ * copy_purge.c keeps binary logs from filling the disk.
  */
 #ifndef HF_DRIVER_MARIADB_COPY_H
 #define HF_DRIVER_MARIADB_COPY_H

@@ -23,8 +23,8 @@
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_receipt.h"
 #include "driver/engines/mariadb/tls.h"
-#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
+#include "driver/engines/server/replication/observer.h"
 #include "driver/ship/ship.h"
 
 #define LOOK_MS 250u

@@ -9,7 +9,7 @@
 
 #include <mysql.h>
 
-#include "driver/engines/server/copy_observer.h"
+#include "driver/engines/server/replication/observer.h"
 
 struct hf_mariadb_login;
 

@@ -15,7 +15,7 @@
 /* HF_MARIADB_PRIVILEGES as bits of mysql.global_priv, in the same order. */
 #define REPLICATION_SLAVE (1U << 19U)
 #define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
-#define PROCESS (1U << 8U) /* for copy_observer.c */
+#define PROCESS (1U << 8U) /* for replication/observer.c */
 
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {

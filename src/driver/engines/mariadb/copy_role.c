@@ -8,7 +8,7 @@
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/server/copy.h"
-#include "driver/engines/server/copy_socket.h"
+#include "driver/engines/server/replication/socket.h"
 #include "driver/ship/ship.h"
 
 #define ASK_MS 5000u

@@ -6,7 +6,7 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/mariadb/copy_observer.h"
+#include "driver/engines/mariadb/replication/observer.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mariadb/upgrade.h"
 #include "driver/engines/server/copy_unmanaged.h"

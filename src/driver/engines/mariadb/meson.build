@@ -18,14 +18,11 @@ driver_sources += files(
   'copy_follow.c',
   'copy_gate.c',
   'copy_history.c',
-  'copy_lag.c',
   'copy_lineage.c',
   'copy_login.c',
   'copy_loss.c',
   'copy_member.c',
-  'copy_observer.c',
   'copy_pin.c',
-  'copy_primary.c',
   'copy_purge.c',
   'copy_rebuild.c',
   'copy_receipt.c',
@@ -71,3 +68,4 @@ driver_sources += files(
   'upgrade.c',
   'verify.c',
 )
+subdir('replication')

@@ -2,9 +2,9 @@
  * copy.h - PostgreSQL as a source, and as a copy: streaming replication through a slot.
  *
  * copy_settings.c writes the file by which the server waits or follows; copy_start.c makes the
- * data; copy_primary.c and copy_follow.c are the two streams; copy_source.c asks another server,
- * copy_slots.c keeps slots from filling the disk; copy_limits.c gives a copy as much as its source
- * has; copy_promote.c.
+ * data; replication/primary.c and copy_follow.c are the two streams; copy_source.c asks another
+ * server, copy_slots.c keeps slots from filling the disk; copy_limits.c gives a copy as much as its
+ * source has; copy_promote.c.
  */
 #ifndef HF_DRIVER_POSTGRESQL_COPY_H
 #define HF_DRIVER_POSTGRESQL_COPY_H

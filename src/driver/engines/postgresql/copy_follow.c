@@ -20,9 +20,9 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/copy_site.h"
+#include "driver/engines/postgresql/replication/observer.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u

@@ -4,7 +4,7 @@
  * Happy path: slots for the other members, so that they find the log from before; the settings of a
  * primary; all received WAL is applied (copy_replay.c); pg_promote; the note that it is a copy
  * goes. Of a primary nothing is left to do. Failure modes: no answer, the recovery hangs
- * (copy_hang.c), or the deadline passes -> HF_DRV_FAILED.
+ * (replication/hang.c), or the deadline passes -> HF_DRV_FAILED.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/copy_hang.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/replication/hang.h"
 #include "driver/engines/server/copy.h"
 
 #define LOOK_MS 2u

@@ -10,8 +10,8 @@
 
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
-#include "driver/engines/postgresql/copy_hang.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/replication/hang.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
 

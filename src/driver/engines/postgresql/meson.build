@@ -15,14 +15,11 @@ driver_sources += files(
   'copy_directories.c',
   'copy_evidence.c',
   'copy_follow.c',
-  'copy_hang.c',
   'copy_inherited.c',
   'copy_limits.c',
   'copy_link.c',
   'copy_login.c',
   'copy_mirror.c',
-  'copy_observer.c',
-  'copy_primary.c',
   'copy_promote.c',
   'copy_readable.c',
   'copy_received.c',
@@ -80,3 +77,4 @@ driver_sources += files(
   'wal.c',
   'warm.c',
 )
+subdir('replication')

@@ -6,7 +6,7 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/postgresql/copy_observer.h"
+#include "driver/engines/postgresql/replication/observer.h"
 #include "driver/engines/postgresql/shipper.h"
 
 static void watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "driver/engines/server/copy_progress.h"
+#include "driver/engines/server/replication/progress.h"
 
 #define POLL_MS 50U
 #define BEGIN_MS 10000U

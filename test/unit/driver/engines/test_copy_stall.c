@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "base/family.h"
-#include "driver/engines/server/copy_stall.h"
+#include "driver/engines/server/replication/stall.h"
 
 #define POLL_MS 250U
 #define LONG_MS 60000U

@@ -12,7 +12,7 @@
 
 #include "base/child.h"
 #include "base/clock.h"
-#include "driver/engines/server/idle.h"
+#include "driver/engines/server/replication/idle.h"
 #include "driver/process/process.h"
 
 #define DEADLINE_MS 60000U

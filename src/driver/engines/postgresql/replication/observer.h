@@ -1,10 +1,10 @@
-/* copy_observer.h - PostgreSQL's part of the observer. */
-#ifndef HF_DRIVER_POSTGRESQL_COPY_OBSERVER_H
-#define HF_DRIVER_POSTGRESQL_COPY_OBSERVER_H
+/* observer.h - PostgreSQL's part of the observer. */
+#ifndef HF_DRIVER_POSTGRESQL_REPLICATION_OBSERVER_H
+#define HF_DRIVER_POSTGRESQL_REPLICATION_OBSERVER_H
 
 #include "driver/engines/postgresql/connection.h"
-#include "driver/engines/server/copy_observer.h"
-#include "driver/engines/server/idle.h"
+#include "driver/engines/server/replication/idle.h"
+#include "driver/engines/server/replication/observer.h"
 
 extern const struct hf_observer_kind hf_postgresql_observer;
 

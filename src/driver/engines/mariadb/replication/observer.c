@@ -1,11 +1,11 @@
 /*
- * copy_observer.c - MariaDB's part of the observer (engines/server/copy_observer.h).
+ * observer.c - MariaDB's part of the observer (engines/server/replication/observer.h).
  *
  * The port check is a complete login, because the server logs an abandoned handshake and counts it
  * towards max_connect_errors. Failure mode: the login lacks the PROCESS privilege, as on a primary
  * of an older release -> it sees no other sessions, so the log never appears to stall.
  */
-#include "driver/engines/mariadb/copy_observer.h"
+#include "driver/engines/mariadb/replication/observer.h"
 
 #include <string.h>
 

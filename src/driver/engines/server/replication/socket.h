@@ -1,6 +1,6 @@
-/* copy_socket.h - finds a server's TCP connections in the kernel. Nothing blocks. */
-#ifndef HF_DRIVER_SERVER_COPY_SOCKET_H
-#define HF_DRIVER_SERVER_COPY_SOCKET_H
+/* socket.h - finds a server's TCP connections in the kernel. Nothing blocks. */
+#ifndef HF_DRIVER_SERVER_REPLICATION_SOCKET_H
+#define HF_DRIVER_SERVER_REPLICATION_SOCKET_H
 
 #include <linux/inet_diag.h>
 #include <stdbool.h>

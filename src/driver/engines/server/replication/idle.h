@@ -1,6 +1,6 @@
 /* idle.h - lets a watcher poll less often while its server writes no log. */
-#ifndef HF_DRIVER_SERVER_IDLE_H
-#define HF_DRIVER_SERVER_IDLE_H
+#ifndef HF_DRIVER_SERVER_REPLICATION_IDLE_H
+#define HF_DRIVER_SERVER_REPLICATION_IDLE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
-/* copy_contact.h - the observer's checks of servers and of the local disk. Nothing blocks. */
-#ifndef HF_DRIVER_SERVER_COPY_CONTACT_H
-#define HF_DRIVER_SERVER_COPY_CONTACT_H
+/* contact.h - the observer's checks of servers and of the local disk. Nothing blocks. */
+#ifndef HF_DRIVER_SERVER_REPLICATION_CONTACT_H
+#define HF_DRIVER_SERVER_REPLICATION_CONTACT_H
 
 #include "base/child.h"
-#include "driver/engines/server/copy_observer.h"
+#include "driver/engines/server/replication/observer.h"
 #include "driver/process/process.h"
 
 #define HF_CONTACT_POLL_MS 250U

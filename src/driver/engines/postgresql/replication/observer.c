@@ -1,10 +1,10 @@
 /*
- * copy_observer.c - PostgreSQL's part of the observer (engines/server/copy_observer.h).
+ * observer.c - PostgreSQL's part of the observer (engines/server/replication/observer.h).
  *
  * Failure mode: the login lacks pg_read_all_stats, as on a primary of an older release -> it sees
  * no wait events, so the log never appears to stall.
  */
-#include "driver/engines/postgresql/copy_observer.h"
+#include "driver/engines/postgresql/replication/observer.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-/* copy_progress.h - distinguishes a slow replica from one that has stopped. */
-#ifndef HF_DRIVER_SERVER_COPY_PROGRESS_H
-#define HF_DRIVER_SERVER_COPY_PROGRESS_H
+/* progress.h - distinguishes a slow replica from one that has stopped. */
+#ifndef HF_DRIVER_SERVER_REPLICATION_PROGRESS_H
+#define HF_DRIVER_SERVER_REPLICATION_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,10 +1,10 @@
-/* copy_primary.h - the state of a primary's stream, for copy_primary.c and copy_lag.c only. */
-#ifndef HF_DRIVER_MARIADB_COPY_PRIMARY_H
-#define HF_DRIVER_MARIADB_COPY_PRIMARY_H
+/* primary.h - the state of a primary's stream, for primary.c and lag.c only. */
+#ifndef HF_DRIVER_MARIADB_REPLICATION_PRIMARY_H
+#define HF_DRIVER_MARIADB_REPLICATION_PRIMARY_H
 
 #include "driver/engines/mariadb/copy_senders.h"
-#include "driver/engines/server/copy_progress.h"
-#include "driver/engines/server/idle.h"
+#include "driver/engines/server/replication/idle.h"
+#include "driver/engines/server/replication/progress.h"
 
 #define SILENT_MS 500U
 #define ENTER_MS 2000U /* for a replica to reconnect with the login that acknowledges */

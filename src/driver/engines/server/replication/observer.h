@@ -1,18 +1,18 @@
 /*
- * copy_observer.h - adds HF_SAID_PRIMARY_ANSWERS, HF_SAID_PRIMARY_STALLED and HF_SAID_ATTACHED to
+ * observer.h - adds HF_SAID_PRIMARY_ANSWERS, HF_SAID_PRIMARY_STALLED and HF_SAID_ATTACHED to
  * the replication stream of a member of a replicated instance.
  *
  * An engine's watcher can block for seconds on a server or a disk. These observations must change
  * on time, so a thread that never blocks makes them, and repeats the watcher's last reply with
  * them.
  */
-#ifndef HF_DRIVER_SERVER_COPY_OBSERVER_H
-#define HF_DRIVER_SERVER_COPY_OBSERVER_H
+#ifndef HF_DRIVER_SERVER_REPLICATION_OBSERVER_H
+#define HF_DRIVER_SERVER_REPLICATION_OBSERVER_H
 
 #include <poll.h>
 
-#include "driver/engines/server/copy_stall.h"
 #include "driver/engines/server/credentials.h"
+#include "driver/engines/server/replication/stall.h"
 
 enum hf_contact {
     HF_CONTACT_PENDING, /* call again when hf_channel.wait is ready, or earlier */

@@ -1,14 +1,14 @@
 /*
- * copy_primary.c - the stream of a primary: its commits wait as the commit rule says.
+ * primary.c - the stream of a primary: its commits wait as the commit rule says.
  *
  * Happy path: the server is told. That the replicas are waited for is *seen*: only they
  * acknowledge, a commit of our own has come through, and none went unacknowledged meanwhile. An
  * acknowledgement is of all log before it, too. If the rule has slack, that commit does not show
  * who has it, so each replica confirms it (copy_gate.h).
- * Failure modes: commits wait -> see copy_lag.c. A setting was changed, it fell back to
+ * Failure modes: commits wait -> see lag.c. A setting was changed, it fell back to
  * asynchronous, or another replica acknowledges -> defied. No answer -> nothing is said.
  */
-#include "driver/engines/mariadb/copy_primary.h"
+#include "driver/engines/mariadb/replication/primary.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,9 +16,9 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_lineage.h"
-#include "driver/engines/server/copy_observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/replication/observer.h"
 #include "driver/ship/ship.h"
 
 #define ASK_MS 2000u

@@ -1,12 +1,12 @@
 /*
- * copy_contact.c - the observer's checks of servers and of the local disk.
+ * contact.c - the observer's checks of servers and of the local disk.
  *
  * Failure modes: the network loses a connection attempt -> it is soon replaced, because TCP's
  * growing retry intervals would make a short outage look long. The server leaves an attempt
  * unanswered -> it is replaced at doubling intervals, because a server that resumes counts each
  * abandoned connection against this host. The disk hangs -> so does one child process.
  */
-#include "driver/engines/server/copy_contact.h"
+#include "driver/engines/server/replication/contact.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/cut.h"
 #include "driver/disk/check.h"
-#include "driver/engines/server/copy_socket.h"
+#include "driver/engines/server/replication/socket.h"
 
 #define LOST_MS 700U
 #define TIMEOUT_MS UINT64_C(3500)

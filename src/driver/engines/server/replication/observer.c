@@ -1,5 +1,5 @@
 /*
- * copy_observer.c - the thread in which a primary and its replicas observe each other.
+ * observer.c - the thread in which a primary and its replicas observe each other.
  *
  * A replica pings its primary in one session. While no commits arrive, it also checks that the
  * client port answers. Those checks replace the pings if the server refuses the session.
@@ -13,7 +13,7 @@
  *
  * Failure mode: the thread cannot be created -> the watcher's replies pass unchanged.
  */
-#include "driver/engines/server/copy_observer.h"
+#include "driver/engines/server/replication/observer.h"
 
 #include <string.h>
 #include <sys/eventfd.h>
@@ -21,8 +21,8 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
-#include "driver/engines/server/copy_contact.h"
-#include "driver/engines/server/copy_socket.h"
+#include "driver/engines/server/replication/contact.h"
+#include "driver/engines/server/replication/socket.h"
 #include "driver/process/turns.h"
 
 #define QUIET_MS (HF_CONTACT_MS / 2) /* then another sign of life is requested */

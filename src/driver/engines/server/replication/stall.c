@@ -1,10 +1,10 @@
 /*
- * copy_stall.c - decides from a replica's observations whether its primary can serve commits.
+ * stall.c - decides from a replica's observations whether its primary can serve commits.
  *
  * A symptom must last for HF_STALL_MS. That time starts again when a commit arrives, and whenever
  * this node is paused or fails its own test, because a failover to it would then gain nothing.
  */
-#include "driver/engines/server/copy_stall.h"
+#include "driver/engines/server/replication/stall.h"
 
 #include "base/family.h"
 

@@ -1,12 +1,12 @@
 /*
- * copy_hang.c - measures the work of a server in recovery, from the kernel's statistics.
+ * hang.c - measures the work of a server in recovery, from the kernel's statistics.
  *
  * A recovery works while its startup process runs or its checkpointer writes. It also works while
  * any process waits for the disk, or while the server runs a command such as recovery_end_command.
  * Failure mode: the kernel keeps no scheduler statistics, or the server has too many processes to
  * list -> the recovery never counts as hung.
  */
-#include "driver/engines/postgresql/copy_hang.h"
+#include "driver/engines/postgresql/replication/hang.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
 /*
- * copy_lag.c - finds out on a primary whether a replica keeps up, lags or is silent.
+ * lag.c - finds out on a primary whether a replica keeps up, lags or is silent.
  *
  * When commits have waited for half a second, a replica lags if it is still receiving, and is
  * otherwise silent. It also lags when it has fetched a backlog for that long.
  */
 #include "base/cut.h"
-#include "driver/engines/mariadb/copy_primary.h"
-#include "driver/engines/server/copy_observer.h"
+#include "driver/engines/mariadb/replication/primary.h"
+#include "driver/engines/server/replication/observer.h"
 
 #define UNHEARD_MS 1500U /* three heartbeats */
 #define NEAR_MS 1000U

@@ -1,6 +1,6 @@
-/* copy_hang.h - distinguishes a hung startup process from a slow one during a promotion. */
-#ifndef HF_DRIVER_POSTGRESQL_COPY_HANG_H
-#define HF_DRIVER_POSTGRESQL_COPY_HANG_H
+/* hang.h - distinguishes a hung startup process from a slow one during a promotion. */
+#ifndef HF_DRIVER_POSTGRESQL_REPLICATION_HANG_H
+#define HF_DRIVER_POSTGRESQL_REPLICATION_HANG_H
 
 #include <stdbool.h>
 #include <stdint.h>

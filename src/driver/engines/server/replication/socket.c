@@ -1,5 +1,5 @@
-/* copy_socket.c - TCP connections through sock_diag(7). A failed request finds nothing. */
-#include "driver/engines/server/copy_socket.h"
+/* socket.c - TCP connections through sock_diag(7). A failed request finds nothing. */
+#include "driver/engines/server/replication/socket.h"
 
 #include <arpa/inet.h>
 #include <linux/rtnetlink.h>

@@ -4,7 +4,7 @@
  * A watch ends with its first event, so a busy server causes one event in each HF_IDLE_MS.
  * Failure mode: the directory cannot be watched -> the server never counts as idle.
  */
-#include "driver/engines/server/idle.h"
+#include "driver/engines/server/replication/idle.h"
 
 #include <poll.h>
 #include <sys/inotify.h>
@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/theirs.h"
-#include "driver/engines/server/copy_observer.h"
+#include "driver/engines/server/replication/observer.h"
 #include "driver/process/process.h"
 
 /* Runs as the engine's user. */

@@ -1,9 +1,9 @@
-/* copy_progress.c - measures how replicas advance, and how much they delay commits. */
-#include "driver/engines/server/copy_progress.h"
+/* progress.c - measures how replicas advance, and how much they delay commits. */
+#include "driver/engines/server/replication/progress.h"
 
 #include <stddef.h>
 
-#include "driver/engines/server/copy_socket.h"
+#include "driver/engines/server/replication/socket.h"
 
 #define SLOW_MS 5000U
 #define POLL_MAX_MS 500U

@@ -1,5 +1,5 @@
 /*
- * copy_primary.c - makes a primary enforce the commit rule, and reports on its replicas.
+ * primary.c - makes a primary enforce the commit rule, and reports on its replicas.
  *
  * Normal sequence: write and reload synchronous_standby_names, then observe that it is in effect.
  * A commit must be seen waiting, because none waits until the checkpointer has read the setting.
@@ -20,11 +20,11 @@
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/postgresql/copy_observer.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/copy_site.h"
-#include "driver/engines/server/copy_progress.h"
+#include "driver/engines/postgresql/replication/observer.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/replication/progress.h"
 
 #define ASK_MS 2000u
 #define SILENT_MS 500u

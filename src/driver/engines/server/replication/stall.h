@@ -1,15 +1,15 @@
 /*
- * copy_stall.h - decides from a replica's observations whether its primary can serve commits.
+ * stall.h - decides from a replica's observations whether its primary can serve commits.
  *
  * The functions make no system calls. Times are monotonic and never 0.
  */
-#ifndef HF_DRIVER_SERVER_COPY_STALL_H
-#define HF_DRIVER_SERVER_COPY_STALL_H
+#ifndef HF_DRIVER_SERVER_REPLICATION_STALL_H
+#define HF_DRIVER_SERVER_REPLICATION_STALL_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "driver/engines/server/copy_progress.h"
+#include "driver/engines/server/replication/progress.h"
 
 enum hf_stall_cause {
     HF_STALL_NONE,

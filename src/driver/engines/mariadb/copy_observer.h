@@ -1,9 +1,0 @@
-/* copy_observer.h - MariaDB's part of the observer. */
-#ifndef HF_DRIVER_MARIADB_COPY_OBSERVER_H
-#define HF_DRIVER_MARIADB_COPY_OBSERVER_H
-
-#include "driver/engines/server/copy_observer.h"
-
-extern const struct hf_observer_kind hf_mariadb_observer;
-
-#endif

@@ -1,0 +1,5 @@
+driver_sources += files(
+  'lag.c',
+  'observer.c',
+  'primary.c',
+)

@@ -1,0 +1,5 @@
+driver_sources += files(
+  'hang.c',
+  'observer.c',
+  'primary.c',
+)

@@ -1,0 +1,8 @@
+driver_sources += files(
+  'contact.c',
+  'idle.c',
+  'observer.c',
+  'progress.c',
+  'socket.c',
+  'stall.c',
+)
