@@ -48,6 +48,8 @@ class Draw:
         """Whether all words are known and apply to this engine, kind of storage and layout."""
         if not self.faults or not all(_fits(word, setup) for word in self.words):
             return False
+        if "report" in self.words and any(name == "drift" for name, _ in self.faults):
+            return False        # The report blocks the applier, so the replica never gets the row that it is to lose.
         return ARCHIVE_OUTAGE not in self.words or not any(FAULTS[name].restores for name, _ in self.faults)
 
 
