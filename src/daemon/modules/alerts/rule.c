@@ -107,7 +107,6 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
             watch->grown_ms = now_ms;
     }
     if (!watch->fresh_count) {
-        watch->outage_ms = 0;
         watch->first_ms = now_ms;
         watch->first_wall_ms = scene->wall_ms;
     }
@@ -116,15 +115,22 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
         watch->fresh[s] = fresh[s];
         outage |= (fresh[s].traits & HF_SIGN_GRAVE) != 0;
     }
-    if (!outage || !watch->outage_ms)
-        watch->outage_ms = outage ? now_ms : 0;
+    if (!watch->grave && now_ms >= watch->served_ms + HF_RULE_QUICK_GONE_MS)
+        watch->outage_ms = 0;
+    if (outage && !watch->outage_ms) /* a loss of quorum has already lasted about that long */
+        watch->outage_ms = now_ms - (mood.regained ? HF_RULE_QUICK_GONE_MS : 0);
+    if (!outage && watch->grave)
+        watch->served_ms = now_ms;
+    if (!outage && watch->settled)
+        watch->outage_ms = 0;
+    watch->grave = outage;
     watch->fresh_count = count;
 }
 
 /* Further signs do not postpone the report of an outage, which could end unreported meanwhile. */
 static bool has_settled(const struct hf_watch *watch, const struct hf_scene *scene, uint64_t now_ms)
 {
-    uint64_t since_ms = watch->outage_ms ? watch->outage_ms : watch->grown_ms;
+    uint64_t since_ms = watch->grave ? watch->outage_ms : watch->grown_ms;
     return (!scene->busy && now_ms >= since_ms + HF_RULE_SETTLE_MS) ||
            now_ms >= watch->first_ms + HF_RULE_LONGEST_MS || HF_ALERT_PLANTED(NO_SETTLING);
 }

@@ -42,6 +42,7 @@ void hf_scene_add(struct hf_scene *scene, const char *code, unsigned traits, uns
 struct hf_mood {
     bool shaken;     /* a daemon has come or gone, and may not have seen all there is */
     bool hushed;     /* a loss of quorum was told just now */
+    bool regained;   /* this node has just regained quorum */
     uint64_t steady; /* nodes whose daemons have seen all there is of them, shaken or not */
 };
 
@@ -59,8 +60,10 @@ struct hf_watch {
     struct hf_sign gathered[HF_SIGNS_MAX]; /* would be fresh, but for a flood */
     struct hf_fading fading[HF_SIGNS_MAX];
     uint64_t first_ms, grown_ms, first_wall_ms; /* of what is fresh */
-    uint64_t outage_ms;                         /* since when a fresh sign is grave; 0 = none is */
-    bool settled;                               /* what is fresh has */
+    uint64_t outage_ms; /* since when fresh signs are grave, apart from short breaks; 0 = none is */
+    uint64_t served_ms; /* when the latest break began */
+    bool grave;         /* a fresh sign is grave now */
+    bool settled;       /* what is fresh has */
 };
 
 /* Takes in the scene. Returns whether there is something to write. */

@@ -40,6 +40,8 @@ struct hf_voice {
     uint64_t called_ms;     /* all had to say their words anew */
     uint64_t quiet_ms;      /* nothing was heard since, or nothing was wanted */
     uint64_t tick_ms, lone_from_ms, steady_from_ms;
+    bool had_quorum;
+    uint64_t lone_ms; /* when it last lacked the quorum that it once had; 0 = never */
 };
 
 /* voice_word.c */

@@ -96,6 +96,35 @@ static void further_warnings_do_not_hide_a_short_outage(void **unused)
     assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
 }
 
+static void block_commits(unsigned seconds, unsigned pause)
+{
+    see("commits-wait", "commits on main are blocked", "main");
+    pass(seconds);
+    json_array_clear(seen);
+    pass(pause);
+}
+
+static void a_short_break_does_not_hide_an_outage(void **unused)
+{
+    (void)unused;
+    block_commits(4, 10);
+    block_commits(4, 2);
+    assert_int_equal(book->letter_count, 0);
+    block_commits(2, 10);
+    assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
+}
+
+static void a_loss_of_quorum_counts_towards_an_outage(void **unused)
+{
+    (void)unused;
+    pass(10);
+    mood.regained = true;
+    block_commits(1, 10);
+    assert_int_equal(book->letter_count, 0);
+    block_commits(4, 10);
+    assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
+}
+
 static void service_is_not_restored_while_commits_are_blocked(void **unused)
 {
     (void)unused;
@@ -508,6 +537,8 @@ int main(void)
         TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
         TEST(further_warnings_do_not_hide_a_short_outage),
+        TEST(a_short_break_does_not_hide_an_outage),
+        TEST(a_loss_of_quorum_counts_towards_an_outage),
         TEST(service_is_not_restored_while_commits_are_blocked),
         TEST(restarts_are_one_trouble_with_their_count_and_log),
         TEST(failovers_of_a_sick_engine_are_one_trouble),
