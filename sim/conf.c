@@ -4,7 +4,7 @@
  * node has no vote until it was a member once. Between two members' writing, the files differ.
  * After a removal, the reload waits for the members' reports, which arrive without delay here.
  */
-#include "world.h"
+#include "group_impl.h"
 
 #include <string.h>
 

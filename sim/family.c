@@ -6,6 +6,7 @@
  * reach any more. I2: whatever is acknowledged comes behind all that was before, and at most
  * `slack` voters lack it.
  */
+#include "partial.h"
 #include "placement.h"
 
 #include "core/membership.h"
@@ -63,7 +64,8 @@ bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i)
 static bool writes(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     return sim_server_runs(world, n, i) && sim_disk_works(world, n, i) &&
-           sim_disk_may_write(&world->disk[i], n) && !world->family->member[i].hung;
+           sim_disk_may_write(&world->disk[i], n) && !world->family->member[i].hung &&
+           !world->family->server[n][i].sentry.facts.suspended;
 }
 
 static bool has_root_address(const struct sim_world *world, uint8_t n, uint16_t i)
@@ -82,6 +84,15 @@ bool sim_reaches_site(const struct sim_world *world, uint8_t n, uint16_t i)
     return !world->family->site_cut && !world->family->member[i].cut && has_network(world, n);
 }
 
+bool sim_replication_passes(const struct sim_world *world, uint8_t n, uint16_t replica,
+                            uint16_t source)
+{
+    uint8_t m = (uint8_t)(source - 1);
+    return !world->family->member[replica].cut && !world->family->member[source].blocked &&
+           (world->family->own_network || (world->link[n][m] && world->link[m][n])) &&
+           has_network(world, n) && has_network(world, m);
+}
+
 static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t copy,
                               uint16_t *ret_member)
 {
@@ -91,9 +102,8 @@ static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t
     }
     uint16_t i = *ret_member = world->family->server[n][copy].source;
     uint8_t m = (uint8_t)(i - 1);
-    bool reaches = i && !world->family->member[copy].cut && !world->family->member[i].blocked &&
-                   (world->family->own_network || (world->link[n][m] && world->link[m][n])) &&
-                   has_network(world, n) && has_network(world, m);
+    bool reaches = i && sim_replication_passes(world, n, copy, i) &&
+                   !world->family->server[m][i].sentry.facts.suspended;
     return reaches && sim_server_runs(world, m, i) ? m : (uint8_t)HF_NODE_NONE;
 }
 
@@ -265,8 +275,12 @@ void sim_family_tick(struct sim_world *world)
     sim_retention_tick(world);
     sim_check_rows(world);
     sim_check_assessment(world);
-    if (world->family->single.enabled)
+    if (world->family->single.enabled) {
         sim_single_tick(world);
+        sim_sentry_tick(world);
+    }
+    if (world->models_links)
+        sim_partial_tick(world);
     sim_family_streams(world);
     sim_twin_tick(world);
 }

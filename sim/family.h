@@ -9,6 +9,8 @@
 
 #include "case.h"
 #include "core/assess/advice.h"
+#include "core/replication/suspension.h"
+#include "driver/engines/server/replication/stall.h"
 
 #define SIM_LOG_PARTS 48u
 #define SIM_WRITERS 256u
@@ -41,15 +43,17 @@ enum sim_start_fault {
 
 struct sim_member {
     struct sim_log log;
-    uint16_t writer;    /* names what a primary on this disk adds */
-    uint64_t edition;   /* that it is a copy of; 0 = it is no copy */
-    bool gone;          /* its array is */
-    uint64_t errors_us; /* commands hang until then */
-    bool cut;           /* its server reaches no other one */
-    bool blocked;       /* no other server reaches its port */
-    bool hung;          /* its log writes hang, and no local check notices */
-    bool slow;          /* it gets rows seldom */
-    uint8_t skipped;    /* rounds in a row in which it received nothing by chance */
+    uint16_t writer;     /* names what a primary on this disk adds */
+    uint64_t edition;    /* that it is a copy of; 0 = it is no copy */
+    bool gone;           /* its array is */
+    uint64_t errors_us;  /* commands hang until then */
+    bool cut;            /* its server reaches no other one */
+    bool blocked;        /* no other server reaches its port */
+    bool frozen_unseen;  /* a replica that is cut seems to keep up, except to its own node */
+    bool blocked_unseen; /* its own test of that port passes all the same */
+    bool hung;           /* its log writes hang, and no local check notices */
+    bool slow;           /* it gets rows seldom */
+    uint8_t skipped;     /* rounds in a row in which it received nothing by chance */
     bool slow_to_detach;
     bool log_gone;     /* its source has thrown away what it needs */
     bool no_replay;    /* it receives rows, and cannot apply them */
@@ -106,6 +110,25 @@ struct sim_site_watch {
     struct hf_site_view view;
 };
 
+/* What the stream of a server remembers (observers.c). */
+struct sim_observer {
+    bool has_polled;
+    uint64_t kept_up_us[HF_MEMBERS_MAX];
+    uint64_t tested; /* the HF_SAID_SILENT bits at the primary's last test that passed */
+    uint32_t rows;   /* of a replica, at its last poll */
+    struct hf_stall stall;
+};
+
+/* The sentry of a MariaDB primary (sentry.c). Its sets are sets of slots. */
+struct sim_sentry {
+    uint32_t engine; /* the server that it belongs to */
+    bool watched, released;
+    struct hf_suspension_facts facts;
+    struct hf_suspension memory;
+    uint64_t delivered_us[HF_MEMBERS_MAX];
+    uint64_t exposed_us; /* KILL could lose a commit since then; 0 = it cannot */
+};
+
 /* A member's server on one node. */
 struct sim_server {
     uint8_t role, awaited, slack;
@@ -120,8 +143,8 @@ struct sim_server {
     uint64_t said;
     uint64_t position;   /* last reported in a switchover */
     uint64_t applies_us; /* a detached replica needs until then for its relay log */
-    uint64_t kept_up_us[HF_MEMBERS_MAX];
-    uint64_t served_us;             /* replica: when it last had no reason to blame its primary */
+    struct sim_observer observer;
+    struct sim_sentry sentry;
     struct hf_copy_step main, side; /* of the steps under way */
     uint64_t edition;
     uint8_t data;
@@ -208,6 +231,9 @@ bool sim_is_member(const struct sim_world *world, uint16_t instance);
  */
 uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy,
                       uint16_t *ret_member);
+/* Whether the network carries replication from that member to the replica on node n. */
+bool sim_replication_passes(const struct sim_world *world, uint8_t n, uint16_t replica,
+                            uint16_t source);
 bool sim_reaches_site(const struct sim_world *world, uint8_t n, uint16_t i);
 /* Whether the primary admits no replica, because it cannot wait for as many as its rule needs. */
 bool sim_admits_none(const struct sim_family *family, const struct sim_server *server);
@@ -274,6 +300,16 @@ void sim_zones_check_commit(struct sim_world *world, uint16_t i, const struct si
 
 /* replicated_single.c: checks that a rule which the servers cannot meet does not stay. */
 void sim_single_tick(struct sim_world *world);
+
+/* observers.c: the HF_SAID_* bits that a member reports of the other side. */
+void sim_observer_begin(const struct sim_world *world, struct sim_server *server);
+uint64_t sim_observe_replicas(struct sim_world *world, uint8_t n, uint16_t i);
+uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i);
+
+/* sentry.c */
+void sim_sentry_tick(struct sim_world *world);
+/* The action stops the server. */
+void sim_sentry_release(struct sim_world *world, uint8_t n, const struct hf_action *action);
 
 /* family_steps.c. Begin: true = that was all. */
 bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);

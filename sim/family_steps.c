@@ -7,8 +7,6 @@
 #include "core/replication/history.h"
 #include "core/replication/local.h"
 
-#define SILENT_US (500 * SIM_MS)
-
 static const struct hf_copy_state *copy_at(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     return &hf_core_state(world->node[n].core)->instances[i].copy;
@@ -72,6 +70,8 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
             .own = hf_site_stated(hf_core_state(world->node[n].core), action->instance)};
         return;
     }
+    if (!action->renews || action->renews != server->id)
+        sim_observer_begin(world, server);
     server->id = action->id;
     server->passive = !action->interval_ms;
     if (server->passive) {
@@ -82,11 +82,8 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     server->told_slack = action->copy.slack;
     server->next_source = source_at(world, n, action->instance);
     server->said = UINT32_MAX;
-    server->served_us = world->now;
     if (world->family->drift.row)
         server->applies_us = world->now + sim_between(&world->rng, 0, 1000) * SIM_MS;
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
-        server->kept_up_us[k] = world->now;
     if (action->copy.role == HF_COPY_FOLLOWS && server->role == HF_COPY_PRIMARY &&
         sim_server_runs(world, n, action->instance))
         sim_violation(world, "I2: the primary server on %s gets a replica's settings",
@@ -113,6 +110,8 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
         server->forked = copy_at(world, n, i)->forked;
         server->contested = hf_history_is_contested(hf_core_state(world->node[n].core), i);
     }
+    if (action->step == HF_STEP_ENGINE_STOP || action->step == HF_STEP_ENGINE_KILL)
+        sim_sentry_release(world, n, action);
     if (sim_site_begin(world, n, action))
         return true;
     if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK ||
@@ -298,43 +297,6 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
         sim_family_work(world);
 }
 
-static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
-{
-    const struct sim_family *family = world->family;
-    struct sim_server *server = &world->family->server[n][i];
-    uint64_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
-    enforce(world, server, server->told, server->told_slack);
-    said |= family->primary_says | (family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0);
-    /* The replicas are not behind a log that does not get flushed. */
-    bool stalled = family->replicated && (family->member[i].hung || !sim_disk_works(world, n, i));
-    bool admits = !sim_admits_none(family, server);
-    /* MariaDB's driver needs a second poll to see that a replica keeps up. */
-    bool sees_near = !family->single.enabled || server->said != UINT32_MAX;
-    uint16_t members[HF_MEMBERS_MAX];
-    unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
-    for (unsigned k = 0; k < count; k++) {
-        uint16_t slot = members[k];
-        uint32_t has = sim_log_rows(&family->member[slot].log);
-        bool streams = server->connected >> slot & 1, awaited = server->awaited >> slot & 1;
-        bool progresses = family->replicated && family->member[slot].slow && slot % 2;
-        if ((!server->pending && !server->slack) || (streams && (has >= rows || !admits)) ||
-            stalled)
-            server->kept_up_us[k] = world->now;
-        if (streams && family->replicated)
-            said |= HF_SAID_ATTACHED(k);
-        if (sees_near && (streams || family->single.lingering >> slot & 1) && has + 5 >= rows)
-            said |= HF_SAID_NEAR(k);
-        if (awaited && admits &&
-            ((streams && has == rows) ||
-             (server->said != UINT32_MAX && server->said & HF_SAID_PROVED(k))))
-            said |= HF_SAID_PROVED(k);
-        if (awaited && world->now >= server->kept_up_us[k] + SILENT_US)
-            said = (said | (streams && progresses ? HF_SAID_LAGS(k) : HF_SAID_SILENT(k))) &
-                   ~HF_SAID_NEAR(k);
-    }
-    return said;
-}
-
 static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
 {
     const struct sim_member *copy = &world->family->member[i];
@@ -363,27 +325,6 @@ static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
     return world->family->has_slots >> i & 1 ? HF_SAID_HAS_SLOTS : 0;
 }
 
-static uint64_t of_source(struct sim_world *world, uint8_t n, uint16_t i)
-{
-    struct sim_family *family = world->family;
-    struct sim_server *server = &family->server[n][i];
-    uint16_t of = 0;
-    uint8_t m = sim_source_of(world, n, i, &of);
-    bool answers = m != HF_NODE_NONE && family->server[m][of].role == HF_COPY_PRIMARY;
-    if (!server->source || family->member[i].hung || !sim_disk_works(world, n, i) ||
-        (answers && !family->member[of].hung && sim_disk_works(world, m, of)))
-        server->served_us = world->now;
-    bool attached =
-        answers && (family->server[m][of].connected | family->single.lingering) >> i & 1;
-    uint64_t unreached = 0;
-    for (unsigned k = 1; server->source && k < family->count; k++)
-        unreached |= k != i && k != server->source && family->member[k].blocked
-                         ? HF_SAID_CANNOT_REACH(k)
-                         : 0;
-    return unreached | (attached ? HF_SAID_PRIMARY_ANSWERS : 0) |
-           (world->now > server->served_us + HF_STALL_MS * SIM_MS ? HF_SAID_PRIMARY_STALLED : 0);
-}
-
 static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint64_t said,
                    uint64_t position)
 {
@@ -400,7 +341,7 @@ static void observe_passively(struct sim_world *world, uint8_t n, uint16_t i)
     unsigned count = hf_copy_members(hf_core_state(world->node[n].core), i, members);
     uint64_t said = 0;
     if (server->role != HF_COPY_PRIMARY && server->source == source_at(world, n, i))
-        said = of_source(world, n, i);
+        said = sim_observe_primary(world, n, i);
     for (unsigned k = 1; server->role == HF_COPY_PRIMARY && k < count; k++)
         said |= server->connected >> members[k] & 1 ? HF_SAID_ATTACHED(k) : 0;
     if (said == server->said)
@@ -441,10 +382,12 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
         return;
     }
     server->source = server->next_source;
+    if (server->role == HF_COPY_PRIMARY && !server->sentry.facts.suspended)
+        enforce(world, server, server->told, server->told_slack);
     uint64_t said =
-        server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
+        server->role == HF_COPY_PRIMARY ? sim_observe_replicas(world, n, i) : of_copy(world, n, i);
     if (world->family->replicated && server->role != HF_COPY_PRIMARY)
-        said |= of_source(world, n, i);
+        said |= sim_observe_primary(world, n, i);
     if (world->family->site.exists)
         said = sim_site_observe(world, n, i, said);
     if (world->family->replicated && server->role == HF_COPY_PRIMARY &&
@@ -460,7 +403,7 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
         else if (log->drift == SIM_SKIPS) /* its target checks that without the primary */
             said |= HF_SAID_SKIPPED;
     }
-    if (said == server->said && position == server->position)
+    if (said == server->said && position == server->position && !(said & HF_SAID_UNTESTED))
         return;
     server->position = position;
     server->said = said;

@@ -21,7 +21,8 @@ bool sim_hears(const struct sim_world *world, uint8_t a, uint8_t b)
     bool known = world->node[a].live.nodes & sim_bit(b) && world->node[b].live.nodes & sim_bit(a);
     return known && world->node[a].live_key == world->node[b].live_key &&
            world->node[a].live.key == world->node[b].live.key && sim_alive(world, a) &&
-           sim_alive(world, b) && world->link[a][b] && world->link[b][a];
+           sim_alive(world, b) && world->link[a][b] && world->link[b][a] &&
+           !(world->node[a].discards >> b & 1) && !(world->node[b].discards >> a & 1);
 }
 
 bool sim_ring_intact(const struct sim_world *world, const struct sim_ring *ring)

@@ -19,8 +19,13 @@ void sim_ask_for_order(struct sim_world *world, uint8_t n);
 void sim_enqueue(struct sim_world *world, uint8_t n, const struct sim_entry *entry);
 /* When a ring breaks some members may have missed the end of its log. */
 void sim_miss_some(struct sim_world *world, uint32_t ring);
+void sim_group_conf(struct sim_world *world, uint8_t node); /* it asks all to read theirs again */
+
+/* group_ring.c: forms a ring again with the same members, after a failed attempt to join it. */
+void sim_group_disturb(struct sim_world *world, uint8_t n);
 
 /* group_quorum.c */
+void sim_group_votes(struct sim_world *world); /* somebody has other votes than before */
 void sim_tell_quorum(struct sim_world *world, uint8_t n, uint64_t delay);
 
 #endif

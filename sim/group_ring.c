@@ -267,6 +267,8 @@ void sim_group_reform(struct sim_world *world)
     uint8_t start = world->steady ? 0 : (uint8_t)sim_between(&world->rng, 0, SIM_NODES - 1);
     if (start % 2 && looked_for(world) != HF_NODE_NONE)
         start = looked_for(world); /* of two that each leave out the other, either may be first */
+    if (world->models_links && sim_member(world) != HF_NODE_NONE && sim_chance(&world->rng, 700))
+        start = sim_member(world); /* an attempt to join seldom displaces a member */
     /* Whole rings that nobody else can join stay as they are. */
     for (uint8_t k = 0; k < SIM_NODES; k++) {
         uint8_t first = (uint8_t)((start + k) % SIM_NODES);
@@ -309,4 +311,17 @@ void sim_group_renew(struct sim_world *world, uint8_t n)
     world->ring[r].broken = true;
     sim_miss_some(world, r);
     sim_group_reform(world);
+}
+
+void sim_group_disturb(struct sim_world *world, uint8_t n)
+{
+    uint32_t r = world->node[n].ring;
+    if (!r || world->ring[r].dead || world->ring[r].broken)
+        return;
+    uint64_t members = world->ring[r].members;
+    install(world, members);
+    for (uint8_t m = 0; m < SIM_NODES; m++) {
+        if (members & sim_bit(m) && !sim_witness_waits(world, m))
+            sim_tell_quorum(world, m, sim_delay(world, 1, 40) * SIM_MS);
+    }
 }

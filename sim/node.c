@@ -11,6 +11,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/replication/history.h"
+#include "partial.h"
 
 #define WALL_2026_MS 1767225600000ull
 #define UNAWARE_US (10 * SIM_S) /* after a pause: until its duty without quorum is over */
@@ -181,6 +182,8 @@ void sim_step(struct sim_world *world, uint8_t n, struct hf_event *event)
     HF_ASSERT(!world->stepping);
     if (world->hooks && world->hooks->event(n, event))
         return;
+    if (event->type == HF_EVENT_QUORUM && world->models_links)
+        sim_partial_quorum(world, n, &event->quorum);
     world->stepping = true;
     step(world, n, event);
     world->stepping = false;

@@ -19,7 +19,7 @@ static uint8_t node_of(const struct sim_world *world, uint16_t i)
     return sim_serving_node(sim_state_of(world), i);
 }
 
-/* While every node is reachable, companions never run twice. */
+/* While no node is frozen or without its daemon, companions never run twice. */
 static void watch(struct sim_world *world, uint64_t ms)
 {
     for (; ms >= 10 && !world->violation[0]; ms -= 10) {
@@ -30,7 +30,7 @@ static void watch(struct sim_world *world, uint64_t ms)
                 running += world->node[n].real[i].companions;
         }
         if (running > 1)
-            sim_violation(world, "placement: companions run on two reachable nodes");
+            sim_violation(world, "placement: companions run on two nodes");
     }
 }
 
@@ -278,7 +278,7 @@ static void isolated_primary_stops_companions(struct sim_world *world, unsigned 
     add_app(world, variant % 2, 0);
     settle(world);
     sim_fault_start(world, &(struct sim_fault){.kind = SIM_F_PARTITION, .b = 1});
-    pass(world, 4000 + sim_state_of(world)->spec.cluster.quorum_loss_stop_ms);
+    watch(world, 4000 + sim_state_of(world)->spec.cluster.quorum_loss_stop_ms);
     expect(world, !world->node[0].real[1].companions, "the isolated node stops its companions");
 }
 

@@ -141,6 +141,9 @@ extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
 /* replicated_drift.c and replicated_advice.c */
 extern const struct sim_story sim_drift_stories[], sim_advice_stories[], sim_outage_stories[];
 
+/* partial.c */
+extern const struct sim_story sim_link_stories[];
+
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];
 struct sim_layout sim_single_layout(uint64_t cluster);

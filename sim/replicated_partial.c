@@ -15,8 +15,42 @@ static void stall(struct sim_world *world, uint16_t i, bool disk, bool begins)
 
 static void primary_stalls(struct sim_world *world, unsigned variant)
 {
-    stall(world, 1, variant % 2 || world->family->count == 3, true);
+    stall(world, 1, variant % 2, true);
     expect(world, serves_after(world, 8000) != 1, "a replica replaces the stalled primary");
+}
+
+/* The firewall exempts local connections, so only the replicas notice. */
+static void primary_passes_its_own_test(struct sim_world *world, unsigned variant)
+{
+    pass(world, 130 * variant);
+    world->family->member[1].blocked_unseen = true;
+    primary_stalls(world, 0);
+    world->family->member[1].blocked_unseen = false;
+}
+
+/* I12: the replicas see a stall for as long as the start takes. */
+static void primary_restarts_slowly(struct sim_world *world, unsigned variant)
+{
+    uint32_t term = member(world, 0)->copy.term;
+    world->family->member[1].start_us = (8 + variant) * SIM_S;
+    ask(world, HF_VERB_RESTART, 1, HF_NODE_NONE);
+    (void)serves_after(world, 20000);
+    world->family->member[1].start_us = 0;
+    if (member(world, 0)->copy.term != term)
+        sim_violation(world, "I12: a slow restart of the primary ends in a failover");
+}
+
+/* I15: each replica needs its own decisions, but their silence is detected only once. */
+static void replicas_fail_together(struct sim_world *world, unsigned variant)
+{
+    pass(world, 130 * variant);
+    for (uint16_t i = 3; i <= 5; i++)
+        world->family->member[i].cut = true;
+    pass(world, 200);
+    uint64_t commits = world->family->commits;
+    pass(world, 1200);
+    if (world->family->commits == commits)
+        sim_violation(world, "I15: commits wait for one failed replica after another");
 }
 
 static void replica_detaches_slowly(struct sim_world *world, unsigned variant)
@@ -127,6 +161,41 @@ static void stall_follows_primary(struct sim_world *world, unsigned variant)
         failovers++;
     }
     expect(world, failovers >= 3 && failovers <= 6, "the failovers become less frequent");
+}
+
+/* I7: a firewall separates all members. Once it lets one replica through, a failover helps. */
+static void members_cannot_reach_each_other(struct sim_world *world, unsigned variant)
+{
+    uint32_t term = member(world, 0)->copy.term;
+    pass(world, 130 * variant);
+    for (uint16_t i = 1; i <= 3; i++)
+        stall(world, i, false, true);
+    pass(world, 20000);
+    if (variant % 2)
+        ask(world, HF_VERB_OFFLINE, 2, HF_NODE_NONE);
+    pass(world, 20000);
+    if (member(world, 0)->copy.term != term)
+        sim_violation(world, "I7: a primary is replaced by one that no replica can reach");
+    stall(world, 2, false, false);
+    stall(world, 3, false, false);
+    /* Without the offline voter, only the primary can prove that it has every commit. */
+    stall(world, 1, false, variant % 2 == 0);
+    expect(world, (serves_after(world, 8000) == 1) == variant % 2, "a reachable member serves");
+    if (variant % 2)
+        ask(world, HF_VERB_ONLINE, 2, HF_NODE_NONE);
+}
+
+static void replica_freezes_unseen(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = (uint16_t)(2 + variant % 2);
+    struct sim_member *frozen = &world->family->member[i];
+    frozen->cut = frozen->frozen_unseen = true;
+    pass(world, 2000);
+    if (hf_stand_votes(member(world, i)->copy.stand))
+        sim_violation(world, "I7: an election would wait for a frozen replica");
+    frozen->cut = frozen->frozen_unseen = false;
+    pass(world, 20000);
+    expect(world, hf_stand_votes(member(world, i)->copy.stand), "the replica votes again");
 }
 
 /* As in `systemctl stop holdfastd`, without a watchdog and without a synchronized replica. */
@@ -295,6 +364,14 @@ const struct sim_story sim_partial_stories[] = {
     {"the primary stalls: all", primary_stalls, {TRIO, .required = 1}},
     {"the primary stalls: none required", primary_stalls, {TRIO, .quorum = true}},
     {"the primary stalls: two members", primary_stalls, {DUO, .nodes = 3}},
+    {"the primary stalls: its test passes", primary_passes_its_own_test, {TRIO, .quorum = true}},
+    {"the primary stalls: two members in format 4",
+     primary_stalls,
+     {DUO, .nodes = 3, .fourth_format = true}},
+    {"the primary restarts slowly", primary_restarts_slowly, {QUORUM}},
+    {"replicas fail together",
+     replicas_fail_together,
+     {.nodes = 5, .members = 5, .preferred = 4, .holder = 1}},
     {"the primary stalls: a slow replica", replica_detaches_slowly, {QUORUM}},
     {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
     {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
@@ -302,6 +379,9 @@ const struct sim_story sim_partial_stories[] = {
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},
+    {"no member reaches another", members_cannot_reach_each_other, {QUORUM}},
+    {"no member reaches another: all", members_cannot_reach_each_other, {TRIO, .required = 1}},
+    {"a replica freezes unseen", replica_freezes_unseen, {QUORUM}},
     {"the primary shuts down alone", primary_shuts_down_alone, {DUO, .nodes = 3}},
     {"the replica of a failsafe primary is unobserved", replica_is_unobserved, {DUO, .nodes = 3}},
     {"the cluster layer fails", cluster_layer_fails, {QUORUM}},

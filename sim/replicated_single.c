@@ -196,6 +196,59 @@ static void remote_voter_goes_offline(struct sim_world *world, unsigned variant)
     (void)serves_after(world, 2000);
 }
 
+static void isolate_primary(struct sim_world *world, bool begins)
+{
+    const struct sim_fault fault = {.kind = SIM_F_PARTITION, .b = 1};
+    (begins ? sim_fault_start : sim_fault_end)(world, &fault);
+}
+
+static bool is_suspended(const struct sim_world *world)
+{
+    return world->family->server[0][1].sentry.facts.suspended;
+}
+
+/* Odd variants have no daemon, so the old server survives the failover. */
+static void isolated_primary_is_suspended(struct sim_world *world, unsigned variant)
+{
+    if (variant % 2) {
+        sim_daemon_kill(world, 0);
+        expect_no_pause(world, 3000);
+    }
+    isolate_primary(world, true);
+    pass(world, 400);
+    if (!is_suspended(world))
+        sim_violation(world, "I2: KILL could acknowledge commits on the isolated primary");
+    expect(world, serves_after(world, 8000) != 1, "the majority fails over");
+    isolate_primary(world, false);
+    for (unsigned ms = 0; ms < 3000; ms += 50, pass(world, 50)) {
+        if (world->family->server[0][1].sentry.engine && !is_suspended(world))
+            sim_violation(world, "I2: a deposed primary is resumed");
+    }
+}
+
+static void suspension_ends_without_the_daemon(struct sim_world *world, unsigned variant)
+{
+    sim_daemon_kill(world, 0);
+    expect_no_pause(world, 3000);
+    world->family->member[1].blocked = true;
+    pass(world, 600 + 100 * variant);
+    expect(world, is_suspended(world), "the primary is suspended");
+    world->family->member[1].blocked = false;
+    if (serves_after(world, 300) != 1 || is_suspended(world))
+        sim_violation(world, "I15: the primary stays suspended after its connections recover");
+}
+
+/* I15: reads continue, because the node is evidently not the isolated one. */
+static void lost_replica_suspends_nothing(struct sim_world *world, unsigned variant)
+{
+    pass(world, 30 * variant);
+    sim_power_off(world, (uint8_t)(first_awaited(world) - 1));
+    for (unsigned ms = 0; ms < 5000; ms += 50, pass(world, 50)) {
+        if (is_suspended(world))
+            sim_violation(world, "I15: the loss of a replica suspends the primary");
+    }
+}
+
 #define SINGLE .single_ack = true, .required = 1
 #define TRIO SINGLE, .nodes = 3, .members = 3
 #define QUORUM .preferred = 2, .quorum = true
@@ -208,6 +261,9 @@ const struct sim_story sim_single_stories[] = {
      {SINGLE, .nodes = 4, .members = 4, .preferred = 1, .never_promoted = 4}},
     {"the primary restarts in maintenance mode", restarts_in_maintenance, {TRIO, QUORUM}},
     {"a switchover is undone", switchover_is_undone, {TRIO, .preferred = 1}},
+    {"an isolated primary is suspended", isolated_primary_is_suspended, {TRIO, QUORUM}},
+    {"a suspension ends without the daemon", suspension_ends_without_the_daemon, {TRIO, QUORUM}},
+    {"a lost replica suspends nothing", lost_replica_suspends_nothing, {TRIO, .preferred = 1}},
     {"a commit is killed", commit_is_killed, {TRIO, QUORUM}},
     {"the remote voter goes offline",
      remote_voter_goes_offline,

@@ -381,13 +381,13 @@ static void play_single_ack(struct sim_world *world, const struct sim_story *sto
     sim_replicated_play(world, &single, variant, seed);
 }
 
-const struct sim_story_set sim_replicated_set = {.name = "replicated",
-                                                 .separate = {sim_partial_separate_stories},
-                                                 .lists = {sim_outage_stories, sim_advice_stories,
-                                                           sim_partial_stories, sim_drift_stories,
-                                                           stories, sim_quorum_stories},
-                                                 .variants = VARIANTS,
-                                                 .play = sim_replicated_play};
+const struct sim_story_set sim_replicated_set = {
+    .name = "replicated",
+    .separate = {sim_partial_separate_stories},
+    .lists = {sim_outage_stories, sim_advice_stories, sim_partial_stories, sim_drift_stories,
+              stories, sim_quorum_stories, sim_link_stories},
+    .variants = VARIANTS,
+    .play = sim_replicated_play};
 const struct sim_story_set sim_zone_set = {.name = "zones",
                                            .lists = {sim_zone_stories},
                                            .variants = VARIANTS,

@@ -130,6 +130,7 @@ void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, boo
     world->marker = world->marker_acked_count = 0;
     world->history_done = world->history_epoch = 0;
     world->faults = 0;
+    world->models_links = false;
     world->pending_next = 0;
     world->violation[0] = '\0';
     world->violation_at = 0;

@@ -199,6 +199,7 @@ struct sim_node {
     uint64_t stood_us, woke_us; /* its clock has lost so much lately, until then */
     uint64_t life;              /* raised with each loss of power */
     bool leaves_unseen;         /* scripted: Corosync never reports that its daemon left */
+    uint64_t discards;          /* set of the nodes to which it sends no Corosync packets */
     uint64_t corosync_life;
     uint64_t incarnation; /* of the daemon */
     uint64_t wake_guard;
@@ -299,6 +300,7 @@ struct sim_world {
     unsigned nodes;
     bool link[SIM_NODES][SIM_NODES]; /* link[a][b]: b hears a */
     bool reform_soon;
+    bool models_links; /* see partial.c */
     struct sim_node node[SIM_NODES];
     struct sim_ring *ring;
     uint32_t ring_count;
@@ -409,8 +411,6 @@ void sim_group_reform(struct sim_world *world);
 void sim_group_inbox(struct sim_world *world, uint8_t node);
 void sim_group_quorum(struct sim_world *world, uint8_t node, const struct sim_event *event);
 void sim_group_renew(struct sim_world *world, uint8_t node); /* a new ring, the same members */
-void sim_group_votes(struct sim_world *world); /* somebody has other votes than before */
-void sim_group_conf(struct sim_world *world, uint8_t node); /* it asks all to read theirs again */
 /* Whether a node's corosync has quorum in its ring: with the witness, each counts for itself. */
 bool sim_quorate(const struct sim_world *world, uint8_t node);
 void sim_tell_quorum(struct sim_world *world, uint8_t node, uint64_t delay);

@@ -154,6 +154,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_repair': [driver],
   'driver/engines/postgresql/test_driver_postgresql_rebuild': [driver],
   'driver/engines/postgresql/test_driver_postgresql_site': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_prepared': [driver],
   'driver/engines/postgresql/test_driver_postgresql_wal': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],

@@ -136,6 +136,11 @@ def filtered(lab: Lab, node: str, rule: str) -> Fault:
     return _between(lab, node, ["nft", add], ["nft", f"delete table {table}"])
 
 
+def throttled(lab: Lab, node: str, port: int) -> Fault:
+    """The node receives 1 MB a second from servers on that port. A copy is slow, but a light workload is not."""
+    return filtered(lab, node, f"tcp sport {port} limit rate over 1 mbytes/second drop")
+
+
 def port_blocked(lab: Lab, node: str, port: int, protocol: str = "tcp") -> Fault:
     return filtered(lab, node, f"{protocol} dport {port} drop")
 
@@ -272,3 +277,7 @@ def disk_full(lab: Lab, node: str, user: str = "postgres", directory: str = f"{D
             yield
     finally:
         lab[node].run(f"rm -f {directory}/filler && sync -f {directory}")
+
+
+def files_unreadable(lab: Lab, node: str, directory: str) -> Fault:
+    return _between(lab, node, ["chmod", "-R", "0444", directory], ["chmod", "-R", "u=rwX,go=", directory])

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "base/clock.h"
+#include "group_impl.h"
 
 struct sim_cluster sim;
 

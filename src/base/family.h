@@ -7,6 +7,13 @@
 
 #define HF_MEMBERS_MAX 8u
 
+/* The other times of failure detection derive from these three. */
+#define HF_SILENT_MS 500U /* without progress, an awaited replica is silent */
+#define HF_CONTACT_MS                                                                              \
+    800U                  /* without a sign of life, a replication connection is out of contact    \
+                           */
+#define HF_STALL_MS 5000U /* without commits, a primary that shows a symptom has stalled */
+
 enum hf_copy_role {
     HF_COPY_NONE, /* it has no copies, and is none */
     HF_COPY_PRIMARY,
@@ -80,8 +87,9 @@ enum hf_copy_data {
 /* Replicated storage. TCP is retransmitting to an awaited replica, and the other attached replicas
  * cannot meet the commit rule. */
 #define HF_SAID_UNDELIVERED (UINT64_C(1) << 31)
-#define HF_CONTACT_MS 800u
-#define HF_STALL_MS 5000u
+/* Replicated storage. A replica is silent, and the primary's own port and disk have not passed a
+ * test since then. Member 0 has no server, so this bit is free. */
+#define HF_SAID_UNTESTED HF_SAID_ATTACHED(0)
 /* It has diverged with commits that Holdfast did not control, so no promotion justifies a rewind.
  */
 #define HF_SAID_UNMANAGED (HF_SAID_FORKED | HF_SAID_FOREIGN)
@@ -106,6 +114,10 @@ enum hf_copy_data {
 #define HF_SAID_SKIPPED (HF_SAID_CONFLICT | HF_SAID_NO_REPLAY)
 /* Someone else is shutting the primary down, which acknowledges its waiting commits. */
 #define HF_SAID_SHUTS_DOWN HF_SAID_HOLDS_REPLICA
+/* A primary cannot connect to the port of any replica. */
+#define HF_SAID_REACHES_NONE HF_SAID_HOLDS_NOTHING
+/* A replica's own server has left a query of its node unanswered. */
+#define HF_SAID_HANGS HF_SAID_HOLDS_NOTHING
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */
@@ -113,7 +125,7 @@ _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 /* It adds this for a primary with commits that succeed without a replica. The core removes it. */
 #define HF_SAID_UNPROTECTED HF_SAID_SOURCE_GONE
 /* It adds this for a primary with logical failover slots, and for a replica that could serve them
- * all. A primary keeps it while its stream restarts, so it is no sign of a current report. */
+ * all. A primary keeps it while its stream is renewed, so it is no sign of a current report. */
 #define HF_SAID_HAS_SLOTS (UINT64_C(1) << 63)
 
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */

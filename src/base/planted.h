@@ -85,6 +85,22 @@
     X(BROKEN_REPLICA_SWAPPED, 0, "a replica that cannot apply its log yields to a worse one")      \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \
     X(SHUT_DOWN_AWAITED, 0, "a promotion waits for a node that has stopped its member and daemon") \
+    X(OBSERVER_RESTARTS, 0, "each decision makes a primary forget which replicas are silent")      \
+    X(UNTESTED_BLAMES, 0,                                                                          \
+      "a primary that fails its own test drops the replica that could replace it")                 \
+    X(SUCCESSOR_DROPPED, 0, "a primary that all replicas have lost drops its last voter")          \
+    X(UNTESTED_OBSERVER_DEPOSES, 0, "replicas that are no better than their primary depose it")    \
+    X(SUSPENSION_AWAITS_COROSYNC, 0, "an isolated primary runs until its node has lost quorum")    \
+    X(SUSPENSION_NEEDS_DAEMON, 0, "an isolated primary runs while its daemon is down")             \
+    X(CLOSED_LINK_RESUMES, 0, "a suspended primary resumes when its replica is promoted")          \
+    X(RECOVERED_LINK_IGNORED, 0, "only the daemon can end a suspension")                           \
+    X(OBJECTIONS_IGNORED, 0, "a node that only some members reach keeps disturbing the ring")      \
+    X(MEMBERS_IGNORE_IN_TURN, 0, "a node stays excluded after the repair of its links")            \
+    X(OLD_LINKS_TRUSTED, 0, "a node acts on links that it read before the ring was disturbed")     \
+    X(STRANDED_PRIMARY_STAYS_OUT, 0, "a partial partition keeps the only possible primary down")   \
+    X(SLOW_START_IS_STALL, 0, "a primary is deposed as soon as a slow restart has finished")       \
+    X(FUTILE_FAILOVER, 0, "members that cannot reach each other depose one primary after another") \
+    X(HUNG_VOTER_STAYS, 0, "a frozen replica keeps its vote, and blocks the next election")        \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
@@ -319,6 +335,7 @@
     X(SILENT_AFTER_ELECTION, 0, "a replica that is silent since an election is awaited")           \
     X(WINNER_STAYS_UNPROVED, 0, "the winner of an unproved election is retained later")            \
     X(RULES_END_AT_PROMOTION, 0, "after a promotion, rules between other instances lapse")         \
+    X(COMPANIONS_IGNORE_ISOLATED, 0, "companions start while an isolated node still runs them")    \
     X(COMPANIONS_OVERLAP, 0, "companions start while the former primary stops its own")            \
     X(COMPANION_SWITCHES_FOR_EVER, 0, "a failing companion causes switchovers without limit")      \
     X(PRIMARY_RULES_IGNORED, 0, "an instance starts regardless of a replicated primary")           \

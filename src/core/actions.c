@@ -67,7 +67,10 @@ uint64_t hf_emit_step(struct hf_core *core, enum hf_step step, uint16_t instance
                        hf_local_degraded(core, instance);
     action->reason = core->state.instances[instance].reason;
     action->copy = hf_local_copy_step(core, instance, step);
-    action->stamp = hf_local_stamp_request(core, instance, action->step);
+    if (step == HF_STEP_COPIES)
+        action->renews = core->local[instance].copy.id;
+    else
+        action->stamp = hf_local_stamp_request(core, instance, action->step);
     return action->id;
 }
 

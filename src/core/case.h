@@ -55,6 +55,8 @@ enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost, uint3
 /* Whether a lost node may still write: of its owner; of anybody for what has no disk. */
 enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lost);
 enum hf_fence_need hf_fences_missing(struct hf_core *core, uint16_t i);
+/* Whether it has no disk and was added without the nodes that are absent, which cannot run it. */
+bool hf_is_new_service(const struct hf_core *core, uint16_t i);
 /* The first of those that it starts after and that is not online; HF_INSTANCE_NONE = none. */
 uint16_t hf_waits_after(const struct hf_core *core, uint16_t i);
 /* When its owner is lost: whether something that it starts after was lost, too, and can be served

@@ -109,8 +109,9 @@ static bool is_waited_for(struct hf_core *core, uint8_t n, bool with_disks)
             hf_copy_is_replicated(&core->state, i) || hf_path_fences(&core->state, i, n) ||
             (with_disks && !hf_spec_on_array(&spec->instances[i])))
             continue;
-        bool free = state->owner == HF_NODE_NONE ||
-                    (core->doubted & hf_bit(n) && hf_node_lost(core, state->owner));
+        bool doubted = core->doubted & hf_bit(n);
+        bool free = state->owner == HF_NODE_NONE ? doubted || !hf_is_new_service(core, i)
+                                                 : doubted && hf_node_lost(core, state->owner);
         bool starts = free && state->wanted && state->phase != HF_FAILED;
         if (state->owner == n || may_have_begun(core, i, n) ||
             (starts && hf_spec_possible(spec, &spec->instances[i]) & hf_bit(n)))

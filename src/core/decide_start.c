@@ -318,6 +318,16 @@ static bool must_wait_for_fence(const struct hf_case *v, uint8_t lost)
     return true;
 }
 
+/* A node that has left since the apply can have been given the service in a decision that only it
+ * has received. */
+bool hf_is_new_service(const struct hf_core *core, uint16_t i)
+{
+    return !core->state.spec.instances[i].disk_count &&
+           core->state.instances[i].last_owner == HF_NODE_NONE &&
+           core->state.instances[i].owner == HF_NODE_NONE &&
+           core->local[i].added_epoch == core->state.epoch;
+}
+
 /*
  * Without reservations nothing but a fence keeps two nodes from running it, and a node that is not
  * here may have got it in a history that this state does not know. The first such node of a set,
@@ -329,6 +339,7 @@ static uint8_t unfenced(struct hf_core *core, uint16_t i, uint64_t set)
     if (hf_spec_reserves(spec, i))
         return HF_NODE_NONE;
     uint64_t others = hf_spec_possible(spec, &spec->instances[i]) & ~hf_up_nodes(core) & set;
+    others &= hf_is_new_service(core, i) ? core->doubted : UINT64_MAX;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         if (!(others & hf_bit(n)) || core->state.nodes[n].fenced)
             continue;

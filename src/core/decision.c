@@ -115,6 +115,16 @@ static void persist(struct hf_core *core, const uint8_t *bytes, size_t length, b
     core->out->used += (uint32_t)length;
 }
 
+static void note_added(struct hf_core *core)
+{
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        const struct hf_instance_state *one = &core->state.instances[i];
+        if (one->reason.code == HF_REASON_CONFIGURED && one->since_ms == core->state.wall_ms &&
+            core->state.spec.instances[i].name[0])
+            core->local[i].added_epoch = core->state.epoch;
+    }
+}
+
 static void applied(struct hf_core *core, const struct hf_change *change)
 {
     HF_ASSERT(core->out);
@@ -150,6 +160,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         break;
     case HF_CHANGE_CONFIG:
         core->since_snapshot = SNAPSHOT_EVERY; /* the journal has no specifications */
+        note_added(core);
         break;
     case HF_CHANGE_COPY:
         core->sync_now = core->ack_now = true;

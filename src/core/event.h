@@ -314,8 +314,9 @@ struct hf_action {
     bool path;     /* POWER_OFF, POWER_ON: it is known that this shuts or opens a path */
     uint8_t node;  /* HEARTBEAT_WATCH: whose */
     union {
-        uint64_t place; /* and where it stands */
-        uint64_t stamp; /* MOUNT: the expected data stamp, 0 = none; STAMP: the least to write */
+        uint64_t place;  /* and where it stands */
+        uint64_t stamp;  /* MOUNT: the expected data stamp, 0 = none; STAMP: the least to write */
+        uint64_t renews; /* COPIES: the stream that this one continues and replaces; 0 = none */
     };
     struct hf_copy_step copy;
     struct hf_reason reason;

@@ -55,6 +55,28 @@ bool hf_companions_wait(const struct hf_state *state, uint16_t i)
     return false;
 }
 
+/* An election does not wait for an isolated primary, whose node needs this long to stop them. */
+static bool may_run_on_former(struct hf_core *core, uint16_t i)
+{
+    const struct hf_state *state = &core->state;
+    const struct hf_takeover *takeover = &state->instances[i].takeover;
+    uint16_t members[HF_MEMBERS_MAX];
+    bool absent = false;
+    if (!hf_copy_is_replicated(state, i) || takeover->choice.code != HF_REASON_PROMOTED_IN_PLACE)
+        return false;
+    for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_node_state *node =
+            &state->nodes[hf_member_node(&state->spec.instances[members[k]])];
+        absent |= members[k] == takeover->choice.instance && !node->up && !node->fenced;
+    }
+    uint64_t at_ms =
+        core->local[i].copy.began_ms + state->spec.cluster.quorum_loss_stop_ms + HF_CONTACT_MS;
+    if (!absent || core->now_ms >= at_ms || HF_PLANTED(COMPANIONS_IGNORE_ISOLATED))
+        return false;
+    hf_wake_at(core, at_ms);
+    return true;
+}
+
 /* Also with an empty list, when there may be some left that the file had before. */
 void hf_local_companions(struct hf_core *core, uint16_t i, bool serves)
 {
@@ -64,7 +86,8 @@ void hf_local_companions(struct hf_core *core, uint16_t i, bool serves)
     if (local->companion_id || !any)
         return;
     if ((!serves && !HF_PLANTED(COMPANIONS_BEFORE_PROMOTION)) ||
-        (!local->companions_up && hf_companions_wait(&core->state, i)))
+        (!local->companions_up &&
+         (hf_companions_wait(&core->state, i) || may_run_on_former(core, i))))
         return;
     if (core->now_ms < local->companion_retry_ms) {
         hf_wake_at(core, local->companion_retry_ms);

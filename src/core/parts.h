@@ -108,6 +108,8 @@ struct hf_local_copy {
     uint64_t waits_ms; /* until then it could not commit, and so was allowed to wait for quorum */
     uint64_t enforced; /* the order whose rule the server applies to every commit; 0 = none */
     uint64_t answered_ms; /* its primary last answered then; 0 = it still does, or never did */
+    uint64_t began_ms;    /* its server's last start or promotion began then */
+    uint64_t untested_ms; /* its driver has reported HF_SAID_UNTESTED since then; 0 = it does not */
     bool source_fails, source_gone, former_back;
     uint8_t addresses;  /* enum hf_member_addresses */
     bool among_several; /* its stream began in a group with more than one replica */
@@ -132,6 +134,10 @@ struct hf_gave_way {
     uint64_t contact_ms;        /* until then the member replicated without its node (failsafe.c) */
     uint64_t reported_ms;       /* its owner's last report arrived then */
     uint64_t voted_ms;          /* the same for the report that it has detached */
+    uint64_t silent_ms;         /* its primary has reported it silent since then; 0 = it does not */
+    uint64_t online_ms;         /* it has reported that it is online since then; 0 = it does not */
+    uint64_t stalled_ms; /* it has reported its primary stalled since then; 0 = it does not */
+    bool reaches_none;   /* its latest report has HF_SAID_REACHES_NONE or HF_SAID_CANNOT_REACH */
 };
 
 /* What this node has seen of an instance that has another site (other_site.c). */
@@ -145,8 +151,9 @@ struct hf_service {
 struct hf_local {
     uint8_t phase; /* enum hf_phase */
     uint32_t generation;
-    uint32_t ordered;    /* generation of the assignment this daemon saw being made */
-    uint64_t ordered_ms; /* when it saw that */
+    uint32_t ordered;     /* generation of the assignment this daemon saw being made */
+    uint64_t ordered_ms;  /* when it saw that */
+    uint64_t added_epoch; /* in which this daemon saw the instance being added; 0 = it did not */
     uint32_t attempt;
     bool inspected;
     bool glimpsed;     /* before that: the kernel has said what is here, the disks have not yet */

@@ -145,6 +145,7 @@ enum hf_stop_mode {
 
 struct hf_driver_request {
     uint64_t id;          /* the core's action id; replies carry it */
+    uint64_t renews;      /* for the pool: the id of the stream that this one continues */
     uint32_t op;          /* enum hf_driver_op */
     uint32_t deadline_ms; /* for the whole operation; 0 for streams */
     uint32_t generation;  /* of the instance */

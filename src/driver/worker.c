@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #define FREE_WAIT_MS 200     /* for killed workers to end, all together */
 #define LINGER_MS 2000       /* a shared worker without streams: after an apply they come again */
 #define AGAIN_MS 5000u       /* a stream that loses two workers in this time may be why */
+#define RENEW_MS 300U        /* for a stream to take its next request */
 #define TOGETHER 16u         /* replies of one worker, before others have their turn */
 
 /*
@@ -48,6 +50,7 @@ struct worker {
     uint64_t id; /* of the request it works on */
     uint32_t op; /* SHARED: the kind */
     struct hf_shared *streams;
+    struct hf_driver_request *renewal; /* until the stream has taken it */
     uint32_t deadline_ms;
     int error;        /* FAILED: errno; 0 = its stream has lost two shared workers */
     uv_poll_t io;     /* replies, end of the socket */
@@ -87,6 +90,7 @@ static void on_closed(uv_handle_t *handle)
         (void)close(worker->process.pidfd);
     while (worker->streams)
         hf_shared_remove(&worker->streams, worker->streams);
+    free(worker->renewal);
     free(worker);
 }
 
@@ -210,6 +214,8 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
         worker->state = WORKER_FREE;
     if (worker->state != WORKER_BUSY || reply->id != worker->id)
         return;
+    free(worker->renewal);
+    worker->renewal = NULL;
     /* An operation that says "more" is under way and watches its own progress from there on. */
     (void)uv_timer_stop(&worker->timer);
     if (!reply->more) {
@@ -454,10 +460,46 @@ static bool is_under_way(const struct hf_pool *pool, uint64_t id)
     return hf_backlog_has(pool->backlog, id);
 }
 
+static void on_renewal_due(uv_timer_t *timer)
+{
+    struct worker *worker = timer->data;
+    struct hf_driver_request *request = worker->renewal;
+    int unread = 0;
+    worker->renewal = NULL;
+    if (ioctl(worker->process.fd, TIOCOUTQ, &unread) < 0 || unread) {
+        lose(worker);
+        request->renews = 0;
+        hf_pool_submit(worker->pool, request);
+    }
+    free(request);
+}
+
+/* Passes the request to the worker of the stream that it continues, or else ends that stream. */
+static bool renew(struct hf_pool *pool, const struct hf_driver_request *request)
+{
+    struct worker *worker = pool->workers;
+    while (worker && !(worker->state == WORKER_BUSY && worker->id == request->renews))
+        worker = worker->next;
+    if (!worker || send(worker->process.fd, request, sizeof(*request),
+                        MSG_NOSIGNAL | MSG_DONTWAIT) != (ssize_t)sizeof(*request)) {
+        hf_pool_cancel(pool, request->renews);
+        return false;
+    }
+    worker->id = request->id;
+    worker->renewal = worker->renewal ? worker->renewal : malloc(sizeof(*request));
+    HF_ASSERT(worker->renewal && !request->deadline_ms);
+    *worker->renewal = *request;
+    uv_update_time(pool->loop);
+    (void)uv_timer_start(&worker->timer, on_renewal_due, RENEW_MS, 0);
+    return true;
+}
+
 void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
 {
     enum hf_driver_op kind;
     HF_ASSERT(!is_under_way(pool, request->id));
+    if (request->renews && renew(pool, request))
+        return;
     uv_update_time(pool->loop);
     if (hf_shared_kind(request, &kind))
         share(pool, kind, request, 0);

@@ -45,7 +45,8 @@ int hf_pool_new(uv_loop_t *loop, unsigned spare, hf_pool_reply_fn reply, void *u
  * more. Callable from a reply callback. */
 void hf_pool_free(struct hf_pool *pool);
 
-/* Starts an operation; its replies come from the loop, never from inside this call. */
+/* Starts an operation; its replies come from the loop, never from inside this call. If the
+ * request renews a stream, that stream sends no further reply. */
 void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request);
 
 /* Ends the operation with this id, without a further reply; unknown ids are ignored. */

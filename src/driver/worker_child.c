@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/child.h"
 #include "base/pages.h"
+#include "driver/process/renewal.h"
 #include "driver/shared.h"
 
 /* Less than the 1 MiB that the kernel keeps unmapped below the main thread's stack. */
@@ -63,6 +64,7 @@ _Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm)
         set_name("spare");
     }
     hf_pages_trim_process();
+    hf_renewal_listen(HF_CHILD_FD, &request);
     for (;;) {
         release_stack();
         ssize_t n = recv(HF_CHILD_FD, &request, sizeof(request), 0);

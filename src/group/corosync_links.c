@@ -4,6 +4,7 @@
  * Happy path: every two seconds stats.knet.nodeN.linkM.connected is read for every link there is;
  * what is seen goes to the group's process (links.h). In a new ring all names are tried, and every
  * half minute those up to the one after the highest: so nodes and links that were added are found.
+ * A ring that forms again with the same nodes suggests a partial partition, so it is read at once.
  * When told to it shortens the consensus (corosync_hurry.c), and gives that back at a later beat.
  * Failure modes: corosync takes no request now -> nothing is said this time; it hangs or
  * synchronises for long -> nothing is said, the group calls the links unknown; it is gone -> this
@@ -33,6 +34,7 @@
 #include "group/corosync_private.h"
 
 #define BEAT_MS 2000
+#define RETRY_MS 200U   /* after Corosync has refused a request */
 #define SEARCH_BEATS 15 /* between two times that all names are tried */
 #define HURRY_MS 600u   /* after it was told last: a token that is lost is found so by then */
 #define NODES 64u       /* ids 1 to 64 */
@@ -41,7 +43,9 @@ struct asker {
     cmap_handle_t cmap;
     quorum_handle_t quorum;
     bool synchronises;
-    bool searched; /* all names, in this ring */
+    bool searched;  /* all names, with these nodes */
+    bool disturbed; /* the same nodes have formed another ring since the last reading */
+    uint64_t nodes;
     uint32_t self;
     unsigned beats;
     bool hurried;                       /* the consensus may be short, */
@@ -90,6 +94,7 @@ static cs_error_t look(struct asker *asker, struct hf_group_links *ret)
 {
     uint64_t tried = to_try(asker);
     asker->beats++;
+    asker->disturbed = false;
     asker->searched = true;
     *ret = (struct hf_group_links){0};
     for (unsigned link = 0; link < HF_GROUP_LINKS_MAX; link++)
@@ -113,10 +118,15 @@ static void begun(quorum_handle_t handle, struct quorum_ring_id ring, uint32_t c
                   const uint32_t *nodes, uint32_t joined_count, const uint32_t *joined,
                   uint32_t left_count, const uint32_t *left)
 {
-    (void)ring, (void)count, (void)nodes, (void)joined_count, (void)joined;
-    (void)left_count, (void)left;
-    of(handle)->synchronises = true;
-    of(handle)->searched = false;
+    struct asker *asker = of(handle);
+    uint64_t set = 0;
+    (void)ring, (void)joined_count, (void)joined, (void)left_count, (void)left;
+    for (uint32_t n = 0; n < count; n++)
+        set |= nodes[n] >= 1 && nodes[n] <= NODES ? hf_group_node_bit(nodes[n]) : 0;
+    asker->synchronises = true;
+    asker->disturbed = set == asker->nodes;
+    asker->searched &= asker->disturbed;
+    asker->nodes = set;
 }
 
 static void done(quorum_handle_t handle, uint32_t quorate, struct quorum_ring_id ring,
@@ -155,15 +165,15 @@ static bool hear(struct asker *asker, int output)
 
 /* Until the next beat, and until corosync can answer; false when nobody reads any more, or corosync
  * is gone. */
-static bool wait_for_beat(struct asker *asker, int output)
+static bool wait_for_beat(struct asker *asker, int output, bool retries)
 {
     struct pollfd wait[2] = {{.fd = output, .events = POLLIN}, {.events = POLLIN}};
-    uint64_t due_ms = hf_boottime_ms() + hf_beat_in_ms(BEAT_MS);
+    uint64_t due_ms = hf_boottime_ms() + (retries ? RETRY_MS : hf_beat_in_ms(BEAT_MS));
     if (quorum_fd_get(asker->quorum, &wait[1].fd) != CS_OK)
         return false;
     for (;;) {
         uint64_t now_ms = hf_boottime_ms();
-        if (now_ms >= due_ms && !asker->synchronises)
+        if ((now_ms >= due_ms || asker->disturbed) && !asker->synchronises)
             return true;
         if (poll(wait, 2, now_ms < due_ms ? (int)(due_ms - now_ms) : -1) < 0 && errno != EINTR)
             return false;
@@ -179,21 +189,27 @@ int hf_group_links_run(void *user, int output)
     struct asker asker = {.self = group->node, .hurried = true}; /* by one that ended */
     if (!connect_to(&asker))
         return 1;
+    cs_error_t error;
     do {
         struct hf_group_links links;
         uint64_t looked_ms = hf_boottime_ms();
-        cs_error_t error = look(&asker, &links);
+        error = look(&asker, &links);
         if (error != CS_OK && error != CS_ERR_TRY_AGAIN)
             return 1;
         if (error == CS_OK && hf_links_say(output, &links, looked_ms) < 0)
             return 1;
         if (asker.hurried && looked_ms >= asker.hurried_ms)
             asker.hurried = !hf_group_consensus_set(0);
-    } while (wait_for_beat(&asker, output));
+    } while (wait_for_beat(&asker, output, error != CS_OK));
     return 0;
 }
 
 void hf_group_hurry(struct hf_group *group, uint32_t consensus_ms)
 {
     hf_links_tell(group->links, &consensus_ms, sizeof(consensus_ms));
+}
+
+uint64_t hf_group_links_read_ms(const struct hf_group *group)
+{
+    return hf_links_looked_ms(group->links);
 }

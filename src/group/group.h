@@ -135,6 +135,9 @@ int hf_group_reload(struct hf_group *group);
  */
 int hf_group_recount(struct hf_group *group, uint32_t votes, uint64_t nodes, bool newest);
 
+/* When the links were last read, of hf_boottime_ms. The callback comes only if they differ. */
+uint64_t hf_group_links_read_ms(const struct hf_group *group);
+
 /* For the next second or two this node's corosync waits no longer than that for the answer of a
  * node, once the token is lost. Nothing says whether it worked. */
 void hf_group_hurry(struct hf_group *group, uint32_t consensus_ms);

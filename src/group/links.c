@@ -27,7 +27,7 @@ struct hf_links {
     uv_timer_t timer; /* without a child: start the next; with one: its last picture is too old */
     bool wanted;
     bool spoke; /* the child said something */
-    uint64_t delay_ms;
+    uint64_t delay_ms, looked_ms;
     struct hf_group_links last; /* as told */
     const char *why;            /* as told */
 };
@@ -81,6 +81,7 @@ static void take(struct hf_links *links, const struct record *record, uint64_t n
     if (age_ms >= links->options.silent_ms)
         return;
     links->spoke = true;
+    links->looked_ms = record->looked_ms;
     (void)uv_timer_start(&links->timer, silent_due, links->options.silent_ms - age_ms, 0);
     tell(links, &record->links, NULL);
 }
@@ -209,4 +210,9 @@ void hf_links_free(struct hf_links *links)
         return;
     hf_talk_cancel(&links->talk);
     uv_close((uv_handle_t *)&links->timer, timer_closed);
+}
+
+uint64_t hf_links_looked_ms(const struct hf_links *links)
+{
+    return links->looked_ms;
 }

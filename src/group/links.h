@@ -38,6 +38,9 @@ void hf_links_start(struct hf_links *links);
 /* Ends the child; tells at once that nothing is known, without a why. */
 void hf_links_stop(struct hf_links *links);
 
+/* When the child began to take the latest picture; 0 = never. */
+uint64_t hf_links_looked_ms(const struct hf_links *links);
+
 /* The child finds a record on its output; it is lost when there is none. */
 void hf_links_tell(struct hf_links *links, const void *record, size_t size);
 

@@ -10,9 +10,9 @@
 #include "core/replication/zones.h"
 #include "core/request.h"
 
-#define JOIN_MS 3000U     /* a node that has joined has inspected its members by then */
-#define VERDICT_MS 15000U /* the replicas have reported a stalled primary by then */
-#define OVERDUE_MS 20000U /* nodes that boot together have joined and voted by then */
+#define JOIN_MS 3000U                /* a node that has joined has inspected its members by then */
+#define VERDICT_MS (3 * HF_STALL_MS) /* the replicas have reported a stalled primary by then */
+#define OVERDUE_MS 20000U            /* nodes that boot together have joined and voted by then */
 
 static struct hf_advice advise(enum hf_verb verb, uint16_t i)
 {
@@ -279,8 +279,11 @@ static bool may_be_primarys_fault(const struct hf_assessment *a, uint64_t heard_
     bool replica_runs = false;
     for (unsigned k = 0; k < a->count; k++) {
         said |= a->evidence.of[k].said;
-        replica_runs |= k != a->lead && a->evidence.of[k].runs;
+        replica_runs |=
+            k != a->lead && a->evidence.of[k].runs && !(a->evidence.of[k].said & HF_SAID_HANGS);
     }
+    if (a->evidence.futile)
+        return false;
     if (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED)
         return true;
     if (!hf_copy_is_replicated(a->state, a->leader) || !is_cut_off(a))

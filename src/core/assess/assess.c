@@ -232,6 +232,16 @@ uint16_t hf_failover_target(const struct hf_assessment *a, uint16_t named)
 
 /* ---- A stalled primary ---- */
 
+/* Whether the primary has left the cluster together with enough replicas for its rule. */
+static bool may_commit_unseen(const struct hf_assessment *a)
+{
+    unsigned down = 0;
+    for (unsigned k = 0; k < a->count; k++)
+        down |= (unsigned)hf_member_is_down(a->state, a->members[k]) << k;
+    struct hf_commit_rule rule = hf_rule_for_commits(a->state, a->leader);
+    return down >> a->lead & 1 && rule.needed && hf_rule_is_met(rule, (uint8_t)down);
+}
+
 /* A replica that is neither in contact nor synchronized may be the one at fault. One that fails its
  * own test gives no verdict, but still sees a blocked port. So does any other node, which counts if
  * no client reaches the primary either. */
@@ -246,7 +256,7 @@ static void assess_stall(struct hf_assessment *a)
         bool votes = hf_stand_votes(state_of(a, k)->copy.stand);
         bool answers = own->said & HF_SAID_PRIMARY_ANSWERS,
              stalls = own->said & HF_SAID_PRIMARY_STALLED;
-        if (k == a->lead || !own->runs)
+        if (k == a->lead || !own->runs || (!answers && may_commit_unseen(a)))
             continue;
         if (votes && answers && !stalls)
             return;
@@ -256,7 +266,7 @@ static void assess_stall(struct hf_assessment *a)
         unanswered |= votes && own->unanswered;
     }
     a->stall_witness = witness;
-    a->stall_agreed = stalled && stalled == running;
+    a->stall_agreed = stalled && stalled == running && !a->evidence.futile;
     a->unanswered = unanswered && witness == HF_INSTANCE_NONE;
 }
 
@@ -371,8 +381,8 @@ struct hf_assessment hf_assess(const struct hf_state *state, uint16_t i,
     a.blocker = find_blocker(&a);
     if (a.blocker != HF_BLOCKER_NONE)
         a.commits = evidence->unheard ? HF_COMMITS_UNKNOWN : HF_COMMITS_STOPPED;
-    else if (!evidence->paused &&
-             (evidence->of[a.lead].seen || commits_by_replicas(&a) == HF_COMMITS_FLOW))
+    else if ((!evidence->paused && evidence->of[a.lead].seen) ||
+             commits_by_replicas(&a) == HF_COMMITS_FLOW)
         a.commits = HF_COMMITS_FLOW;
     return a;
 }

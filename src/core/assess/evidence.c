@@ -6,7 +6,7 @@
 #include "core/decide.h"
 #include "core/inside.h"
 #include "core/node_set.h"
-#include "core/replication/decide.h"
+#include "core/replication/blame.h"
 #include "core/request.h"
 
 #define CLOCKS_MS 1000 /* a smaller difference may be the delay of the message */
@@ -51,6 +51,8 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
 {
     const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
     uint16_t next_leader = g.root->standby ? hf_standby_successor(&g) : (uint16_t)HF_INSTANCE_NONE;
+    const struct hf_blame blame = hf_blame(&g);
+    evidence->futile = blame.futile;
     evidence->voted_ago_ms = UINT64_MAX;
     for (unsigned k = 0; k < g.count; k++) {
         uint16_t member = g.members[k];
@@ -65,7 +67,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
             primary &&
             core->reports[member].generation == core->state.instances[member].generation &&
             core->reports[member].copy_order < g.root->order;
-        evidence->of[k].said = primary ? hf_primary_observed(&g) : hf_replica_observed(&g, member);
+        evidence->of[k].said = primary ? blame.said : hf_replica_observed(&g, member);
         evidence->of[k].detaches = evidence->of[k].runs && hf_copy_is_vacant(&core->state, i) &&
                                    !(evidence->of[k].said & HF_SAID_DETACHED);
         uint64_t ago_ms = core->now_ms - core->gave_way[member].voted_ms;

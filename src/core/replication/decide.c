@@ -18,6 +18,7 @@
 #include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/blame.h"
 #include "core/replication/history.h"
 #include "core/request.h"
 
@@ -169,6 +170,14 @@ static enum hf_reason_code why_kept(const struct hf_replication *g, uint16_t i, 
     return said & (HF_SAID_FORKED | HF_SAID_AHEAD) ? HF_REASON_COPY_FORKED : HF_REASON_COPY_FOREIGN;
 }
 
+/* Whether a new primary's commits have had to wait for this voter, which history should show. */
+static bool confirms_late(const struct hf_replication *g, const struct hf_copy_state *copy)
+{
+    return g->replicated && g->core->state.format >= HF_FORMAT_FIFTH && copy->history.term &&
+           copy->stand == HF_STAND_SAFE && !g->root->slack &&
+           g->core->wall_ms > g->lead->since_ms + HF_CONFIRM_MS;
+}
+
 static bool record_following(const struct hf_replication *g, unsigned k)
 {
     const struct hf_copy_state *copy = &g->core->state.instances[g->members[k]].copy;
@@ -176,8 +185,9 @@ static bool record_following(const struct hf_replication *g, unsigned k)
     if (!recorded || g->core->state.format < HF_FORMAT_FOURTH || copy->role != HF_COPY_FOLLOWS ||
         !copy->made || !(hf_primary_observed(g) & (HF_SAID_NEAR(k) | HF_SAID_PROVED(k))))
         return false;
-    struct hf_change change =
-        hf_replication_change(g->members[k], HF_COPY_FOLLOWED, HF_REASON_NONE, g->leader);
+    struct hf_change change = hf_replication_change(
+        g->members[k], HF_COPY_FOLLOWED,
+        confirms_late(g, copy) ? HF_REASON_COPY_SAFE : HF_REASON_NONE, g->leader);
     return hf_replication_propose(g, &change, false);
 }
 
@@ -295,11 +305,26 @@ static bool decide_standby(const struct hf_replication *g)
     return false;
 }
 
+static struct hf_blame review_blame(const struct hf_replication *g)
+{
+    struct hf_blame blame = hf_blame(g);
+    if (blame.review_ms != UINT64_MAX)
+        hf_wake_at(g->core, blame.review_ms);
+    return blame;
+}
+
+static bool adjust_rule(const struct hf_replication *g)
+{
+    struct hf_blame blame = review_blame(g);
+    return hf_decide_sync_set(g, &blame);
+}
+
 /* Data is discarded, and the synchronous set shrinks, only while the primary serves. */
 static bool decide_replicated(const struct hf_replication *g)
 {
     bool vacant = g->lead->copy.role != HF_COPY_PRIMARY;
-    if (vacant ? hf_decide_election(g) : hf_decide_vacancy(g))
+    struct hf_blame blame = review_blame(g);
+    if (vacant ? hf_decide_election(g) : hf_decide_vacancy(g, &blame))
         return true;
     bool serves = !vacant && hf_member_runs(g->core, g->leader);
     for (unsigned k = 1; k < g->count; k++) {
@@ -312,8 +337,8 @@ static bool decide_replicated(const struct hf_replication *g)
             return true;
     }
     /* A stalled primary must keep the voters that are about to replace it. */
-    return serves && !g->core->gave_way[g->members[0]].waiting &&
-           (hf_decide_sync_set(g) || hf_decide_switchover(g));
+    return serves && blame.primary == HF_BLAME_NONE &&
+           (hf_decide_sync_set(g, &blame) || hf_decide_switchover(g));
 }
 
 /* In maintenance mode, an administrator can start a primary that does not wait for replicas. That
@@ -355,10 +380,9 @@ static bool decide_in_maintenance(const struct hf_replication *g)
         if (record_following(g, k))
             return true;
     }
-    bool unseen =
-        g->core->gave_way[g->members[0]].waiting; /* another wait would restart that one */
+    bool unseen = g->core->gave_way[g->members[0]].waiting; /* a decision would restart that wait */
     return hf_decide_other_site(g) ||
-           (!unseen && hf_member_runs(g->core, g->leader) && hf_decide_sync_set(g));
+           (!unseen && hf_member_runs(g->core, g->leader) && adjust_rule(g));
 }
 
 static bool decide(const struct hf_replication *g)
@@ -382,7 +406,7 @@ static bool decide(const struct hf_replication *g)
         if ((compares && stop_member(g, g->members[k])) || decide_on_data(g, k))
             return true;
     }
-    return hf_decide_promotion(g) || hf_decide_sync_set(g);
+    return hf_decide_promotion(g) || adjust_rule(g);
 }
 
 bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal)

@@ -5,6 +5,8 @@
 #include "core/case.h"
 #include "core/replication/rule.h"
 
+struct hf_blame;
+
 struct hf_replication {
     struct hf_core *core;
     struct hf_proposal *proposal;
@@ -47,11 +49,7 @@ bool hf_member_outranks(const struct hf_replication *g, uint16_t first, uint16_t
 enum hf_replication_wait {
     HF_WAIT_STRAGGLER = 1,
     HF_WAIT_ABSENT,
-    HF_WAIT_LAST_REPLICA,
-    HF_WAIT_SILENT_VOTER,
     HF_WAIT_UNSEEN_PRIMARY,
-    HF_WAIT_STALL,
-    HF_WAIT_SUCCESSOR,
 };
 /* Whether every decision round has asked this for `ms`. Otherwise the core wakes at that time. A
  * group has one wait at a time, and each decision restarts it. */
@@ -93,7 +91,7 @@ struct hf_change hf_standby_change(const struct hf_replication *g, uint16_t i);
 bool hf_standby_is_last_copy(const struct hf_replication *g, uint16_t i);
 
 /* sync_set.c */
-bool hf_decide_sync_set(const struct hf_replication *g);
+bool hf_decide_sync_set(const struct hf_replication *g, const struct hf_blame *blame);
 
 /* promotion.c */
 /* HF_FENCE_DONE, unless the primary's node is not up and its server may still commit. */
@@ -107,7 +105,8 @@ enum hf_reason_code hf_promotion_reason(const struct hf_replication *g, uint16_t
 bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node);
 
 /* vacancy.c and election.c: a replicated instance with a primary; and without one. */
-bool hf_decide_vacancy(const struct hf_replication *g);
+bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *blame);
+bool hf_member_votes(const struct hf_replication *g, uint16_t i);
 /* Whether enough voters are running to replace the primary. */
 bool hf_election_is_possible(const struct hf_replication *g);
 /* election.c: whether the votes of this set are enough. i is any member. */

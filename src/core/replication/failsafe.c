@@ -11,10 +11,11 @@
 #include "core/node_set.h"
 #include "core/replication/decide.h"
 #include "core/replication/local.h"
+#include "core/replication/primary.h"
 
-#define GRACE_MS 2000U     /* for a spared member to regain contact */
-#define JOIN_MS 500U       /* a restarted daemon normally has quorum by then */
-#define PASSIVE UINT64_MAX /* the subject of a stream that only observes */
+#define GRACE_MS (4 * HF_SILENT_MS) /* for a spared member to regain contact */
+#define JOIN_MS HF_SILENT_MS        /* a restarted daemon normally has quorum by then */
+#define PASSIVE UINT64_MAX          /* the subject of a stream that only observes */
 
 /* Tracks when a condition last held: UINT64_MAX while it holds, and 0 if it never has. */
 static uint64_t held_until(const struct hf_core *core, uint64_t *until_ms, bool holds)
@@ -46,24 +47,38 @@ static uint8_t attached_replicas(const struct hf_core *core, uint16_t i)
     return (uint8_t)attached;
 }
 
-/* An election needs one of the replicas that meet the commit rule. An administrator's promotion
- * needs another member and a majority of the nodes, one of which would detach its replica. */
-static bool excludes_other_primary(const struct hf_core *core, uint16_t i)
+/* An administrator's promotion needs another member and a majority of the nodes. */
+static bool has_rival(const struct hf_core *core, uint16_t i, unsigned attached)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
-    unsigned attached = attached_replicas(core, i), count = hf_copy_members(state, i, members);
+    unsigned count = hf_copy_members(state, i, members);
     uint64_t others = hf_state_voters(state) & ~hf_bit(core->config.node);
     for (unsigned k = 1; k < count; k++) {
         if (attached >> k & 1)
             others &= ~hf_bit(hf_member_node(&state->spec.instances[members[k]]));
     }
-    if (HF_PLANTED(FAILSAFE_ALONE) && !hf_copy_awaited(state, i))
-        return true;
+    if (HF_PLANTED(FAILSAFE_IN_MINORITY) ||
+        (HF_PLANTED(FAILSAFE_ALONE) && !hf_copy_awaited(state, i)))
+        return false;
     bool all = attached && hf_count_bits(attached) + 2 == count;
-    return hf_rule_is_met(hf_rule_for_commits(state, i), (uint8_t)attached) &&
-           (all || !hf_enough_nodes(others, hf_state_voters(state)) ||
-            HF_PLANTED(FAILSAFE_IN_MINORITY));
+    return !all && hf_enough_nodes(others, hf_state_voters(state));
+}
+
+/* For a node without quorum. A suspended server reports nothing, so its last confirmation of the
+ * rule counts. */
+static enum hf_primary_verdict judge_primary(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_state *state = &core->state;
+    uint8_t attached = attached_replicas(core, i);
+    const struct hf_primary_case primary = {
+        .rule = hf_rule_for_commits(state, i),
+        .linked = attached,
+        .has_rival = has_rival(core, i, attached),
+        .enforces_rule =
+            core->local[i].copy.enforced == state->instances[hf_copy_root(state, i)].copy.order,
+        .kill_commits = hf_engine(state->spec.instances[i].engine.type)->is & HF_KILL_COMMITS};
+    return hf_primary_judge(&primary);
 }
 
 static bool runs_here(const struct hf_core *core, uint16_t i)
@@ -86,7 +101,7 @@ bool hf_failsafe_has_proof(const struct hf_core *core, uint16_t i)
                (!hf_site_shows_successor(&core->state, i, &core->local[i].site.view) ||
                 HF_PLANTED(SITE_REPLICAS_STAY)) &&
                (passive || copy->subject == hf_copy_subject(&core->state, i));
-    return excludes_other_primary(core, i) || HF_PLANTED(FAILSAFE_UNPROVED);
+    return judge_primary(core, i) == HF_PRIMARY_SERVES || HF_PLANTED(FAILSAFE_UNPROVED);
 }
 
 /* Without quorum, the usual stream must not start, because it configures the server. A stream
@@ -125,7 +140,7 @@ uint32_t hf_failsafe_wait_ms(const struct hf_state *state)
 }
 
 /* Whether nothing on this node can commit. No rule fences a companion, or a server that was started
- * by hand. A suspended server reports nothing, so its last confirmation of the rule counts. */
+ * by hand. */
 static bool may_wait(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
@@ -137,9 +152,9 @@ static bool may_wait(const struct hf_core *core, uint16_t i)
     if (state->instances[i].copy.role != HF_COPY_PRIMARY)
         return hf_failsafe_is_replica(core, i) &&
                !hf_site_shows_successor(state, i, &local->site.view);
-    return HF_PLANTED(COMMITTING_PRIMARY_WAITS) ||
-           (local->copy.enforced == state->instances[hf_copy_root(state, i)].copy.order &&
-            !hf_rule_is_met(hf_rule_for_commits(state, i), attached_replicas(core, i)));
+    enum hf_primary_verdict verdict = judge_primary(core, i);
+    return verdict == HF_PRIMARY_WAITS || verdict == HF_PRIMARY_SUSPENDED ||
+           HF_PLANTED(COMMITTING_PRIMARY_WAITS);
 }
 
 uint64_t hf_failsafe_duty_since(struct hf_core *core, uint16_t i)

@@ -1,10 +1,11 @@
 /*
  * local.c - manages a member of a replication group on this node.
  *
- * A primary has a driver stream that enforces the commit rule and observes the replicas. A replica
- * has one that observes replication, and on shared disks one that watches the primary's disk. A
- * stream that ends is restarted, and counts as observing nothing until then. A replica is promoted
- * in place and then gets the virtual IP address; if that fails, it restarts as the primary.
+ * A primary has one driver stream, which receives each new commit rule and observes the replicas. A
+ * replica has one that observes replication, and on shared disks one that watches the primary's
+ * disk. A stream that ends is restarted, and counts as observing nothing until then. A replica is
+ * promoted in place and then gets the virtual IP address; if that fails, it restarts as the
+ * primary.
  */
 #include "core/replication/local.h"
 
@@ -16,6 +17,7 @@
 #include "core/local.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/replication/blame.h"
 #include "core/replication/rule.h"
 
 #define RETRY_MS 500U
@@ -101,6 +103,8 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.addressed = ret.role;
     if (step == HF_STEP_ENGINE_START)
         local->copy.role = ret.role;
+    if (step == HF_STEP_ENGINE_START || step == HF_STEP_PROMOTE)
+        local->copy.began_ms = core->now_ms;
     if (ret.role == HF_COPY_NONE)
         return ret;
     /* A server that runs in a surveyed directory is not ours to shut down. */
@@ -115,7 +119,7 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.among_several = has_several_replicas(core, i);
         local->copy.statement = hf_site_statement(&core->state, i);
         local->copy.position = local->copy.answered_ms = 0;
-        /* A failback must not overlook the slots while a primary's stream restarts. */
+        /* A failback must not overlook the slots while a primary's stream is renewed. */
         say(local, ret.role == HF_COPY_PRIMARY ? local->copy.said & HF_SAID_HAS_SLOTS
                                                : kept_for_election(core, i));
     }
@@ -149,14 +153,15 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
         hf_emit_cancel(core, &local->copy.id);
         return;
     }
-    if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
-        local->copy.switchover != hf_copy_switchover(&core->state, i) ||
-        local->copy.among_several != has_several_replicas(core, i) ||
-        local->copy.statement != hf_site_statement(&core->state, i))
+    bool outdated = local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
+                    local->copy.switchover != hf_copy_switchover(&core->state, i) ||
+                    local->copy.among_several != has_several_replicas(core, i) ||
+                    local->copy.statement != hf_site_statement(&core->state, i);
+    /* A replica's stream can be blocked on its former source, and has nothing to remember. */
+    if (outdated && (role != HF_COPY_PRIMARY || HF_PLANTED(OBSERVER_RESTARTS)))
         hf_emit_cancel(core, &local->copy.id);
-    if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
-        return;
-    local->copy.id = hf_emit_step(core, HF_STEP_COPIES, i, 0, LOOK_MS);
+    if (local->copy.id ? outdated : role != HF_COPY_NONE && may_begin(core, local))
+        local->copy.id = hf_emit_step(core, HF_STEP_COPIES, i, 0, LOOK_MS);
 }
 
 static uint32_t patience_ms(const struct hf_core *core, uint16_t i)
@@ -317,9 +322,9 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.answered_ms = 0;
         else if (local->copy.said & HF_SAID_PRIMARY_ANSWERS && core->now_ms > HF_CONTACT_MS)
             local->copy.answered_ms = core->now_ms - HF_CONTACT_MS;
-        say(local,
-            with_interruption(core, i, ok && step->more ? step->found & ~HF_SAID_UNPROTECTED : 0) |
-                kept_for_election(core, i));
+        uint64_t said = ok && step->more ? step->found & ~HF_SAID_UNPROTECTED : 0;
+        say(local, with_interruption(core, i, hf_blame_for_format(core, i, said)) |
+                       kept_for_election(core, i));
         if (local->copy.role == HF_COPY_PRIMARY &&
             local->copy.said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
             local->copy.enforced =
@@ -403,6 +408,7 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
     struct hf_gave_way *gave = &core->gave_way[report->instance];
     if (report->gave_way && report->gave_way != gave->order)
         *gave = (struct hf_gave_way){.order = report->gave_way, .reported_ms = gave->reported_ms};
+    hf_blame_note(core, node, report);
     gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
     if (!report->gave_way || report->copy_position == HF_POSITION_UNKNOWN)
         return;

@@ -7,7 +7,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/placement.h"
-#include "core/replication/decide.h"
+#include "core/replication/blame.h"
 #include "core/replication/zones.h"
 #include "core/tiebreak.h"
 
@@ -27,6 +27,14 @@ static bool is_attached(const struct hf_core *core, uint16_t i)
            core->state.format < HF_FORMAT_FOURTH || HF_PLANTED(SWITCHOVER_UNATTACHED);
 }
 
+/* What the primary last reported, without the silence that is not the replicas' fault. */
+static uint64_t primary_said(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_replication g = hf_replication_of((struct hf_core *)core, i, NULL);
+    struct hf_blame blame = hf_blame(&g);
+    return blame.excused ? blame.said : hf_member_report(core, g.leader)->copy_said;
+}
+
 bool hf_member_keeps_up(const struct hf_core *core, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
@@ -34,7 +42,7 @@ bool hf_member_keeps_up(const struct hf_core *core, uint16_t i)
     const struct hf_report *primary = hf_member_report(core, hf_copy_leader(&core->state, i));
     while (k + 1 < count && members[k] != i)
         k++;
-    if (!primary || !hf_member_runs(core, i) || primary->copy_said & HF_SAID_SILENT(k) ||
+    if (!primary || !hf_member_runs(core, i) || primary_said(core, i) & HF_SAID_SILENT(k) ||
         (hf_has_skipped(hf_member_report(core, i)->copy_said) &&
          !HF_PLANTED(SWITCHOVER_TO_SKIPPED)))
         return false;
@@ -50,7 +58,7 @@ static bool leaves_enough(const struct hf_core *core, uint16_t target)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
-    uint64_t said = hf_member_report(core, hf_copy_leader(state, target))->copy_said;
+    uint64_t said = primary_said(core, target);
     unsigned running = 0, awaitable = 0;
     for (unsigned k = 1, count = hf_copy_members(state, target, members); k < count; k++) {
         if (members[k] != target && !hf_copy_may_be_awaited(state, members[k]))

@@ -14,9 +14,7 @@
 #include "core/membership.h"
 #include "core/replication/zones.h"
 
-#define NETWORK_MS 1500U /* the primary's node knows by then whether it has lost its network */
 #define RETURN_MS 30000U /* before a former voter displaces a working one of lower priority */
-#define SILENT_MS 5000U  /* before a running voter that blocks no commit is released */
 
 static const struct hf_instance_state *member(const struct set *set, unsigned k)
 {
@@ -148,8 +146,8 @@ static bool others_caught_up(const struct set *set)
     return hf_rule_is_met(hf_rule_for_elections(set->state, set->g->leader), caught_up(set));
 }
 
-/* A failed replica appears alive after each decision, until the primary has detected it again. A
- * working replica is therefore surplus only if enough others have confirmed commits since then. */
+/* A failed replica appears alive for as long as no commit needs it. A working replica is therefore
+ * surplus only if enough others have confirmed a commit under the current rule. */
 static unsigned others_proved(const struct set *set, unsigned but)
 {
     unsigned count = 0;
@@ -169,31 +167,6 @@ static bool another_remote_proved(const struct set *set, unsigned but)
 }
 
 /* ---- Leaving ---- */
-
-/* If several running replicas lose contact together, the fault lies with the primary. */
-static bool is_unreachable(const struct hf_replication *g)
-{
-    unsigned running = 0;
-    for (unsigned k = 1; k < g->count; k++) {
-        if (hf_replica_observed(g, g->members[k]) & HF_SAID_PRIMARY_ANSWERS)
-            return false;
-        running += g->members[k] != g->leader && hf_member_runs(g->core, g->members[k]);
-    }
-    return running > 1 && g->core->state.format >= HF_FORMAT_FOURTH;
-}
-
-/* A primary that has lost its network finds its replicas silent, just when one has to take over. */
-bool hf_sync_may_be_needed(const struct set *set, unsigned k)
-{
-    const struct hf_replication *g = set->g;
-    if (!g->replicated || member(set, k)->copy.stand != HF_STAND_SAFE ||
-        others_synchronized(set, k) > g->root->slack || !hf_member_runs(g->core, g->members[k]))
-        return false;
-    uint8_t own = g->core->network[g->lead->owner];
-    return (own != HF_NETWORK_UNKNOWN && own < g->core->network[member(set, k)->owner]) ||
-           !hf_replication_waited(g, HF_WAIT_LAST_REPLICA,
-                                  NETWORK_MS + (is_unreachable(g) ? HF_STALL_MS : 0));
-}
 
 static bool is_surplus(const struct set *set, unsigned k)
 {
@@ -218,7 +191,7 @@ static enum hf_reason_code why_leave(const struct set *set, unsigned k)
     bool blocks = !dispensable || set->alive + set->stand_ins_alive < set->needed;
     if (code != HF_REASON_NONE || hf_sync_holds_margin(set, k))
         return code;
-    if (has_failed(set, k) && blocks && set->needed > required && !hf_sync_may_be_needed(set, k))
+    if (has_failed(set, k) && blocks && set->needed > required && !(set->blame->spared >> k & 1))
         return failure_of(set, k);
     if (is_drained(set, k) && blocks && set->needed > required &&
         others_synchronized(set, k) + set->stand_ins_alive >= required)
@@ -252,8 +225,7 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
     if (member(set, k)->owner == HF_NODE_NONE || yields_to_others(set, k))
         return HF_REASON_COPY_SILENT;
     bool fell_back = is_remote(set, k) && !set->reached; /* releasing it starts its backoff */
-    if (has_failed(set, k) &&
-        (fell_back || hf_replication_waited(set->g, HF_WAIT_SILENT_VOTER, SILENT_MS)))
+    if (has_failed(set, k) && (fell_back || set->blame->lasting >> k & 1))
         return failure_of(set, k);
     if (yields_to_remote(set, k))
         return HF_REASON_COPY_SAME_SITE;
@@ -561,12 +533,13 @@ static void judge_sites(struct set *set)
     }
 }
 
-bool hf_decide_sync_set(const struct hf_replication *g)
+bool hf_decide_sync_set(const struct hf_replication *g, const struct hf_blame *blame)
 {
     const struct hf_state *state = &g->core->state;
     struct set set = {.g = g,
                       .state = state,
-                      .said = hf_primary_observed(g),
+                      .blame = blame,
+                      .said = blame->said,
                       .want_k = hf_rule_configured(state, g->leader),
                       .want_n = hf_copy_wanted(state, g->leader),
                       .needed = hf_rule_for_elections(state, g->leader).needed,
@@ -582,8 +555,7 @@ bool hf_decide_sync_set(const struct hf_replication *g)
         return true;
     hf_sync_find_lowest(&set);
     judge_sites(&set);
-    /* Replicas that are out come last. After each decision the primary has to detect a silent
-     * replica again, and commits wait during that time. */
+    /* Replicas that are out come last, because commits can be waiting for one that has to leave. */
     for (unsigned turn = 0; turn < 2 * g->count; turn++) {
         unsigned k = turn < g->count ? turn : turn - g->count;
         bool last = member(&set, k)->copy.stand == HF_STAND_OUT && !HF_PLANTED(NAMED_BEFORE_LEFT);

@@ -2,7 +2,7 @@
 #ifndef HF_CORE_REPLICATION_SYNC_SET_H
 #define HF_CORE_REPLICATION_SYNC_SET_H
 
-#include "core/replication/decide.h"
+#include "core/replication/blame.h"
 
 /* Sets of replicas. They are filled only for an instance with `single_ack`. */
 struct single {
@@ -16,7 +16,8 @@ struct single {
 struct set {
     const struct hf_replication *g;
     const struct hf_state *state;
-    uint64_t said;           /* the primary's observations */
+    const struct hf_blame *blame;
+    uint64_t said;           /* as in hf_blame */
     unsigned want_k, want_n; /* the configured rule */
     unsigned needed;         /* k, without the replicas that are leaving */
     bool has_slack;          /* the primary can do without one of the awaited replicas */
@@ -40,9 +41,6 @@ static inline bool is_remote(const struct set *set, unsigned k)
 {
     return set->remote >> k & 1;
 }
-
-/* sync_set.c: whether this silent voter must stay for now, because it may have to take over. */
-bool hf_sync_may_be_needed(const struct set *set, unsigned k);
 
 /* sync_single.c. These return true if they proposed a change. */
 /* If k exceeds 1, all members but the most useful ones leave. */

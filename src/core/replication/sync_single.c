@@ -10,8 +10,6 @@
 #include "core/node_set.h"
 #include "core/replication/sync_set.h"
 
-#define SUCCESSOR_MS 1000U /* for the primary to observe its replicas again after a decision */
-
 static const struct hf_instance_state *member(const struct set *set, unsigned k)
 {
     return &set->state->instances[set->g->members[k]];
@@ -121,13 +119,8 @@ static enum hf_reason_code why_displaced(const struct set *set, unsigned k)
     const struct single *single = &set->single;
     if (!(single->in_rule & eligible(set)))
         return HF_REASON_COPY_SAME_SITE;
-    if (!(single->in_rule & single->working)) {
-        for (unsigned other = 1; other < set->g->count; other++) {
-            if (has(single->in_rule, other) && hf_sync_may_be_needed(set, other))
-                return HF_REASON_NONE;
-        }
-        return HF_REASON_COPY_SILENT;
-    }
+    if (!(single->in_rule & single->working))
+        return single->in_rule & set->blame->spared ? HF_REASON_NONE : HF_REASON_COPY_SILENT;
     bool has_voters = hf_rule_for_elections(set->state, set->g->leader).members;
     bool hinders = set->joiner_lags || !(single->in_rule & single->provable);
     return !has_voters && hinders && has(single->provable, k) && has_rested(set, k)
@@ -152,22 +145,10 @@ static bool needs_successor(const struct set *set)
     return !set->needed && (set->g->spec->required || crosses) && !HF_PLANTED(SINGLE_NO_SUCCESSOR);
 }
 
-/* Whether the primary's next observations could show a better successor. */
-static bool may_improve(const struct set *set, unsigned successor)
-{
-    unsigned k = (unsigned)__builtin_ctz(successor), running = 0;
-    for (unsigned other = 1; other < set->g->count; other++)
-        running |= (unsigned)hf_member_runs(set->g->core, set->g->members[other]) << other;
-    if (has(set->single.ready, k) && has_rested(set, k))
-        return false;
-    return !set->said || running & eligible(set) & ~successor;
-}
-
 bool hf_single_finish_leaving(const struct set *set)
 {
     unsigned successor = needs_successor(set) ? best_of(set, eligible(set)) : 0;
-    if (successor && may_improve(set, successor) &&
-        !hf_replication_waited(set->g, HF_WAIT_SUCCESSOR, SUCCESSOR_MS))
+    if (successor && !set->said) /* the primary's next report shows which replica keeps up */
         return false;
     propose(set, successor, HF_STAND_NAMED, HF_REASON_NONE, 0);
     propose(set, set->single.leaving & ~successor, HF_STAND_OUT, HF_REASON_NONE, 0);

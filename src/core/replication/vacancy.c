@@ -3,14 +3,11 @@
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/network.h"
-#include "core/replication/decide.h"
+#include "core/replication/blame.h"
 #include "core/replication/failsafe.h"
 #include "core/tiebreak.h"
 
-#define CONFIRM_MS                                                                                 \
-    1000U /* for the replicas to withdraw a report after their network has returned */
-
-static bool is_voter(const struct hf_replication *g, uint16_t i)
+bool hf_member_votes(const struct hf_replication *g, uint16_t i)
 {
     const struct hf_instance_state *one = &g->core->state.instances[i];
     return one->wanted && (hf_stand_votes(one->copy.stand) ||
@@ -43,42 +40,13 @@ static enum hf_reason_code failure_of_running(const struct hf_replication *g)
     return HF_REASON_NONE;
 }
 
-/* If any voter still gets commits, the fault lies with the others. */
-static bool voters_see_stall(const struct hf_replication *g)
-{
-    unsigned running = 0, stalled = 0;
-    for (unsigned k = 1; k < g->count; k++) {
-        uint16_t i = g->members[k];
-        if (is_voter(g, i) && hf_member_runs(g->core, i)) {
-            running++;
-            stalled += (hf_replica_observed(g, i) & HF_SAID_PRIMARY_STALLED) != 0;
-        }
-    }
-    return stalled && (stalled == running || HF_PLANTED(ONE_OBSERVER_DEPOSES));
-}
-
-static bool is_stalled(const struct hf_replication *g)
-{
-    const struct hf_state *state = &g->core->state;
-    const struct hf_cluster_spec *cluster = &state->spec.cluster;
-    const struct hf_backoff *backoff = &g->root->backoff;
-    return state->format >= HF_FORMAT_FOURTH && g->lead->phase == HF_ONLINE &&
-           g->lead->goal == HF_GOAL_RUN &&
-           state->spec.instances[g->leader].health.level >= HF_STALL_LEVEL && voters_see_stall(g) &&
-           hf_group_can_record(g->core) && !HF_PLANTED(STALL_IGNORED) &&
-           hf_replication_waited(g, HF_WAIT_STALL,
-                                 CONFIRM_MS +
-                                     (cluster->patience_stated ? cluster->patience_ms : 0)) &&
-           hf_replication_elapsed(g, backoff->since_ms, backoff->delay_ms);
-}
-
 /* How long no voter has heard from the primary, or 0. */
 static uint32_t silence_ms(const struct hf_replication *g)
 {
     uint32_t shortest = UINT32_MAX;
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        if (!is_voter(g, i) || !hf_member_runs(g->core, i))
+        if (!hf_member_votes(g, i) || !hf_member_runs(g->core, i))
             continue;
         uint32_t silent_ms = hf_member_report(g->core, i)->silent_ms;
         if (silent_ms) /* the next answer would have caused another report */
@@ -95,7 +63,7 @@ static uint64_t left_ring_at(const struct hf_replication *g, uint8_t node)
     const struct hf_core *core = g->core;
     uint64_t due_ms =
         core->wall_ms + hf_spec_detection_ms(&core->state.spec.cluster) - silence_ms(g);
-    return core->away[node].down && due_ms + CONFIRM_MS < core->away[node].wall_ms
+    return core->away[node].down && due_ms + HF_CONFIRM_MS < core->away[node].wall_ms
                ? due_ms
                : core->away[node].wall_ms;
 }
@@ -131,15 +99,15 @@ static bool was_shut_down(const struct hf_replication *g)
            g->core->state.format >= HF_FORMAT_FIFTH && !HF_PLANTED(SHUTDOWN_TRUSTED);
 }
 
-bool hf_decide_vacancy(const struct hf_replication *g)
+bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *blame)
 {
     struct hf_core *core = g->core;
     uint8_t node = hf_member_node(&g->core->state.spec.instances[g->leader]);
     bool successor = false, runs = hf_election_is_possible(g), better_network = false;
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        bool ready = runs && is_voter(g, i) && hf_member_runs(core, i);
-        successor |= is_voter(g, i);
+        bool ready = runs && hf_member_votes(g, i) && hf_member_runs(core, i);
+        successor |= hf_member_votes(g, i);
         better_network |=
             ready &&
             core->network[hf_member_node(&g->core->state.spec.instances[i])] > core->network[node];
@@ -158,9 +126,9 @@ bool hf_decide_vacancy(const struct hf_replication *g)
     } else if (runs) {
         code = failure_of_running(g);
     }
-    if (code == HF_REASON_NONE && runs && is_stalled(g)) {
+    if (code == HF_REASON_NONE && blame->primary == HF_BLAME_FAILED) {
         code = HF_REASON_PRIMARY_STALLED;
-        noticed_ms -= core->now_ms - core->gave_way[g->members[0]].wait_ms + HF_STALL_MS;
+        noticed_ms -= blame->stalled_ms;
     }
     if (code != HF_REASON_NONE && was_shut_down(g))
         code = HF_REASON_PRIMARY_SHUT_DOWN;

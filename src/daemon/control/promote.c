@@ -172,9 +172,10 @@ static bool is_recent(const struct hf_copy_ask *ask, uint64_t since_ms)
 static bool primary_finds_it_silent(const struct hf_copy_ask *ask)
 {
     uint16_t members[HF_MEMBERS_MAX];
+    uint64_t said = hf_json_uint(hf_copies_now(ask->input, ask->leader), "said");
     for (unsigned k = 0, count = hf_copy_members(ask->state, ask->i, members); k < count; k++) {
         if (members[k] == ask->i)
-            return hf_json_uint(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_SILENT(k);
+            return said & HF_SAID_SILENT(k) && !(said & HF_SAID_UNTESTED);
     }
     return false;
 }

@@ -59,8 +59,8 @@ bool hf_copies_streaming(const struct hf_status_input *input, uint16_t i)
         return false;
     for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
         bool connected = hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
-        if (members[k] == i &&
-            (said & HF_SAID_SILENT(k) || (said & HF_SAID_IN_FORCE && !connected)))
+        bool silent = said & HF_SAID_SILENT(k) && !(said & HF_SAID_UNTESTED);
+        if (members[k] == i && (silent || (said & HF_SAID_IN_FORCE && !connected)))
             return false;
     }
     return hf_json_bool(hf_copies_now(input, i), "streams");

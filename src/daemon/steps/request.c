@@ -222,7 +222,10 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     const struct hf_instance_spec *spec = &state->spec.instances[action->instance];
     ret->slot = action->instance;
     ret->generation = action->generation;
-    ret->stamp = action->stamp;
+    if (action->step == HF_STEP_COPIES)
+        ret->renews = action->renews;
+    else
+        ret->stamp = action->stamp;
     ret->node = (uint16_t)(hf_core_self(host->core) + 1);
     ret->cluster_tag = hf_state_tag(state);
     ret->mark = state->forced;

@@ -94,6 +94,7 @@ static const char *copy_text(const struct hf_history_record *record)
         [HF_COPY_RECHECK] = "is being checked to confirm that it is still synchronized",
         [HF_COPY_COMPARE] = "is being checked for commits that the primary lacks",
         [HF_COPY_REWIND] = "is being rewound",
+        [HF_COPY_FOLLOWED] = "has caught up with the new primary",
         [HF_COPY_LEAD] = "replicates from the other site",
         [HF_COPY_REJOIN] = "is rejoining the other site",
         [HF_COPY_SURE] = "runs as primary without confirmation from the other site"};

@@ -142,11 +142,30 @@ static unsigned replicas_missing(const struct hf_state *state, uint64_t n,
     return required > ready && required - ready <= voters ? required - ready : 0;
 }
 
+/* How long after `online` the last of the replicas that promotion n left synchronized caught up. */
+static uint64_t late_replica_ms(const struct hf_state *state, uint64_t n,
+                                const struct hf_history_record *online)
+{
+    uint64_t late_ms = 0;
+    while (++n < state->history_count) {
+        const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+        if (record->type != HF_CHANGE_COPY ||
+            hf_group_of(state, record->instance) != hf_group_of(state, online->instance))
+            continue;
+        if (record->phase == HF_COPY_VACATE || record->phase == HF_COPY_GIVE_WAY)
+            break;
+        if (record->phase == HF_COPY_FOLLOWED && record->wall_ms > online->wall_ms)
+            late_ms = record->wall_ms - online->wall_ms;
+    }
+    return late_ms;
+}
+
 /* A new primary commits once its required replicas have caught up, or one is taken offline. */
 static void add_commit_wait(const struct hf_state *state, uint64_t n,
                             const struct hf_history_record *online, struct hf_outage *outage)
 {
     unsigned missing = replicas_missing(state, n, online);
+    uint64_t late_ms = outage->ms ? late_replica_ms(state, n, online) : 0;
     while (missing && ++n < state->history_count) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool replication = record->type == HF_CHANGE_COPY;
@@ -164,6 +183,7 @@ static void add_commit_wait(const struct hf_state *state, uint64_t n,
             outage->blocked_ms = record->wall_ms - online->wall_ms;
     }
     outage->blocked = missing != 0;
+    outage->blocked_ms = late_ms > outage->blocked_ms ? late_ms : outage->blocked_ms;
     outage->ms += outage->blocked_ms;
 }
 

@@ -70,6 +70,27 @@ def test_replicated_frozen_replica(world):
         writers.verify()
 
 
+def test_replicated_stopped_receivers_are_replaced(world):
+    """Both WAL receivers stop for good. The primary's observer outlasts the changes of rule that follow."""
+    orders, lab = _begin(world), world.lab
+
+    def observer():
+        return world.in_node("db1", "pgrep -x hf:engine-copie").out.split()
+    before = observer()
+    with Writers(lab) as writers:
+        receivers = [faults.receiver(lab, node) for node in REPLICAS]
+        with faults.frozen(lab, "db2"), faults.frozen(lab, "db3"):
+            for node, receiver in zip(REPLICAS, receivers):
+                wait_until(lambda node=node, receiver=receiver: faults.receiver(lab, node) != receiver, DEADLINE_S,
+                           f"{node} has another WAL receiver")
+            expect(writers.wait_commits() == "db1", "commits resume on the same primary")
+            orders.wait_healthy()
+        with faults.frozen(lab, "db3"):
+            wait_until(lambda: orders.members()["db3"]["copy"]["stand"] == "out", DEADLINE_S, "db3 leaves the rule")
+        expect(before and observer() == before, "the primary has kept its observer")
+        writers.verify()
+
+
 def test_replicated_switchover_with_a_backlog(world):
     """The replica that is not the target makes progress, but would need minutes for its backlog."""
     orders, lab = _begin(world), world.lab

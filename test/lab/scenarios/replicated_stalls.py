@@ -122,12 +122,22 @@ def test_replicated_stall_deleted_files(world):
 
 
 def test_replicated_stall_unreadable_files(world):
+    _postgresql(world, lambda node: faults.files_unreadable(world.lab, node, DATA))
+
+
+def test_replicated_stall_cannot_fork(world):
+    """As at systemd's TasksMax. Existing sessions would still commit, so they are ended."""
     @contextmanager
     def fault(node):
-        world.in_node(node, f"chmod -R 0444 {DATA}")
+        postmaster = f"$(head -1 {DATA}/postmaster.pid)"
+        world.in_node(node, f"setpriv --reuid postgres --regid postgres --clear-groups prlimit --pid {postmaster} "
+                            f"--nproc=1: && pkill -TERM -P {postmaster} -f 'postgres: .*(idle|INSERT|COMMIT)'")
         yield
-        world.in_node(node, f"chmod -R u=rwX,go= {DATA}")
     _postgresql(world, fault)
+
+
+def test_replicated_stall_mariadb_unreadable_files(world):
+    _mariadb(world, lambda node: faults.files_unreadable(world.lab, node, DATA))
 
 
 def test_replicated_stall_mariadb_port(world):

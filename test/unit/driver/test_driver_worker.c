@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "driver/backlog.h"
+#include "driver/process/renewal.h"
 #include "driver/worker.h"
 
 /* What the test operations do: the request's node says it. */
@@ -26,6 +27,7 @@ enum {
     DO_CRASH,
     DO_EXIT,
     DO_STREAM,
+    DO_RENEW,
     DO_TWICE,
     DO_COUNT_FDS,
     DO_ANSWER_AND_CRASH,
@@ -79,6 +81,12 @@ static void run_test_op(const struct hf_driver_request *request, hf_driver_reply
         _exit(3);
     case DO_STREAM:
         stream(&reply, send, user);
+        return;
+    case DO_RENEW:
+        for (reply.more = true; send(user, &reply) == 0; (void)poll(NULL, 0, 1)) {
+            reply.error += hf_renewal_take();
+            reply.id = request->id;
+        }
         return;
     case DO_TWICE:
         reply.more = true;
@@ -275,6 +283,43 @@ static void cancel_is_final(void **unused)
     run_until(seen, &seen->ends, 1);
     assert_int_equal(seen->count, before + 1);
     assert_int_equal(seen->last.id, 2);
+    finish(seen);
+}
+
+static void renew(struct seen *seen, uint64_t id, uint64_t renews)
+{
+    const struct hf_driver_request request = {
+        .id = id, .renews = renews, .op = HF_OP_MOUNT, .node = DO_RENEW};
+    hf_pool_submit(seen->pool, &request);
+    run_until(seen, &seen->count, seen->count + 1);
+    assert_int_equal(seen->last.id, id);
+}
+
+static void a_renewed_stream_keeps_its_process(void **unused)
+{
+    (void)unused;
+    struct seen *seen = start(1);
+    renew(seen, 1, 0);
+    pid_t pid = seen->last.pid;
+    renew(seen, 2, 1);
+    assert_int_equal(seen->last.pid, pid);
+    assert_int_equal(seen->last.error, 1);
+    hf_pool_cancel(seen->pool, 2);
+    renew(seen, 3, 2);
+    assert_int_not_equal(seen->last.pid, pid);
+    assert_int_equal(seen->last.error, 0);
+    finish(seen);
+}
+
+static void a_blocked_stream_is_replaced(void **unused)
+{
+    (void)unused;
+    struct seen *seen = start(1);
+    renew(seen, 1, 0);
+    pid_t pid = seen->last.pid;
+    assert_int_equal(kill(pid, SIGSTOP), 0);
+    renew(seen, 2, 1);
+    assert_int_not_equal(seen->last.pid, pid);
     finish(seen);
 }
 
@@ -527,6 +572,8 @@ int main(void)
         cmocka_unit_test(crash_is_told),
         cmocka_unit_test(crash_after_the_answer),
         cmocka_unit_test(cancel_is_final),
+        cmocka_unit_test(a_blocked_stream_is_replaced),
+        cmocka_unit_test(a_renewed_stream_keeps_its_process),
         cmocka_unit_test(cancel_and_free_from_a_reply),
         cmocka_unit_test(many_at_once),
         cmocka_unit_test(forks_take_turns),

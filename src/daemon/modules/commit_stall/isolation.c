@@ -1,14 +1,10 @@
 /*
- * isolation.c - keeps an isolated MariaDB primary from acknowledging commits after a KILL.
+ * isolation.c - gives the sentry the daemon's facts about each MariaDB primary on this node.
  *
- * KILL ends the wait for the replicas, and the whole commit group reports success. A member of the
- * cluster records that, and the replicas lose their votes. An isolated node cannot, so its server
- * is suspended with SIGSTOP until its data reaches enough replicas for the commit rule, or a
- * message has made a round trip through a ring with quorum. Otherwise the server is killed without
- * running again.
+ * They are the commit rule, the replication connections, and the evidence for and against this
+ * node's membership (core/replication/suspension.h). The daemon sends no signal itself.
  *
- * Failure mode: holdfastd hangs or exits -> sentry.c takes over. This daemon or the next one then
- * treats the sentry's suspension as its own.
+ * Failure mode: holdfastd hangs or exits -> its facts grow old, which the sentry notices.
  */
 #include "daemon/modules/commit_stall/isolation.h"
 
@@ -18,7 +14,6 @@
 
 #include "base/clock.h"
 #include "core/maintenance.h"
-#include "core/replication/rule.h"
 #include "daemon/module/system.h"
 
 static bool is_primary_here(const struct hf_host *host, uint16_t i)
@@ -30,29 +25,6 @@ static bool is_primary_here(const struct hf_host *host, uint16_t i)
 static bool is_member(const struct hf_host *host)
 {
     return hf_core_condition(host->core) == HF_CORE_MEMBER;
-}
-
-static void ask(struct hf_isolation *isolation)
-{
-    if (is_member(isolation->host))
-        (void)hf_message_send(isolation->host, &hf_commit_stall_module,
-                              json_pack("{s:I}", "question", (json_int_t)isolation->question));
-}
-
-static void resume(struct hf_isolation *isolation, uint16_t i)
-{
-    if (hf_sentry_resume(&isolation->sentry->of[i]))
-        hf_log("%s: the server is resumed",
-               hf_core_state(isolation->host->core)->spec.instances[i].name);
-    isolation->of[i].at_risk = isolation->of[i].undelivered = false;
-}
-
-static void suspend(struct hf_isolation *isolation, uint16_t i)
-{
-    if (hf_host_server_pid(isolation->host, i) && hf_sentry_suspend(&isolation->sentry->of[i]))
-        hf_log_warning("%s: neither the replicas nor the cluster respond; the server is suspended, "
-                       "so that KILL cannot acknowledge waiting commits",
-                       hf_core_state(isolation->host->core)->spec.instances[i].name);
 }
 
 /* Whether a replica could replace the primary. */
@@ -69,81 +41,66 @@ static bool is_supervised(const struct hf_host *host, uint16_t i)
            !hf_in_maintenance(state, i);
 }
 
-/* Returns whether the sentry watches the server. */
-static bool attend(struct hf_isolation *isolation, uint16_t i)
+/* The sentry resumes a server that it no longer watches. A deposed one must never run again. */
+static void attend(struct hf_isolation *isolation, uint16_t i, uint64_t now_ms)
 {
     struct hf_sentry_server *server = &isolation->sentry->of[i];
     const struct hf_host *host = isolation->host;
-    if (server->suspended && !isolation->of[i].at_risk) { /* not suspended by this daemon */
-        isolation->of[i].at_risk = isolation->unanswered = true;
-        isolation->question++;
-    }
     if (!server->watched || !is_member(host))
-        return server->watched;
-    if (!is_supervised(host, i) || !has_voter(hf_core_state(host->core), i))
+        return;
+    if (is_supervised(host, i) && has_voter(hf_core_state(host->core), i)) {
+        if (isolation->of[i].observed || server->suspended)
+            server->attended_ms = now_ms;
+    } else if (!server->suspended || is_primary_here(host, i)) {
         server->watched = false;
-    else if (isolation->of[i].observed)
-        server->attended_ms = hf_monotonic_ms();
-    return server->watched;
+    }
 }
 
 static void review(void *user)
 {
     struct hf_isolation *isolation = user;
-    bool at_risk = false;
-    bool watched = false;
+    uint64_t now_ms = hf_monotonic_ms();
+    bool asks = false, needed = false;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        watched |= attend(isolation, i);
-        if (isolation->of[i].undelivered && !is_member(isolation->host))
-            suspend(isolation, i);
-        at_risk |= isolation->of[i].at_risk;
+        const struct hf_sentry_server *server = &isolation->sentry->of[i];
+        if (!server->watched && !server->suspended)
+            continue;
+        const struct hf_sentry_evidence *evidence = &isolation->sentry->evidence[i];
+        attend(isolation, i, now_ms);
+        needed = true;
+        asks |= server->suspended || evidence->confirmed_ms < isolation->of[i].risk_ms ||
+                evidence->confirmed_ms < evidence->doubted_ms;
     }
-    if (watched)
-        hf_sentry_keep(isolation->sentry, isolation->host, !isolation->has_sentry);
-    isolation->has_sentry |= watched;
-    if (at_risk)
-        ask(isolation);
-    if (at_risk || watched)
-        hf_host_timer(isolation->host, review, isolation, HF_SENTRY_POLL_MS);
+    if (!needed)
+        return;
+    hf_sentry_keep(isolation->sentry, isolation->host, !isolation->has_sentry);
+    isolation->has_sentry = true;
+    if (asks && is_member(isolation->host))
+        (void)hf_message_send(isolation->host, &hf_commit_stall_module,
+                              json_pack("{s:I}", "question", (json_int_t)now_ms));
+    hf_host_timer(isolation->host, review, isolation, HF_SENTRY_POLL_MS);
 }
 
-/* Sets of awaited replicas. */
-struct replicas {
-    uint8_t attached, silent, linked;
-};
-
-static struct replicas read_report(const struct hf_driver_copies *copies, uint8_t awaited)
-{
-    struct replicas replicas = {0};
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
-        uint8_t bit = awaited & (uint8_t)(1U << k);
-        replicas.attached |= copies->said & HF_SAID_ATTACHED(k) ? bit : 0;
-        replicas.silent |= copies->said & HF_SAID_SILENT(k) ? bit : 0;
-        replicas.linked |= copies->links[k].family ? bit : 0;
-    }
-    return replicas;
-}
-
-/* A report can be old, for example after this daemon was hung. */
-static uint8_t delivering_now(const struct hf_driver_copies *copies, uint8_t attached)
-{
-    unsigned delivering = 0;
-    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
-        struct hf_socket link = copies->links[k];
-        if (attached >> k & 1 && hf_socket_refresh(&link) && !link.retransmits)
-            delivering |= 1U << k;
-    }
-    return (uint8_t)delivering;
-}
-
-static void brief_sentry(struct hf_sentry_server *server, const struct hf_driver_copies *copies,
+/* Returns whether an awaited replica is connected. */
+static bool brief_sentry(struct hf_sentry_server *server, const struct hf_driver_copies *copies,
                          struct hf_commit_rule rule)
 {
+    bool linked = false;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         if (copies->links[k].family)
             server->links[k] = copies->links[k];
+        linked |= copies->links[k].family && rule.members >> k & 1;
     }
     server->rule = rule;
+    return linked;
+}
+
+static uint8_t out_of_contact(uint64_t said)
+{
+    unsigned set = 0;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        set |= (unsigned)!(said & HF_SAID_ATTACHED(k)) << k;
+    return (uint8_t)set;
 }
 
 bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
@@ -154,34 +111,20 @@ bool hf_isolation_observe(struct hf_isolation *isolation, uint16_t i,
     const struct hf_state *state = hf_core_state(isolation->host->core);
     if (!is_supervised(isolation->host, i))
         return false;
-    bool replaceable = has_voter(state, i);
     struct hf_commit_rule rule = hf_rule_for_commits(state, i);
-    struct replicas replicas = read_report(copies, rule.members);
-    hf_sentry_identify(server, hf_host_server_pid(isolation->host, i), &state->spec.instances[i]);
-    if (replaceable)
-        brief_sentry(server, copies, rule);
+    hf_sentry_identify(isolation->sentry, i, hf_host_server_pid(isolation->host, i),
+                       &state->spec.instances[i]);
     if (copies->said & (HF_SAID_IN_FORCE | HF_SAID_DEFIED))
         server->recorder = getpid();
-    if (replaceable && (replicas.linked || is_member(isolation->host)))
+    if (has_voter(state, i) && (brief_sentry(server, copies, rule) || is_member(isolation->host)))
         server->watched = one->observed = true;
-    bool delivered = replaceable && hf_rule_is_met(rule, replicas.attached) &&
-                     !(copies->said & HF_SAID_UNDELIVERED);
-    if ((!replaceable && (is_member(isolation->host) || !server->watched)) ||
-        (delivered && server->suspended &&
-         hf_rule_is_met(rule, delivering_now(copies, replicas.attached)))) {
-        resume(isolation, i);
-    } else if (!server->suspended) {
-        one->undelivered = copies->said & HF_SAID_UNDELIVERED;
-        one->at_risk = !delivered && (one->undelivered || copies->held || replicas.silent ||
-                                      copies->said & HF_SAID_DEFIED);
-    }
-    bool asks = one->at_risk && !server->suspended;
-    if (asks) {
-        isolation->question += !isolation->unanswered;
-        isolation->unanswered = true;
-    }
+    isolation->sentry->evidence[i].unheard &= out_of_contact(copies->said);
+    bool at_risk = server->watched && !server->suspended &&
+                   hf_suspension_is_at_risk(rule, copies->said, copies->held);
+    one->said = copies->said;
+    one->risk_ms = at_risk ? hf_monotonic_ms() : 0;
     review(isolation);
-    return asks;
+    return at_risk;
 }
 
 static uint8_t members_on(const struct hf_state *state, uint16_t i, uint64_t nodes)
@@ -196,32 +139,25 @@ static uint8_t members_on(const struct hf_state *state, uint16_t i, uint64_t nod
     return (uint8_t)set;
 }
 
-/* If only the nodes of the replicas are silent, they have probably failed, and reads need not
- * pause. */
 void hf_isolation_pinged(struct hf_isolation *isolation, uint64_t answered)
 {
     const struct hf_state *state = hf_core_state(isolation->host->core);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!isolation->of[i].at_risk)
-            continue;
-        bool nodes_answer = has_voter(state, i) && hf_rule_is_met(hf_rule_for_commits(state, i),
-                                                                  members_on(state, i, answered));
-        if (!answered || (isolation->of[i].undelivered && nodes_answer))
-            suspend(isolation, i);
+        const struct hf_isolated *one = &isolation->of[i];
+        if (one->risk_ms && hf_suspension_doubts(hf_rule_for_commits(state, i), one->said,
+                                                 answered != 0, members_on(state, i, answered)))
+            hf_sentry_doubt(isolation->sentry, i, one->risk_ms,
+                            answered ? 0 : out_of_contact(one->said));
     }
 }
 
 void hf_isolation_message(struct hf_isolation *isolation, unsigned node, const json_t *json)
 {
-    if (node != hf_core_self(isolation->host->core) || !is_member(isolation->host) ||
-        hf_json_uint(json, "question") != isolation->question)
+    if (node != hf_core_self(isolation->host->core) || !is_member(isolation->host))
         return;
-    isolation->unanswered = false;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!isolation->of[i].at_risk || !is_primary_here(isolation->host, i))
-            continue;
-        isolation->sentry->of[i].attended_ms = hf_monotonic_ms();
-        resume(isolation, i);
+        if (isolation->sentry->of[i].watched && is_primary_here(isolation->host, i))
+            hf_sentry_confirm(isolation->sentry, i, hf_json_uint(json, "question"));
     }
 }
 
@@ -232,11 +168,10 @@ void hf_isolation_action(struct hf_isolation *isolation, const struct hf_action 
     if (action->type != HF_ACTION_STEP ||
         (!hf_action_stops_server(action) && action->step != HF_STEP_ENGINE_START))
         return;
-    if (action->step == HF_STEP_ENGINE_STOP && is_member(isolation->host) &&
-        is_primary_here(isolation->host, i))
-        resume(isolation, i);
     isolation->of[i] = (struct hf_isolated){0};
-    memset(&isolation->sentry->of[i], 0, sizeof(isolation->sentry->of[i]));
+    hf_sentry_release(isolation->sentry, i,
+                      action->step == HF_STEP_ENGINE_STOP && is_member(isolation->host) &&
+                          is_primary_here(isolation->host, i));
 }
 
 int hf_isolation_open(struct hf_isolation *isolation, struct hf_host *host)

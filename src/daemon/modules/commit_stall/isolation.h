@@ -1,4 +1,4 @@
-/* isolation.h - suspends a primary whose node may be isolated. Private to commit_stall. */
+/* isolation.h - tells the sentry whether this node may be isolated. Private to commit_stall. */
 #ifndef HF_DAEMON_COMMIT_STALL_ISOLATION_H
 #define HF_DAEMON_COMMIT_STALL_ISOLATION_H
 
@@ -8,12 +8,11 @@
 struct hf_isolation {
     struct hf_host *host;
     struct hf_sentry *sentry;
-    uint64_t question; /* number of the latest round of questions */
-    bool unanswered;
     bool has_sentry; /* of its own, and not of an earlier daemon */
     struct hf_isolated {
-        bool at_risk, undelivered;
-        bool observed; /* this daemon has had a report on the server */
+        uint64_t said;    /* of the latest report */
+        uint64_t risk_ms; /* when that arrived, if it shows a risk; otherwise 0 */
+        bool observed;    /* this daemon has had a report on the server */
     } of[HF_INSTANCES_MAX];
 };
 

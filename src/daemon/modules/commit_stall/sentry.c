@@ -1,12 +1,10 @@
 /*
  * sentry.c - hf:sentry, a process that outlives holdfastd, and the record of suspended servers.
  *
- * While holdfastd is hung, gone or not a member, the sentry suspends a primary that cannot meet its
- * commit rule, because replication connections retransmit, or have closed and were not replaced. It
- * resumes the server if enough of the same connections recover, because a promotion would have
- * closed one of them. Any other decision is left to
- * holdfastd. If the server runs while no driver can notice a killed commit, the sentry records that
- * in the data directory, so that a rejoin retains diverged data.
+ * The sentry reads the state of the replication connections from the kernel, and the other facts
+ * from the record. It sends SIGSTOP and SIGCONT as core/replication/suspension.h decides. If the
+ * server runs while no driver can notice a killed commit, the sentry notes that in the data
+ * directory, so that a rejoin retains diverged data.
  *
  * The sentry exits when it has no server to watch, or when another daemon has replaced it.
  * Failure mode: the file cannot be created -> a later daemon treats a suspended server as hung.
@@ -15,11 +13,13 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/futex.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -27,10 +27,7 @@
 #include "base/file.h"
 #include "config/config.h"
 #include "driver/engines/server/copy_unmanaged.h"
-#include "driver/process/process.h"
 
-#define UNATTENDED_MS 400U
-#define RECONNECT_MS 500U    /* for a holdfastd without quorum to report a new connection */
 #define START_TIME_FIELD 22U /* of /proc/PID/stat */
 #define RESTART_MS 1000U
 
@@ -38,7 +35,7 @@ struct watch {
     struct hf_sentry *sentry;
     uint64_t generation;
     char socket_path[PATH_MAX];
-    struct hf_sentry_polls polls[HF_INSTANCES_MAX];
+    struct hf_suspension of[HF_INSTANCES_MAX];
 };
 
 struct hf_sentry *hf_sentry_open(const struct hf_host *host)
@@ -79,9 +76,11 @@ static uint64_t birth_of(pid_t pid)
     return at ? strtoull(at, NULL, 10) : 0;
 }
 
-void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
+void hf_sentry_identify(struct hf_sentry *sentry, uint16_t i, pid_t pid,
                         const struct hf_instance_spec *spec)
 {
+    struct hf_sentry_server *server = &sentry->of[i];
+    memcpy(sentry->evidence[i].name, spec->name, sizeof(spec->name));
     if (!pid || (pid == server->pid && server->birth))
         return;
     hf_cut(server->user, sizeof(server->user), "%s", hf_config_engine_user(&spec->engine));
@@ -90,21 +89,47 @@ void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
     server->pid = pid;
 }
 
-/* The flag is set again after the signal, in case the other process has just cleared it. */
-bool hf_sentry_suspend(struct hf_sentry_server *server)
+static void wake(struct hf_sentry *sentry)
 {
-    pid_t pid = server->pid;
-    if (pid <= 0 || atomic_exchange(&server->suspended, true))
-        return false;
-    bool sent = kill(pid, SIGSTOP) == 0;
-    server->suspended = sent;
-    return sent;
+    sentry->news++;
+    (void)syscall(SYS_futex, &sentry->news, FUTEX_WAKE, INT_MAX);
 }
 
-bool hf_sentry_resume(struct hf_sentry_server *server)
+void hf_sentry_doubt(struct hf_sentry *sentry, uint16_t i, uint64_t at_ms, uint8_t unheard)
 {
-    pid_t pid = server->pid;
-    return atomic_exchange(&server->suspended, false) && pid > 0 && kill(pid, SIGCONT) == 0;
+    struct hf_sentry_evidence *evidence = &sentry->evidence[i];
+    bool is_new = evidence->doubted_ms <= evidence->confirmed_ms;
+    if (at_ms <= evidence->confirmed_ms)
+        return;
+    evidence->unheard |= unheard;
+    evidence->doubted_ms = at_ms;
+    if (is_new)
+        wake(sentry);
+}
+
+void hf_sentry_confirm(struct hf_sentry *sentry, uint16_t i, uint64_t sent_ms)
+{
+    struct hf_sentry_evidence *evidence = &sentry->evidence[i];
+    evidence->confirmed_ms = sent_ms;
+    if (sent_ms >= evidence->doubted_ms)
+        evidence->unheard = 0;
+    if (sentry->of[i].suspended)
+        wake(sentry);
+}
+
+/* The process ID goes first, so that the sentry cannot resume a server that is half forgotten. */
+void hf_sentry_release(struct hf_sentry *sentry, uint16_t i, bool resume)
+{
+    struct hf_sentry_server *server = &sentry->of[i];
+    if (resume) {
+        server->recorder = 0;
+        server->watched = false;
+        wake(sentry);
+        return;
+    }
+    server->pid = 0;
+    memset(server, 0, sizeof(*server));
+    memset(&sentry->evidence[i], 0, sizeof(sentry->evidence[i]));
 }
 
 static int write_record(void *user, int fd)
@@ -134,67 +159,59 @@ static void check_recorder(struct hf_sentry_server *server)
         (void)atomic_compare_exchange_strong(&server->recorder, &recorder, 0);
 }
 
-/* A pause of the host stops holdfastd too, so it must also have missed enough polls. */
-static bool is_unattended(const struct hf_sentry_server *server, struct hf_sentry_polls *polls,
-                          uint64_t now_ms)
+static struct hf_suspension_facts read_facts(const struct hf_sentry *sentry, uint16_t i)
 {
-    uint64_t attended_ms = server->attended_ms;
-    if (attended_ms != polls->attended_ms && polls->attended_ms)
-        polls->grace = UNATTENDED_MS / HF_SENTRY_POLL_MS;
-    else if (polls->grace)
-        polls->grace--;
-    polls->attended_ms = attended_ms;
-    return !polls->grace && now_ms >= attended_ms + UNATTENDED_MS;
-}
-
-/* Sets of awaited replicas, by the state of their connections. */
-struct links {
-    uint8_t delivering, retransmitting;
-    uint8_t reconnecting; /* closed only just now */
-};
-
-static struct links read_links(struct hf_sentry_server *server, uint8_t awaited, uint64_t now_ms)
-{
-    struct links links = {0};
+    const struct hf_sentry_server *server = &sentry->of[i];
+    const struct hf_sentry_evidence *evidence = &sentry->evidence[i];
+    struct hf_suspension_facts facts = {.suspended = server->suspended,
+                                        .rule = server->rule,
+                                        .attended_ms = server->attended_ms,
+                                        .doubted_ms = evidence->doubted_ms,
+                                        .confirmed_ms = evidence->confirmed_ms,
+                                        .unheard = evidence->unheard};
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         struct hf_socket link = server->links[k];
         uint8_t bit = (uint8_t)(1U << k);
-        if (!(awaited & bit)) {
-            server->closed_ms[k] = 0;
-        } else if (hf_socket_refresh(&link)) {
-            server->closed_ms[k] = 0;
-            *(link.retransmits ? &links.retransmitting : &links.delivering) |= bit;
-        } else {
-            server->closed_ms[k] = server->closed_ms[k] ? server->closed_ms[k] : now_ms;
-            links.reconnecting |= now_ms < server->closed_ms[k] + RECONNECT_MS ? bit : 0;
-        }
+        if (!(facts.rule.members & bit) || !hf_socket_refresh(&link))
+            continue;
+        facts.open |= bit;
+        facts.retransmitting |= link.retransmits ? bit : 0;
+        facts.heard |= link.silent_ms < HF_CONTACT_MS ? bit : 0;
     }
-    return links;
+    return facts;
 }
 
-bool hf_sentry_poll(struct hf_sentry_server *server, struct hf_sentry_polls *polls, uint64_t now_ms)
+/* The record says "suspended" whenever the server may be, in case the sentry is killed here. */
+static void set_suspended(struct hf_sentry_server *server, const char *name, bool suspends)
 {
-    struct hf_commit_rule rule = server->rule;
-    uint8_t retransmitted = polls->retransmitting;
-    polls->retransmitting = 0;
-    if (!server->watched || !server->birth || birth_of(server->pid) != server->birth) {
-        memset(server->closed_ms, 0, sizeof(server->closed_ms));
+    pid_t pid = server->pid;
+    if (pid <= 0 || server->suspended == suspends)
+        return;
+    server->suspended = true;
+    bool sent = kill(pid, suspends ? SIGSTOP : SIGCONT) == 0;
+    server->suspended = sent && suspends;
+    if (sent && suspends)
+        hf_log_warning("%s: neither the replicas nor the cluster respond; the server is suspended, "
+                       "so that KILL cannot acknowledge waiting commits",
+                       name);
+    else if (sent)
+        hf_log("%s: the server is resumed", name);
+}
+
+bool hf_sentry_poll(struct hf_sentry *sentry, uint16_t i, struct hf_suspension *suspension,
+                    uint64_t now_ms)
+{
+    struct hf_sentry_server *server = &sentry->of[i];
+    if ((!server->watched && !server->suspended) || !server->birth ||
+        birth_of(server->pid) != server->birth) {
+        if (suspension->attended_ms || suspension->suspended_ms)
+            *suspension = (struct hf_suspension){0};
         return false;
     }
     check_recorder(server);
-    bool unattended = is_unattended(server, polls, now_ms);
-    struct links links = read_links(server, rule.members, now_ms);
-    if (!unattended)
-        return true;
-    polls->retransmitting = links.retransmitting;
-    bool lost = !hf_rule_is_met(rule, links.delivering | links.reconnecting);
-    bool recovered = retransmitted & links.delivering && hf_rule_is_met(rule, links.delivering);
-    if (lost && hf_sentry_suspend(server))
-        hf_log_warning("neither the replicas nor holdfastd respond; server process %d is "
-                       "suspended, so that KILL cannot acknowledge waiting commits",
-                       (int)server->pid);
-    else if (recovered && hf_sentry_resume(server))
-        hf_log("a replica responds again; server process %d is resumed", (int)server->pid);
+    struct hf_suspension_facts facts = read_facts(sentry, i);
+    set_suspended(server, sentry->evidence[i].name,
+                  hf_suspension_review(suspension, &facts, now_ms) && server->watched);
     return true;
 }
 
@@ -211,11 +228,13 @@ static int run(void *user, int fd)
     struct watch *watch = user;
     (void)fd;
     for (bool needed = true; needed && !is_replaced(watch);) {
+        const struct timespec poll = {.tv_nsec = HF_SENTRY_POLL_MS * 1000000L};
+        uint32_t news = watch->sentry->news;
         needed = false;
         watch->sentry->sentry_ms = hf_monotonic_ms();
         for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-            needed |= hf_sentry_poll(&watch->sentry->of[i], &watch->polls[i], hf_monotonic_ms());
-        hf_process_sleep(hf_monotonic_ms() + HF_SENTRY_POLL_MS);
+            needed |= hf_sentry_poll(watch->sentry, i, &watch->of[i], watch->sentry->sentry_ms);
+        (void)syscall(SYS_futex, &watch->sentry->news, FUTEX_WAIT, news, &poll);
     }
     return 0;
 }
@@ -226,7 +245,9 @@ void hf_sentry_keep(struct hf_sentry *sentry, const struct hf_host *host, bool r
     uint64_t now_ms = hf_monotonic_ms();
     if (!replace && now_ms - polled_ms < RESTART_MS)
         return;
-    struct watch watch = {.sentry = sentry, .generation = ++sentry->generation};
+    static struct watch watch; /* only the child writes to `of` */
+    watch.sentry = sentry;
+    watch.generation = ++sentry->generation;
     const struct hf_child_spec spec = {
         .run = run, .user = &watch, .name = "hf:sentry", .flags = HF_CHILD_DETACH};
     struct hf_child child;

@@ -1,16 +1,14 @@
-/* sentry.h - suspends isolated primaries while holdfastd cannot. Private to commit_stall. */
+/* sentry.h - the process that suspends isolated primaries. Private to commit_stall. */
 #ifndef HF_DAEMON_COMMIT_STALL_SENTRY_H
 #define HF_DAEMON_COMMIT_STALL_SENTRY_H
 
 #include <stdatomic.h>
 
-#include "core/replication/rule.h"
+#include "core/replication/suspension.h"
 #include "daemon/module/module.h"
 
-#define HF_SENTRY_POLL_MS 100U
-
-/* Shared by holdfastd, the sentry and the next holdfastd. Times are monotonic. A different layout
- * needs a different file name. */
+/* Shared by holdfastd, the sentry and the next holdfastd. Times are monotonic. That daemon can be
+ * of another release, so fields may only be appended. */
 struct hf_sentry {
     _Atomic uint64_t generation; /* the sentry of any other generation exits */
     _Atomic uint64_t sentry_ms;  /* its latest poll */
@@ -23,18 +21,17 @@ struct hf_sentry {
         _Atomic uint64_t attended_ms; /* when a member of the cluster last supervised the server */
         struct hf_commit_rule rule;
         struct hf_socket links[HF_MEMBERS_MAX]; /* the latest connection to each replica, if any */
-        uint64_t closed_ms[HF_MEMBERS_MAX]; /* when a sentry first found it closed; 0 = it is not */
-        uint64_t birth;                     /* tells the server from a later process with its ID */
+        uint64_t reserved[HF_MEMBERS_MAX];
+        uint64_t birth; /* tells the server from a later process with its ID */
         char user[sizeof(((struct hf_driver_engine *)0)->user)];
         char data[sizeof(((struct hf_driver_engine *)0)->data)];
     } of[HF_INSTANCES_MAX];
-};
-
-/* What the sentry remembers of its earlier polls of a server. Starts zeroed. */
-struct hf_sentry_polls {
-    uint64_t attended_ms;
-    unsigned grace;         /* polls until holdfastd counts as absent */
-    uint8_t retransmitting; /* set of replicas */
+    _Atomic uint32_t news;      /* a futex; it changes when the sentry should poll at once */
+    struct hf_sentry_evidence { /* as in hf_suspension_facts */
+        _Atomic uint64_t doubted_ms, confirmed_ms;
+        _Atomic uint8_t unheard;
+        char name[sizeof(((struct hf_instance_spec *)0)->name)]; /* for the log */
+    } evidence[HF_INSTANCES_MAX];
 };
 
 /* Maps the records of the previous holdfastd, or empty ones. NULL if memory ran out. */
@@ -44,15 +41,18 @@ void hf_sentry_close(struct hf_sentry *sentry);
 /* Starts the process unless it is running, or in place of the running one. */
 void hf_sentry_keep(struct hf_sentry *sentry, const struct hf_host *host, bool replace);
 
-void hf_sentry_identify(struct hf_sentry_server *server, pid_t pid,
+void hf_sentry_identify(struct hf_sentry *sentry, uint16_t i, pid_t pid,
                         const struct hf_instance_spec *spec);
 
-/* Suspends or resumes the server if necessary. Returns whether it still needs the sentry. */
-bool hf_sentry_poll(struct hf_sentry_server *server, struct hf_sentry_polls *polls,
-                    uint64_t now_ms);
+/* The daemon's evidence that this node is isolated, and that it is not. */
+void hf_sentry_doubt(struct hf_sentry *sentry, uint16_t i, uint64_t at_ms, uint8_t unheard);
+void hf_sentry_confirm(struct hf_sentry *sentry, uint16_t i, uint64_t sent_ms);
 
-/* Both return whether they have changed the server's state. */
-bool hf_sentry_suspend(struct hf_sentry_server *server);
-bool hf_sentry_resume(struct hf_sentry_server *server);
+/* Ends the watch. Without `resume`, a suspended server stays so until it is killed. */
+void hf_sentry_release(struct hf_sentry *sentry, uint16_t i, bool resume);
+
+/* In the sentry: suspends or resumes the server. Returns whether it still needs the sentry. */
+bool hf_sentry_poll(struct hf_sentry *sentry, uint16_t i, struct hf_suspension *suspension,
+                    uint64_t now_ms);
 
 #endif

@@ -120,7 +120,7 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         (void)json_object_set_new(json, "not_replicated", hf_control_text(sample->not_replicated));
 }
 
-/* The start is kept here, because each change of a replica restarts the primary's stream. */
+/* The driver reports the condition, and `status` needs its duration. */
 static void put_unanswered(json_t *json, const json_t *before)
 {
     bool same = hf_json_uint(before, "generation") == hf_json_uint(json, "generation") &&

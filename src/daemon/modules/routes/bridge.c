@@ -9,23 +9,27 @@
 
 #include "core/node_set.h"
 
-#define LINK_DOWN_MS 2500U /* after a ring has formed, a broken link can still count as up */
+#define LINK_DOWN_MS 1500U /* after a ring has formed, a broken link can still count as up */
 #define LINK_UP_MS 5000U   /* after a node was ignored, its link can still count as down */
 #define STRANDED_MS 40000U
 
 void hf_bridge_ring(struct hf_bridge *bridge, uint64_t nodes, bool complete, uint64_t now_ms)
 {
-    bridge->disturbed = !complete && nodes == bridge->ring && hf_count_bits(nodes) > 1;
-    bridge->partial = !complete && (bridge->partial || bridge->disturbed);
+    bool disturbed = !complete && nodes == bridge->ring && hf_count_bits(nodes) > 1;
+    if (!disturbed || !bridge->disturbed_ms)
+        bridge->disturbed_ms = disturbed ? now_ms : 0;
+    bridge->partial = !complete && (bridge->partial || disturbed);
     if (nodes != bridge->ring)
         bridge->formed_ms = now_ms;
     bridge->ring = nodes;
 }
 
-uint64_t hf_bridge_review(struct hf_bridge *bridge, uint64_t reached, uint64_t hold_ms,
-                          uint64_t now_ms)
+/* An older reading can show a broken link as up, or the link to the disturbing node as down. */
+uint64_t hf_bridge_review(struct hf_bridge *bridge, uint64_t reached, uint64_t read_ms,
+                          uint64_t hold_ms, uint64_t now_ms)
 {
-    bool reacts = bridge->disturbed && now_ms >= bridge->formed_ms + LINK_DOWN_MS;
+    bool reacts = bridge->disturbed_ms && read_ms >= bridge->disturbed_ms &&
+                  read_ms >= bridge->formed_ms + LINK_DOWN_MS;
     uint64_t ignored = 0;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         if (bridge->ring & hf_bit(n)) {
@@ -36,7 +40,7 @@ uint64_t hf_bridge_review(struct hf_bridge *bridge, uint64_t reached, uint64_t h
         }
         ignored |= now_ms < bridge->ignored[n].until_ms ? hf_bit(n) : 0;
     }
-    bridge->disturbed &= !reacts;
+    bridge->disturbed_ms = reacts ? 0 : bridge->disturbed_ms;
     return ignored;
 }
 
@@ -56,5 +60,13 @@ void hf_bridge_extend(struct hf_bridge *bridge, uint64_t objections, uint64_t st
         bool due = stranded & hf_bit(n) && now_ms >= bridge->ignored[n].since_ms + STRANDED_MS;
         if (objections & hf_bit(n) && now_ms < bridge->ignored[n].until_ms && !due)
             bridge->ignored[n].until_ms = now_ms + hold_ms;
+    }
+}
+
+void hf_bridge_release(struct hf_bridge *bridge, uint64_t nodes, uint64_t now_ms)
+{
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        if (nodes & hf_bit(n) && now_ms < bridge->ignored[n].until_ms)
+            bridge->ignored[n].until_ms = now_ms;
     }
 }

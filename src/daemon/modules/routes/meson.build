@@ -1,5 +1,6 @@
 module_sources += files(
   'bridge.c',
+  'partial.c',
   'routes.c',
   'stranded.c',
 )

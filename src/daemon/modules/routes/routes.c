@@ -6,12 +6,7 @@
  * survive a restart of the daemon. An error is logged and retried at the next change. It is
  * harmless while both interfaces are up.
  *
- * The same routes contain a partial partition. Corosync never settles while an excluded node
- * reaches only some of the members, and they eventually lose quorum too. Those members therefore
- * discard their Corosync packets to it (bridge.h). If no ring has quorum for long enough, a node
- * that sees the same ring without quorum again and again discards all its packets for a while. If
- * the excluded node has a primary that no member can replace, the nodes that cannot reach it do
- * the same, so that it joins in their place. Each case looks like an ordinary partition.
+ * The same routes discard Corosync's packets in a partial partition, as partial.h decides.
  */
 #include "daemon/modules/routes/routes.h"
 
@@ -20,37 +15,20 @@
 #include "base/json.h"
 #include "base/warning_code.h"
 #include "core/node_set.h"
+#include "daemon/module/system.h"
 #include "daemon/modules/corosync/corosync.h"
-#include "daemon/modules/routes/bridge.h"
-#include "daemon/modules/routes/stranded.h"
+#include "daemon/modules/routes/partial.h"
 #include "driver/network/dead_end.h"
 #include "group/corosync_conf.h"
-
-#define FAILED_JOINS 2U
-#define MUTE_FIRST_MS 5000U
-#define MUTE_MAX_MS 40000U
-#define JOIN_SLACK_MS 5000U
-#define REPORTS_MS 4000U  /* several reports, without the time to form a ring */
-#define EVIDENCE_MS 8000U /* a failed join and the reports about it arrive within this time */
 
 struct routes {
     struct hf_host *host;
     char private_address[HF_ADDRESS_MAX], public_address[HF_ADDRESS_MAX];
     bool made; /* since the last network change */
     bool muted;
-    bool stuck; /* Corosync has stopped answering since it last formed a ring */
-    struct hf_bridge bridge;
-    uint64_t ignored;            /* nodes that have a rule */
-    uint64_t hold_ms;            /* how long a rule outlasts the last objection */
-    uint64_t reached, unreached; /* nodes, when the links were last known */
-    struct hf_event_quorum last; /* of the current ring */
-    uint64_t ring_ms;            /* when that ring formed */
-    unsigned failed_joins;
-    unsigned mute_ms;      /* of the last pause; 0 after a ring with all nodes */
-    uint64_t disturbed_ms; /* when the ring last formed again with the same nodes; 0 = it has not */
-    struct {
-        uint64_t reached, objections, at_ms;
-    } reports[HF_NODES_MAX];
+    uint64_t ignored;   /* nodes that have a rule */
+    uint64_t known, up; /* the latest reading of the links */
+    struct hf_partial partial;
 };
 
 static void set_muted(struct routes *routes, bool muted)
@@ -66,21 +44,19 @@ static void set_muted(struct routes *routes, bool muted)
     routes->muted = muted;
 }
 
-static void unmute(void *routes)
+static void explain_pause(const struct routes *routes, uint64_t pause_ms)
 {
-    set_muted(routes, false);
-}
-
-static void mute(struct routes *routes)
-{
-    if (routes->mute_ms < MUTE_MAX_MS)
-        routes->mute_ms = routes->mute_ms ? 2 * routes->mute_ms : MUTE_FIRST_MS;
-    hf_log_warning("this node cannot reach all members, and its attempts to join disturb them; it "
-                   "will try again in %u s; check the network between each pair of nodes",
-                   routes->mute_ms / 1000);
-    routes->failed_joins = 0;
-    set_muted(routes, true);
-    hf_host_timer(routes->host, unmute, routes, routes->mute_ms);
+    uint8_t node = routes->partial.admitted;
+    unsigned seconds = (unsigned)((pause_ms + 500) / 1000);
+    if (node == HF_NODE_NONE)
+        hf_log_warning("this node cannot reach all members, and its attempts to join disturb them; "
+                       "it will try again in %u s; check the network between each pair of nodes",
+                       seconds);
+    else
+        hf_log_warning("this node cannot reach %s, which has a primary that no member can replace; "
+                       "it leaves the cluster for %u s so that the other node can join; check the "
+                       "network between the two nodes",
+                       hf_core_state(routes->host->core)->spec.nodes[node].name, seconds);
 }
 
 static void ignore_peer(const char *own, const char *peer)
@@ -117,114 +93,70 @@ static void set_ignored(struct routes *routes, uint64_t nodes)
     routes->ignored = nodes;
 }
 
-static void review_ignored(struct routes *routes)
-{
-    uint64_t nodes = hf_bridge_review(&routes->bridge, routes->reached, routes->hold_ms,
-                                      hf_host_now_ms(routes->host));
-    if (nodes != routes->ignored)
-        set_ignored(routes, nodes);
-}
-
-/* The pause outlasts the longest one of the other node. */
-static void admit(struct routes *routes, uint8_t node)
-{
-    unsigned pause_ms = MUTE_MAX_MS + JOIN_SLACK_MS;
-    hf_log_warning("this node cannot reach %s, which has a primary that no member can replace; it "
-                   "leaves the cluster for %u s so that the other node can join; check the network "
-                   "between the two nodes",
-                   hf_core_state(routes->host->core)->spec.nodes[node].name, pause_ms / 1000);
-    routes->disturbed_ms = 0;
-    set_muted(routes, true);
-    hf_host_timer(routes->host, unmute, routes, pause_ms);
-}
-
-/* A node that is down must not cost the others their quorum, so there are two signs that it is up:
- * its attempts to join disturb the ring, and other nodes report that they reach it. */
-static void review_stranded(struct routes *routes)
+/* Returns whether to send *report. The group calls back only if a reading differs from the last. */
+static bool review(struct routes *routes, struct hf_partial_report *report)
 {
     struct hf_host *host = routes->host;
-    const struct hf_state *state = hf_core_state(host->core);
+    struct hf_partial *partial = &routes->partial;
     uint64_t now_ms = hf_host_now_ms(host);
-    struct hf_partition partition = {.self = hf_core_self(host->core),
-                                     .ring = routes->last.nodes,
-                                     .unreached = routes->unreached};
-    if (routes->muted || hf_core_condition(host->core) != HF_CORE_MEMBER)
-        return;
-    uint64_t reached = routes->reached | routes->ignored;
-    uint64_t objections = hf_bridge_objections(&routes->bridge, routes->unreached, now_ms);
-    if (objections || routes->ignored || reached & hf_stranded_nodes(state, partition.ring))
-        (void)hf_message_send(host, &hf_routes_module,
-                              json_pack("{s:I, s:I}", "reached", (json_int_t)reached, "objections",
-                                        (json_int_t)objections));
-    if (!routes->disturbed_ms || now_ms > routes->disturbed_ms + EVIDENCE_MS)
-        return;
-    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        if (now_ms <= routes->reports[n].at_ms + EVIDENCE_MS)
-            partition.reached[n] = routes->reports[n].reached;
-    }
-    uint8_t node = hf_stranded_by_self(state, &partition);
-    if (node != HF_NODE_NONE)
-        admit(routes, node);
+    uint64_t read_ms = routes->known ? hf_group_links_read_ms(hf_host_group(host)) : 0;
+    bool member = hf_core_condition(host->core) == HF_CORE_MEMBER;
+    if (read_ms > partial->read_ms)
+        hf_partial_links(partial, routes->known, routes->up, read_ms);
+    bool sends = hf_partial_review(partial, hf_core_state(host->core),
+                                   member ? hf_core_self(host->core) : (uint8_t)HF_NODE_NONE,
+                                   now_ms, report);
+    if (partial->ignored != routes->ignored)
+        set_ignored(routes, partial->ignored);
+    if (partial->muted_ms && !routes->muted)
+        explain_pause(routes, partial->muted_ms - now_ms);
+    if (routes->muted != (partial->muted_ms != 0))
+        set_muted(routes, partial->muted_ms != 0);
+    return sends;
+}
+
+static void review_and_report(struct routes *routes)
+{
+    struct hf_partial_report report;
+    if (review(routes, &report))
+        (void)hf_message_send(routes->host, &hf_routes_module,
+                              json_pack("{s:I, s:I}", "reached", (json_int_t)report.reached,
+                                        "objections", (json_int_t)report.objections));
 }
 
 static void on_message(struct hf_host *host, unsigned node, json_t *json)
 {
     struct routes *routes = HF_STATE(host, routes);
+    const struct hf_partial_report report = {
+        .reached = (uint64_t)json_integer_value(json_object_get(json, "reached")),
+        .objections = hf_json_uint(json, "objections")};
     if (node >= HF_NODES_MAX)
         return;
-    routes->reports[node].reached = (uint64_t)json_integer_value(json_object_get(json, "reached"));
-    routes->reports[node].objections = hf_json_uint(json, "objections");
-    routes->reports[node].at_ms = hf_host_now_ms(host);
-    if (routes->last.quorate)
-        hf_bridge_extend(&routes->bridge, routes->reports[node].objections,
-                         hf_stranded_nodes(hf_core_state(host->core), routes->last.nodes),
-                         routes->hold_ms, hf_host_now_ms(host));
+    hf_partial_told(&routes->partial, hf_core_state(host->core), (uint8_t)node, report,
+                    hf_host_now_ms(host));
+    (void)review(routes, &(struct hf_partial_report){0});
 }
 
 static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
 {
     struct routes *routes = HF_STATE(host, routes);
-    uint64_t now_ms = hf_host_now_ms(host);
-    uint64_t absent = hf_state_voters(hf_core_state(host->core)) & ~quorum->nodes;
     uint32_t token_ms = 0, consensus_ms = 0;
     hf_timings_usable(host, &token_ms, &consensus_ms);
-    routes->hold_ms = REPORTS_MS + hf_corosync_detect_ms(token_ms, consensus_ms);
-    if (!absent)
-        routes->mute_ms = 0;
-    if (quorum->quorate || routes->muted || quorum->nodes != routes->last.nodes ||
-        now_ms > routes->ring_ms + 4 * ((uint64_t)token_ms + consensus_ms) + JOIN_SLACK_MS)
-        routes->failed_joins = 0;
-    else if (quorum->ring.seq != routes->last.ring.seq)
-        routes->failed_joins++;
-    if (quorum->nodes != routes->last.nodes)
-        routes->disturbed_ms = 0;
-    else if (quorum->ring.seq != routes->last.ring.seq)
-        routes->disturbed_ms = now_ms;
-    if (quorum->quorate && (quorum->ring.seq != routes->last.ring.seq || !routes->last.quorate))
-        hf_bridge_ring(&routes->bridge, quorum->nodes, !absent, now_ms);
-    routes->last = *quorum;
-    routes->stuck = false;
-    routes->ring_ms = now_ms;
-    review_ignored(routes);
-    if (routes->failed_joins >= FAILED_JOINS && routes->unreached && hf_count_bits(absent) >= 2)
-        mute(routes);
+    hf_partial_ring(&routes->partial, hf_core_state(host->core), quorum,
+                    hf_corosync_detect_ms(token_ms, consensus_ms), hf_host_now_ms(host));
+    (void)review(routes, &(struct hf_partial_report){0});
 }
 
 static void on_links(struct hf_host *host, const struct hf_group_links *links, const char *why)
 {
     struct routes *routes = HF_STATE(host, routes);
-    uint64_t known = links->known[0] | links->known[1];
-    bool was_stuck = routes->stuck;
     (void)why;
-    routes->stuck = !known;
-    if (!known)
-        return;
-    routes->reached = known & (links->up[0] | links->up[1]);
-    routes->unreached = known & ~routes->reached;
-    /* An attempt to join can also keep Corosync from forming any ring. */
-    if (was_stuck && routes->last.quorate && routes->reached & ~routes->last.nodes)
-        hf_bridge_ring(&routes->bridge, routes->last.nodes, false, hf_host_now_ms(host));
-    review_stranded(routes);
+    routes->known = links->known[0] | links->known[1];
+    routes->up = links->up[0] | links->up[1];
+    if (routes->known)
+        review_and_report(routes);
+    else
+        hf_partial_links(&routes->partial, 0, 0, 0);
 }
 
 static void name_broken_link(const struct routes *routes, json_t *warning)
@@ -234,10 +166,11 @@ static void name_broken_link(const struct routes *routes, json_t *warning)
     const char *objector = NULL;
     bool reached = false;
     for (unsigned n = 0; n < HF_NODES_MAX && absent != HF_NODE_NONE; n++) {
-        if (hf_host_now_ms(routes->host) > routes->reports[n].at_ms + REPORTS_MS)
+        if (hf_host_now_ms(routes->host) > routes->partial.reported_ms[n] + HF_PARTIAL_REPORTS_MS)
             continue;
-        reached |= routes->reports[n].reached >> absent & 1;
-        objector = routes->reports[n].objections >> absent & 1 ? spec->nodes[n].name : objector;
+        reached |= routes->partial.reports[n].reached >> absent & 1;
+        objector =
+            routes->partial.reports[n].objections >> absent & 1 ? spec->nodes[n].name : objector;
     }
     if (reached && objector)
         (void)json_object_set_new(
@@ -258,7 +191,7 @@ static void on_warn(struct hf_host *host, json_t *warnings)
 
 static void on_close(struct hf_host *host)
 {
-    unmute(HF_STATE(host, routes));
+    set_muted(HF_STATE(host, routes), false);
     set_ignored(HF_STATE(host, routes), 0);
 }
 
@@ -280,8 +213,7 @@ static void on_tick(struct hf_host *host)
 {
     struct routes *routes = HF_STATE(host, routes);
     const struct hf_node_spec *self = &hf_core_state(host->core)->spec.nodes[host->node.id - 1];
-    review_ignored(routes);
-    review_stranded(routes);
+    review_and_report(routes);
     if (routes->made && strcmp(routes->private_address, self->private_address) == 0 &&
         strcmp(routes->public_address, self->public_address) == 0)
         return;

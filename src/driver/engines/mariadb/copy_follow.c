@@ -493,7 +493,9 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     struct hf_replica replica;
     bool streamed = copies->streams, lost = false;
     copies->streams = copies->source_serves = false;
-    if (!f->dialect->look(&f->own, f->request, &replica, &lost))
+    bool answered = f->dialect->look(&f->own, f->request, &replica, &lost);
+    hf_observer_note_poll(answered, now_ms);
+    if (!answered)
         return say(f, 0, f->own.text);
     note_loss(f, lost, now_ms);
     note_skips(f, &replica, streamed, now_ms);

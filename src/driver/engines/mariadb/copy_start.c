@@ -20,6 +20,7 @@
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
+#include "driver/engines/mariadb/replication/observer.h"
 #include "driver/engines/mariadb/upgrade.h"
 #include "driver/engines/server/copy_member.h"
 #include "driver/engines/server/copy_previous.h"
@@ -266,6 +267,9 @@ static bool prepare(struct hf_mariadb_start *start)
     enum hf_copy_found found = look(request);
     bool has_data = found != HF_FOUND_NOTHING && found != HF_FOUND_HALF;
     bool is_copy = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
+    /* The gate would retain data that merely cannot be read for now. */
+    if (member && has_data && hf_mariadb_directory_is_closed(&request->engine))
+        return hf_start_fail(start, 0, "the server has no access to its data directory");
     if (has_data && request->copy.data != HF_DATA_DISCARD &&
         hf_unmanaged_record(request, hf_mariadb_unmanaged_cause(request), &start->error) < 0)
         return false;

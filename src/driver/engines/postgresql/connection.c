@@ -32,6 +32,7 @@ void hf_connection_close(struct hf_connection *connection)
     PQfinish(connection->pg);
     connection->pg = NULL;
     connection->state = HF_CONNECTION_CLOSED;
+    connection->prepared = (struct hf_prepared){0};
 }
 
 /* libpq gives the SQLSTATE of a refused connection only inside its verbose message, as in
@@ -191,12 +192,21 @@ static enum hf_answer take_results(struct hf_connection *connection)
     return HF_ANSWER_ERROR;
 }
 
+static bool send_query(struct hf_connection *connection, const char *statement)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP buffer;
+    hf_strbuf_init(&buffer);
+    if (connection->polls)
+        statement = hf_prepared_text(&connection->prepared, statement, &buffer);
+    return PQsendQuery(connection->pg, statement);
+}
+
 enum hf_answer hf_connection_ask(struct hf_connection *connection, const char *statement,
                                  uint64_t until_ms)
 {
     HF_ASSERT(connection->state >= HF_CONNECTION_IDLE);
     if (connection->state == HF_CONNECTION_IDLE) {
-        if (!PQsendQuery(connection->pg, statement))
+        if (!send_query(connection, statement))
             return fail(connection);
         connection->state = HF_CONNECTION_ASKING;
     }
@@ -204,8 +214,11 @@ enum hf_answer hf_connection_ask(struct hf_connection *connection, const char *s
         int unsent = PQflush(connection->pg);
         if (unsent < 0)
             return fail(connection);
-        if (!PQisBusy(connection->pg))
-            return take_results(connection);
+        if (!PQisBusy(connection->pg)) {
+            enum hf_answer answer = take_results(connection);
+            connection->prepared.failed |= answer == HF_ANSWER_ERROR && connection->pg;
+            return answer;
+        }
         if (!hf_file_wait(PQsocket(connection->pg), unsent ? POLLIN | POLLOUT : POLLIN, until_ms))
             return HF_ANSWER_NOT_YET;
         if (!PQconsumeInput(connection->pg))

@@ -19,6 +19,7 @@
 #include <libpq-fe.h>
 
 #include "base/strbuf.h"
+#include "driver/engines/postgresql/replication/prepared.h"
 #include "driver/engines/server/answer.h"
 
 /* Startup options take precedence over ALTER ROLE and ALTER DATABASE. */
@@ -43,6 +44,8 @@ struct hf_connection {
     bool reserved;        /* if max_connections is reached, use a WAL sender, which also runs SQL */
     bool unauthenticated; /* the last error came from a rule in pg_hba.conf */
     bool as_sender;
+    bool polls; /* set once it is open: it repeats Holdfast's own queries */
+    struct hf_prepared prepared;
     char sqlstate[6];       /* of the last error, "" = it did not come from the server */
     char text[200];         /* of the last error, one line */
     char value[384];        /* first value of the last answer, "" = none */

@@ -200,7 +200,7 @@ bool hf_postgresql_starts_unprotected(int version)
 }
 
 /* A new copy of a failover slot is usable only when the original has passed a later snapshot, and
- * PostgreSQL logs one every 15 s at most. Each change of a replica restarts the primary's stream.
+ * PostgreSQL logs one every 15 s at most. Each new commit rule starts another audit.
  */
 static void audit_primary_slots(const struct hf_driver_request *request, struct hf_connection *own,
                                 struct hf_audit *audit, struct hf_driver_copies *copies)

@@ -82,6 +82,7 @@ static bool connect_to(struct follow *f)
         f->system = control.system;
     if (!hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS))
         return false;
+    f->main.polls = true;
     hf_postgresql_unmark_rewind(f->request); /* if the daemon was restarted during the start */
     hf_postgresql_limits_tell(&f->main, f->raised, sizeof(f->raised));
     hf_site_date_data(f->request, &f->main, &f->reply.copies);

@@ -21,6 +21,7 @@ struct follow {
     struct hf_catch_up catch_up;
     struct hf_apply_timer timer;
     uint64_t replays_ms;      /* replay last advanced, or had a reason not to */
+    uint64_t receiver_ms;     /* the WAL receiver was last seen to run */
     uint64_t saved, relinked; /* positions at which those two steps last ran */
     uint64_t settings_ms;     /* next check for settings that override ours */
     uint64_t facts[FACTS];

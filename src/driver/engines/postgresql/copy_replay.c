@@ -79,6 +79,7 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
 {
     uint64_t facts[FACTS] = {0}, received = hf_postgresql_received(request);
     struct hf_hang_check hang = {0};
+    bool stopped = false;
     for (unsigned polls = 0, stalled = 0; stalled < STALLED_POLLS; polls++) {
         uint64_t before = facts[REPLAYED];
         if (hf_monotonic_ms() >= until_ms || !hf_postgresql_own_ask(own, question, until_ms) ||
@@ -89,9 +90,13 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
         if (facts[REPLAYED] >= facts[RECEIVED] ||
             (facts[WAIT] == HF_WAIT_WAL && next_is_partial(own, facts, until_ms)))
             return true;
-        stalled = facts[REPLAYED] == before ? stalled + (facts[WAIT] == HF_WAIT_WAL) : 0;
+        /* A stopped process still shows its last wait, which is no sign of damage. */
+        if (polls && polls % POLLS_PER_PAUSE_CHECK == 0)
+            stopped = hf_postgresql_recovery_is_stopped(request->instance);
+        bool awaits_wal = facts[WAIT] == HF_WAIT_WAL && !stopped;
+        stalled = facts[REPLAYED] == before && !stopped ? stalled + awaits_wal : 0;
         /* A wait for WAL must run its course, so that damage is recorded. */
-        if (facts[WAIT] != HF_WAIT_WAL && hf_postgresql_recovery_hangs(request->instance, &hang)) {
+        if (!awaits_wal && hf_postgresql_recovery_hangs(request->instance, &hang)) {
             hf_postgresql_note_received(request, hf_postgresql_timelines(&request->engine).written,
                                         facts[RECEIVED]);
             (void)snprintf(own->text, sizeof(own->text), HF_HANG_TEXT);

@@ -133,6 +133,7 @@ void hf_postgresql_sync(const struct hf_driver_request *request, struct hf_conne
     if (!sync->until_ms || !sync->primary.pg)
         sync->until_ms = now_ms + ANSWER_MS;
     enum hf_answer answer = connect_to(request, sync, now_ms + STEP_MS);
+    sync->primary.polls = true;
     if (answer == HF_ANSWER_YES)
         answer =
             hf_postgresql_ask_json(&sync->primary, question(sync).text, now_ms + STEP_MS, &result);

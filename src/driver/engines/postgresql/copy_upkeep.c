@@ -116,6 +116,19 @@ static void update_tls(struct follow *f)
     }
 }
 
+/* Such a receiver never notices its timeout, and keeps the next one from starting. */
+static void end_stopped_receiver(struct follow *f, uint64_t now_ms)
+{
+    pid_t receiver = (pid_t)f->facts[RECEIVER];
+    if (!f->receiver_ms || !receiver || !hf_server_is_stopped(receiver))
+        f->receiver_ms = now_ms;
+    if (now_ms < f->receiver_ms + STALLED_MS)
+        return;
+    f->receiver_ms = now_ms;
+    if (hf_postgresql_terminate(f->request->instance, receiver))
+        hf_cut(f->reply.text, sizeof(f->reply.text), "ended a WAL receiver that had been stopped");
+}
+
 void hf_follow_maintain(struct follow *f, uint64_t now_ms)
 {
     update_tls(f);
@@ -123,6 +136,11 @@ void hf_follow_maintain(struct follow *f, uint64_t now_ms)
         tend(f);
     if (f->main.pg)
         maintain_access(f, now_ms);
+    end_stopped_receiver(f, now_ms);
+    if (!f->reply.text[0] && hf_postgresql_has_file(&f->request->engine, HF_WAL_DAMAGED_FILE))
+        hf_cut(f->reply.text, sizeof(f->reply.text),
+               "a failed promotion left " HF_WAL_DAMAGED_FILE ", which prevents the next; delete "
+               "that file from the data directory once the replica has caught up");
     hf_postgresql_check_login(f->request, &f->login, now_ms);
     if (f->login.lock_out[0])
         hf_cut(f->reply.text, sizeof(f->reply.text), "%s", f->login.lock_out);

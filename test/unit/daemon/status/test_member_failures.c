@@ -315,6 +315,18 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_int_equal(hf_json_int(last(), "outage_ms"), recorded_ms);
 }
 
+static void the_outage_includes_a_slow_first_confirmation(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    promote_member(DB2, HF_REASON_PROMOTED, 1U << slot(DB3));
+    input.wall_ms += 7000;
+    decide(DB3, HF_COPY_FOLLOWED, HF_REASON_COPY_SAFE, 0);
+    assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 7300);
+}
+
 static void the_outage_includes_the_repair_of_a_diverged_replica(void **unused)
 {
     (void)unused;
@@ -495,6 +507,7 @@ int main(void)
         TEST(a_pending_restart_delays_backup_warnings),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
+        TEST(the_outage_includes_a_slow_first_confirmation),
         TEST(the_outage_includes_the_repair_of_a_diverged_replica),
         TEST(an_open_incident_hides_no_promotion),
         TEST(the_end_of_a_failover_names_a_later_outage),

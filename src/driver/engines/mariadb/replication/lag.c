@@ -8,9 +8,33 @@
 #include "driver/engines/mariadb/replication/primary.h"
 #include "driver/engines/server/replication/observer.h"
 
-#define UNHEARD_MS 1500U /* three heartbeats */
-#define NEAR_MS 1000U
+#define UNHEARD_MS (3 * HF_SILENT_MS) /* three heartbeats */
+#define NEAR_MS (2 * HF_SILENT_MS)
 #define HEARTBEAT_BYTES 1024U /* the host of a frozen replica still accepts heartbeats */
+
+/* A silent replica stays silent. Any other gets its full time again, because it signals its
+ * progress to one session (copy_gate.h), and first has to find the new one. */
+void hf_lead_resume(struct lead *lead, const struct lead *before)
+{
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
+        struct replica *one = &lead->of[k];
+        if (before)
+            *one = before->of[k];
+        one->confirms = one->confirmed = false;
+        one->complete_ms = 0;
+        if (before && one->silent && is_admitted(before, k) == is_admitted(lead, k))
+            continue;
+        one->judged_ms = lead->began_ms;
+        one->entered_ms = 0;
+    }
+    if (!before)
+        return;
+    lead->moved_ms = before->moved_ms;
+    lead->acked = before->acked;
+    lead->looked = before->looked; /* that query would wait behind the commits */
+    lead->filters = before->filters;
+    lead->distrust_ms = before->distrust_ms;
+}
 
 /* A replica acknowledges only whole transactions. TCP shows progress even within one event. */
 void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
@@ -20,11 +44,11 @@ void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
     if (!port)
         return;
     hf_observer_note_port(k, port);
-    uint64_t bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[PORT], port);
+    uint64_t bytes = hf_socket_find((uint16_t)lead->facts[PORT], NULL, port).acked_bytes;
     if (!bytes && lead->facts[RESERVED_PORT])
-        bytes = hf_copy_delivered_bytes((uint16_t)lead->facts[RESERVED_PORT], port);
+        bytes = hf_socket_find((uint16_t)lead->facts[RESERVED_PORT], NULL, port).acked_bytes;
     /* An older reading may be from before the wait. */
-    if (now_ms < one->measured_ms + SILENT_MS && one->delivered &&
+    if (now_ms < one->measured_ms + HF_SILENT_MS && one->delivered &&
         bytes > one->delivered + HEARTBEAT_BYTES)
         one->delivered_ms = now_ms;
     one->heard_ms = bytes != one->delivered ? now_ms : one->heard_ms;
@@ -36,33 +60,35 @@ void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
 static bool has_dropped_out(struct lead *lead, unsigned k, uint64_t now_ms)
 {
     struct replica *one = &lead->of[k];
-    if (lead->senders.of[k].syncs && now_ms >= one->measured_ms + SILENT_MS)
+    if (lead->senders.of[k].syncs && now_ms >= one->measured_ms + HF_SILENT_MS)
         hf_lead_measure_delivery(lead, k, now_ms);
-    return now_ms >= lead->began_ms + UNHEARD_MS && now_ms >= one->heard_ms + UNHEARD_MS;
+    return now_ms >= one->judged_ms + UNHEARD_MS && now_ms >= one->heard_ms + UNHEARD_MS;
 }
 
 /* Returns HF_SAID_SILENT, HF_SAID_LAGS or 0 for an awaited replica. */
 static uint64_t judge_wait(struct lead *lead, unsigned k, uint64_t now_ms)
 {
     struct replica *one = &lead->of[k];
-    uint64_t waited_ms = now_ms - lead->moved_ms;
+    uint64_t waits_ms = lead->moved_ms > one->judged_ms ? lead->moved_ms : one->judged_ms;
+    uint64_t waited_ms = now_ms - waits_ms;
     if (!is_admitted(lead, k))
-        return one->streams || now_ms < lead->began_ms + SILENT_MS ? 0 : HF_SAID_SILENT(k);
+        return one->streams || now_ms < one->judged_ms + HF_SILENT_MS ? 0 : HF_SAID_SILENT(k);
     if (lead->gated && one->streams && !lead->senders.of[k].syncs && !one->entered_ms)
         one->entered_ms = now_ms + ENTER_MS;
     if (!lead->senders.of[k].syncs && now_ms < one->entered_ms)
         one->delivered_ms = one->heard_ms = now_ms;
     if (waited_ms && one->streams)
         hf_lead_measure_delivery(lead, k, now_ms);
-    uint64_t since_ms = one->delivered_ms > lead->moved_ms ? one->delivered_ms : lead->moved_ms;
-    bool silent = now_ms >= since_ms + SILENT_MS;
+    uint64_t since_ms = one->delivered_ms > waits_ms ? one->delivered_ms : waits_ms;
+    bool silent = now_ms >= since_ms + HF_SILENT_MS;
     lead->reply.copies.held |= (uint8_t)(hf_copy_is_held(since_ms, now_ms) << k);
     if (hf_copy_slowness_note(&one->slowness, waited_ms && !silent, now_ms))
         hf_cut(lead->reply.text, sizeof(lead->reply.text), HF_COPY_SLOW_TEXT,
                lead->copy->members[k]);
     if (silent || (lead->copy->slack && has_dropped_out(lead, k, now_ms)))
         return HF_SAID_SILENT(k);
-    return waited_ms >= SILENT_MS && now_ms >= one->complete_ms + SILENT_MS ? HF_SAID_LAGS(k) : 0;
+    return waited_ms >= HF_SILENT_MS && now_ms >= one->complete_ms + HF_SILENT_MS ? HF_SAID_LAGS(k)
+                                                                                  : 0;
 }
 
 /* Whether it fetches a backlog, and does not acknowledge although it may (copy_catchup.c). */
@@ -81,11 +107,12 @@ uint64_t hf_lead_judge_replica(struct lead *lead, unsigned k, uint64_t now_ms)
     if (sender->level && lead->moved_ms == now_ms)
         one->sender = sender->level;
     uint64_t late = is_awaited(lead, k) ? judge_wait(lead, k, now_ms) : 0;
+    one->silent = late == HF_SAID_SILENT(k);
     /* A replica that is level also begins each connection in that mode, for a moment. */
     bool fetches = catches_up(lead, k);
     if (!fetches || !one->fetches_ms)
         one->fetches_ms = fetches ? now_ms : 0;
-    if (!late && fetches && now_ms >= one->fetches_ms + SILENT_MS)
+    if (!late && fetches && now_ms >= one->fetches_ms + HF_SILENT_MS)
         late = HF_SAID_LAGS(k);
     bool steady = one->streams && (lead->gated || lead->facts[CLIENTS] == 1);
     /* A replica that has diverged is also listed, for the moment until it is refused. */

@@ -8,6 +8,7 @@
 #include "driver/engines/mariadb/replication/observer.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include <errmsg.h>
 #include <mysqld_error.h>
@@ -16,6 +17,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
+#include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_login.h"
 #include "driver/engines/mariadb/copy_senders.h"
@@ -45,6 +47,7 @@ static _Thread_local bool needs_tls;
 #define RUN_MS HF_SQL("TIME_MS", "TIME * 1000")
 #define SLOW                                                                                       \
     "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND" RUN_MS "> 200 AND ID <> CONNECTION_ID()"
+#define CLOSED "ID = IS_USED_LOCK(" HF_MARIADB_CLOSED_LOCK ") AND USER = '" HF_MARIADB_ACCOUNT "'"
 #define STATUS(mariadb, mysql)                                                                     \
     "MAX(IF(VARIABLE_NAME IN ('" mariadb "', '" mysql "'), VARIABLE_VALUE, NULL))"
 
@@ -52,7 +55,8 @@ static _Thread_local bool needs_tls;
 static const char *const questions[] = {
     [SETUP] = "SET SESSION sql_mode = '', autocommit = 1, time_zone = 'SYSTEM', wait_timeout = 10, "
               HF_SQL_TIME_LIMIT "= 0",
-    [ANY_SLOW] = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE " SLOW,
+    [ANY_SLOW] = "SELECT IF(SUM(" CLOSED "), 'closed', COUNT(IF(" SLOW ", 1, NULL))) "
+                 "FROM information_schema.PROCESSLIST",
     [DETAILS] =
         "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), IFNULL(ROUND(MAX(CASE "
         "WHEN trx_id IS NULL THEN" RUN_MS "WHEN trx_rows_modified >= 20 THEN "
@@ -169,7 +173,9 @@ static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *
             return pending(channel);
         if (answer == HF_ANSWER_ERROR)
             return hf_mariadb_shows_life(connection) ? HF_CONTACT_REJECTED : HF_CONTACT_FAILED;
-        if (session->step == DETAILS || connection->value[0] == '0')
+        if (session->step == ANY_SLOW && strcmp(connection->value, "closed") == 0)
+            ret->reported = HF_STALL_REFUSES;
+        if (session->step == DETAILS || connection->value[0] == '0' || ret->reported)
             break;
     }
     if (session->step == DETAILS && hf_pace_numbers(connection->value, facts, FACTS))
@@ -198,6 +204,14 @@ static void close_channel(struct hf_channel *channel)
     struct session *session = channel->state;
     hf_mariadb_login_abandon(&session->login);
     hf_mariadb_close(&session->connection);
+}
+
+bool hf_mariadb_directory_is_closed(const struct hf_driver_engine *engine)
+{
+    struct stat data;
+    return stat(engine->data, &data) == 0 &&
+           ((data.st_mode & S_IRWXU) != S_IRWXU ||
+            (data.st_uid == 0 && !(data.st_mode & (S_IXGRP | S_IXOTH))));
 }
 
 static uint16_t find_link(const struct hf_driver_request *request, unsigned k)

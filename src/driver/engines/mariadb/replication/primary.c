@@ -16,9 +16,11 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_lineage.h"
+#include "driver/engines/mariadb/replication/observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
 #include "driver/engines/server/pace.h"
 #include "driver/engines/server/replication/observer.h"
+#include "driver/process/renewal.h"
 #include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
@@ -167,7 +169,7 @@ static unsigned count_streaming(const struct lead *lead, bool admitted)
 
 /* KILL QUERY ends the wait of a whole commit group, and the server reports success to its clients.
  * The replica can count as synchronized before this stream has a proof, for example after the
- * primary has moved. The finding holds until the cluster reacts, which restarts the stream.
+ * primary has moved. The finding holds until the cluster reacts with a new rule.
  * If the cluster fails over instead, the record keeps a rejoin from discarding those commits. */
 static bool skipped_wait(struct lead *lead)
 {
@@ -250,7 +252,7 @@ static bool needs_commit(const struct lead *lead, uint64_t now_ms)
         reconnected |= is_awaited(lead, k) && level && level != lead->of[k].sender;
     }
     return !lead->proved || lead->answered || lead->probe.state != HF_MARIADB_CLOSED ||
-           (reconnected && now_ms >= lead->moved_ms + SILENT_MS);
+           (reconnected && now_ms >= lead->moved_ms + HF_SILENT_MS);
 }
 
 /* MySQL keeps the last acknowledgement of a replica that has left the rule. With a lower number,
@@ -312,6 +314,18 @@ static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
         lead->reply.copies.of[k].kept = far >> k & 1 ? bytes : 0;
 }
 
+/* The server keeps its open files, but fails every statement that needs another. */
+static void report_closed_directory(struct lead *lead)
+{
+    bool closed = hf_mariadb_directory_is_closed(&lead->request->engine);
+    if (closed)
+        (void)ask(lead, "DO IFNULL(IS_USED_LOCK(" HF_MARIADB_CLOSED_LOCK
+                        "), GET_LOCK(" HF_MARIADB_CLOSED_LOCK ", 0))");
+    else if (lead->closed && !ask(lead, "DO RELEASE_LOCK(" HF_MARIADB_CLOSED_LOCK ")"))
+        return;
+    lead->closed = closed;
+}
+
 static void check_schema(struct lead *lead)
 {
     struct hf_driver_reply *reply = &lead->reply;
@@ -351,7 +365,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     uint64_t now_ms = hf_monotonic_ms();
     if (!lead->replicas)
         return HF_SAID_IN_FORCE;
-    if (!lead->told)
+    if (!lead->told || hf_renewal_is_due())
         return 0;
     serve_replicas(lead, now_ms);
     const char *why = defiance(lead, now_ms);
@@ -362,8 +376,10 @@ static uint64_t one_round(struct lead *lead, bool all)
     uint64_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_replicas(lead, now_ms);
     if (why == skipped_text)
         said |= HF_SAID_IN_FORCE;
-    if (all)
+    if (all) {
+        report_closed_directory(lead);
         tend(lead, said, now_ms);
+    }
     check_schema(lead);
     return said | (lead->schema.unprotected[0] ? HF_SAID_CRASH_UNSAFE : 0) |
            (lead->schema.no_dump ? HF_SAID_NO_DUMP : 0);
@@ -421,10 +437,12 @@ static void sleep_after_poll(struct lead *lead, uint64_t said, uint64_t polled_m
 
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
+    static struct lead before;
     struct lead lead = {.request = request,
                         .copy = &request->copy,
                         .reply.more = true,
                         .replicas = hf_senders_expected(&request->copy),
+                        .admitted = hf_gate_admitted(request),
                         .needed = hf_gate_needed(&request->copy),
                         .gated = hf_gate_applies(&request->copy),
                         .idle.user = request->engine.user,
@@ -433,10 +451,13 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
     uint64_t told_ms = 0;
     lead.main.each = take_cell;
     lead.main.user = &lead;
-    for (bool heard = true; heard;) {
+    hf_lead_resume(&lead, hf_observer_continues() ? &before : NULL);
+    for (bool heard = true; heard && !hf_renewal_is_due();) {
         uint64_t now_ms = hf_monotonic_ms();
         bool due = now_ms >= told_ms + TELL_MS;
         uint64_t said = one_round(&lead, due);
+        if (hf_renewal_is_due()) /* commits may be waiting for the next rule */
+            break;
         if (due || said != lead.reply.copies.said || lead.reply.copies.held) {
             lead.reply.copies.said = said;
             heard = send(user, &lead.reply) >= 0;
@@ -452,4 +473,5 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
     hf_mariadb_close(&lead.probe);
     hf_mariadb_close(&lead.donor);
     hf_mariadb_close(&lead.schema.connection);
+    before = lead;
 }

@@ -6,7 +6,6 @@
 #include "driver/engines/server/replication/idle.h"
 #include "driver/engines/server/replication/progress.h"
 
-#define SILENT_MS 500U
 #define ENTER_MS 2000U /* for a replica to reconnect with the login that acknowledges */
 
 /* BACKUP: a replica requests one. COUNT: the acknowledgements that a commit waits for. */
@@ -35,6 +34,8 @@ struct replica {
     bool confirmed;       /* it has held that lock since the proof */
     uint64_t sender;      /* the last one that was level while commits came through */
     uint64_t complete_ms; /* it last held the lock "level" */
+    bool silent;          /* at the previous check */
+    uint64_t judged_ms;   /* its silence counts from then at the earliest */
     uint64_t level_ms, entered_ms;
     uint64_t delivered, delivered_ms; /* bytes sent to it, and when it last made progress */
     uint64_t measured_ms, heard_ms;   /* those bytes were read; they last grew at all */
@@ -52,7 +53,9 @@ struct lead {
     uint64_t facts[FACTS];
     struct hf_senders senders;
     struct replica of[HF_MEMBERS_MAX];
+    bool closed;                   /* it holds HF_MARIADB_CLOSED_LOCK */
     uint8_t replicas;              /* a set of members */
+    uint8_t admitted;              /* those of them that may acknowledge */
     unsigned needed;               /* acknowledgements */
     bool gated;                    /* copy_gate.h */
     bool told, filters;            /* the server was; the binary log does */
@@ -77,8 +80,11 @@ static inline bool is_awaited(const struct lead *lead, unsigned k)
 
 static inline bool is_admitted(const struct lead *lead, unsigned k)
 {
-    return !lead->gated || hf_gate_admitted(lead->request) >> k & 1;
+    return !lead->gated || lead->admitted >> k & 1;
 }
+
+/* Takes over what was measured under the previous commit rule. `before` may be NULL. */
+void hf_lead_resume(struct lead *lead, const struct lead *before);
 
 /* Reads how much the replica's node has acknowledged on its replication connection. */
 void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms);

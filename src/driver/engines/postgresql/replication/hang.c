@@ -55,3 +55,16 @@ bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *ch
     check->checked_ms = now_ms;
     return now_ms >= check->worked_ms + HF_STALL_MS;
 }
+
+bool hf_postgresql_recovery_is_stopped(const char *instance)
+{
+    pid_t pids[HF_SERVER_WORK_MAX];
+    int count = hf_server_processes(instance, pids, HF_SERVER_WORK_MAX);
+    for (int k = 0; k < count && k < HF_SERVER_WORK_MAX; k++) {
+        char title[HF_POSTGRESQL_TITLE_MAX];
+        hf_server_title(pids[k], title, sizeof(title));
+        if (strstr(title, ": startup"))
+            return hf_server_is_stopped(pids[k]);
+    }
+    return false;
+}

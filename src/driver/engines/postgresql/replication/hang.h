@@ -16,4 +16,7 @@ struct hf_hang_check {
 /* Call at every poll. Returns whether the recovery has done nothing for HF_STALL_MS. */
 bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *check);
 
+/* Whether a signal or a debugger has stopped the startup process. */
+bool hf_postgresql_recovery_is_stopped(const char *instance);
+
 #endif

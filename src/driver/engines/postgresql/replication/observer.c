@@ -69,7 +69,8 @@ static const char options[] =
     "-cstatement_timeout=0 -cdefault_transaction_isolation=read\\ committed "
     "-ctcp_keepalives_idle=5 -ctcp_keepalives_interval=1 -ctcp_user_timeout=10s";
 
-/* The postmaster forks a backend, which closes an empty connection without logging an error. */
+/* The postmaster forks a backend, which closes an empty connection without logging an error.
+ * The postmaster itself answers only if it cannot fork. */
 static enum hf_contact check_port(struct hf_channel *channel)
 {
     struct session *session = channel->state;
@@ -88,7 +89,7 @@ static enum hf_contact check_port(struct hf_channel *channel)
     if (hf_file_wait(wait->fd, wait->events, 0) <= 0)
         return HF_CONTACT_PENDING;
     if (wait->events == POLLIN)
-        return recv(wait->fd, &byte, 1, 0) < 0 ? HF_CONTACT_FAILED : HF_CONTACT_ANSWERED;
+        return recv(wait->fd, &byte, 1, 0) != 0 ? HF_CONTACT_FAILED : HF_CONTACT_ANSWERED;
     wait->events = POLLIN;
     return shutdown(wait->fd, SHUT_WR) < 0 ? HF_CONTACT_FAILED : HF_CONTACT_PENDING;
 }

@@ -126,6 +126,14 @@ static bool await_answer(struct hf_contacts *contacts, struct hf_contact_session
     return !never_connected(contacts, exchange) && keep_waiting(contacts, exchange);
 }
 
+/* A first rejection may have a brief cause, and the primary is unobserved until the next login. */
+static uint32_t next_retry_ms(struct hf_contact_session *session)
+{
+    uint32_t doubled_ms = session->retry_ms ? 2 * session->retry_ms : HF_SILENT_MS;
+    session->retry_ms = doubled_ms < REJECTED_MS ? doubled_ms : REJECTED_MS;
+    return session->retry_ms;
+}
+
 void hf_contact_query(struct hf_contacts *contacts, struct hf_contact_session *session,
                       struct hf_stall *stall)
 {
@@ -151,7 +159,9 @@ void hf_contact_query(struct hf_contacts *contacts, struct hf_contact_session *s
     if (session->samples || !session->established)
         hf_stall_note_log(stall, &sample, now_ms);
     if (result == HF_CONTACT_REJECTED)
-        session->due_ms = now_ms + (sample.reported ? SAMPLE_MS : REJECTED_MS);
+        session->due_ms = now_ms + (sample.reported ? SAMPLE_MS : next_retry_ms(session));
+    else if (session->established)
+        session->retry_ms = 0;
     if (!session->established)
         hf_exchange_close(contacts, exchange);
 }

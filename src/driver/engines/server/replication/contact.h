@@ -43,6 +43,7 @@ struct hf_contact_session {
     struct hf_exchange exchange;
     bool established, samples;
     uint64_t due_ms;
+    uint32_t retry_ms; /* the wait after the latest rejected login */
 };
 
 /* Continues the session, and records its findings in *stall. */

@@ -14,7 +14,7 @@
 #include "base/file.h"
 #include "base/theirs.h"
 #include "driver/engines/server/replication/observer.h"
-#include "driver/process/process.h"
+#include "driver/process/renewal.h"
 
 /* Runs as the engine's user. */
 static int add_watch(void *argument)
@@ -51,10 +51,11 @@ bool hf_idle_sleep(struct hf_idle *idle, uint64_t soon_ms, uint64_t late_ms)
 {
     bool rests = late_ms > soon_ms && idle->directory.text[0] && is_idle(idle);
     struct pollfd events[] = {{.fd = idle->fd, .events = POLLIN},
-                              {.fd = hf_observer_unlinked_fd(), .events = POLLIN}};
+                              {.fd = hf_observer_unlinked_fd(), .events = POLLIN},
+                              {.fd = hf_renewal_fd(), .events = POLLIN}};
     if (rests)
-        (void)poll(events, 2, hf_left_ms(late_ms));
-    hf_process_sleep(soon_ms);
+        (void)poll(events, 3, hf_left_ms(late_ms));
+    (void)hf_file_wait(hf_renewal_fd(), POLLIN, soon_ms);
     return rests;
 }
 

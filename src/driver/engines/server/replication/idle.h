@@ -19,7 +19,8 @@ struct hf_idle {
 };
 
 /* Sleeps until soon_ms. If the server is idle, the sleep continues until late_ms, or until the next
- * write to a file in the directory, or until a replication connection is lost. Returns whether the
+ * write to a file in the directory, or until a replication connection is lost. A renewal ends
+ * either sleep. Returns whether the
  * server was idle. Times are monotonic. */
 bool hf_idle_sleep(struct hf_idle *idle, uint64_t soon_ms, uint64_t late_ms);
 

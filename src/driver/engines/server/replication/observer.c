@@ -6,8 +6,8 @@
  *
  * A primary asks the kernel whether each replication connection is alive, and when the replica's
  * node last sent anything, such as a ping. A node without holdfastd sends no pings, so the primary
- * then checks the replica's port. It calls a replica silent only after testing its own port and
- * disk, because a replica that is dropped cannot take over.
+ * then checks the replica's port. When a replica falls silent, the primary tests its own port and
+ * disk, and reports HF_SAID_UNTESTED until they pass.
  *
  * Every member also logs in to each replica, as it would have to after a failover.
  *
@@ -21,21 +21,21 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/file.h"
 #include "driver/engines/server/replication/contact.h"
 #include "driver/engines/server/replication/socket.h"
+#include "driver/process/renewal.h"
 #include "driver/process/turns.h"
 
 #define QUIET_MS (HF_CONTACT_MS / 2) /* then another sign of life is requested */
 #define PORT_MS 2000U
 #define PEER_MS 10000U
 #define KEEPALIVE_MS 3500U /* the longest silence of a working replication connection */
-#define WITHHOLD_MS 12000U /* long enough for a failover, if one is possible */
 #define TEST_VALID_MS 500U
 #define ANSWER_MS 100U
 #define TIMEOUT_MS 1500U /* a poll that fails sooner was rejected */
 #define LOGIN_MS 5000U
 #define PASSIVE_MS 200U
-#define FIRST_REPLY_MS 50U /* a primary's commit rule waits for that reply */
 #define SLOW_TEXT "commits are slow because the primary waits for its disk; check that disk's load"
 
 struct replica {
@@ -52,7 +52,6 @@ struct observer {
     pthread_t thread;
     int wake_fd, unlinked_fd;
     bool runs, ends, has_reply;
-    bool settled; /* every member that the watcher calls attached has been heard */
     hf_driver_reply_fn send;
     void *user;
     int send_error;
@@ -67,7 +66,7 @@ struct observer {
     char login_error[HF_COPY_LIST_MAX];
 
     /* On a replica: */
-    bool attached;
+    bool attached, hangs;
     uint64_t commits;
     struct hf_contact_session session;
     struct hf_exchange port;
@@ -76,13 +75,19 @@ struct observer {
 
     /* On a primary: */
     struct replica replicas[HF_MEMBERS_MAX];
-    uint64_t confirmed;   /* the HF_SAID_SILENT bits that may be reported */
-    uint64_t withheld_ms; /* others have been withheld since then; 0 = none */
+    uint64_t tested;      /* the HF_SAID_SILENT bits at the last test that passed */
+    uint64_t untested_ms; /* another replica has been silent since then; 0 = none */
     bool alone;           /* no replica is attached, and no remote client sends anything */
     uint64_t alone_ms;    /* when to check that next */
 };
 
 static _Thread_local struct observer *current; /* of the watcher's thread */
+static _Thread_local bool watched;             /* see hf_observer_continues */
+
+static bool is_primary(const struct observer *o)
+{
+    return o->contacts.request->copy.role == HF_COPY_PRIMARY;
+}
 
 /* Whether that time is still to come. The thread then wakes for it. */
 static bool before(struct observer *o, uint64_t at_ms)
@@ -120,7 +125,6 @@ static void observe_primary(struct observer *o)
                                    before(o, o->port.answered_ms + HF_CONTACT_MS));
     o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
               (o->cause != HF_STALL_NONE ? HF_SAID_PRIMARY_STALLED : 0);
-    o->settled = answers || !o->attached;
 }
 
 void hf_observer_note_replica(bool attached, uint64_t commits)
@@ -170,7 +174,7 @@ static void read_sockets(const struct observer *o, struct replica *replica, cons
 static bool is_attached(struct observer *o, struct replica *replica, const char *host)
 {
     read_sockets(o, replica, host);
-    bool wanted = o->withheld_ms ? replica->link.family != 0
+    bool wanted = o->untested_ms ? replica->link.family != 0
                                  : is_linked(replica) && !o->contacts.kind->heartbeats;
     bool due = wanted && !before(o, replica->heard_ms + QUIET_MS) &&
                !before(o, replica->check.began_ms + QUIET_MS);
@@ -194,7 +198,7 @@ static bool seems_blocked(struct observer *o)
     uint64_t heard_ms = 0;
     for (const struct replica *one = o->replicas; one < o->replicas + HF_MEMBERS_MAX; one++) {
         bool answers = before(o, one->check.answered_ms + PORT_MS) ||
-                       (one->check.pending && before(o, o->withheld_ms + ANSWER_MS));
+                       (one->check.pending && before(o, o->untested_ms + ANSWER_MS));
         if (one->link.family && answers && one->heard_ms > heard_ms)
             heard_ms = one->heard_ms;
     }
@@ -204,14 +208,13 @@ static bool seems_blocked(struct observer *o)
     return last.silent_ms >= QUIET_MS && o->contacts.now_ms < heard_ms + QUIET_MS + last.silent_ms;
 }
 
-static void confirm_silence(struct observer *o)
+static void test_self(struct observer *o)
 {
-    bool withholds = o->withheld_ms != 0;
-    hf_contact_test_self(&o->contacts, &o->self, withholds);
-    if (!withholds || (o->self.passed_ms + TEST_VALID_MS > o->withheld_ms && !seems_blocked(o)) ||
-        !before(o, o->withheld_ms + WITHHOLD_MS)) {
-        o->confirmed = silent_bits(o);
-        o->withheld_ms = 0;
+    hf_contact_test_self(&o->contacts, &o->self, o->untested_ms != 0);
+    if (!o->untested_ms ||
+        (o->self.passed_ms + TEST_VALID_MS > o->untested_ms && !seems_blocked(o))) {
+        o->tested = silent_bits(o);
+        o->untested_ms = 0;
     }
 }
 
@@ -224,19 +227,16 @@ static bool is_unreached(const struct observer *o)
 static void observe_replicas(struct observer *o)
 {
     const struct hf_driver_copy *copy = &o->contacts.request->copy;
-    bool withholds = silent_bits(o) & ~o->confirmed;
-    if (!withholds || !o->withheld_ms)
-        o->withheld_ms = withholds ? o->contacts.now_ms : 0;
+    bool untested = silent_bits(o) & ~o->tested;
+    if (!untested || !o->untested_ms)
+        o->untested_ms = untested ? o->contacts.now_ms : 0;
     o->said = silent_bits(o) && is_unreached(o) ? HF_SAID_UNREACHED : 0;
-    o->settled = true;
     unsigned attached = 0, retransmitting = 0;
     bool unlinked = false;
     for (unsigned k = 1; k < copy->count; k++) {
         if (is_attached(o, &o->replicas[k], copy->nodes[k])) {
             o->said |= HF_SAID_ATTACHED(k);
             attached |= 1U << k;
-        } else if (o->replicas[k].check.pending) {
-            o->settled = false;
         }
         retransmitting |= (unsigned)o->replicas[k].link.retransmits << k;
         unlinked |= k != copy->self && !is_linked(&o->replicas[k]);
@@ -249,7 +249,7 @@ static void observe_replicas(struct observer *o)
         o->alone = !attached && is_unreached(o);
         o->alone_ms = o->contacts.now_ms + HF_CONTACT_MS;
     }
-    confirm_silence(o);
+    test_self(o);
 }
 
 void hf_observer_note_poll(bool succeeded, uint64_t began_ms)
@@ -258,7 +258,8 @@ void hf_observer_note_poll(bool succeeded, uint64_t began_ms)
     if (!o)
         return;
     pthread_mutex_lock(&o->lock);
-    o->unanswered = !succeeded && hf_monotonic_ms() >= began_ms + TIMEOUT_MS;
+    bool timed_out = !succeeded && hf_monotonic_ms() >= began_ms + TIMEOUT_MS;
+    *(is_primary(o) ? &o->unanswered : &o->hangs) = timed_out;
     pthread_mutex_unlock(&o->lock);
 }
 
@@ -293,9 +294,16 @@ void hf_observer_note_port(unsigned k, uint16_t port)
 
 /* ---- The stream ---- */
 
-static bool is_primary(const struct observer *o)
+/* Whether a failover may be due soon, which needs the results of check_peers. */
+static bool is_alarmed(const struct observer *o)
 {
-    return o->contacts.request->copy.role == HF_COPY_PRIMARY;
+    if (!is_primary(o))
+        return hf_stall_is_suspected(&o->stall, o->contacts.now_ms);
+    for (unsigned k = 1; k < HF_MEMBERS_MAX; k++) {
+        if (o->said & HF_SAID_ATTACHED(k) && !(silent_bits(o) & HF_SAID_SILENT(k)))
+            return false;
+    }
+    return silent_bits(o) != 0;
 }
 
 /* The first check comes late, because a new stream has more urgent work. A failed check is repeated
@@ -304,6 +312,7 @@ static void check_peers(struct observer *o)
 {
     const struct hf_driver_copy *copy = &o->contacts.request->copy;
     uint64_t now_ms = o->contacts.now_ms;
+    unsigned haste = is_alarmed(o) ? 2 : 1;
     o->unreached = 0;
     for (unsigned k = 1; k < copy->count; k++) {
         struct hf_exchange *peer = &o->peers[k];
@@ -311,8 +320,11 @@ static void check_peers(struct observer *o)
             continue;
         peer->began_ms = peer->began_ms ? peer->began_ms : now_ms;
         bool works = peer->answered_ms && !peer->unanswered_ms;
-        bool fails = peer->unanswered_ms && now_ms >= peer->unanswered_ms + HF_STALL_MS;
-        uint64_t rest_ms = works ? PEER_MS : fails ? LOGIN_MS : PORT_MS;
+        bool fails = peer->unanswered_ms && now_ms >= peer->unanswered_ms + HF_STALL_MS / haste;
+        uint64_t rest_ms = haste > 1 ? PORT_MS / haste
+                           : works   ? PEER_MS
+                           : fails   ? LOGIN_MS
+                                     : PORT_MS;
         hf_contact_check_login(&o->contacts, peer, copy->nodes[k],
                                now_ms >= peer->began_ms + rest_ms);
         if (!fails || !peer->unanswered_ms)
@@ -324,16 +336,16 @@ static void check_peers(struct observer *o)
     }
     if (!o->unreached)
         o->login_error[0] = '\0';
+    else if (is_primary(o) && (unsigned)__builtin_popcount(o->unreached) + 2 == copy->count)
+        o->said |= HF_SAID_REACHES_NONE;
     o->unreached |= (uint8_t)((unsigned)o->alone << copy->self);
 }
 
-/* While a silent replica still appears alive, the core would drop a lagging one in its favour. */
 static uint64_t all_said(const struct observer *o)
 {
-    uint64_t withheld = o->runs ? silent_bits(o) & ~o->confirmed : 0;
-    for (unsigned k = 0; withheld && k < HF_MEMBERS_MAX; k++)
-        withheld |= o->contacts.request->copy.awaited >> k & 1 ? HF_SAID_LAGS(k) : 0;
-    return (o->reply.copies.said & ~withheld) | o->said;
+    bool untested = o->runs && is_primary(o) && silent_bits(o) & ~o->tested;
+    return o->reply.copies.said | o->said | (untested ? HF_SAID_UNTESTED : 0) |
+           (o->hangs ? HF_SAID_HANGS : 0);
 }
 
 static void report(struct observer *o)
@@ -389,7 +401,7 @@ static void *run_thread(void *argument)
     return NULL;
 }
 
-/* The first reply of a restarted stream must not suggest that contact was lost. */
+/* A replica's first reply must not suggest that contact was lost, so it awaits the first ping. */
 static void start_thread(struct observer *o)
 {
     (void)hf_process_find_user(o->contacts.request->engine.user, &o->contacts.owner);
@@ -397,9 +409,9 @@ static void start_thread(struct observer *o)
     if (!o->runs)
         return;
     pthread_cond_wait(&o->polled, &o->lock);
-    uint64_t until_ms = hf_monotonic_ms() + (is_primary(o) ? FIRST_REPLY_MS : QUIET_MS);
+    uint64_t until_ms = hf_monotonic_ms() + QUIET_MS;
     const struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
-    while (!o->settled && hf_monotonic_ms() < until_ms)
+    while (o->attached && !(o->said & HF_SAID_PRIMARY_ANSWERS) && hf_monotonic_ms() < until_ms)
         (void)pthread_cond_clockwait(&o->polled, &o->lock, CLOCK_MONOTONIC, &until);
 }
 
@@ -427,7 +439,7 @@ static int relay(void *user, const struct hf_driver_reply *reply)
     o->reply = *reply;
     if (!o->runs)
         start_thread(o);
-    if (silent_bits(o) != o->confirmed)
+    if (silent_bits(o) != o->tested)
         (void)eventfd_write(o->wake_fd, 1);
     o->has_reply = true;
     report(o);
@@ -441,7 +453,8 @@ static void watch_passively(struct observer *o)
 {
     const struct hf_driver_request *request = o->contacts.request;
     struct hf_driver_reply reply = {.more = true};
-    for (;; hf_process_sleep(hf_monotonic_ms() + PASSIVE_MS)) {
+    for (; !hf_renewal_is_due();
+         (void)hf_file_wait(hf_renewal_fd(), POLLIN, hf_monotonic_ms() + PASSIVE_MS)) {
         for (unsigned k = 1; is_primary(o) && k < request->copy.count; k++) {
             if (k != request->copy.self && hf_observer_needs_port(k))
                 hf_observer_note_port(k, o->contacts.kind->find_link(request, k));
@@ -455,9 +468,6 @@ static void watch_passively(struct observer *o)
 
 static void finish(struct observer *o)
 {
-    pthread_mutex_lock(&o->lock);
-    o->ends = true;
-    pthread_mutex_unlock(&o->lock);
     (void)eventfd_write(o->wake_fd, 1);
     if (o->runs)
         (void)pthread_join(o->thread, NULL);
@@ -473,16 +483,40 @@ static void finish(struct observer *o)
     (void)close(o->unlinked_fd);
 }
 
-void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
-                     void (*watch)(const struct hf_driver_request *, hf_driver_reply_fn, void *),
-                     hf_driver_reply_fn send, void *user)
+static bool has_thread(const struct hf_driver_copy *copy)
 {
-    const struct hf_driver_copy *copy = &request->copy;
-    if (!copy->replicated || copy->standby ||
-        (copy->role != HF_COPY_PRIMARY && (copy->detach || !copy->source[0]))) {
-        watch(request, send, user);
-        return;
-    }
+    return copy->replicated && !copy->standby &&
+           (copy->role == HF_COPY_PRIMARY || (!copy->detach && copy->source[0]));
+}
+
+/* What is known of a replica is kept by its number, which changes when a member is removed. */
+static bool has_same_members(const struct hf_driver_copy *a, const struct hf_driver_copy *b)
+{
+    return a->role == b->role && has_thread(a) == has_thread(b) && a->count == b->count &&
+           memcmp(a->members, b->members, sizeof(a->members)) == 0 &&
+           memcmp(a->nodes, b->nodes, sizeof(a->nodes)) == 0;
+}
+
+enum next { NEXT_NONE, NEXT_RULE, NEXT_MEMBERS };
+
+/* The watcher's last reply describes the old rule, so the thread must not repeat it. */
+static enum next take_renewal(struct observer *o)
+{
+    const struct hf_driver_copy *copy = &o->contacts.request->copy, old = *copy;
+    pthread_mutex_lock(&o->lock);
+    o->has_reply = false;
+    enum next next = !hf_renewal_take()             ? NEXT_NONE
+                     : has_same_members(&old, copy) ? NEXT_RULE
+                                                    : NEXT_MEMBERS;
+    o->ends = next != NEXT_RULE;
+    pthread_mutex_unlock(&o->lock);
+    return next;
+}
+
+static enum next observe_members(const struct hf_driver_request *request,
+                                 const struct hf_observer_kind *kind, hf_watcher_fn watch,
+                                 hf_driver_reply_fn send, void *user)
+{
     struct observer o = {.lock = PTHREAD_MUTEX_INITIALIZER,
                          .polled = PTHREAD_COND_INITIALIZER,
                          .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
@@ -490,11 +524,31 @@ void hf_observer_run(const struct hf_driver_request *request, const struct hf_ob
                          .send = send,
                          .user = user,
                          .contacts = {.request = request, .kind = kind}};
-    current = &o;
-    if (request->interval_ms)
-        watch(request, relay, &o);
-    else
-        watch_passively(&o);
+    enum next next = NEXT_RULE;
+    current = has_thread(&request->copy) ? &o : NULL;
+    for (watched = false; next == NEXT_RULE; next = take_renewal(&o)) {
+        if (!current)
+            watch(request, send, user);
+        else if (request->interval_ms)
+            watch(request, relay, &o);
+        else
+            watch_passively(&o);
+        watched = request->interval_ms != 0;
+    }
     current = NULL;
+    watched = false;
     finish(&o);
+    return next;
+}
+
+void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
+                     hf_watcher_fn watch, hf_driver_reply_fn send, void *user)
+{
+    while (observe_members(request, kind, watch, send, user) == NEXT_MEMBERS) {
+    }
+}
+
+bool hf_observer_continues(void)
+{
+    return watched;
 }

@@ -56,18 +56,26 @@ struct hf_observer_kind {
     void (*close)(struct hf_channel *channel);
 };
 
-/* Runs `watch` in the calling thread. Both threads call `send`, but never at the same time. A
- * request without a polling interval only observes, and does not run `watch`. */
+/* An engine's watcher. A primary's returns when a renewal is due (driver/process/renewal.h). */
+typedef void (*hf_watcher_fn)(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                              void *user);
+
+/* Runs `watch` in the calling thread, once for each commit rule. Both threads call `send`, but
+ * never at the same time. A request without a polling interval only observes, and does not run
+ * `watch`. */
 void hf_observer_run(const struct hf_driver_request *request, const struct hf_observer_kind *kind,
-                     void (*watch)(const struct hf_driver_request *, hf_driver_reply_fn, void *),
-                     hf_driver_reply_fn send, void *user);
+                     hf_watcher_fn watch, hf_driver_reply_fn send, void *user);
+
+/* Whether the watcher's previous run had the same server and members, so that its measurements of
+ * the replicas still hold. Its proofs never do. */
+bool hf_observer_continues(void);
 
 /* The watcher calls the following at every poll. They do nothing on shared storage. */
 
 /* On a replica. `commits` is any number that changes when a commit arrives. */
 void hf_observer_note_replica(bool attached, uint64_t commits);
 
-/* On a primary, after reading the server's replication status. began_ms is monotonic. */
+/* After reading the server's replication status. began_ms is monotonic. */
 void hf_observer_note_poll(bool succeeded, uint64_t began_ms);
 
 /* On a primary: whether member k has no known, working replication connection. If the member

@@ -1,12 +1,10 @@
 /* progress.c - measures how replicas advance, and how much they delay commits. */
 #include "driver/engines/server/replication/progress.h"
 
-#include <stddef.h>
+#include "base/family.h"
 
-#include "driver/engines/server/replication/socket.h"
-
-#define SLOW_MS 5000U
-#define POLL_MAX_MS 500U
+#define SLOW_MS HF_STALL_MS
+#define POLL_MAX_MS HF_SILENT_MS
 
 void hf_copy_progress_note(struct hf_copy_progress *p, uint64_t target, uint64_t reached,
                            uint64_t activity, uint64_t now_ms)
@@ -35,9 +33,4 @@ bool hf_copy_slowness_note(struct hf_copy_slowness *s, bool delays, uint64_t now
         s->excess_ms -= passed_ms < s->excess_ms ? passed_ms : s->excess_ms;
     s->slow = s->excess_ms == SLOW_MS || (s->slow && s->excess_ms);
     return s->slow;
-}
-
-uint64_t hf_copy_delivered_bytes(uint16_t port, uint16_t peer_port)
-{
-    return hf_socket_find(port, NULL, peer_port).acked_bytes;
 }

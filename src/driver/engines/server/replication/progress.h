@@ -34,7 +34,4 @@ struct hf_copy_slowness {
  * more. */
 bool hf_copy_slowness_note(struct hf_copy_slowness *s, bool delays, uint64_t now_ms);
 
-/* How much the peer of a local TCP connection has acknowledged, or 0 if that is unknown. */
-uint64_t hf_copy_delivered_bytes(uint16_t port, uint16_t peer_port);
-
 #endif

@@ -7,16 +7,19 @@
 #include "driver/engines/server/replication/stall.h"
 
 #include "base/family.h"
+#include "base/planted.h"
 
-#define SUSPECT_MS 1500U
-#define PAUSE_MS 1500U
-#define SLOW_TEST_MS 1000U
-#define TEST_VALID_MS 2000U
+#define SUSPECT_MS (3 * HF_SILENT_MS)
+#define PAUSE_MS SUSPECT_MS
+#define SLOW_TEST_MS (2 * HF_SILENT_MS)
+#define TEST_VALID_MS (2 * SLOW_TEST_MS)
 #define BUSY_MS 300U /* commits that arrive this often make frequent samples unnecessary */
-#define LONG_WAIT_MS 2000U
-#define GAP_MS 1000U /* between the waits of a series */
-#define SERIES_MS 10000U
+#define GAP_MS (2 * HF_SILENT_MS) /* between the waits of a series */
+#define LONG_WAIT_MS (2 * GAP_MS)
+#define SERIES_MS (2 * HF_STALL_MS)
 #define BULK_BYTES (UINT64_C(1) << 20) /* a write of this size may be slow because of load */
+
+_Static_assert(SUSPECT_MS + TEST_VALID_MS < HF_STALL_MS, "the own test precedes the verdict");
 
 static uint64_t later(uint64_t a, uint64_t b)
 {
@@ -84,14 +87,16 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms)
 {
     if (now_ms >= stall->judged_ms + PAUSE_MS)
         stall->paused_ms = stall->excused_ms = now_ms;
-    if (lasted(stall->testing_ms, 0, now_ms, SLOW_TEST_MS))
+    if (lasted(stall->testing_ms, 0, now_ms, SLOW_TEST_MS) &&
+        !HF_PLANTED(UNTESTED_OBSERVER_DEPOSES))
         stall->excused_ms = now_ms;
     stall->judged_ms = now_ms;
     if ((stall->wait_ms ? stall->wait_ms : now_ms) > stall->series_end_ms + GAP_MS)
         stall->series_ms = 0;
     bool delayed = stall->wait_ms && now_ms >= stall->commit_ms + BUSY_MS;
     (void)hf_copy_slowness_note(&stall->slowness, delayed, now_ms);
-    if (!stall->tested_ms || now_ms >= stall->tested_ms + TEST_VALID_MS)
+    if ((!stall->tested_ms || now_ms >= stall->tested_ms + TEST_VALID_MS) &&
+        !HF_PLANTED(UNTESTED_OBSERVER_DEPOSES))
         return HF_STALL_NONE;
     enum hf_stall_cause cause =
         find_symptom(stall, later(stall->commit_ms, stall->excused_ms), HF_STALL_MS, now_ms);
@@ -124,7 +129,7 @@ const char *hf_stall_text(enum hf_stall_cause cause)
         return "writes to the primary's transaction log stall most of the time; check its disk";
     case HF_STALL_REFUSES:
         return "the primary accepts no connections; it is recovering, shutting down or suspended, "
-               "or its files were deleted";
+               "or its files are deleted or unreadable";
     case HF_STALL_SENDER:
         return "a WAL sender on the primary hangs";
     case HF_STALL_FULL:

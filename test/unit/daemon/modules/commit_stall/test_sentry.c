@@ -19,12 +19,13 @@
 #define SECOND (1U << 3)
 #define BOTH (FIRST | SECOND)
 
-static struct hf_sentry_server server;
-static struct hf_sentry_polls polls;
+static struct hf_suspension polls;
 static uint64_t now_ms;
 static unsigned open_links, retransmitting; /* sets of members */
 static struct hf_state cluster;
 static struct hf_sentry sentry;
+static struct hf_sentry_server *const server = &sentry.of[PRIMARY];
+static pid_t process;
 static struct hf_isolation isolation;
 
 /* Replaces commit_stall.c, which needs Corosync. */
@@ -42,7 +43,7 @@ bool fake_refresh(struct hf_socket *known)
 pid_t hf_host_server_pid(struct hf_host *host, uint16_t instance)
 {
     (void)host, (void)instance;
-    return server.pid;
+    return process;
 }
 
 void hf_host_timer(struct hf_host *host, void (*fn)(void *user), void *user, uint64_t in_ms)
@@ -58,13 +59,13 @@ static struct hf_socket link_to(unsigned k)
 static void poll_after(uint64_t ms)
 {
     now_ms += ms;
-    assert_true(hf_sentry_poll(&server, &polls, now_ms));
+    assert_true(hf_sentry_poll(&sentry, PRIMARY, &polls, now_ms));
 }
 
 static void attend_for(unsigned count)
 {
     while (count--) {
-        server.attended_ms = now_ms;
+        server->attended_ms = now_ms;
         poll_after(HF_SENTRY_POLL_MS);
     }
 }
@@ -78,12 +79,13 @@ static int begin(void **state)
         (void)pause();
         _exit(0);
     }
-    memset(&server, 0, sizeof(server));
-    polls = (struct hf_sentry_polls){0};
+    memset(&sentry, 0, sizeof(sentry));
+    process = pid;
+    polls = (struct hf_suspension){0};
     now_ms = 10000;
-    hf_sentry_identify(&server, pid, &spec);
-    server.watched = true;
-    server.rule = (struct hf_commit_rule){FIRST, 1};
+    hf_sentry_identify(&sentry, PRIMARY, pid, &spec);
+    server->watched = true;
+    server->rule = (struct hf_commit_rule){FIRST, 1};
     open_links = retransmitting = 0;
     return pid < 0;
 }
@@ -92,7 +94,7 @@ static int end(void **state)
 {
     (void)state;
     fake_end();
-    return kill(server.pid, SIGKILL) < 0 || waitpid(server.pid, NULL, 0) < 0;
+    return kill(process, SIGKILL) < 0 || waitpid(process, NULL, 0) < 0;
 }
 
 static void test_daemon_hangs(void **state)
@@ -100,10 +102,10 @@ static void test_daemon_hangs(void **state)
     (void)state;
     attend_for(10);
     for (unsigned count = 0; count < 4; count++) {
-        assert_false(server.suspended);
+        assert_false(server->suspended);
         poll_after(HF_SENTRY_POLL_MS);
     }
-    assert_true(server.suspended);
+    assert_true(server->suspended);
 }
 
 static void test_host_pauses(void **state)
@@ -113,7 +115,7 @@ static void test_host_pauses(void **state)
     poll_after(1400);
     poll_after(HF_SENTRY_POLL_MS);
     attend_for(10);
-    assert_false(server.suspended);
+    assert_false(server->suspended);
 }
 
 static void test_slow_sentry_still_suspends(void **state)
@@ -122,23 +124,23 @@ static void test_slow_sentry_still_suspends(void **state)
     attend_for(10);
     for (unsigned count = 0; count < 4; count++)
         poll_after(1400);
-    assert_true(server.suspended);
+    assert_true(server->suspended);
 }
 
 static void test_new_sentry_grants_no_more_time(void **state)
 {
     (void)state;
     attend_for(10);
-    polls = (struct hf_sentry_polls){0};
+    polls = (struct hf_suspension){0};
     poll_after(1400);
-    assert_true(server.suspended);
+    assert_true(server->suspended);
 }
 
 static void lose_daemon_with_two_replicas(uint8_t needed)
 {
-    server.rule = (struct hf_commit_rule){BOTH, needed};
-    server.links[2] = link_to(2);
-    server.links[3] = link_to(3);
+    server->rule = (struct hf_commit_rule){BOTH, needed};
+    server->links[2] = link_to(2);
+    server->links[3] = link_to(3);
     open_links = BOTH;
     attend_for(10);
 }
@@ -149,7 +151,7 @@ static bool is_suspended_with(unsigned open, unsigned undelivered)
     retransmitting = undelivered;
     for (unsigned count = 0; count < 10; count++)
         poll_after(HF_SENTRY_POLL_MS);
-    return server.suspended;
+    return server->suspended;
 }
 
 static void test_sentry_needs_one_replica_of_two(void **state)
@@ -172,7 +174,7 @@ static void test_sentry_follows_the_commit_rule(void **state)
     assert_true(is_suspended_with(BOTH, BOTH));
     assert_true(is_suspended_with(BOTH, FIRST));
     assert_false(is_suspended_with(BOTH, 0));
-    server.rule = (struct hf_commit_rule){FIRST, 1};
+    server->rule = (struct hf_commit_rule){FIRST, 1};
     assert_true(is_suspended_with(SECOND, 0));
 }
 
@@ -193,6 +195,7 @@ static void begin_daemon(enum hf_core_condition condition)
     fake_begin(&cluster);
     fake.view.condition = condition;
     memset(&sentry, 0, sizeof(sentry));
+    polls = (struct hf_suspension){0};
     isolation =
         (struct hf_isolation){.host = FAKE_HOST(0, NULL), .sentry = &sentry, .has_sentry = true};
 }
@@ -215,6 +218,65 @@ static bool observe(unsigned open, unsigned undelivered)
     return hf_isolation_observe(&isolation, PRIMARY, &copies);
 }
 
+static bool is_suspended(void)
+{
+    (void)hf_sentry_poll(&sentry, PRIMARY, &polls, hf_monotonic_ms());
+    return server->suspended;
+}
+
+static void answer(uint64_t sent_ms)
+{
+    json_auto_t *message = json_pack("{s:I}", "question", (json_int_t)sent_ms);
+    hf_isolation_message(&isolation, hf_core_self(isolation.host->core), message);
+}
+
+static void suspend_a_member(void)
+{
+    begin_daemon(HF_CORE_MEMBER);
+    assert_true(observe(BOTH, BOTH));
+    hf_isolation_pinged(&isolation, 0);
+    assert_true(is_suspended());
+}
+
+static void test_only_a_recent_round_trip_resumes(void **state)
+{
+    (void)state;
+    uint64_t before_ms = hf_monotonic_ms() - 1;
+    suspend_a_member();
+    answer(before_ms);
+    assert_true(is_suspended());
+    answer(hf_monotonic_ms());
+    assert_false(is_suspended());
+}
+
+/* A node has no quorum for a moment while Corosync drops the replica's node. */
+static void test_a_change_of_ring_suspends_nothing(void **state)
+{
+    (void)state;
+    begin_daemon(HF_CORE_MEMBER);
+    assert_true(observe(BOTH, BOTH));
+    fake.view.condition = HF_CORE_NO_QUORUM;
+    assert_true(observe(BOTH, BOTH));
+    assert_false(is_suspended());
+}
+
+static void test_only_a_planned_stop_resumes(void **state)
+{
+    struct hf_action action = {
+        .type = HF_ACTION_STEP, .step = HF_STEP_ENGINE_STOP, .instance = PRIMARY};
+    int status = 0;
+    (void)state;
+    suspend_a_member();
+    hf_isolation_action(&isolation, &action);
+    assert_false(is_suspended());
+    suspend_a_member();
+    assert_int_equal(waitpid(process, &status, WUNTRACED), process);
+    action.step = HF_STEP_ENGINE_KILL;
+    hf_isolation_action(&isolation, &action);
+    assert_false(hf_sentry_poll(&sentry, PRIMARY, &polls, hf_monotonic_ms()));
+    assert_int_equal(waitpid(process, &status, WCONTINUED | WNOHANG), 0);
+}
+
 static void test_one_lost_replica_is_no_risk(void **state)
 {
     static const unsigned cases[][2] = {{FIRST, 0}, {SECOND, 0}, {BOTH, FIRST}, {BOTH, SECOND}};
@@ -223,7 +285,7 @@ static void test_one_lost_replica_is_no_risk(void **state)
         begin_daemon(c < 4 ? HF_CORE_MEMBER : HF_CORE_NO_QUORUM);
         assert_false(observe(cases[c % 4][0], cases[c % 4][1]));
         hf_isolation_pinged(&isolation, 0);
-        assert_false(sentry.of[PRIMARY].suspended);
+        assert_false(is_suspended());
     }
 }
 
@@ -232,9 +294,9 @@ static void test_isolated_primary_resumes_with_one_replica(void **state)
     (void)state;
     begin_daemon(HF_CORE_NO_QUORUM);
     assert_true(observe(BOTH, BOTH));
-    assert_true(sentry.of[PRIMARY].suspended);
+    assert_true(is_suspended());
     assert_false(observe(BOTH, FIRST));
-    assert_false(sentry.of[PRIMARY].suspended);
+    assert_false(is_suspended());
 }
 
 static void test_only_awaited_replicas_count(void **state)
@@ -246,9 +308,9 @@ static void test_only_awaited_replicas_count(void **state)
     assert_false(observe(BOTH, FIRST));
     assert_true(observe(BOTH, SECOND));
     hf_isolation_pinged(&isolation, 1U << 1);
-    assert_false(sentry.of[PRIMARY].suspended);
+    assert_false(is_suspended());
     hf_isolation_pinged(&isolation, 1U << 2);
-    assert_true(sentry.of[PRIMARY].suspended);
+    assert_true(is_suspended());
 }
 
 int main(void)
@@ -260,6 +322,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_new_sentry_grants_no_more_time, begin, end),
         cmocka_unit_test_setup_teardown(test_sentry_needs_one_replica_of_two, begin, end),
         cmocka_unit_test_setup_teardown(test_sentry_follows_the_commit_rule, begin, end),
+        cmocka_unit_test_setup_teardown(test_only_a_recent_round_trip_resumes, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_change_of_ring_suspends_nothing, begin, end),
+        cmocka_unit_test_setup_teardown(test_only_a_planned_stop_resumes, begin, end),
         cmocka_unit_test_setup_teardown(test_one_lost_replica_is_no_risk, begin, end),
         cmocka_unit_test_setup_teardown(test_isolated_primary_resumes_with_one_replica, begin, end),
         cmocka_unit_test_setup_teardown(test_only_awaited_replicas_count, begin, end),

@@ -15,7 +15,7 @@ static uint64_t now_ms;
 static uint64_t ignored_after(uint64_t ms, uint64_t reached)
 {
     now_ms += ms;
-    return hf_bridge_review(&bridge, reached, HOLD_MS, now_ms);
+    return hf_bridge_review(&bridge, reached, now_ms, HOLD_MS, now_ms);
 }
 
 static int begin(void **state)
@@ -53,6 +53,18 @@ static void test_stale_link_states_are_not_used(void **state)
     hf_bridge_ring(&bridge, ALL, true, now_ms);
     hf_bridge_ring(&bridge, RING, false, now_ms);
     assert_int_equal(hf_bridge_objections(&bridge, EXCLUDED, now_ms), 0);
+}
+
+static void test_only_a_reading_after_the_disturbance_counts(void **state)
+{
+    (void)state;
+    uint64_t read_ms = now_ms += 10000;
+    now_ms += 500;
+    disturb();
+    now_ms += 3000;
+    assert_int_equal(hf_bridge_review(&bridge, ALL, read_ms, HOLD_MS, now_ms), 0);
+    assert_int_equal(hf_bridge_review(&bridge, RING, read_ms, HOLD_MS, now_ms), 0);
+    assert_int_equal(ignored_after(0, ALL), EXCLUDED);
 }
 
 static void test_ignored_for_as_long_as_a_member_objects(void **state)
@@ -105,6 +117,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_a_node_that_fails_or_returns_is_not_ignored, begin),
         cmocka_unit_test_setup(test_stale_link_states_are_not_used, begin),
+        cmocka_unit_test_setup(test_only_a_reading_after_the_disturbance_counts, begin),
         cmocka_unit_test_setup(test_ignored_for_as_long_as_a_member_objects, begin),
         cmocka_unit_test_setup(test_two_bridges_do_not_keep_each_other_ignoring, begin),
         cmocka_unit_test_setup(test_a_stranded_node_gets_another_attempt, begin),

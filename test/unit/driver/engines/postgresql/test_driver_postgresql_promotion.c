@@ -234,6 +234,24 @@ static void a_hung_promotion_fails(void **unused)
     expect_start_as_primary();
 }
 
+static void a_hang_with_unapplied_wal_is_no_damage(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    insert_rows();
+    UNTIL(number(&replica, "count(*) FROM pg_stat_activity WHERE backend_type = 'startup' AND "
+                           "wait_event IN ('RecoveryWalStream', 'RecoveryWalAll')"));
+    pid_t startup =
+        (pid_t)number(&replica, "pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+    assert_true(startup > 0 && kill(startup, SIGSTOP) == 0);
+    sql(&primary, "UPDATE t SET n = n");
+    wait_received();
+    (void)server_stop(&primary, HF_STOP_KILL);
+    assert_int_equal(fail_over(), HF_DRV_FAILED);
+    assert_non_null(strstr(last.text, "startup process hangs"));
+    expect_start_as_primary();
+}
+
 static void a_slow_promotion_succeeds(void **unused)
 {
     (void)unused;
@@ -296,6 +314,7 @@ static int tests(void)
         TEST(the_former_primary_is_rewound),
         TEST(stalled_replay_is_reported),
         TEST(a_hung_promotion_fails),
+        TEST(a_hang_with_unapplied_wal_is_no_damage),
         TEST(a_slow_promotion_succeeds),
         TEST(unarchived_wal_is_saved_before_a_standby_starts),
     };
