@@ -1,16 +1,18 @@
 """The faults of `bench/compare --storage replicated --kind faults`, in the order in which they run."""
 
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from typing import NamedTuple
 
 from contenders.replicated import Servers
 from support import database, faults
-from support.replicated import HOME
+from support.replicated import DATA, HOME
 from holdfast_lab import Lab
 
 LEASE_S = 24        # longer than Patroni's ttl
 NEXT_SEGMENT = "SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()"
+SETTLE_S = 8        # for a manager to drop a lost replica
 SEGMENTS = 64       # as many as the disk can hold
 
 
@@ -71,8 +73,38 @@ def disk_full(t: Target) -> Iterator[None]:
         yield
 
 
+def network_down(t: Target) -> faults.Fault:
+    return faults.together(*(faults.unplugged(t.lab, node) for node in (t.primary, *t.replicas)))
+
+
+@contextmanager
+def last_replica_paused(t: Target) -> Iterator[None]:
+    with faults.powered_off(t.lab, t.replicas[0]):
+        time.sleep(SETTLE_S)
+        with faults.node_frozen(t.lab, t.replicas[1]):
+            time.sleep(3)
+        yield
+
+
+@contextmanager
+def paused_repeatedly(t: Target) -> Iterator[None]:
+    """Each pause hits the node that is writable by then. A former primary is slow to rejoin."""
+    nodes = (t.primary, *t.replicas)
+
+    def is_writable(node: str) -> bool:
+        with suppress(RuntimeError):
+            return "f" in database.sql(t.lab, t.lab[node].address(), "SELECT pg_is_in_recovery()", connect_s=2)
+        return False
+    with faults.together(*(faults.throttled(t.lab, node, 5432) for node in nodes)):
+        for _ in range(4):
+            with faults.node_frozen(t.lab, next(filter(is_writable, nodes), t.primary)):
+                time.sleep(2)
+            time.sleep(4)
+        yield
+
+
 # Holdfast delays a failover that closely follows another, and keeps a flapping node out for a while. Other faults
-# therefore separate those that stall the primary, and packet loss comes last.
+# therefore separate those that stall the primary, and repeated pauses and packet loss come last.
 ROWS = {
     "control": Row("No fault", lambda _: nullcontext(), 5),
     "primary-port": Row("Primary: port 5432 blocked", lambda t: faults.port_blocked(t.lab, t.primary, 5432)),
@@ -86,6 +118,7 @@ ROWS = {
     "replica-disk": Row("Replica: disk hung", lambda t: disks_hung(t, t.replicas[0])),
     "replica-power": Row("Replica: power cut", lambda t: faults.powered_off(t.lab, t.replicas[0])),
     "primary-hung": Row("Primary: server hung", lambda t: faults.hung(t.lab, t.primary, "postgres")),
+    "all-network": Row("All nodes: network down for 4 s", network_down, 4, None),
     "layer-killed": Row("Cluster layer: killed on the primary", lambda t: killed(t, t.servers.layer)),
     "primary-isolated": Row("Primary: isolated from the other nodes", isolated),
     "all-disks": Row("All nodes: disks hung for 10 s", lambda t: disks_hung(t, t.primary, *t.replicas), 10, None),
@@ -96,6 +129,9 @@ ROWS = {
                            lambda t: stopped_on_replicas(t, t.servers.manager), 8, 10),
     "primary-full": Row("Primary: disk full", disk_full),
     "manager-hung": Row("Manager: hung on the primary", manager_hung, 28, 45),
+    "primary-files": Row("Primary: files unreadable", lambda t: faults.files_unreadable(t.lab, t.primary, DATA)),
+    "replica-last": Row("Replica: one powered off, then the other paused for 3 s", last_replica_paused, 3, None),
+    "primary-pauses": Row("Primary: paused four times for 2 s, with slow rejoins", paused_repeatedly, 3, None),
     "replica-loss": Row("Replica: 30 % packet loss for 15 s",
                         lambda t: faults.packet_loss(t.lab, t.replicas[0], 30), 15, None),
 }

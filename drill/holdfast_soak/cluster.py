@@ -266,12 +266,12 @@ class SoakCluster:
                 raise Finding(defect)
             time.sleep(0.4)
 
-    def wait_served(self, but: str) -> str:
+    def wait_served(self, but: str = "") -> str:
         """For a step within a fault. The judge applies the fault's own limit afterwards."""
         since, limit_s = time.time(), self.timings.outage_s(Cause.REBUILD, self.layout.shared)
         while self.clients.serving(since) in (None, but):
             if time.time() > since + limit_s:
-                raise Finding(f"no-service: no commits without {but} for {limit_s:.0f} s")
+                raise Finding(f"no-service: no commits{f' without {but}' if but else ''} for {limit_s:.0f} s")
             time.sleep(0.1)
         return self.primary()
 

@@ -58,8 +58,7 @@ def rebuild(cluster: SoakCluster, node: str) -> None:
 def slow_rebuild(cluster: SoakCluster, node: str) -> None:
     """The copy is throttled at first, so that status has time to give advice about it."""
     with ExitStack() as stack:
-        stack.enter_context(faults.filtered(cluster.lab, node,
-                                            f"tcp sport {cluster.engine.port} limit rate over 1 mbytes/second drop"))
+        stack.enter_context(faults.throttled(cluster.lab, node, cluster.engine.port))
         rebuild(cluster, node)
         threading.Timer(THROTTLED_S, stack.pop_all().close).start()
 

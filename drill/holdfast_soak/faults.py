@@ -106,6 +106,8 @@ FAULTS = {
     "full-disk": Kind(full_disk, Harm.SERVER, Cause.STALL, hold_s=4, needs="replicated", gradual=True),
     "full-root-disk": Kind(partial(full_disk, user="root"), Harm.ALL, Cause.STALL, "primary", 4, "replicated",
                            gradual=True),
+    "unreadable-files": Kind(lambda c, n: faults.files_unreadable(c.lab, n, c.data), Harm.SERVER, Cause.STALL,
+                             "primary", REACTION_S, "postgresql replicated", gradual=True),
 
     "kill-server": Kind(lambda c, n: faults.kill(c.lab, n, c.engine.program), Harm.SERVER, Cause.EXIT),
     "hung-server": Kind(lambda c, n: faults.hung(c.lab, n, c.engine.program), Harm.SERVER, Cause.STALL),
@@ -121,6 +123,10 @@ FAULTS = {
 
     "switchover": Kind(sequences.switchover, Harm.SERVER, Cause.REQUEST, "primary", planned=True, alone=True),
     "cold-start": Kind(sequences.cold_start, Harm.ALL, Cause.COLD_START, hold_s=0, alone=True, everywhere=True),
+    "switch-reboot": Kind(sequences.switch_reboot, Harm.ALL, Cause.REBOOT, "primary", 0, "replicated", alone=True,
+                          everywhere=True),
+    "repeated-freeze": Kind(sequences.repeated_freeze, Harm.ALL, Cause.REBUILD, "primary", 0, "replicated",
+                            alone=True, everywhere=True),
     "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, Cause.REBOOT, "primary",
                               needs="replicated", planned=True, alone=True),

@@ -10,6 +10,10 @@ from support import faults
 from support.replicated import DEADLINE_S
 from holdfast_lab import places
 
+SWITCH_S = 4
+PAUSES_S = (2, 3, 1, 2.5)
+BETWEEN_S = 3
+
 # Stops pg_rewind once it has begun to overwrite files, and prints its process ID.
 STOP_REWIND = """
 import contextlib, os, pathlib, signal, sys, time
@@ -41,6 +45,22 @@ def cold_start(cluster: SoakCluster, node: str) -> None:
         with faults.together(*(faults.powered_off(cluster.lab, other) for other in cluster.layout.others(node))):
             time.sleep(POWER_OFF_S)
         cluster.wait_served(but=node)
+
+
+def switch_reboot(cluster: SoakCluster, _: str) -> None:
+    with faults.together(*(faults.unplugged(cluster.lab, node) for node in cluster.layout.nodes)):
+        time.sleep(SWITCH_S)
+
+
+def repeated_freeze(cluster: SoakCluster, _: str) -> None:
+    """Each pause hits whichever node is the primary by then. A former primary is slow to rejoin."""
+    lab = cluster.lab
+    with faults.together(*(faults.throttled(lab, node, cluster.engine.port) for node in cluster.layout.members)):
+        for pause_s in PAUSES_S:
+            with faults.node_frozen(lab, cluster.primary()):
+                time.sleep(pause_s)
+            cluster.wait_served()
+            time.sleep(BETWEEN_S)
 
 
 def restore_snapshot(cluster: SoakCluster, node: str, old_role: bool = False) -> None:

@@ -17,10 +17,14 @@ QUICK = ("port-blocked/primary+storm", "stop-corosync/others+lock", "power-cut/r
 FIXED = {
     "postgresql/replicated": (
         *QUICK, "hung-holdfastd/primary", "drop-one-link/primary", "packet-loss/replica", "rewind-loses-target/primary",
-        "rewind-loses-source/primary", "udp-blocked/primary+port-blocked/primary+long"),
+        "rewind-loses-source/primary", "udp-blocked/primary+port-blocked/primary+long", "switch-reboot/primary",
+        "unreadable-files/primary", "repeated-freeze/primary", "replication-blocked/others",
+        "full-disk/primary+lock+expired-login"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
-        "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary"),
+        "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",
+        "switch-reboot/primary", "repeated-freeze/primary", "packet-loss/replica",
+        "hung-server/replica+hung-disk/primary+long", "replication-blocked/others"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
         "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary"),
