@@ -32,6 +32,7 @@ class Kind:
     alone: bool = False         # never combined with anything
     leads: bool = False         # drawn only as the first fault, because it needs a healthy cluster
     everywhere: bool = False    # all nodes suffer, and the role only gives the victim a special part
+    prelude: Cause = Cause.NONE     # an earlier part of the fault, which the cluster detects differently
     restores: bool = False      # an administrator has asked for the outage, so it needs no alert
 
 
@@ -127,9 +128,10 @@ FAULTS = {
                           everywhere=True),
     "repeated-freeze": Kind(sequences.repeated_freeze, Harm.ALL, Cause.REBUILD, "primary", 0, "replicated",
                             alone=True, everywhere=True),
-    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True),
+    "snapshot": Kind(sequences.restore_snapshot, Harm.ALL, Cause.REBOOT, needs="replicated", alone=True,
+                     prelude=Cause.STALL),
     "snapshot-old-role": Kind(partial(sequences.restore_snapshot, old_role=True), Harm.ALL, Cause.REBOOT, "primary",
-                              needs="replicated", planned=True, alone=True),
+                              needs="replicated", planned=True, alone=True, prelude=Cause.STALL),
     "rewind-loses-target": Kind(sequences.rewind_loses_target, Harm.ALL, Cause.LINK, "primary",
                                 needs="postgresql replicated", alone=True),
     "rewind-loses-source": Kind(sequences.rewind_loses_source, Harm.ALL, Cause.REBUILD, "primary",

@@ -171,7 +171,8 @@ class History:
     @property
     def notice_s(self) -> float:
         """For status to report an outage."""
-        return max(self.timings.detection_s(cause, self.layout.shared) for cause in self._causes) + timings.REPORT_S
+        causes = self._causes | {step.kind.prelude for step in self.steps}
+        return max(self.timings.detection_s(cause, self.layout.shared) for cause in causes) + timings.REPORT_S
 
     @property
     def pause_s(self) -> float:
