@@ -7,8 +7,9 @@
  */
 #include "driver/engines/mariadb/replication/observer.h"
 
+#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include <errmsg.h>
 #include <mysqld_error.h>
@@ -17,6 +18,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_login.h"
@@ -208,10 +210,11 @@ static void close_channel(struct hf_channel *channel)
 
 bool hf_mariadb_directory_is_closed(const struct hf_driver_engine *engine)
 {
-    struct stat data;
-    return stat(engine->data, &data) == 0 &&
-           ((data.st_mode & S_IRWXU) != S_IRWXU ||
-            (data.st_uid == 0 && !(data.st_mode & (S_IXGRP | S_IXOTH))));
+    hf_theirs_glance(true);
+    bool closed =
+        hf_theirs_access(engine->user, engine->data, R_OK | W_OK | X_OK) < 0 && errno == EACCES;
+    hf_theirs_glance(false);
+    return closed;
 }
 
 static uint16_t find_link(const struct hf_driver_request *request, unsigned k)

@@ -6,7 +6,7 @@
 
 extern const struct hf_observer_kind hf_mariadb_observer;
 
-/* Whether its mode or owner keeps the server out of its data directory. */
+/* Whether the server's account lacks a permission for its data directory. */
 bool hf_mariadb_directory_is_closed(const struct hf_driver_engine *engine);
 
 /* The primary's watcher holds this lock while that is so. */
