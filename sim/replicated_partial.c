@@ -133,6 +133,46 @@ static void outage_precedes_prompt_quorum(struct sim_world *world, unsigned vari
     check_outage(world, variant, false);
 }
 
+static void expect_outage(struct sim_world *world, uint16_t former, uint64_t least_ms)
+{
+    uint16_t primary = serves_after(world, 3000);
+    const struct hf_takeover *takeover = &member(world, primary)->takeover;
+    expect(world, primary != former, "a replica takes over");
+    expect(world, takeover->online_ms >= takeover->noticed_ms + least_ms,
+           "the outage counts from the first failure");
+}
+
+/* The delay after two stalls keeps the third primary until an administrator replaces it. */
+static void outage_precedes_forced_failover(struct sim_world *world, unsigned variant)
+{
+    uint16_t primary = 1;
+    for (unsigned round = 0; round < 2; round++) {
+        uint16_t former = primary;
+        stall(world, former, true, true);
+        primary = serves_after(world, 7000);
+        stall(world, former, true, false);
+        (void)serves_after(world, 4000);
+    }
+    stall(world, primary, true, true);
+    pass(world, 8000 + 200 * variant);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == primary, "the failover is delayed");
+    ask(world, HF_VERB_FAILOVER, 0, HF_NODE_NONE);
+    expect_outage(world, primary, 7000);
+    stall(world, primary, true, false);
+}
+
+static void outage_precedes_failed_restart(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *primary = &world->family->member[1];
+    primary->start_us = (2000 + 100 * variant) * SIM_MS;
+    primary->start_fault = SIM_NEVER_STARTS;
+    ask(world, HF_VERB_RESTART, 1, HF_NODE_NONE);
+    pass(world, 3000);
+    expect_outage(world, 1, 2000);
+    primary->start_us = 0;
+    primary->start_fault = SIM_STARTS;
+}
+
 /* I11: a short stall, one that all members share, and one that only one replica sees. */
 static void stall_is_tolerated(struct sim_world *world, unsigned variant)
 {
@@ -406,5 +446,7 @@ const struct sim_story sim_partial_stories[] = {
 
 const struct sim_story sim_partial_separate_stories[] = {
     {"an outage precedes the node loss: prompt quorum", outage_precedes_prompt_quorum, {QUORUM}},
+    {"an outage precedes a forced failover", outage_precedes_forced_failover, {QUORUM}},
+    {"an outage precedes a failed restart", outage_precedes_failed_restart, {QUORUM}},
     {0},
 };

@@ -166,7 +166,9 @@ static bool is_offline(const struct hf_assessment *a)
 static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
 {
     const struct hf_instance_state *root = &a->state->instances[a->members[0]];
-    uint64_t since_ms = root->takeover.noticed_ms;
+    /* The outage can be much older than the election. */
+    uint64_t since_ms = a->state->instances[a->leader].copy.since_ms;
+    since_ms = root->takeover.noticed_ms > since_ms ? root->takeover.noticed_ms : since_ms;
     unsigned starting = 0;
     for (unsigned k = 1; k < a->count && !HF_PLANTED(ADVICE_ENDS_ELECTION); k++) {
         const struct hf_instance_state *one = &a->state->instances[a->members[k]];

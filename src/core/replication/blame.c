@@ -168,6 +168,8 @@ static void judge_primary(const struct hf_replication *g, struct hf_blame *blame
     const struct hf_core *core = g->core;
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
     uint64_t since_ms = g->replicated ? stalled_since(g) : 0;
+    if (since_ms)
+        blame->stalled_ms = core->now_ms - first_report_ms(g, since_ms) + HF_STALL_MS;
     blame->futile = since_ms && is_failover_futile(g, core->now_ms - since_ms + HF_STALL_MS);
     if (!since_ms || blame->futile || !can_be_replaced(g))
         return;
@@ -177,7 +179,6 @@ static void judge_primary(const struct hf_replication *g, struct hf_blame *blame
     bool due = is_past(core, blame, (online_ms > since_ms ? online_ms : since_ms) + wait_ms) &&
                is_past(core, blame, core->now_ms + backoff_left_ms(g));
     blame->primary = due ? HF_BLAME_FAILED : HF_BLAME_SUSPECTED;
-    blame->stalled_ms = core->now_ms - first_report_ms(g, since_ms) + HF_STALL_MS;
 }
 
 /* ---- The replicas ---- */

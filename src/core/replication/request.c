@@ -9,6 +9,7 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/placement.h"
+#include "core/replication/blame.h"
 #include "core/replication/decide.h"
 #include "core/replication/history.h"
 
@@ -174,6 +175,8 @@ static bool fail_over(const struct hf_replication *g, const struct hf_case *v,
     change->flags = HF_FLAG_ON;
     change->instance = g->leader;
     change->number = v->i;
+    if (g->replicated)
+        change->noticed_ms = g->core->wall_ms - hf_blame(g).stalled_ms;
     return decide(change, g->replicated ? HF_COPY_VACATE : HF_COPY_GIVE_WAY,
                   HF_REASON_REQUESTED_FAILOVER, v->i);
 }

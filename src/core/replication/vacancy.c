@@ -80,6 +80,18 @@ static uint64_t lost_at(const struct hf_replication *g, uint8_t node)
     return core->wall_ms - (contact_ms < core->now_ms ? core->now_ms - contact_ms : 0);
 }
 
+/* A failure can be decided late: after an attempt to restart, or while the coordinator hangs. */
+static uint64_t failed_at(const struct hf_replication *g, const struct hf_blame *blame)
+{
+    const struct hf_report *report = hf_member_report(g->core, g->leader);
+    const struct hf_takeover *start = &g->lead->takeover;
+    uint64_t at_ms = g->core->wall_ms - blame->stalled_ms;
+    if (report && report->phase == HF_FAILED && report->wall_ms && report->wall_ms < at_ms)
+        at_ms = report->wall_ms;
+    bool pending = !start->online_ms || g->lead->goal == HF_GOAL_STOP;
+    return pending && start->noticed_ms && start->noticed_ms < at_ms ? start->noticed_ms : at_ms;
+}
+
 /* After a clean stop, the data stamp proves that the primary's data is current. */
 static bool restarts_as_primary(const struct hf_replication *g, bool successor_runs)
 {
@@ -116,6 +128,7 @@ bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *bl
         return false;
     enum hf_reason_code code = HF_REASON_NONE;
     uint64_t noticed_ms = core->wall_ms;
+    uint32_t silent_ms = core->state.spec.instances[g->leader].health.timeout_ms;
     if (g->lead->owner == HF_NODE_NONE) {
         code = restarts_as_primary(g, runs) ? HF_REASON_NONE : HF_REASON_ELECTION;
     } else if (hf_node_lost(core, node) && !hf_failsafe_spares(core, g->leader)) {
@@ -125,6 +138,11 @@ bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *bl
         code = HF_REASON_NETWORK_LOST;
     } else if (runs) {
         code = failure_of_running(g);
+        /* The outage is reckoned from the silence, which the replicas measure more precisely. */
+        if (code == HF_REASON_ENGINE_SILENT && blame->stalled_ms)
+            silent_ms = (uint32_t)blame->stalled_ms;
+        else if (code != HF_REASON_NONE)
+            noticed_ms = failed_at(g, blame);
     }
     if (code == HF_REASON_NONE && blame->primary == HF_BLAME_FAILED) {
         code = HF_REASON_PRIMARY_STALLED;
@@ -134,7 +152,7 @@ bool hf_decide_vacancy(const struct hf_replication *g, const struct hf_blame *bl
         code = HF_REASON_PRIMARY_SHUT_DOWN;
     struct hf_change change = hf_replication_change(g->leader, HF_COPY_VACATE, code, g->members[0]);
     change.reason.node = node;
-    change.reason.number = core->state.spec.instances[g->leader].health.timeout_ms;
+    change.reason.number = silent_ms;
     change.noticed_ms = noticed_ms;
     return code != HF_REASON_NONE && hf_replication_propose(g, &change, true);
 }

@@ -154,7 +154,10 @@ void hf_warn_vacancy(const struct hf_status_input *input, json_t *list, uint16_t
     if (!hf_copy_is_vacant(input->state, group) ||
         !(hf_group_wanted(input->state, group) || has_only_retained(input->state, group)))
         return;
-    bool slow = now->copy.term && input->wall_ms >= now->takeover.noticed_ms + ELECTION_MS;
+    uint64_t deposed_ms =
+        input->state->instances[hf_copy_leader(input->state, group)].copy.since_ms;
+    bool slow = now->copy.term && input->wall_ms >= now->takeover.noticed_ms + ELECTION_MS &&
+                input->wall_ms >= deposed_ms + ELECTION_MS;
     bool stuck = hf_vacancy_explain(input, group, &text, &hint);
     if (!stuck && !slow)
         return;
