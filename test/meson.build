@@ -3,6 +3,7 @@
 subdir('fake_host')
 
 unit_tests = {
+  'base/test_advance': [base],
   'base/test_child': [base, uv],
   'base/test_clock': [base],
   'base/test_cut': [base],

@@ -1,4 +1,5 @@
 base_sources = files(
+  'advance.c',
   'assert.c',
   'child.c',
   'child_uv.c',
