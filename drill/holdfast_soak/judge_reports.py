@@ -101,6 +101,7 @@ def outages(history: History) -> Iterator[str]:
     """Each failover or switchover has a record in the history, and status shows the latest."""
     for failover in failovers(history.own) if history.present is not None else ():
         records = [record for record in history.records if "outage_ms" in record
+                   and str(record.get("instance")).partition("@")[2] in ("", failover.first.node)
                    and failover.last.sent < record["time_ms"] / 1000 < failover.first.acknowledged + RECOVERY_S]
         record = min(records, key=lambda one: abs(one["time_ms"] / 1000 - failover.first.acknowledged), default=None)
         if not record or (record["planned"] and not history.planned):
