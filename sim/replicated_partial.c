@@ -173,6 +173,20 @@ static void outage_precedes_failed_restart(struct sim_world *world, unsigned var
     primary->start_fault = SIM_STARTS;
 }
 
+/* The restarted replica might have been restored, so the election needs the primary's vote. */
+static void stall_meets_restart(struct sim_world *world, unsigned variant)
+{
+    stall(world, 1, true, true);
+    pass(world, 300);
+    world->family->member[1].blocked = true;
+    pass(world, 700 + 200 * variant);
+    sim_power_off(world, 1);
+    pass(world, 1000);
+    sim_power_on(world, 1);
+    expect(world, serves_after(world, 15000) != 1, "a replica with as much log takes over");
+    stall(world, 1, true, false);
+}
+
 /* I11: a short stall, one that all members share, and one that only one replica sees. */
 static void stall_is_tolerated(struct sim_world *world, unsigned variant)
 {
@@ -441,12 +455,13 @@ const struct sim_story sim_partial_stories[] = {
     {"a replica stops slowly", replica_stops_slowly, {QUORUM}},
     {"the last replica cannot replay", last_replica_cannot_replay, {QUORUM}},
     {"the last replica cannot replay: all", last_replica_cannot_replay, {TRIO, .required = 1}},
+    {"an outage precedes a forced failover", outage_precedes_forced_failover, {QUORUM}},
+    {"an outage precedes a failed restart", outage_precedes_failed_restart, {QUORUM}},
+    {"a stall meets a restart", stall_meets_restart, {QUORUM}},
     {0},
 };
 
 const struct sim_story sim_partial_separate_stories[] = {
     {"an outage precedes the node loss: prompt quorum", outage_precedes_prompt_quorum, {QUORUM}},
-    {"an outage precedes a forced failover", outage_precedes_forced_failover, {QUORUM}},
-    {"an outage precedes a failed restart", outage_precedes_failed_restart, {QUORUM}},
     {0},
 };

@@ -168,8 +168,9 @@ static void judge_primary(const struct hf_replication *g, struct hf_blame *blame
     const struct hf_core *core = g->core;
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
     uint64_t since_ms = g->replicated ? stalled_since(g) : 0;
-    if (since_ms)
-        blame->stalled_ms = core->now_ms - first_report_ms(g, since_ms) + HF_STALL_MS;
+    uint64_t first_ms = first_report_ms(g, since_ms ? since_ms : core->now_ms);
+    if (since_ms || first_ms < core->now_ms)
+        blame->stalled_ms = core->now_ms - first_ms + HF_STALL_MS;
     blame->futile = since_ms && is_failover_futile(g, core->now_ms - since_ms + HF_STALL_MS);
     if (!since_ms || blame->futile || !can_be_replaced(g))
         return;

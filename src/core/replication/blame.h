@@ -22,7 +22,7 @@ enum hf_blame_level {
 struct hf_blame {
     enum hf_blame_level primary;
     bool futile;         /* the voters see a stall, but no member could follow one of them */
-    uint64_t stalled_ms; /* how long the voters have seen a stall, or 0 */
+    uint64_t stalled_ms; /* how long a stall has lasted, or 0; some voters may be yet to see it */
     /* The primary's observations. HF_SAID_SILENT remains only for the replicas that are to blame.
      */
     uint64_t said;

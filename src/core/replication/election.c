@@ -150,17 +150,22 @@ static bool is_proved(const struct ballot *ballot)
     return true;
 }
 
+static bool was_deposed_running(const struct hf_replication *g)
+{
+    return g->root->asked ||
+           state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
+}
+
 /* A primary that was deposed while it ran has the most log and would win again. It takes part only
  * if the other votes cannot give a proved result. */
 static bool excludes_primary(const struct ballot *ballot)
 {
     const struct hf_replication *g = ballot->g;
-    bool stalled = state_of(g, g->members[0])->takeover.cause.code == HF_REASON_PRIMARY_STALLED;
     bool others_will_do =
         is_enough(ballot, ballot->running & ~ballot->stuck & ~ballot->conflicting) &&
         !HF_PLANTED(STALLED_REELECTED) &&
         (!is_enough(ballot, ballot->detached) || is_proved(ballot));
-    return (g->root->asked || stalled) &&
+    return was_deposed_running(g) && (others_will_do || ballot->absent) &&
            !hf_replication_elapsed(g, g->lead->copy.since_ms, others_will_do ? SLOW_MS : ABSENT_MS);
 }
 
@@ -254,7 +259,7 @@ static bool is_better(const struct ballot *ballot, unsigned k, unsigned other)
     if (ballot->position[k] != ballot->position[other] && !HF_PLANTED(FURTHEST_IGNORED))
         return ballot->position[k] > ballot->position[other];
     if (k == g->root->lead || other == g->root->lead)
-        return k == g->root->lead;
+        return (k == g->root->lead) != was_deposed_running(g);
     if (hf_placement_tiebreak(g->core, g->members[k], g->members[other]).code != HF_REASON_NONE)
         return true;
     if (hf_placement_tiebreak(g->core, g->members[other], g->members[k]).code != HF_REASON_NONE)
