@@ -131,7 +131,12 @@ static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
         return starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_STOPPED;
     if (own->catches_up)
         return HF_ACTIVITY_CATCHES_UP;
-    if (!(a->evidence.of[a->lead].said & HF_SAID_SILENT(k)))
+    /* After a promotion, it may first have to fetch the end of the former primary's log. */
+    uint64_t said = a->evidence.of[a->lead].said;
+    if (state_of(a, k)->copy.history.term && said & HF_SAID_IN_FORCE && !is_new(a, a->lead) &&
+        !(said & (HF_SAID_NEAR(k) | HF_SAID_SILENT(k))))
+        return HF_ACTIVITY_CATCHES_UP;
+    if (!(said & HF_SAID_SILENT(k)))
         return HF_ACTIVITY_RESPONDS;
     bool repaired = own->said & NEEDS_REPAIR && !hf_in_maintenance(a->state, a->leader);
     return repaired || starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_SILENT;

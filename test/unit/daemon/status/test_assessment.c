@@ -250,6 +250,23 @@ static void an_outage_that_apply_ends_keeps_its_length(void **unused)
     assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 600300);
 }
 
+static void commits_wait_for_a_replica_that_has_yet_to_follow(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    lose(DB3);
+    state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
+    input.wall_ms += 5000;
+    report_figure(figures, DB1, "said", (json_int_t)HF_SAID_IN_FORCE);
+    json_t *own = json_object_get(figures, "orders@db1");
+    json_object_set_new(own, "role", json_integer(HF_COPY_PRIMARY));
+    json_object_set_new(own, "generation", json_integer(state->instances[slot(DB1)].generation));
+    assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_FLOW);
+    state->instances[slot(DB2)].copy.history.term = 1;
+    assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_STOPPED);
+}
+
 static void a_forced_release_states_its_risk(void **unused)
 {
     (void)unused;
@@ -388,6 +405,7 @@ int main(void)
         TEST(a_slow_clock_does_not_hide_a_report),
         TEST(an_outage_that_apply_ends_keeps_its_length),
         TEST(a_forced_release_states_its_risk),
+        TEST(commits_wait_for_a_replica_that_has_yet_to_follow),
         TEST(a_forced_promotion_warns_of_a_second_primary),
         TEST(retained_data_is_given_up_only_after_a_stated_loss),
     };
