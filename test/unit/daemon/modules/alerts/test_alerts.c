@@ -118,7 +118,7 @@ static void a_loss_of_quorum_counts_towards_an_outage(void **unused)
 {
     (void)unused;
     pass(10);
-    mood.regained = true;
+    mood.lone_ms = 3000;
     block_commits(1, 10);
     assert_int_equal(book->letter_count, 0);
     block_commits(4, 10);
