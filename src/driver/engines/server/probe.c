@@ -22,7 +22,7 @@
 #define LOG_PAUSE 6u          /* intervals, after a question about the log that was not answered */
 #define LOG_WAIT_MS 1000u
 #define BLOCKED_MS 5000u /* a shorter wait is not reported */
-#define RECHECK_MS 2000u /* while commits may be blocked */
+#define RECHECK_MS 2000u /* while commits may be blocked, or the server reports an error */
 #define LOG_MUCH (UINT64_C(4) << 20)
 #define SAMPLE_MS 250u
 #define SAMPLE_BYTES (UINT64_C(16) << 10)
@@ -408,7 +408,8 @@ static int rest(struct probe *probe, struct hf_driver_reply *reply, hf_driver_re
 {
     const struct hf_probe_kind *kind = probe->kind;
     const struct hf_driver_request *request = probe->request;
-    uint64_t until_ms = probe->obstacle[0] ? within(probe, RECHECK_MS) : probe->turn_ms;
+    bool amiss = probe->obstacle[0] || reply->status == HF_DRV_UNWELL;
+    uint64_t until_ms = amiss ? within(probe, RECHECK_MS) : probe->turn_ms;
     bool samples = kind->work_question && reply->status == HF_DRV_OK && probe->log_known &&
                    !request->copy.replicated && kind->state(probe->main.of) == HF_PROBE_IDLE;
     note_log_change(probe, 16 * SAMPLE_BYTES);
