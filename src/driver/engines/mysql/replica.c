@@ -25,6 +25,7 @@
 /* Has one GTID of the retrieved set, which shrinks only when the relay log is discarded. */
 #define WITNESS_FILE "holdfast.relay.received"
 #define ASK_MS 5000U
+#define FOLLOWS_ERROR "3030" /* a worker has stopped because an earlier one failed */
 #define LOOK_MS 5U
 
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -67,11 +68,15 @@ static void read_worker_error(struct hf_mariadb *own, const struct hf_driver_req
                               struct hf_replica *replica)
 {
     static const char query[] =
-        "SELECT TRIM(SUBSTRING(last_error_message, LOCATE(';', last_error_message) + 1)) FROM "
-        "performance_schema.replication_applier_status_by_worker WHERE last_error_number AND "
-        "channel_name = '' ORDER BY last_error_timestamp LIMIT 1";
-    if (replica->apply_error && ask(own, request, query) && own->value[0])
-        hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", own->value);
+        "SELECT CONCAT(last_error_number, ' ', TRIM(SUBSTRING(last_error_message, LOCATE(';', "
+        "last_error_message) + 1))) FROM performance_schema.replication_applier_status_by_worker "
+        "WHERE last_error_number AND channel_name = '' ORDER BY last_error_number = " FOLLOWS_ERROR
+        ", last_error_timestamp LIMIT 1";
+    char *text = NULL;
+    if (!replica->apply_error || !ask(own, request, query) || !own->value[0])
+        return;
+    replica->apply_error = (unsigned)strtoul(own->value, &text, 10);
+    hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", text + (*text == ' '));
 }
 
 bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *request,
