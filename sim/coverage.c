@@ -45,6 +45,8 @@ static const struct {
     {"move offline-failed", "the first step of a start is asked for at once"},
     {"reason copy-cannot-replay", "no instance has copies: family_stories.c"},
     {"change copy", "no instance has copies: copies.c"},
+    {"step prepare", "no server has slow work: replicated_slow.c"},
+    {"reason replica-backlog", "no server has slow work: replicated_slow.c"},
     {"step copies", "no instance has copies: copies.c"},
     {"step source-disk", "no instance has copies: copies.c"},
     {"step promote", "no instance has copies: copies.c"},

@@ -49,6 +49,7 @@ static uint64_t usual_us(struct sim_world *world, uint8_t n, uint8_t step)
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
     case HF_STEP_SITE:
+    case HF_STEP_PREPARE:
     case HF_STEP_PROMOTE:
     case HF_STEP_STAMP:
     case HF_STEPS:
@@ -113,6 +114,25 @@ static void check_order(struct sim_world *world, uint8_t n, const struct hf_acti
     if (start && (local->done & 7) != 7)
         sim_violation(world, "order: engine of %u on %s before disk and address", action->instance,
                       sim_node_name(world, n));
+}
+
+/* The work that grows with a member's data. */
+static uint64_t long_work_us(struct sim_member *member, uint8_t step)
+{
+    uint64_t dirty_us = member->dirty_us;
+    if (step == HF_STEP_PREPARE || step == HF_STEP_ENGINE_STOP) {
+        member->dirty_us = 0;
+        return dirty_us + (step == HF_STEP_ENGINE_STOP ? member->stop_us : 0);
+    }
+    if (step == HF_STEP_PROMOTE)
+        return member->backlog_ms * SIM_MS;
+    return step == HF_STEP_ENGINE_START ? member->start_us : 0;
+}
+
+/* A server refuses its clients from the start of its shutdown. */
+static bool long_stop(const struct sim_world *world, const struct hf_action *action)
+{
+    return action->step == HF_STEP_ENGINE_STOP && sim_is_member(world, action->instance);
 }
 
 void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action *action)
@@ -184,13 +204,36 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
             effect = sim_chance(&world->rng, 500) ? answer - 1 : SIM_NEVER;
     }
     uint64_t queued = sim_inspect_queued(world, pending); /* its deadline begins with its worker */
-    if (action->step == HF_STEP_ENGINE_START && sim_is_member(world, action->instance))
-        queued += world->family->member[action->instance].start_us; /* progress extends that too */
+    uint64_t archiving = 0;
+    if (sim_is_member(world, action->instance)) { /* progress extends the deadline too */
+        struct sim_member *member = &world->family->member[action->instance];
+        queued += long_work_us(member, action->step);
+        archiving = action->step == HF_STEP_ENGINE_STOP ? member->archive_us : 0;
+    }
     if (effect == SIM_NEVER || (blind && action->step != HF_STEP_INSPECT))
         pending->effect_done = true;
     else
-        sim_at(world, effect + queued, SIM_EV_EFFECT, n, pending->life, slot, pending->id);
-    sim_at(world, answer + queued, SIM_EV_ANSWER, n, pending->life, slot, pending->id);
+        sim_at(world, effect + (long_stop(world, action) ? 0 : queued), SIM_EV_EFFECT, n,
+               pending->life, slot, pending->id);
+    sim_at(world, answer + queued + archiving, SIM_EV_ANSWER, n, pending->life, slot, pending->id);
+}
+
+void sim_driver_advance(struct sim_world *world)
+{
+    for (uint32_t k = 0; k < world->pending_end; k++) {
+        const struct sim_pending *pending = &world->pending[k];
+        const struct sim_node *node = &world->node[pending->node];
+        if (!pending->used || pending->answered || pending->cancelled || !node->daemon ||
+            pending->step != HF_STEP_ENGINE_STOP || node->incarnation != pending->incarnation)
+            continue;
+        bool archives = pending->effect_done && world->family->member[pending->instance].archive_us;
+        struct hf_event event = {.type = HF_EVENT_STEP};
+        event.step = (struct hf_event_step){
+            .id = pending->id,
+            .more = true,
+            .position = archives ? sim_family_position(world, pending->instance) : 0};
+        sim_step(world, pending->node, &event);
+    }
 }
 
 /* Only what waits for a disk inside the kernel can be done after its worker was given up. */
@@ -431,6 +474,7 @@ static void do_step(struct sim_world *world, struct sim_pending *pending)
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
     case HF_STEP_SITE:
+    case HF_STEP_PREPARE:
     case HF_STEP_PROMOTE:
     case HF_STEPS:
         return;

@@ -66,8 +66,11 @@ struct sim_member {
     bool accepted;     /* a person has accepted the loss of its promotion */
     bool unmanaged;    /* it has acknowledged commits outside the cluster */
 
-    uint64_t start_us;   /* a copy or a crash recovery makes its next starts this much longer */
-    uint8_t start_fault; /* enum sim_start_fault */
+    uint64_t start_us; /* a copy or a crash recovery makes its next starts this much longer */
+    uint64_t dirty_us; /* its next checkpoint or stop takes this much longer */
+    uint64_t stop_us, archive_us; /* each stop does, before and after its final position */
+    uint32_t backlog_ms;          /* a promotion has to apply log for so long */
+    uint8_t start_fault;          /* enum sim_start_fault */
 };
 
 /* What a server was told about the other site. */
@@ -141,6 +144,7 @@ struct sim_server {
     uint8_t told, told_slack; /* whom its stream wants it to wait for */
     uint64_t id, source_id, incarnation;
     uint64_t said;
+    uint32_t backlog_ms; /* last reported */
     uint64_t position;   /* last reported in a switchover */
     uint64_t applies_us; /* a detached replica needs until then for its relay log */
     struct sim_observer observer;

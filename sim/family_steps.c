@@ -403,11 +403,20 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
         else if (log->drift == SIM_SKIPS) /* its target checks that without the primary */
             said |= HF_SAID_SKIPPED;
     }
-    if (said == server->said && position == server->position && !(said & HF_SAID_UNTESTED))
+    uint32_t backlog_ms = world->family->member[i].backlog_ms;
+    if (said == server->said && position == server->position && !(said & HF_SAID_UNTESTED) &&
+        backlog_ms == server->backlog_ms)
         return;
     server->position = position;
     server->said = said;
-    answer(world, n, server->id, HF_STEP_OK, said, position);
+    server->backlog_ms = backlog_ms;
+    struct hf_event event = {.type = HF_EVENT_STEP};
+    event.step = (struct hf_event_step){.id = server->id,
+                                        .more = true,
+                                        .found = said,
+                                        .position = position,
+                                        .backlog_ms = backlog_ms};
+    sim_step(world, n, &event);
 }
 
 void sim_family_streams(struct sim_world *world)

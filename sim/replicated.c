@@ -108,6 +108,7 @@ void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layou
                                        : layout->fourth_format ? HF_FORMAT_FOURTH
                                                                : HF_FORMAT_NEWEST;
         world->node[n].watchdog = layout->watchdog;
+        world->node[n].config.prepares = layout->prepares;
     }
     world->first = sim_bit(layout->nodes) - 1;
     world->aimed = world->slots = (uint16_t)family.count;

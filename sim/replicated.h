@@ -13,6 +13,7 @@ struct sim_layout {
     bool fourth_format;
     bool full_disks; /* no member has space for a second copy; otherwise only some lack it */
     bool witness_host, failback, neighbour, quorum, single_ack, watchdog;
+    bool prepares;   /* planned stops are prepared, as with the real drivers */
     bool standby;    /* with a second site: this one begins as its standby */
     bool unlisted;   /* the other site has another standby */
     uint8_t rule;    /* of `app` with the primary (placement.h): 1 = apart, 2 = together */
@@ -143,6 +144,7 @@ extern const struct sim_story sim_drift_stories[], sim_advice_stories[], sim_out
 
 /* partial.c */
 extern const struct sim_story sim_link_stories[];
+extern const struct sim_story sim_slow_stories[];
 
 /* replicated_single.c */
 extern const struct sim_story sim_single_stories[];

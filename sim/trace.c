@@ -28,6 +28,7 @@ static const char *const step_words[HF_STEPS] = {
     [HF_STEP_POWER_ON] = "power-on",
     [HF_STEP_COPIES] = "copies",
     [HF_STEP_SITE] = "site",
+    [HF_STEP_PREPARE] = "prepare",
     [HF_STEP_SOURCE_DISK] = "source-disk",
     [HF_STEP_PROMOTE] = "promote",
     [HF_STEP_STAMP] = "stamp",

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from .cluster import SoakCluster
 from .sessions import MARIADB, MYSQL, POSTGRESQL, SqlError
+from support import faults
 from support.replicated import ADDRESS
 
 STRAY = "settings.bak"
@@ -70,6 +71,21 @@ def archive_outage(cluster: SoakCluster) -> Iterator[None]:
     cluster.repository.catch_up(cluster.primary())
     with cluster.repository.unavailable():
         time.sleep(UNARCHIVED_S)
+        yield
+
+
+@contextmanager
+def slow_replay(cluster: SoakCluster) -> Iterator[None]:
+    """The replica that the faults call `replica` needs about 5 s for the WAL that it has just received."""
+    with faults.slowed(cluster.lab, cluster.layout.others(cluster.primary())[0], "postgres: .*startup", "pread64", 4):
+        cluster.sql("SELECT pg_logical_emit_message(true, '', repeat('x', 10000000))")
+        yield
+
+
+@contextmanager
+def slow_checkpoint(cluster: SoakCluster) -> Iterator[None]:
+    """The primary's next checkpoint takes about 5 s."""
+    with faults.slowed(cluster.lab, cluster.primary(), "postgres: .*checkpointer", "pwrite64", 4), bulk(cluster):
         yield
 
 
@@ -139,7 +155,9 @@ def commit_rule(required: int, cluster: SoakCluster) -> Iterator[None]:
 
 
 WORKLOADS = {"storm": Condition(storm), "bulk": Condition(bulk), "report": Condition(report, "replicated"),
-             "lock": Condition(lock), ARCHIVE_OUTAGE: Condition(archive_outage, "backups")}
+             "lock": Condition(lock), ARCHIVE_OUTAGE: Condition(archive_outage, "backups"),
+             "slow-replay": Condition(slow_replay, "postgresql replicated"),
+             "slow-checkpoint": Condition(slow_checkpoint, "postgresql replicated")}
 HISTORIES = {
     "root-password": Condition(root_password), "float": Condition(float_column), "stray-files": Condition(stray_files),
     "expired-login": Condition(expired_login, "replicated"), "role-settings": Condition(role_settings, "postgresql"),

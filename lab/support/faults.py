@@ -189,6 +189,15 @@ def hung(lab: Lab, node: str, program: str) -> Iterator[None]:
         yield
 
 
+def slowed(lab: Lab, node: str, title: str, calls: str, delay_ms: int) -> Fault:
+    """Delays these system calls of the process with that title, as if its data were much larger."""
+    pid = lab[node].run(["pgrep", "-of", title]).out.strip()
+    begin = (f"setsid strace -qq -o /dev/null -p {pid} -e trace={calls} -e inject={calls}:delay_enter={delay_ms}000 "
+             f"</dev/null >/dev/null 2>&1 & until grep -q 'TracerPid:.[1-9]' /proc/{pid}/status; do sleep 0.01; done")
+    return _between(lab, node, begin, f"t=$(awk '/TracerPid/ && $2 {{print $2}}' /proc/{pid}/status); "
+                                      '[ -z "$t" ] || kill $t')
+
+
 def daemon_hung(lab: Lab, node: str) -> Fault:
     """Also stops the monitor, which would have holdfastd restarted after 5 s."""
     return together(*(hung(lab, node, program) for program in ("hf:hang", "holdfastd")))

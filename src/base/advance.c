@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/size.h"
 
@@ -54,18 +55,28 @@ uint64_t hf_advance_left_ms(const struct hf_advance *advance)
     return (uint64_t)(left_ms < LEFT_MAX_MS ? left_ms : LEFT_MAX_MS);
 }
 
+static void add_estimate(const struct hf_advance *advance, char *text, size_t size)
+{
+    uint64_t left_ms = hf_advance_left_ms(advance), s = (left_ms - 1) / 1000 + 1;
+    uint64_t unit_s = s < 120 ? 1 : s < 7200 ? 60 : 3600;
+    const char *unit = unit_s == 1 ? "s" : unit_s == 60 ? "min" : "h";
+    size_t used = strlen(text);
+    if (left_ms && left_ms != HF_ADVANCE_UNKNOWN)
+        (void)snprintf(text + used, size - used, ", about %" PRIu64 " %s left",
+                       (s + unit_s / 2) / unit_s, unit);
+}
+
 void hf_advance_text(const struct hf_advance *advance, char *ret, size_t size)
 {
-    char left[48] = "";
-    uint64_t left_ms = hf_advance_left_ms(advance), s = (left_ms - 1) / 1000 + 1;
-    if (left_ms && left_ms != HF_ADVANCE_UNKNOWN) {
-        uint64_t unit_s = s < 120 ? 1 : s < 7200 ? 60 : 3600;
-        (void)snprintf(left, sizeof(left), ", about %" PRIu64 " %s left", (s + unit_s / 2) / unit_s,
-                       unit_s == 1    ? "s"
-                       : unit_s == 60 ? "min"
-                                      : "h");
-    }
     bool whole = advance->total && advance->done <= advance->total;
-    (void)snprintf(ret, size, "%s%s%s%s", hf_size((double)advance->done).text, whole ? " of " : "",
-                   whole ? hf_size((double)advance->total).text : "", left);
+    (void)snprintf(ret, size, "%s%s%s", hf_size((double)advance->done).text, whole ? " of " : "",
+                   whole ? hf_size((double)advance->total).text : "");
+    add_estimate(advance, ret, size);
+}
+
+void hf_advance_share_text(const struct hf_advance *advance, char *ret, size_t size)
+{
+    double share = (double)advance->done / (double)advance->total;
+    (void)snprintf(ret, size, "%d %%", (int)(share < 1 ? 100 * share : 100));
+    add_estimate(advance, ret, size);
 }

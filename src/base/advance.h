@@ -40,4 +40,7 @@ uint64_t hf_advance_left_ms(const struct hf_advance *advance);
 /* For units of bytes: "1.2 GiB of 5 GiB, about 3 min left". Leaves out what is not known. */
 void hf_advance_text(const struct hf_advance *advance, char *ret, size_t size);
 
+/* For other units: "24 %, about 3 min left". The total must be known. */
+void hf_advance_share_text(const struct hf_advance *advance, char *ret, size_t size);
+
 #endif

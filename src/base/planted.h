@@ -100,6 +100,11 @@
     X(STRANDED_PRIMARY_STAYS_OUT, 0, "a partial partition keeps the only possible primary down")   \
     X(SLOW_START_IS_STALL, 0, "a primary is deposed as soon as a slow restart has finished")       \
     X(FUTILE_FAILOVER, 0, "members that cannot reach each other depose one primary after another") \
+    X(STOP_UNPREPARED, 0, "a planned stop begins before its checkpoint is written")                \
+    X(SLOW_STOP_ABORTED, 0, "the coordinator gives up a stop that makes progress")                 \
+    X(ARCHIVER_AWAITED, 0, "a switchover waits for the former primary's archiver")                 \
+    X(BACKLOG_ELECTED, 0, "an election ignores the log that a replica has yet to apply")           \
+    X(SWITCHOVER_TO_BACKLOG, 0, "a switchover stops the primary for a replica with a backlog")     \
     X(HUNG_VOTER_STAYS, 0, "a frozen replica keeps its vote, and blocks the next election")        \
     X(STALL_IGNORED, 0, "a primary that runs but cannot commit is not replaced")                   \
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \

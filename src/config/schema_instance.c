@@ -544,15 +544,16 @@ const struct hf_key hf_instance_keys[] = {
      .min = SECOND,
      .max = 24 * HOUR,
      .example = "60s",
-     .doc = "time limit for each step of a start. Crash recovery is not interrupted while it makes "
-            "progress"},
+     .doc = "time limit for each step of a start. Crash recovery and a promotion are not "
+            "interrupted while they make progress"},
     {.name = "stop_timeout",
      .kind = HF_KIND_DURATION,
      INSTANCE(stop_timeout_ms),
      .min = SECOND,
      .max = 24 * HOUR,
      .example = "60s",
-     .doc = "time limit for a stop, including killing the server if necessary"},
+     .doc = "time limit for a stop, including killing the server if necessary. A planned stop of "
+            "PostgreSQL, MariaDB or MySQL is not interrupted while it makes progress"},
     {.name = "after",
      .kind = HF_KIND_RELATION,
      INSTANCE(after),

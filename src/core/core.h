@@ -26,6 +26,7 @@ struct hf_core_config {
     uint64_t incarnation;      /* differs each time the daemon starts */
     uint16_t speaks;           /* newest format it speaks (format.h); 0 = HF_FORMAT_NEWEST */
     bool watchdog;             /* a hardware or software watchdog guards this node */
+    bool prepares;             /* its drivers have HF_STEP_PREPARE */
     uint8_t watchdog_s;        /* the shortest time that it can do; 0 = any that is stated */
     char cluster[HF_NAME_MAX]; /* used only when this node makes a new cluster */
     char name[HF_NAME_MAX];
@@ -132,6 +133,10 @@ struct hf_local_view {
 };
 
 void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret);
+
+/* Whether a planned stop of the instance is being prepared or advances, or a switchover waits only
+ * for a replica to apply its log. */
+bool hf_core_stop_is_coming(const struct hf_core *core, uint16_t instance);
 
 /* A node has left the ring and may only stand still: for how long in all it is not lost. 0 = it is
  * not waited for. */

@@ -301,11 +301,12 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
     hf_propose_format(core, proposal);
     hf_propose_power(core, proposal);
     hf_arrange(core);
-    if (core->queue_count) {
-        for (unsigned q = 0; q < core->queue_count && !proposal->full; q++)
-            hf_decide_request(core, &core->queue[q], proposal);
+    unsigned proposed = proposal->count;
+    for (unsigned q = 0; q < core->queue_count && !proposal->full; q++)
+        hf_decide_request(core, &core->queue[q], proposal);
+    /* A command that waits for its preparation delays no other decision. */
+    if (core->queue_count && (proposal->full || proposal->count > proposed))
         return;
-    }
     if (hf_propose_copies(core, proposal))
         return;
     propose_instances(core, proposal);

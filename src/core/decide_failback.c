@@ -14,6 +14,7 @@
 #include "core/lacks.h"
 #include "core/node_set.h"
 #include "core/operation/rolling.h"
+#include "core/preparation.h"
 #include "core/times.h"
 
 #define MINUTE_MS 60000u
@@ -164,7 +165,7 @@ void hf_case_fail_back(const struct hf_case *v)
     uint8_t node = better_owner(v);
     if (HF_PLANTED(MOVED_ON_AT_ONCE))
         node = (uint8_t)((v->state->owner + 1u) % hf_count_bits(hf_spec_nodes(&core->state.spec)));
-    if (node == HF_NODE_NONE)
+    if (node == HF_NODE_NONE || !hf_move_is_prepared(v))
         return;
     struct hf_change change = hf_case_change(v, HF_CHANGE_GOAL_STOP, HF_REASON_NONE);
     change.reason = hf_reason_node(HF_REASON_FAILBACK, node);

@@ -10,6 +10,7 @@
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
+#include "core/preparation.h"
 
 /* For the rest of this decision: it has its new place, and nothing more is to be said of it. */
 static void under_way(struct hf_arrange *arrange, uint16_t i, uint8_t node)
@@ -115,6 +116,8 @@ bool hf_case_make_room(const struct hf_case *v)
     if (!runs || node == v->state->owner || hf_in_maintenance(&v->core->state, v->i))
         return false;
     struct hf_reason reason = why_it_goes(v, node);
+    if (reason.code == HF_REASON_DRAINED && !hf_move_is_prepared(v))
+        return false;
     hf_case_stop(v, &reason, node, 0);
     return true;
 }

@@ -18,6 +18,7 @@
 #include "core/lacks.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/preparation.h"
 #include "core/replication/decide.h"
 #include "core/request.h"
 
@@ -310,6 +311,8 @@ static void send_canary(const struct turn *t)
     if (i != HF_INSTANCE_NONE && !is_late(t)) {
         struct hf_case v = hf_case_of(t->core, i, t->proposal);
         struct hf_change change = change_of(HF_PATCH_OP_CANARY, t->node, HF_REASON_NONE);
+        if (v.state->owner != t->node && !hf_move_is_prepared(&v))
+            return;
         change.instance = i;
         hf_propose(t->proposal, &change);
         if (v.state->owner != t->node)
@@ -369,7 +372,8 @@ static void returning(const struct turn *t)
             continue;
         uint16_t code = obstacle(t, &v, home).code;
         if (code == HF_REASON_NONE && !is_late(t)) {
-            move(&v, home, HF_REASON_PATCH_HOME);
+            if (hf_move_is_prepared(&v))
+                move(&v, home, HF_REASON_PATCH_HOME);
             return;
         }
         passes |= code == HF_REASON_NODE_DOWN || code == HF_REASON_PATCH_NO_RESTART;
@@ -390,6 +394,10 @@ void hf_propose_patch(struct hf_core *core, struct hf_proposal *proposal)
         core->patch_order = run->order;
         core->patch_since_ms = core->now_ms;
     }
+    /* The limits of the steps that move instances count from their last progress. */
+    bool moves = step == HF_PATCH_DRAINING || step == HF_PATCH_TRYING || step == HF_PATCH_RETURNING;
+    for (uint16_t i = 0; moves && i < core->state.instance_end; i++)
+        core->patch_since_ms = hf_stop_advances(core, i) ? core->now_ms : core->patch_since_ms;
     if (step >= HF_PATCH_TRYING && run->outcome) {
         fail(&t, about(HF_REASON_PATCH_NOT_SERVED, t.node, run->canary));
         return;

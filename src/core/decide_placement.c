@@ -14,6 +14,7 @@
 #include "core/maintenance.h"
 #include "core/owners.h"
 #include "core/placement.h"
+#include "core/preparation.h"
 #include "core/replication/decide.h"
 
 #define SETTLE_MS 10000U /* after a promotion, before a rule causes the next one */
@@ -74,7 +75,7 @@ static bool move(const struct hf_case *v)
         if (is_beside_primary(v) || hf_case_rejected(v, change.node, false, &rejected))
             return false;
     }
-    if (change.node == HF_NODE_NONE)
+    if (change.node == HF_NODE_NONE || !hf_move_is_prepared(v))
         return false;
     change.noticed_ms = v->core->wall_ms;
     hf_case_move(v, &change);
@@ -92,6 +93,8 @@ static bool join_mate(const struct hf_case *v)
         if (!is_mate(v, j) || change.node == HF_NODE_NONE || change.node == v->state->owner ||
             !is_settled(v) || hf_case_rejected(v, change.node, false, &rejected))
             continue;
+        if (!hf_move_is_prepared(v))
+            return false;
         change.reason.instance = j;
         change.noticed_ms = v->core->wall_ms;
         hf_case_move(v, &change);

@@ -12,6 +12,7 @@
 #include "core/node_set.h"
 #include "core/operation/decide.h"
 #include "core/path.h"
+#include "core/preparation.h"
 #include "core/remove.h"
 #include "core/replication/decide.h"
 #include "core/request.h"
@@ -239,6 +240,7 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
                        struct hf_proposal *proposal)
 {
     const struct hf_head *head = &queued->head;
+    bool was_full = proposal->full;
     HF_ASSERT(queued->origin < HF_NODES_MAX);
     struct hf_change change = hf_change_make(HF_CHANGE_REFUSED, HF_REASON_NONE);
     switch ((enum hf_verb)head->verb) {
@@ -293,6 +295,10 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_NONE:
     case HF_VERBS:
         break;
+    }
+    if (hf_command_is_held(core, queued, &change)) {
+        proposal->full = was_full;
+        return;
     }
     /* From a newer node: this one, which coordinates, has no word for it. */
     if (change.type == HF_CHANGE_REFUSED && change.reason.code == HF_REASON_NONE)

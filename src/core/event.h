@@ -101,7 +101,10 @@ struct hf_event_step {
     uint8_t status; /* enum hf_step_status */
     bool more;      /* the step goes on and will answer again */
     uint32_t took_ms;
-    uint32_t generation;         /* HF_STEP_NEWER: found on the disk; inspect: in our key */
+    union {
+        uint32_t generation; /* HF_STEP_NEWER: found on the disk; inspect: in our key */
+        uint32_t backlog_ms; /* copies: a replica needs this long to apply the log that it has */
+    };
     union {                      /* what else the step was to find out; 0 = nothing */
         uint64_t found;          /* whichever it is: event logs keep one number */
         uint64_t preempted;      /* acquire: the key that was taken away */
@@ -276,6 +279,7 @@ enum hf_step {
     HF_STEP_PROMOTE,     /* a copy that runs takes writes from now on */
     HF_STEP_STAMP,       /* advances the data stamp (stamp.h) */
     HF_STEP_SITE,        /* a stream: asks the other site (hf_site_view_of) */
+    HF_STEP_PREPARE,     /* the slow work of a planned stop (preparation.h) */
     HF_STEPS
 };
 

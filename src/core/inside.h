@@ -110,6 +110,7 @@ struct hf_core {
     struct hf_local local[HF_INSTANCES_MAX];
     struct hf_ahead ahead[HF_INSTANCES_MAX];
     struct hf_gave_way gave_way[HF_INSTANCES_MAX];
+    struct hf_preparation preparation[HF_INSTANCES_MAX];
     struct hf_service service[HF_INSTANCES_MAX];
     uint8_t heir[HF_INSTANCES_MAX];    /* who gets it when its owner is lost (heir.c) */
     bool heirs_stale;                  /* something has changed since they were worked out */

@@ -22,6 +22,7 @@
 #include "core/membership.h"
 #include "core/operation/decide.h"
 #include "core/path.h"
+#include "core/preparation.h"
 #include "core/replication/failsafe.h"
 #include "core/replication/local.h"
 #include "core/size.h"
@@ -456,6 +457,8 @@ void hf_local_run(struct hf_core *core)
             core->unclean[i] = 0;
             core->reports[i].site = (struct hf_site_view){0};
             core->service[i] = (struct hf_service){0};
+            hf_emit_cancel(core, &core->preparation[i].id);
+            core->preparation[i] = (struct hf_preparation){0};
         }
         if (!core->state.spec.instances[i].name[0] && !hf_local_holds(local)) {
             hf_heir_watch(core, i); /* there is none any more */
@@ -471,6 +474,7 @@ void hf_local_run(struct hf_core *core)
         if (!hf_local_inspected(core, i))
             continue;
         run_to(core, i, want_of(core, i));
+        hf_preparation_run(core, i);
         hf_failsafe_run(core, i);
         hf_local_maintenance(core, i);
         hf_site_run(core, i);

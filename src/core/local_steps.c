@@ -9,6 +9,7 @@
 #include "core/local_health.h"
 #include "core/network.h"
 #include "core/power.h"
+#include "core/preparation.h"
 #include "core/replication/local.h"
 
 #define DISK_RETRY_MS 500u
@@ -155,6 +156,15 @@ static void removed(struct hf_core *core, uint16_t i, enum hf_step kind,
         local->engine_up = false;
 }
 
+static void stop_advanced(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
+{
+    if (core->local[i].phase != HF_STOPPING)
+        return;
+    core->local[i].report = core->preparation[i].advanced = true;
+    if (step->position && !HF_PLANTED(ARCHIVER_AWAITED))
+        hf_local_copy_stopped(core, i, step);
+}
+
 static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     enum hf_step kind = (enum hf_step)core->local[i].main.step;
@@ -201,6 +211,7 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     case HF_STEP_COPIES:
     case HF_STEP_SOURCE_DISK:
     case HF_STEP_SITE:
+    case HF_STEP_PREPARE:
     case HF_STEPS:
         return;
     }
@@ -275,6 +286,10 @@ void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step)
             hf_local_found(core, i, step);
         else if (local->main.step == HF_STEP_ENGINE_START)
             hf_local_copy_started(core, i, step);
+        else if (local->main.step == HF_STEP_ENGINE_STOP)
+            stop_advanced(core, i, step);
+    } else if (step->id == core->preparation[i].id) {
+        hf_preparation_replied(core, i, step);
     } else if (step->id == local->side.id) {
         side_ended(core, i, step);
     } else if (step->id == local->watch_id) {

@@ -136,7 +136,8 @@ void hf_local_stop(struct hf_core *core, uint16_t i, bool keep_address, uint32_t
     give_up_slow_step(core, local);
     /* An engine that cannot be ended must at least not be reached any more; one that belongs to
      * another node now, not at all. */
-    bool hide = !local->engine_up || local->unclean || is_elsewhere(core, i) || silenced;
+    bool hide = !local->engine_up || local->unclean || is_elsewhere(core, i) || silenced ||
+                local->copy.archives;
     if (hide && !keep_address && local->retry_ms <= core->now_ms)
         drop_address(core, i);
     if (local->retry_ms > core->now_ms) {

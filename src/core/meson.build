@@ -61,6 +61,7 @@ core_sources = files(
   'patch_node.c',
   'patience.c',
   'power.c',
+  'preparation.c',
   'reason.c',
   'placement.c',
   'relation.c',

@@ -60,6 +60,7 @@ static const struct hf_field report_rows[] = {
     HF_U64(R, 193, site.site.term),
     HF_U8(R, 194, site.site.role),
     HF_U8(R, 195, site.facts),
+    HF_U32(R, 200, backlog_ms),
 };
 HF_TABLE(hf_table_report, R, report_rows);
 #undef R

@@ -106,6 +106,12 @@ struct hf_head {
 #define HF_REPORT_NEEDS_RESTART 262144u
 #define HF_REPORT_HELD 524288u /* mounted for an operation, and the server has stopped */
 
+/* Planned stops (preparation.h). */
+#define HF_REPORT_PREPARES 1048576U /* the owner would prepare a stop */
+#define HF_REPORT_ASKS 2097152U     /* this node coordinates, and asks the owner to do that */
+#define HF_REPORT_PREPARED 4194304U
+#define HF_REPORT_ADVANCES 8388608U /* its stop has made progress since the previous report */
+
 struct hf_report {
     uint16_t instance;
     uint32_t generation;
@@ -129,6 +135,7 @@ struct hf_report {
     uint64_t copy_order;        /* and of what (replication/local.c) */
     uint64_t gave_way;          /* nothing of it serves here, since it was told so (turn_order) */
     uint64_t copy_position;     /* in a switchover: final (primary) or applied (replica) */
+    uint32_t backlog_ms;        /* of a replica: as in hf_event_step, rounded down */
     uint64_t stamp;             /* data stamp that is on all of its disks */
     bool stamp_older;           /* this generation starts on older data */
     struct hf_site_view site;   /* the other site, as this member's node sees it */

@@ -110,7 +110,9 @@ struct hf_local_copy {
     uint64_t answered_ms; /* its primary last answered then; 0 = it still does, or never did */
     uint64_t began_ms;    /* its server's last start or promotion began then */
     uint64_t untested_ms; /* its driver has reported HF_SAID_UNTESTED since then; 0 = it does not */
+    uint32_t backlog_ms;  /* see hf_report */
     bool source_fails, source_gone, former_back;
+    bool archives;      /* its stop has reached the final position, and only archives log */
     uint8_t addresses;  /* enum hf_member_addresses */
     bool among_several; /* its stream began in a group with more than one replica */
     uint64_t statement; /* hf_site_statement, which that stream makes the server publish */
@@ -137,7 +139,17 @@ struct hf_gave_way {
     uint64_t silent_ms;         /* its primary has reported it silent since then; 0 = it does not */
     uint64_t online_ms;         /* it has reported that it is online since then; 0 = it does not */
     uint64_t stalled_ms; /* it has reported its primary stalled since then; 0 = it does not */
+    uint64_t applied_ms; /* it last reported a higher position then */
     bool reaches_none;   /* its latest report has HF_SAID_REACHES_NONE or HF_SAID_CANNOT_REACH */
+};
+
+/* The preparation of a planned stop (preparation.c). Times are monotonic, and 0 means never. */
+struct hf_preparation {
+    uint64_t asks_until_ms;  /* this node asks for it */
+    uint64_t askers;         /* set of the nodes whose reports do */
+    uint64_t interrupted_ms; /* the instance did not serve while it was asked for */
+    uint64_t id, done_ms;    /* on the owner: the step that runs, and the end of the last one */
+    bool advanced;           /* on the owner: see HF_REPORT_ADVANCES */
 };
 
 /* What this node has seen of an instance that has another site (other_site.c). */
@@ -284,6 +296,7 @@ struct hf_away {
 struct hf_queued {
     uint8_t origin;
     struct hf_head head;
+    uint64_t since_ms;
 };
 
 /* A command of this node's administrator. */

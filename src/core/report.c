@@ -17,6 +17,7 @@
 #include "core/node_set.h"
 #include "core/operation/decide.h"
 #include "core/power.h"
+#include "core/preparation.h"
 #include "core/replication/local.h"
 #include "core/report.h"
 
@@ -30,6 +31,7 @@ void hf_reports_forget(struct hf_core *core, uint8_t node)
             core->report_node[i] = HF_NODE_NONE;
         core->unclean[i] &= ~hf_bit(node);
         core->gave_way[i].nodes &= ~hf_bit(node);
+        core->preparation[i].askers &= ~hf_bit(node);
         if (core->ahead[i].node == node)
             core->ahead[i].generation = 0;
     }
@@ -60,10 +62,11 @@ static bool only_patience_differs(const struct hf_core *core, uint8_t node,
     same.copy_said = before->copy_said;
     same.copy_order = before->copy_order;
     same.stamp = before->stamp;
+    same.backlog_ms = before->backlog_ms;
     memcpy(&same.site, &before->site, sizeof(same.site));
     bool other = report->patience_ms != same.patience_ms || report->copy_said != same.copy_said ||
                  report->copy_order != same.copy_order || report->stamp != same.stamp ||
-                 report->site.facts != same.site.facts;
+                 report->site.facts != same.site.facts || report->backlog_ms != same.backlog_ms;
     return core->report_node[report->instance] == node && other &&
            memcmp(&same, before, sizeof(same)) == 0;
 }
@@ -80,6 +83,7 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
     hf_ahead_told(core, node, report);
     hf_lacks_told(core, node, report);
     hf_local_copy_told(core, node, report);
+    hf_preparation_told(core, node, report);
     if (node == core->state.instances[i].heir)
         core->yields[i] = report->yields;
     core->heirs_stale |= !only_patience_differs(core, node, report);
@@ -157,7 +161,7 @@ static struct hf_report make_report(const struct hf_core *core, uint16_t i)
         .attempt = local->attempt,
         .phase = local->phase,
         .status = local->status,
-        .flags = report_flags(local) | hf_lacks_flags(core, i) |
+        .flags = report_flags(local) | hf_lacks_flags(core, i) | hf_preparation_flags(core, i) |
                  (hf_local_is_stopped(core, i) ? HF_REPORT_HELD : 0),
         .found_generation = local->found_generation,
         .key = local->key,
@@ -190,6 +194,8 @@ static bool worth_telling(const struct hf_core *core, uint16_t i)
         return local->doubt;
     return local->generation || core->state.instances[i].owner == core->config.node ||
            hf_local_holds(local) || hf_heir_yields(core, i) || hf_lacks_news(core, i) ||
+           core->preparation[i].asks_until_ms ||
+           core->preparation[i].askers & hf_bit(core->config.node) ||
            core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY;
 }
 
@@ -247,6 +253,7 @@ void hf_reports_send(struct hf_core *core)
         if (!worth_telling(core, i))
             continue;
         struct hf_report report = make_report(core, i);
+        core->preparation[i].advanced = false;
         core->local[i].doubt = !(report.flags & HF_REPORT_CLEAN) &&
                                !(core->local[i].inspected && HF_PLANTED(CLEAN_NOT_TOLD));
         if (!count) {

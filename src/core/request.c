@@ -170,7 +170,7 @@ void hf_request_message(struct hf_core *core, uint8_t node, const struct hf_head
 {
     HF_ASSERT(core->queue_count <= HF_QUEUE_MAX);
     if (core->queue_count < HF_QUEUE_MAX) {
-        core->queue[core->queue_count++] = (struct hf_queued){node, *head};
+        core->queue[core->queue_count++] = (struct hf_queued){node, *head, core->now_ms};
         return;
     }
     hf_stage_decided(core, node, head->id); /* what came with it is in nobody's way */

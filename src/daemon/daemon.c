@@ -191,6 +191,7 @@ static void make_core(struct hf_daemon *daemon, const struct hf_watchdog *watchd
         watchdog->fd >= 0 && watchdog->timeout_s && watchdog->timeout_s <= HF_WATCHDOG_SLOW_S;
     config.watchdog_s = config.watchdog ? (uint8_t)watchdog->least_s : 0;
     config.speaks = HF_FORMAT_NEWEST;
+    config.prepares = true;
     memcpy(config.cluster, daemon->host.node.cluster, sizeof(config.cluster));
     memcpy(config.name, daemon->host.node.name, sizeof(config.name));
     memcpy(config.public_address, daemon->host.node.public_address, HF_ADDRESS_MAX - 1);

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/advance.h"
 #include "base/family.h"
 #include "core/replication/site.h"
 #include "driver/engines/server/replication/socket.h"
@@ -50,6 +51,8 @@ struct hf_driver_copy {
     /* This replica is the target of a switchover: its stream ends readers that block replay, and
      * reports every change of `applied` at once. */
     bool switchover;
+    bool gives_way;   /* this primary stops for a switchover */
+    bool needed_back; /* after that, clients would wait until it runs again */
     /* Of `storage: replicated`. Member 0 is the group, which has no server and the name "". */
     bool replicated;
     bool detach;    /* an election: follow nobody, and report HF_SAID_DETACHED and `position` */
@@ -87,12 +90,29 @@ static inline bool hf_copy_is_held(uint64_t since_ms, uint64_t now_ms)
 }
 
 #define HF_COPY_SWITCHOVER_LOOK_MS 5u
+#define HF_COPY_BLOCKED_BYTES                                                                      \
+    (UINT64_C(64) << 20) /* are applied quickly once readers are ended                             \
+                          */
 #define HF_COPY_LIST_MAX 160u
 
 /* Measures how long received log waits until it is applied. Starts zeroed. */
 struct hf_apply_timer {
     uint64_t position, since_ms, last_ms;
 };
+
+/* Call at every poll, with the result of hf_apply_lag_ms. Returns backlog_ms. After a burst of
+ * writes, the log's age says little about the time that it still needs. */
+static inline uint32_t hf_apply_backlog_ms(struct hf_advance *replay, uint64_t lag_ms,
+                                           uint64_t received, uint64_t applied, uint64_t now_ms)
+{
+    if (applied >= received)
+        *replay = (struct hf_advance){0};
+    else
+        hf_advance_note(replay, applied, received, now_ms);
+    uint64_t left_ms = lag_ms < HF_SILENT_MS ? lag_ms : hf_advance_left_ms(replay);
+    left_ms = left_ms == HF_ADVANCE_UNKNOWN ? lag_ms : left_ms;
+    return left_ms < UINT32_MAX ? (uint32_t)left_ms : UINT32_MAX;
+}
 
 /* Call at every poll; returns apply_lag_ms. */
 static inline uint64_t hf_apply_lag_ms(struct hf_apply_timer *timer, uint64_t received,
@@ -131,6 +151,7 @@ struct hf_driver_copies {
     uint64_t received;     /* replica without a byte position: in the unit of `applied` */
     uint64_t unapplied;    /* replica: bytes received and not yet applied */
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
+    uint32_t backlog_ms;   /* replica: how long a promotion would need to apply that log */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
     bool apply_fails;      /* replica: it cannot apply a transaction, and might not reconnect */
     bool apply_stuck;      /* replica: a promotion could not override that error */

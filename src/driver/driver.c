@@ -153,6 +153,17 @@ static int send_stamped(void *user, const struct hf_driver_reply *reply)
     return r;
 }
 
+static _Thread_local struct stamp *single; /* of the operation that hf_driver_advanced extends */
+
+bool hf_driver_advanced(const char *text, uint64_t position)
+{
+    struct hf_driver_reply reply = {.more = true, .copies.applied = position};
+    if (!single || single->request->urgent)
+        return false;
+    hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "%s", text);
+    return send_stamped(single, &reply) == 0;
+}
+
 /* The engine's own operations, by its kind. */
 static void run_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
@@ -384,7 +395,10 @@ void hf_driver_run(const struct hf_driver_request *request, hf_driver_reply_fn s
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     if (engine && hf_manual_capture(request, engine->programs) && request->op == HF_OP_ENGINE_START)
         (void)hf_cgroup_kill(request->instance, HF_SERVER_KILL_MS);
-    if (run_single(request, &reply))
+    single = &stamp;
+    bool answered = run_single(request, &reply);
+    single = NULL;
+    if (answered)
         (void)send_stamped(&stamp, &reply);
     else
         run_stream(request, &stamp);

@@ -163,6 +163,8 @@ struct hf_driver_request {
     bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;   /* address-keep: the neighbours are told also if they know */
     bool settled; /* engine stop: HF_OP_ENGINE_SETTLE has made the checkpoint a moment ago */
+    bool urgent;  /* engine stop, settle: progress does not extend the deadline */
+    bool resumes; /* engine stop: clients wait for the next start or for a promotion */
     bool capture; /* any server in the data directory belongs to the instance (server/manual.h) */
     bool all_activate; /* every node runs a version that activates logical volumes itself */
     uint32_t disk_count;
@@ -228,6 +230,11 @@ static inline uint32_t hf_key_generation(uint64_t key)
  * out so that the last step ends before the worker is given up. */
 uint64_t hf_driver_eighths(const struct hf_driver_request *request, uint64_t began_ms,
                            unsigned count);
+
+/* In an operation that answers once: tells the daemon of progress, which restarts the deadline.
+ * `position` is the final position of a primary that has stopped writing, or 0. Returns false if
+ * the deadline stays as it is. */
+bool hf_driver_advanced(const char *text, uint64_t position);
 
 /* Name of an operation in logs and in the process list of its worker. */
 const char *hf_driver_op_name(enum hf_driver_op op);

@@ -216,8 +216,13 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
         return;
     free(worker->renewal);
     worker->renewal = NULL;
-    /* An operation that says "more" is under way and watches its own progress from there on. */
+    /* An operation that says "more" is under way and watches its own progress from there on. One
+     * that answers once has only advanced (hf_driver_advanced). */
     (void)uv_timer_stop(&worker->timer);
+    if (reply->more && worker->deadline_ms &&
+        (worker->op == HF_OP_ENGINE_STOP || worker->op == HF_OP_ENGINE_SETTLE ||
+         worker->op == HF_OP_ENGINE_PROMOTE))
+        (void)uv_timer_start(&worker->timer, on_deadline, worker->deadline_ms, 0);
     if (!reply->more) {
         worker->state = WORKER_FREE;
         /* A prober has become the engine's user for good. */

@@ -125,11 +125,13 @@ enum hf_log_found hf_log_next(const uint8_t *bytes, size_t length, size_t *at, u
     return HF_LOG_FOUND;
 }
 
+#define PREPARES (UINT64_C(1) << 16) /* above the format */
+
 static void put_config(struct hf_writer_buf *out, const struct hf_core_config *config)
 {
     hf_write_u8(out, config->node);
     hf_write_u8(out, config->watchdog_s > 1 ? config->watchdog_s : config->watchdog);
-    hf_put_varint(out, config->speaks);
+    hf_put_varint(out, config->speaks | (config->prepares ? PREPARES : 0));
     hf_put_varint(out, config->incarnation);
     hf_put_text(out, config->cluster);
     hf_put_text(out, config->name);
@@ -144,6 +146,8 @@ static void get_config(struct hf_reader_buf *in, struct hf_core_config *config)
     config->watchdog = watchdog != 0;
     config->watchdog_s = watchdog > 1 ? watchdog : 0;
     uint64_t speaks = hf_get_varint(in);
+    config->prepares = speaks & PREPARES;
+    speaks &= ~PREPARES;
     in->bad |= speaks > HF_FORMAT_PLANNED;
     config->speaks = in->bad ? 0 : (uint16_t)speaks;
     config->incarnation = hf_get_varint(in);

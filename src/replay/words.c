@@ -29,6 +29,7 @@ static const char *const steps[HF_STEPS] = {
     [HF_STEP_POWER_OFF] = "powering off a node",
     [HF_STEP_POWER_ON] = "powering on a node",
     [HF_STEP_COPIES] = "monitoring the replication",
+    [HF_STEP_PREPARE] = "preparing the stop",
     [HF_STEP_SITE] = "monitoring the other site",
     [HF_STEP_SOURCE_DISK] = "monitoring the primary's disk",
     [HF_STEP_PROMOTE] = "promoting the server",

@@ -21,7 +21,7 @@ static void phase_text(const json_t *event, char *text, size_t room)
 void hf_show_event(const json_t *event, int64_t start_ms, const struct hf_terminal *terminal,
                    struct hf_strbuf *out)
 {
-    if (!hf_json_is(event, "event", "instance"))
+    if (!hf_json_is(event, "event", "instance") && !hf_json_is(event, "event", "progress"))
         return;
     char phase[200];
     char text[1600];
@@ -32,7 +32,10 @@ void hf_show_event(const json_t *event, int64_t start_ms, const struct hf_termin
     bool bad = strcmp(word, "failed") == 0 || strcmp(word, "stranded") == 0;
     const char *reason = hf_json_text(json_object_get(event, "reason"), "text");
     int64_t elapsed_ms = hf_json_int(event, "time_ms") - start_ms;
-    phase_text(event, phase, sizeof(phase));
+    if (word[0])
+        phase_text(event, phase, sizeof(phase));
+    else
+        (void)snprintf(phase, sizeof(phase), "%.199s", hf_json_text(event, "text"));
     (void)snprintf(text, sizeof(text), "%s  %s%s%s", hf_json_text(event, "name"), phase,
                    bad && reason[0] ? ": " : "", bad ? reason : "");
     hf_strbuf_addf(out, "%9s  ", hf_time_took(elapsed_ms).text);

@@ -169,7 +169,7 @@ static unsigned readiness(const struct hf_assessment *a, unsigned k)
         own->unpromotable || own->faulty)
         return 0;
     if (a->evidence.of[a->lead].said & (HF_SAID_LAGS(k) | HF_SAID_SILENT(k)) || own->apply_fails ||
-        a->unreached_by[k] & ~(1U << a->lead))
+        own->backlog || a->unreached_by[k] & ~(1U << a->lead))
         return 1;
     return own->said & HF_SAID_REPLAY_PAUSED ? 2 : 3;
 }

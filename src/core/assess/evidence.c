@@ -6,6 +6,7 @@
 #include "core/decide.h"
 #include "core/inside.h"
 #include "core/node_set.h"
+#include "core/preparation.h"
 #include "core/replication/blame.h"
 #include "core/request.h"
 
@@ -61,6 +62,7 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
         bool primary = copy->role == HF_COPY_PRIMARY;
         evidence->of[k].runs = hf_member_runs(core, member);
         evidence->of[k].seen = was_seen(core, member);
+        evidence->of[k].backlog = hf_member_backlog_ms(core, member) >= HF_BACKLOG_LONG_MS;
         evidence->of[k].rejoins = copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS &&
                                   !hf_member_keeps_up(core, member);
         evidence->of[k].old_rule =

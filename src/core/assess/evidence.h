@@ -10,6 +10,7 @@ struct hf_member_evidence {
     bool seen;     /* its node has done so, and its daemon may only be restarting */
     bool detaches; /* it runs during a vacancy, and has not stopped receiving yet */
     bool old_rule; /* a primary has not reported under the current commit rule */
+    bool backlog;  /* it needs long to apply the log that it has */
     bool rejoins; /* it has restarted while synchronized, and a switchover to it is still refused */
     uint64_t said; /* HF_SAID_*, under the current commit rule and primary */
     /* From the statistics and health checks, which the caller adds. */

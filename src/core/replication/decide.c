@@ -112,6 +112,12 @@ const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i)
                : NULL;
 }
 
+uint32_t hf_member_backlog_ms(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_report *report = hf_member_report(core, i);
+    return report ? report->backlog_ms : 0;
+}
+
 uint64_t hf_replica_observed(const struct hf_replication *g, uint16_t i)
 {
     const struct hf_copy_state *copy = &g->core->state.instances[i].copy;

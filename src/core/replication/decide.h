@@ -33,6 +33,10 @@ bool hf_replication_propose(const struct hf_replication *g, const struct hf_chan
 bool hf_replication_keep(const struct hf_replication *g, uint16_t i, enum hf_reason_code code);
 /* The owner's report about the member's current start, or NULL. */
 const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i);
+/* How long a replica needs to apply the log that it has, at least. */
+uint32_t hf_member_backlog_ms(const struct hf_core *core, uint16_t i);
+struct hf_reason hf_backlog_reason(const struct hf_core *core, uint16_t i,
+                                   enum hf_reason_code before_format_5);
 /* Current HF_SAID_* observations of a replica's driver; and of the primary's, while it serves. */
 uint64_t hf_replica_observed(const struct hf_replication *g, uint16_t i);
 uint64_t hf_primary_observed(const struct hf_replication *g);

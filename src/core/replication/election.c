@@ -252,12 +252,21 @@ static bool is_settled(const struct ballot *ballot)
                                   skips && ballot->straggles ? SLOW_MS : ABSENT_MS));
 }
 
-/* The member with the most log comes first, so that the others need no rewind. */
+static uint32_t backlog_of(const struct ballot *ballot, unsigned k)
+{
+    uint32_t ms = hf_member_backlog_ms(ballot->g->core, ballot->g->members[k]);
+    return ms < 2 * HF_SILENT_MS || HF_PLANTED(BACKLOG_ELECTED) ? 0 : ms;
+}
+
+/* The member with the most log comes first, so that the others need no rewind. Among equals, the
+ * one that can serve first wins. */
 static bool is_better(const struct ballot *ballot, unsigned k, unsigned other)
 {
     const struct hf_replication *g = ballot->g;
     if (ballot->position[k] != ballot->position[other] && !HF_PLANTED(FURTHEST_IGNORED))
         return ballot->position[k] > ballot->position[other];
+    if (backlog_of(ballot, k) != backlog_of(ballot, other))
+        return backlog_of(ballot, k) < backlog_of(ballot, other);
     if (k == g->root->lead || other == g->root->lead)
         return (k == g->root->lead) != was_deposed_running(g);
     if (hf_placement_tiebreak(g->core, g->members[k], g->members[other]).code != HF_REASON_NONE)
@@ -362,7 +371,11 @@ static void note_losers(const struct ballot *ballot, unsigned winner, struct hf_
         reason.node2 = node_of(g, g->members[winner]);
         reason.instance = g->members[reason.code == HF_REASON_NEVER_PROMOTED ? 0 : k];
         struct hf_reason rule = hf_placement_tiebreak(g->core, g->members[winner], g->members[k]);
-        if (reason.code == HF_REASON_ELECTION_TIED && rule.code != HF_REASON_NONE)
+        bool tied =
+            reason.code == HF_REASON_ELECTION_TIED || reason.code == HF_REASON_ELECTION_FORMER;
+        if (tied && backlog_of(ballot, k) > backlog_of(ballot, winner))
+            reason = hf_backlog_reason(g->core, g->members[k], HF_REASON_NO_REPLICA_READY);
+        else if (reason.code == HF_REASON_ELECTION_TIED && rule.code != HF_REASON_NONE)
             reason = rule;
         change->rejections[change->rejection_count++] = (struct hf_rejection){node, reason};
     }

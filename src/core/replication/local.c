@@ -11,6 +11,7 @@
 
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/assess/assess.h"
 #include "core/decide.h"
 #include "core/early.h"
 #include "core/inside.h"
@@ -101,8 +102,11 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         ret.role = HF_COPY_KEPT;
     if (step == HF_STEP_ADDRESS_UP)
         local->copy.addressed = ret.role;
-    if (step == HF_STEP_ENGINE_START)
+    if (step == HF_STEP_ENGINE_START) {
         local->copy.role = ret.role;
+        local->copy.archives = false;
+        local->copy.backlog_ms = 0;
+    }
     if (step == HF_STEP_ENGINE_START || step == HF_STEP_PROMOTE)
         local->copy.began_ms = core->now_ms;
     if (ret.role == HF_COPY_NONE)
@@ -298,6 +302,7 @@ void hf_local_copy_stopped(struct hf_core *core, uint16_t i, const struct hf_eve
 {
     core->local[i].copy.switchover = core->state.instances[i].copy.turn_order;
     core->local[i].copy.position = step->position;
+    core->local[i].copy.archives |= step->more;
 }
 
 /* In maintenance mode, a primary that stops confirming its rule may have been restarted by hand. */
@@ -308,6 +313,20 @@ static uint64_t with_interruption(const struct hf_core *core, uint16_t i, uint64
     bool watched = core->state.format >= HF_FORMAT_FOURTH &&
                    core->state.instances[i].maintenance != HF_MAINTENANCE_OFF;
     return interrupted && watched ? said | HF_SAID_INTERRUPTED : said;
+}
+
+/* Rounding keeps the reports rare. A detached replica keeps its last measurement. */
+static void note_backlog(struct hf_local *local, const struct hf_event_step *step)
+{
+    uint32_t rounded_ms = 0;
+    for (uint64_t ms = HF_SILENT_MS; ms <= step->backlog_ms; ms *= 2)
+        rounded_ms = (uint32_t)ms;
+    if (!rounded_ms && !(step->found & HF_SAID_PRIMARY_ANSWERS) && !step->position)
+        return;
+    if (!rounded_ms && step->found & HF_SAID_DETACHED)
+        return;
+    local->report |= local->copy.backlog_ms != rounded_ms;
+    local->copy.backlog_ms = rounded_ms;
 }
 
 void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
@@ -334,6 +353,8 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.position = step->position;
             local->report = true;
         }
+        if (ok && local->copy.role == HF_COPY_FOLLOWS)
+            note_backlog(local, step);
         if (ok && step->found & TROUBLES)
             hf_keep_text(local->text, step->text);
     } else if (local->copy.role == HF_COPY_PRIMARY) {
@@ -353,9 +374,18 @@ bool hf_local_copy_usurps(const struct hf_core *core, uint16_t i)
 {
     const struct hf_local *local = &core->local[i];
     uint8_t role = core->state.instances[i].copy.role;
-    bool was = (local->engine_up && local->copy.role == HF_COPY_PRIMARY) ||
+    bool was = (local->engine_up && local->copy.role == HF_COPY_PRIMARY && !local->copy.archives) ||
                (local->address_up && local->copy.addressed == HF_COPY_PRIMARY);
     return was && role != HF_COPY_PRIMARY && role != HF_COPY_NONE && local->phase != HF_OFFLINE;
+}
+
+/* A former primary finishes its archiving only while no client waits for its next start. */
+static bool may_archive(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    return copy->turn == HF_TURN_GIVES_WAY ||
+           (hf_copy_leader(state, i) != i && !hf_copy_is_vacant(state, i) &&
+            !hf_member_is_needed(state, i));
 }
 
 bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
@@ -368,6 +398,8 @@ bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
                        copy->role != HF_COPY_PRIMARY;
     bool deposed = hf_copy_is_replicated(&core->state, i) &&
                    (overdue || unconfirmed || hf_local_copy_usurps(core, i));
+    if (core->local[i].copy.archives && core->local[i].engine_up && !may_archive(&core->state, i))
+        return true;
     return deposed || (copy->turn == HF_TURN_GIVES_WAY && !copy->planned);
 }
 
@@ -375,7 +407,7 @@ static bool has_given_way(const struct hf_local *local)
 {
     bool rests = local->phase == HF_OFFLINE || local->phase == HF_STOPPING;
     return local->inspected && rests && !local->address_up && !local->side.id &&
-           (!local->engine_up || local->kill);
+           (!local->engine_up || local->kill || local->copy.archives);
 }
 
 void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_report *report)
@@ -396,6 +428,7 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
         report->copy_position = stopped_here ? local->copy.position : HF_POSITION_UNKNOWN;
     } else if (copy->role == HF_COPY_FOLLOWS) {
         report->copy_said |= HF_SAID_VERIFIES;
+        report->backlog_ms = local->copy.backlog_ms;
         if (local->copy.answered_ms)
             report->silent_ms = (uint32_t)(core->now_ms - local->copy.answered_ms);
         bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
@@ -409,6 +442,9 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
     if (report->gave_way && report->gave_way != gave->order)
         *gave = (struct hf_gave_way){.order = report->gave_way, .reported_ms = gave->reported_ms};
     hf_blame_note(core, node, report);
+    if (node == core->state.instances[report->instance].owner &&
+        report->copy_position > core->reports[report->instance].copy_position)
+        gave->applied_ms = core->now_ms;
     gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
     if (!report->gave_way || report->copy_position == HF_POSITION_UNKNOWN)
         return;

@@ -12,6 +12,7 @@
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/preparation.h"
 #include "core/replication/decide.h"
 #include "core/replication/failsafe.h"
 #include "core/replication/rule.h"
@@ -313,9 +314,13 @@ static bool finish_switchover(const struct hf_replication *g)
     if (replica &&
         (!(replica->copy_said & HF_SAID_VERIFIES) || replica->copy_position >= gave->position))
         return promote(g);
-    if (g->core->now_ms >= gave->position_ms + CATCH_UP_MS)
+    /* With a long backlog, a restart of the primary ends the pause sooner. */
+    uint64_t since_ms = g->core->gave_way[next].applied_ms;
+    if (since_ms < gave->position_ms || hf_member_backlog_ms(g->core, next) >= HF_BACKLOG_LONG_MS)
+        since_ms = gave->position_ms;
+    if (g->core->now_ms >= since_ms + CATCH_UP_MS)
         return stay(g, HF_REASON_SWITCHOVER_UNDONE);
-    hf_wake_at(g->core, gave->position_ms + CATCH_UP_MS);
+    hf_wake_at(g->core, since_ms + CATCH_UP_MS);
     return false;
 }
 

@@ -7,6 +7,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/placement.h"
+#include "core/preparation.h"
 #include "core/replication/blame.h"
 #include "core/replication/zones.h"
 #include "core/tiebreak.h"
@@ -76,6 +77,17 @@ static bool leaves_enough(const struct hf_core *core, uint16_t target)
     return hf_count_bits(running) > state->spec.instances[members[0]].copies.required;
 }
 
+struct hf_reason hf_backlog_reason(const struct hf_core *core, uint16_t i,
+                                   enum hf_reason_code before_format_5)
+{
+    struct hf_reason reason = hf_reason_node(
+        core->state.format >= HF_FORMAT_FIFTH ? HF_REASON_REPLICA_BACKLOG : before_format_5,
+        hf_member_node(&core->state.spec.instances[i]));
+    reason.instance = hf_copy_root(&core->state, i);
+    reason.number = hf_member_backlog_ms(core, i) / 1000;
+    return reason;
+}
+
 struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, uint8_t node)
 {
     const struct hf_state *state = &core->state;
@@ -105,6 +117,9 @@ struct hf_reason hf_switchover_obstacle(const struct hf_core *core, uint16_t i, 
     else if (!hf_member_keeps_up(core, target) || !leaves_enough(core, target) ||
              !hf_group_can_record(core))
         reason.code = HF_REASON_NO_REPLICA_READY;
+    else if (hf_member_backlog_ms(core, target) >= HF_BACKLOG_LONG_MS &&
+             !HF_PLANTED(SWITCHOVER_TO_BACKLOG))
+        return hf_backlog_reason(core, target, HF_REASON_NO_REPLICA_READY);
     return reason;
 }
 
@@ -193,6 +208,9 @@ bool hf_switch_over_for(const struct hf_replication *g, uint8_t node, const stru
         !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
         return false;
     struct hf_change change = hf_switchover_change(g, node, code);
+    if (code != HF_REASON_COMPANION_FAILS &&
+        !hf_stop_is_prepared(g->core, g->leader, (uint16_t)change.number))
+        return false;
     if (why->instance != HF_INSTANCE_NONE)
         change.reason = *why;
     return hf_replication_propose(g, &change, true);

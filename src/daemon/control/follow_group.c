@@ -218,5 +218,6 @@ enum hf_drain_progress hf_follow_member_drain(const struct hf_control_follow *fo
                    ? HF_DRAIN_STAYS
                    : HF_DRAIN_PENDING;
     bool has_target = input->next && input->next(input->local_user, member) != HF_NODE_NONE;
+    has_target |= input->stop_is_coming && input->stop_is_coming(input->local_user, member);
     return has_target || replicas_are_rejoining(input, primary) ? HF_DRAIN_PENDING : HF_DRAIN_STAYS;
 }

@@ -12,10 +12,10 @@
 #include "daemon/status/remedy.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
+#include "driver/copy.h"
 
 #define FIGURES_LATE_MS 3000U /* figures can be this much older than the state */
 #define APPLY_LAG_MAX_MS 3000U
-#define BLOCKED_MAX (UINT64_C(64) << 20) /* log that is applied quickly once readers are ended */
 
 static bool primary_serves(const struct hf_copy_ask *ask)
 {
@@ -190,8 +190,8 @@ static json_t *check_switchover(struct hf_copy_ask *ask)
                       is_recent(ask, ask->one->since_ms) || is_recent(ask, ask->lead->since_ms);
     bool disconnected = replica && !connecting &&
                         (!hf_json_bool(replica, "streams") || primary_finds_it_silent(ask));
-    bool only_blocked =
-        hf_json_bool(replica, "readers_block") && hf_json_uint(replica, "unapplied") <= BLOCKED_MAX;
+    bool only_blocked = hf_json_bool(replica, "readers_block") &&
+                        hf_json_uint(replica, "unapplied") <= HF_COPY_BLOCKED_BYTES;
     char hint[HF_ERROR_TEXT_MAX] =
         "The primary was not stopped. Run holdfast status to see the cause.";
     if (hf_json_bool(replica, ask->request->force ? "apply_stuck" : "apply_fails")) {

@@ -128,6 +128,11 @@ static void local_view(void *host, uint16_t instance, struct hf_local_view *ret)
     hf_core_local_view(((struct hf_host *)host)->core, instance, ret);
 }
 
+static bool stop_is_coming(void *host, uint16_t instance)
+{
+    return hf_core_stop_is_coming(((struct hf_host *)host)->core, instance);
+}
+
 static uint8_t next_owner(void *host, uint16_t instance)
 {
     return hf_core_next(((struct hf_host *)host)->core, instance);
@@ -149,6 +154,7 @@ void hf_modules_describe(struct hf_host *host, struct hf_status_input *ret)
         .now_ms = hf_host_now_ms(host),
         .local = local_view,
         .next = next_owner,
+        .stop_is_coming = stop_is_coming,
         .lacks = lacks,
         .local_user = host,
     };

@@ -26,7 +26,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         json_object_get(hf_status_notes_of(input, now->owner), "conditions"), spec->name);
     const char *said = json_string_value(json_object_get(one, "text"));
     bool starts = hf_json_bool(one, "starts");
-    if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said ||
+    if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said || !said[0] ||
         now->copy.data == HF_DATA_SURVEY)
         return false;
     const char *node = hf_name_node(&input->state->spec, now->owner);
@@ -109,9 +109,29 @@ static void add_health(const struct hf_status_input *input, uint16_t instance, j
     }
 }
 
+const char *hf_status_progress(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_instance_state *now = &input->state->instances[instance];
+    const json_t *one =
+        json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
+                        input->state->spec.instances[instance].name);
+    bool starts = hf_json_bool(one, "starts") && now->phase == HF_RECOVERING;
+    return hf_json_text(one, starts ? "text" : "progress");
+}
+
 void hf_status_add_condition(const struct hf_status_input *input, uint16_t instance, json_t *json)
 {
     struct words words;
+    const struct hf_instance_state *now = &input->state->instances[instance];
+    if (now->phase != HF_RECOVERING && hf_status_progress(input, instance)[0]) {
+        (void)snprintf(words.text, sizeof(words.text), "%s %s: %.256s",
+                       input->state->spec.instances[instance].name,
+                       now->phase == HF_ONLINE ? "serves while it prepares a planned stop"
+                                               : "is stopping",
+                       hf_status_progress(input, instance));
+        (void)json_object_set_new(json, "condition", hf_control_text(words.text));
+        return;
+    }
     if (!find(input, instance, &words)) {
         add_health(input, instance, json);
         return;

@@ -122,9 +122,17 @@ json_t *hf_status_refuse_target(const struct hf_status_input *input, uint16_t me
         return hf_control_unreachable(name);
     if (own->runs && own->faulty)
         return hf_control_unhealthy(name);
-    return hf_json_bool(hf_copies_now(input, member), "replay_paused")
-               ? hf_control_replay_paused(name)
-               : hf_control_slots_missing(name, hf_copies_missing_slots(input, member));
+    const json_t *figures = hf_copies_now(input, member);
+    if (hf_json_bool(figures, "replay_paused"))
+        return hf_control_replay_paused(name);
+    if (own->backlog && !input->state->spec.instances[member].copies.delay_ms)
+        return hf_control_errorf(
+            "copy-apply-lag",
+            "The primary was not stopped. Wait until the replica has caught up, or name another "
+            "node.",
+            "cannot switch over: %s needs about %u s to apply the log that it has received", name,
+            (unsigned)((hf_json_uint(figures, "backlog_ms") + 999) / 1000));
+    return hf_control_slots_missing(name, hf_copies_missing_slots(input, member));
 }
 
 static json_t *refuse_member(const struct hf_status_input *input, uint16_t primary, uint8_t node)

@@ -9,6 +9,7 @@
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
+#include "daemon/words/reply.h"
 
 enum hf_holds hf_member_holds(const struct hf_status_input *input, uint16_t member)
 {
@@ -101,6 +102,9 @@ json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
         json_object_get(replication, "lag"), "progress",
         starts ? json_object_get(replication, "text") : NULL, "holds",
         holds[hf_member_holds(input, member)]);
+    if (!starts && hf_status_progress(input, member)[0])
+        (void)json_object_set_new(json, "progress",
+                                  hf_control_text(hf_status_progress(input, member)));
     (void)json_object_set_new(
         json, "unverified",
         json_boolean(copy->stand == HF_STAND_SAFE && copy->proof != HF_PROOF_HOLDS));

@@ -79,6 +79,7 @@ struct hf_status_input {
     /* Who is next in line, and what a node lacks to run it, as all nodes tell; NULL = by the state
      * alone, and not known. */
     uint8_t (*next)(void *user, uint16_t instance);
+    bool (*stop_is_coming)(void *user, uint16_t instance); /* hf_core_stop_is_coming, or NULL */
     enum hf_reason_code (*lacks)(void *user, uint16_t instance, uint8_t node);
     const struct hf_status_links *links;     /* NULL = not known */
     const struct hf_status_witness *witness; /* as this node sees it; NULL = not looked at */
@@ -191,6 +192,8 @@ void hf_status_add_said(const struct hf_status_input *input, uint16_t instance, 
 
 /* Of what is online and not well: adds "condition", what is the matter, and "hint". */
 void hf_status_add_condition(const struct hf_status_input *input, uint16_t instance, json_t *json);
+/* How far a long start, promotion, stop or preparation of a stop has got, or "". */
+const char *hf_status_progress(const struct hf_status_input *input, uint16_t instance);
 
 /* The same of the newest failure since then, to the answer of a command that failed. */
 void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance, uint64_t since_ms,

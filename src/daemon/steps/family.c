@@ -85,6 +85,22 @@ static void fill_site(const struct hf_state *state, uint16_t i, struct hf_driver
     copy->may_take_over = hf_copy_may_take_over(state, i);
 }
 
+/* Whether clients would wait for this primary to run again after it has given up its role. */
+static bool is_needed_back(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    const struct hf_copy_state *own = &state->instances[i].copy;
+    unsigned replicas = 0, count = hf_copy_members(state, i, members);
+    const struct hf_copies_spec *spec = &state->spec.instances[members[0]].copies;
+    for (unsigned k = 0; k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        replicas += one->copy.role == HF_COPY_FOLLOWS && one->phase == HF_ONLINE &&
+                    hf_copy_may_be_awaited(state, members[k]);
+    }
+    bool demotes = own->turn == HF_TURN_GIVES_WAY ? own->successor == i : spec->site[0] != '\0';
+    return demotes || (spec->required && replicas <= spec->required);
+}
+
 void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
                        struct hf_driver_request *request)
 {
@@ -109,6 +125,8 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->slack = action->copy.slack;
     copy->silence = action->copy.silence;
     copy->switchover = hf_copy_switchover(state, i) != 0;
+    copy->gives_way = own->turn == HF_TURN_GIVES_WAY && own->planned;
+    copy->needed_back = own->role == HF_COPY_PRIMARY && is_needed_back(state, i);
     copy->detach = hf_copy_is_candidate(state, i);
     copy->data = own->data;
     copy->edition = own->edition;

@@ -113,6 +113,7 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
             ret->found |= HF_SAID_BLOCKED;
         if (reply->op == HF_OP_ENGINE_COPIES && reply->copies.unprotected[0])
             ret->found |= HF_SAID_UNPROTECTED;
+        ret->backlog_ms = reply->copies.backlog_ms;
         ret->found |= reply->copies.slots_ready ? HF_SAID_HAS_SLOTS : 0;
         ret->position =
             ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "config/config.h"
 #include "config/reserved_port.h"
+#include "core/case.h"
 #include "core/companion.h"
 #include "core/force.h"
 #include "daemon/module/module.h"
@@ -44,6 +45,7 @@ static const enum hf_driver_op ops[HF_STEPS] = {
     [HF_STEP_PROMOTE] = HF_OP_ENGINE_PROMOTE,
     [HF_STEP_STAMP] = HF_OP_STAMP,
     [HF_STEP_SITE] = HF_OP_ENGINE_SITE,
+    [HF_STEP_PREPARE] = HF_OP_ENGINE_SETTLE,
 };
 
 static void copy(char *to, size_t size, const char *from)
@@ -201,6 +203,18 @@ static bool is_barred(const struct hf_state *state, uint16_t i, uint8_t self)
            !(hf_spec_possible(&state->spec, &state->spec.instances[i]) >> self & 1);
 }
 
+/* The core shortens the deadline of an urgent stop, and an operation has a limit of its own. */
+static void fill_stop(const struct hf_state *state, const struct hf_action *action,
+                      struct hf_driver_request *ret)
+{
+    const struct hf_instance_state *one = &state->instances[action->instance];
+    ret->urgent =
+        action->deadline_ms < state->spec.instances[action->instance].stop_timeout_ms / 2 ||
+        hf_reason_is_failure(one->reason.code) || hf_is_held(state, action->instance);
+    ret->resumes = !ret->urgent && (one->target != HF_NODE_NONE || one->goal == HF_GOAL_RUN ||
+                                    one->copy.turn == HF_TURN_GIVES_WAY);
+}
+
 void hf_host_request(struct hf_host *host, const struct hf_action *action,
                      struct hf_driver_request *ret)
 {
@@ -259,4 +273,6 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     bool kill =
         action->step == HF_STEP_ENGINE_KILL || (action->step == HF_STEP_UNMOUNT && action->kill);
     ret->stop_mode = kill ? HF_STOP_KILL : HF_STOP_PLANNED;
+    if (action->step == HF_STEP_ENGINE_STOP)
+        fill_stop(state, action, ret);
 }

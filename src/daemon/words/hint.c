@@ -176,6 +176,7 @@ static const struct hint hints[] = {
                               "{other}, see man holdfast-promote."},
     {HF_REASON_IS_PRIMARY, "To rebuild this instance, first promote one of its replicas."},
     {HF_REASON_PROMOTION_BUSY, "To see what the promotion is waiting for, run: holdfast status"},
+    {HF_REASON_REPLICA_BACKLOG, "Wait until the replica has caught up, or name another node."},
     {HF_REASON_NO_REPLICA_READY,
      "A switchover needs a streaming replica, and enough running members for replicas.required. "
      "A lock on a replica can hold it back. To "

@@ -17,7 +17,7 @@ def test_switchover_to_a_replica_with_a_backlog(world):
     orders = Mysqld(world, "mysql-8.4", PAIR).begin()
     primary, (replica,) = orders.wait_healthy(), orders.replicas()
     slow = f"SET binlog_format = STATEMENT; INSERT INTO hf.t (v) VALUES (SLEEP({APPLY_S} * @@read_only))"
-    # One command, because `move` does refuse once the transaction has waited for 3 s.
+    # One command, so that `move` begins before the replica has reported its backlog.
     done = world.in_node(primary, f"mariadb --no-defaults -S /run/holdfast/orders@{primary}/mysql.sock -e '{slow}' && "
                                   f"holdfast move orders {replica} --json", check=False, timeout=DEADLINE_S)
     expect(done.out, f"the transaction commits, and `move` answers: {done.err}")

@@ -19,7 +19,8 @@ struct hf_condition {
     bool counts;    /* becomes a failure if it persists */
     uint64_t holds; /* HF_SAID_HOLDS_*, while a member surveys its data directory */
     enum hf_finding_code finding;
-    char text[HF_DRIVER_TEXT_MAX]; /* "" = healthy */
+    char text[HF_DRIVER_TEXT_MAX];     /* "" = healthy */
+    char progress[HF_DRIVER_TEXT_MAX]; /* of a planned stop or its preparation */
 };
 
 /*
@@ -31,8 +32,19 @@ static inline bool hf_condition_note(struct hf_condition *last, unsigned level,
 {
     struct hf_condition now = {.finding = reply->finding};
     bool probe = reply->op == HF_OP_ENGINE_PROBE;
-    if (!probe && reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_STOP)
+    bool stops = reply->op == HF_OP_ENGINE_STOP || reply->op == HF_OP_ENGINE_SETTLE;
+    if ((stops && reply->more) || reply->op == HF_OP_ENGINE_SETTLE) {
+        bool news = reply->more || last->progress[0];
+        (void)snprintf(last->progress, sizeof(last->progress), "%s",
+                       reply->more ? reply->text : "");
+        return news;
+    }
+    if (!probe && !stops && reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_PROMOTE)
         return false;
+    if (probe && last->starts && reply->status == HF_DRV_OK) /* a promotion is in progress */
+        return false;
+    if (probe)
+        memcpy(now.progress, last->progress, sizeof(now.progress));
     now.starts = !probe && reply->status == HF_DRV_RECOVERS;
     if (reply->op == HF_OP_ENGINE_START && reply->more)
         now.holds = reply->copies.said &
@@ -44,8 +56,8 @@ static inline bool hf_condition_note(struct hf_condition *last, unsigned level,
         (void)snprintf(now.text, sizeof(now.text), "%s", reply->text);
     else if (probe && (reply->status == HF_DRV_NO_ANSWER || reply->status == HF_DRV_SLOW))
         return false;
-    bool changed =
-        strcmp(now.text, last->text) != 0 || now.counts != last->counts || now.holds != last->holds;
+    bool changed = strcmp(now.text, last->text) != 0 || now.counts != last->counts ||
+                   now.holds != last->holds || strcmp(now.progress, last->progress) != 0;
     *last = now;
     return changed;
 }
@@ -55,6 +67,8 @@ static inline json_t *hf_condition_json(const struct hf_condition *one)
     json_t *json =
         json_pack("{s:b, s:b, s:b, s:o}", "starts", one->starts, "recovers", one->recovers,
                   "counts", one->counts, "text", hf_control_text(one->text));
+    if (one->progress[0])
+        (void)json_object_set_new(json, "progress", hf_control_text(one->progress));
     if (one->holds)
         (void)json_object_set_new(json, "holds", json_integer((json_int_t)one->holds));
     return hf_finding_attach(json, "text", one->finding);

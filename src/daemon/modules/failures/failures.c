@@ -84,7 +84,7 @@ static void on_report(struct hf_host *host, json_t *report)
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_condition *one = &entry_of(failures, i)->condition;
         add_failure(&state->spec.instances[i], &failures->entries[i].failure, list);
-        if (one->text[0] || one->holds)
+        if (one->text[0] || one->holds || one->progress[0])
             (void)json_object_set_new(all, state->spec.instances[i].name, hf_condition_json(one));
     }
     (void)json_object_set_new(report, "conditions", all);

@@ -120,7 +120,7 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
         log_heartbeat(host, instance, reply);
         return;
     }
-    if (reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS)
+    if (reply->op != HF_OP_ENGINE_PROBE && reply->status == HF_DRV_RECOVERS)
         return;
     bool verbose = reply->op == HF_OP_COMPANIONS || reply->op == HF_OP_UNMOUNT ||
                    reply->op == HF_OP_ENGINE_START; /* logged on success too */

@@ -335,6 +335,16 @@ void hf_pooler_commands_answered(struct hf_poolers *poolers, uint8_t node, const
         proceed(poolers, pending);
 }
 
+/* An owner's checkpoint has made progress. */
+void hf_pooler_commands_advanced(struct hf_poolers *poolers, const json_t *message)
+{
+    struct hf_pooler_command *pending = find(poolers, hf_json_uint(message, "advances"));
+    if (pending && pending->until_ms &&
+        hf_json_int(message, "to") == hf_core_self(poolers->host->core))
+        pending->until_ms = hf_host_now_ms(poolers->host) + SILENT_MS +
+                            longest_stop_ms(&hf_poolers_state(poolers)->spec, pending->moved);
+}
+
 /* If an owner's daemon has left, its progress is unknown and the command is refused. */
 void hf_pooler_commands_members(struct hf_poolers *poolers)
 {

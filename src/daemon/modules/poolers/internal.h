@@ -137,6 +137,7 @@ void hf_poolers_answer(struct hf_poolers *poolers, const char *name, uint8_t to,
 void hf_pooler_commands_decided(struct hf_poolers *poolers, uint64_t command, bool ok);
 void hf_pooler_commands_answered(struct hf_poolers *poolers, uint8_t node, const json_t *message);
 void hf_pooler_commands_tick(struct hf_poolers *poolers);
+void hf_pooler_commands_advanced(struct hf_poolers *poolers, const json_t *message);
 void hf_pooler_commands_members(struct hf_poolers *poolers);
 void hf_pooler_commands_free(struct hf_poolers *poolers);
 

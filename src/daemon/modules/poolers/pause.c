@@ -226,6 +226,13 @@ void hf_hold_checkpointed(struct hf_host *host, uint16_t instance,
     if (!target)
         return;
     struct hf_hold *hold = &target->hold;
+    if (reply->more) {
+        enter(target, HF_HOLD_CHECKPOINTING, STAGE_MS);
+        if (hold->command)
+            (void)hf_poolers_send(poolers, json_pack("{s:I, s:i}", "advances",
+                                                     (json_int_t)hold->command, "to", hold->asker));
+        return;
+    }
     json_t *task = hf_poolers_task(target, "look", 0, address_json(target));
     uint64_t wait_ms = hold->hurry ? 0 : hold->strict ? LONG_COMMAND_MS : LONG_MS;
     uint64_t left_ms = hf_poolers_left_ms(poolers, hold->until_ms) / 2;
@@ -255,6 +262,7 @@ static void checkpoint(struct hf_pooler_target *target)
     target->new_server = false;
     hf_host_request(poolers->host, &action, &request);
     request.op = HF_OP_ENGINE_SETTLE;
+    request.urgent = hold->stop != NULL;
     hold->checkpoint_id = action.id;
     enter(target, HF_HOLD_CHECKPOINTING, action.deadline_ms + STAGE_MS);
     hf_host_driver_start(poolers->host, &request);

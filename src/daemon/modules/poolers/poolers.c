@@ -450,6 +450,8 @@ static void receive(struct hf_host *host, unsigned sender, json_t *message)
         hf_hold_requested(poolers, node, message);
     if (json_object_get(message, "answer"))
         hf_pooler_commands_answered(poolers, node, message);
+    if (json_object_get(message, "advances"))
+        hf_pooler_commands_advanced(poolers, message);
     if (json_object_get(message, "decided"))
         hf_hold_decided(poolers, node, message);
     if (fast_retry_ms > 0)

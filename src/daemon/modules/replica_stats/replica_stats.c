@@ -92,6 +92,7 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
     if (sample->applied) {
         put(json, "unapplied", sample->unapplied);
         put(json, "apply_lag_ms", sample->apply_lag_ms);
+        put(json, "backlog_ms", sample->backlog_ms);
         (void)json_object_set_new(json, "readers_block", json_boolean(sample->readers_block));
     }
     if (sample->unreached)
@@ -416,8 +417,9 @@ uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
     for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
         uint16_t i = members[k];
         const json_t *one = json_object_get(stats->received, state->spec.instances[i].name);
+        const char *key = json_object_get(one, "backlog_ms") ? "backlog_ms" : "apply_lag_ms";
         if (i != primary && hf_stand_votes(state->instances[i].copy.stand))
-            lag_ms = most(lag_ms, hf_json_uint(one, "apply_lag_ms"));
+            lag_ms = most(lag_ms, hf_json_uint(one, key));
     }
     return lag_ms;
 }

@@ -14,8 +14,12 @@
 #include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
+#define HELD_MS 20000U /* less than a client waits for an answer */
+#define PROGRESS_S 5U
+
 struct requests {
     struct hf_host *host;
+    unsigned seconds;
     uint64_t last_request;
     struct hf_command commands[HF_COMMANDS_MAX];
     struct hf_control_events seen;
@@ -254,6 +258,54 @@ static void on_stepped(struct hf_host *host)
     }
 }
 
+static bool is_held(struct hf_host *host, const struct hf_command *command)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t i = command->follow.instance;
+    return !command->accepted && !command->answered && i < HF_INSTANCES_MAX &&
+           hf_host_wall_ms(host) > command->begun_ms + HELD_MS &&
+           (hf_core_stop_is_coming(host->core, hf_copy_leader(state, i)) ||
+            hf_core_stop_is_coming(host->core, i));
+}
+
+static void send_long_steps(struct hf_host *host, const struct hf_command *command)
+{
+    struct hf_status_input input;
+    hf_modules_describe(host, &input);
+    for (uint16_t i = 0; i < input.state->instance_end; i++) {
+        if (!hf_control_follow_wants(&command->follow, i) || !hf_status_progress(&input, i)[0])
+            continue;
+        json_t *line = json_pack("{s:s, s:s, s:o, s:I}", "event", "progress", "name",
+                                 input.state->spec.instances[i].name, "text",
+                                 hf_control_text(hf_status_progress(&input, i)), "time_ms",
+                                 (json_int_t)input.wall_ms);
+        (void)hf_control_reply(host->control, command->connection, line, false);
+    }
+}
+
+/* A client that does not follow its command would time out during a long preparation. */
+static void on_tick(struct hf_host *host)
+{
+    struct requests *requests = HF_STATE(host, requests);
+    bool due = ++requests->seconds % PROGRESS_S == 0;
+    for (unsigned c = 0; c < HF_COMMANDS_MAX; c++) {
+        struct hf_command *command = &requests->commands[c];
+        uint64_t connection = command->connection;
+        if (!command->id || !connection)
+            continue;
+        if (command->follows && due) {
+            send_long_steps(host, command);
+        } else if (!command->follows && is_held(host, command)) {
+            end_command(command);
+            hf_host_answer(host, connection,
+                           hf_control_ok(json_pack(
+                               "{s:s}", "text",
+                               "command queued; it takes effect when the server has prepared its "
+                               "stop. To follow the progress: holdfast status --watch")));
+        }
+    }
+}
+
 static int on_open(struct hf_host *host)
 {
     struct requests *requests = HF_STATE(host, requests);
@@ -267,6 +319,7 @@ const struct hf_module hf_requests_module = {
     .size = sizeof(struct requests),
     .commands = HF_COMMAND(SUBSCRIBE),
     .open = on_open,
+    .tick = on_tick,
     .action = on_action,
     .stepped = on_stepped,
     .command = on_command,

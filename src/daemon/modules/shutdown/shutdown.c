@@ -29,15 +29,16 @@
 #include "driver/engines/service/unit_order.h"
 
 #define ASK_MS 10000u
-#define WRITE_S 10u   /* a stalled system disk must not prevent the handover */
-#define AUDIT_S 8u    /* for the audit records to arrive after a membership change */
-#define MOVES_S 10u   /* for another node to make room */
-#define ARRIVES_S 60u /* for moved instances to start */
-#define VOTE_S 20u    /* for the other nodes to begin their shutdown too */
-#define UNCLEAN_S 60u /* for resources that failed to stop */
-#define AWAY_S 5u     /* without membership; longer than a ring change */
-#define IDLE_S 120u   /* longest wait once nothing runs here */
-#define LIMIT_S 840u  /* less than TimeoutStopSec of the unit */
+#define WRITE_S 10u    /* a stalled system disk must not prevent the handover */
+#define AUDIT_S 8u     /* for the audit records to arrive after a membership change */
+#define MOVES_S 10u    /* for another node to make room */
+#define ARRIVES_S 60u  /* for moved instances to start */
+#define VOTE_S 20u     /* for the other nodes to begin their shutdown too */
+#define UNCLEAN_S 60u  /* for resources that failed to stop */
+#define AWAY_S 5u      /* without membership; longer than a ring change */
+#define IDLE_S 120u    /* longest wait once nothing runs here */
+#define PREPARE_S 600U /* for checkpoints, and for a replica to apply its backlog */
+#define LIMIT_S 840u   /* less than TimeoutStopSec of the unit */
 
 struct shutdown {
     struct hf_host *host;
@@ -501,7 +502,8 @@ static void tick(struct hf_host *host)
         bool moves = false;
         for (uint16_t i = 0; i < state_of(shutdown)->instance_end; i++)
             moves |= state_of(shutdown)->instances[i].owner == self_of(shutdown) &&
-                     state_of(shutdown)->instances[i].goal == HF_GOAL_STOP;
+                     (state_of(shutdown)->instances[i].goal == HF_GOAL_STOP ||
+                      (shutdown->seconds < PREPARE_S && hf_core_stop_is_coming(host->core, i)));
         shutdown->seconds++;
         shutdown->writing_s = shutdown->writes ? shutdown->writing_s + 1 : 0;
         shutdown->stalled_s = moves ? 0 : shutdown->stalled_s + 1;

@@ -251,7 +251,7 @@ bool hf_mariadb_is_harmless(const char *statement);
 /* copy_backlog.c. Sets `unapplied`, and raises `apply_lag_ms` to the duration of the pending DDL.
  */
 void hf_mariadb_measure_backlog(struct hf_mariadb *own, const struct hf_driver_request *request,
-                                struct hf_driver_copies *copies);
+                                struct hf_advance *replay, struct hf_driver_copies *copies);
 
 /* copy_cut.c. Makes the binary log end there. Needs stopped replication threads. */
 struct hf_mariadb_log_end {

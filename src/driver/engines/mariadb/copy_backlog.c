@@ -73,10 +73,14 @@ static void read_events(int fd, struct backlog *backlog)
 }
 
 void hf_mariadb_measure_backlog(struct hf_mariadb *own, const struct hf_driver_request *request,
-                                struct hf_driver_copies *copies)
+                                struct hf_advance *replay, struct hf_driver_copies *copies)
 {
     struct backlog backlog = {0};
     copies->unapplied = 0;
+    copies->backlog_ms = hf_apply_backlog_ms(replay, copies->apply_lag_ms, copies->received,
+                                             copies->applied, hf_monotonic_ms());
+    if (copies->readers_block && request->copy.switchover) /* they are being ended */
+        copies->backlog_ms = 0;
     if (!copies->apply_lag_ms || request->copy.switchover || request->copy.detach)
         return;
     own->each = take_position;
@@ -94,6 +98,12 @@ void hf_mariadb_measure_backlog(struct hf_mariadb *own, const struct hf_driver_r
         (void)close(fd);
     }
     copies->unapplied = backlog.bytes;
+    if (copies->readers_block && backlog.bytes <= HF_COPY_BLOCKED_BYTES) {
+        copies->backlog_ms = 0;
+        *replay = (struct hf_advance){0};
+    }
+    if (backlog.ddl_ms > copies->backlog_ms)
+        copies->backlog_ms = backlog.ddl_ms < UINT32_MAX ? (uint32_t)backlog.ddl_ms : UINT32_MAX;
     if (backlog.ddl_ms > copies->apply_lag_ms)
         copies->apply_lag_ms = backlog.ddl_ms;
 }

@@ -62,6 +62,7 @@ struct follow {
     uint64_t lineage_ms; /* of the next comparison while it streams */
     struct hf_mariadb_upkeep account;
     struct hf_apply_timer timer;
+    struct hf_advance replay;
     MYSQL *source;          /* NULL = not connected */
     struct hf_gtids sample; /* the primary's position at sampled_ms */
     uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
@@ -283,9 +284,9 @@ static void note_progress(struct follow *f, const struct hf_replica *replica, ui
     uint64_t received = hf_gtids_position(&replica->received);
     copies->received = received > copies->applied ? received : copies->applied;
     copies->apply_lag_ms = hf_apply_lag_ms(&f->timer, received, copies->applied, now_ms);
-    hf_mariadb_measure_backlog(&f->own, f->request, copies);
     copies->readers_block =
         !hf_gtids_cover(&replica->applied, &replica->received) && waits_for_lock(f, now_ms);
+    hf_mariadb_measure_backlog(&f->own, f->request, &f->replay, copies);
 }
 
 /* The SQL thread's state does not show a wait for a row lock, so lag counts as well. */

@@ -7,6 +7,7 @@
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/replication/observer.h"
+#include "driver/engines/mariadb/settle.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mariadb/upgrade.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -45,7 +46,7 @@ static const char *promotion_obstacle(const struct hf_driver_request *request)
     .inspect = hf_server_inspect, .examine = hf_mariadb_examine,                                   \
     .is_installed = hf_mariadb_is_installed, .shipper = &hf_mariadb_shipper,                       \
     .series = hf_mariadb_series, .check_series = hf_mariadb_check_series,                          \
-    .layout = &hf_mariadb_layout
+    .settle = hf_mariadb_settle, .layout = &hf_mariadb_layout
 
 const struct hf_engine_driver hf_mariadb_driver = {
     SHARED,

@@ -56,6 +56,7 @@ driver_sources += files(
   'restore_time.c',
   'restore_settings.c',
   'restore_split.c',
+  'settle.c',
   'ship.c',
   'ship_base.c',
   'ship_join.c',

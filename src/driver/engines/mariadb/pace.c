@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/settle.h"
 #include "driver/engines/server/pace.h"
 
 #define ALWAYS 1000u   /* millionths of a per cent of changed pages from which it writes */
@@ -200,7 +201,9 @@ void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_r
     if (hf_pace_is_answered(request, file, reply))
         return;
     if (connect_to(&pace) && look(&pace, file)) {
-        if (request->pace.limit && request->pace.limit < pace.facts[OWN_LIMIT])
+        if (hf_mariadb_is_flushing(request))
+            reply->pace.means = file[0] ? HF_PACE_SETTINGS : HF_PACE_OWN;
+        else if (request->pace.limit && request->pace.limit < pace.facts[OWN_LIMIT])
             keep(&pace);
         else if (set(&pace, pace.own))
             hf_pace_forget(request->instance);

@@ -12,6 +12,7 @@
 #include <mysqld_error.h>
 
 #include "base/child.h"
+#include "driver/engines/mariadb/settle.h"
 
 static const char log_question[] =
     "SELECT VARIABLE_VALUE FROM" HF_SQL_STATUS
@@ -81,7 +82,14 @@ static enum hf_probe_state state(const void *of)
 
 static enum hf_answer open_one(void *of, const struct hf_driver_request *request, uint64_t until_ms)
 {
-    return hf_mariadb_open(of, request->instance, until_ms);
+    enum hf_answer answer = hf_mariadb_open(of, request->instance, until_ms);
+    if (answer != HF_ANSWER_YES)
+        return answer;
+    hf_mariadb_end_flush(of, request, until_ms);
+    if (((const struct hf_mariadb *)of)->state == HF_MARIADB_IDLE)
+        return HF_ANSWER_YES;
+    hf_mariadb_close(of);
+    return HF_ANSWER_NOT_YET;
 }
 
 static enum hf_answer ask(void *of, const char *statement, uint64_t until_ms)

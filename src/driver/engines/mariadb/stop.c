@@ -13,22 +13,16 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mariadb/settle.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/process.h"
 
-#define LITTLE 1000u      /* pages of 16 KiB that a stop writes without delay */
-#define LOOK_MS 50u       /* nothing tells when they are written */
+#define LOOK_MS 50u
 #define RETURN_MS 1000U   /* for an awaited replica that is reconnecting */
 #define SEND_MS 3000u     /* for the replicas to get the end of the log */
 #define STARTING_MS 2000u /* for the answer of a server that may be starting, and for its end */
 
-/* Both are forgotten when it ends. */
-static const char write_all[] =
-    "SET GLOBAL innodb_io_capacity_max=100000, GLOBAL innodb_io_capacity=100000, "
-    "GLOBAL innodb_max_dirty_pages_pct_lwm=0, GLOBAL innodb_max_dirty_pages_pct=0";
-static const char unwritten[] = "SELECT VARIABLE_VALUE FROM" HF_SQL_STATUS
-                                "WHERE VARIABLE_NAME='INNODB_BUFFER_POOL_PAGES_DIRTY'";
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
 /* A shutdown ends sessions one by one. If the session that blocks commits goes first, an older one
@@ -41,26 +35,8 @@ static const char end_clients[] =
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
 
-/* Until little is unwritten. HF_ANSWER_NOT_YET: its time is over. */
-static enum hf_answer write_pages(struct hf_mariadb *connection, uint64_t until_ms)
-{
-    enum hf_answer answer = hf_mariadb_ask(connection, write_all, until_ms);
-    while (answer == HF_ANSWER_YES) {
-        answer = hf_mariadb_ask(connection, unwritten, until_ms);
-        if (answer != HF_ANSWER_YES || strtoul(connection->value, NULL, 10) <= LITTLE)
-            return answer;
-        uint64_t next_ms = hf_monotonic_ms() + LOOK_MS;
-        if (next_ms >= until_ms)
-            return HF_ANSWER_NOT_YET;
-        hf_mariadb_rest(connection, next_ms);
-        if (connection->state != HF_MARIADB_IDLE)
-            return HF_ANSWER_ERROR;
-    }
-    return answer;
-}
-
 /* What to say of the stop that follows. Whatever fails here, the next rung does. */
-static const char *prepare(const struct hf_server_stop *stop)
+static const char *prepare(struct hf_server_stop *stop)
 {
     struct hf_mariadb connection;
     const char *how = "stopped without flushing dirty pages in advance";
@@ -68,7 +44,8 @@ static const char *prepare(const struct hf_server_stop *stop)
     hf_mariadb_init(&connection);
     enum hf_answer answer = hf_mariadb_open(&connection, stop->request->instance, until_ms);
     if (answer == HF_ANSWER_YES)
-        answer = write_pages(&connection, until_ms);
+        answer = hf_mariadb_flush(&connection, stop->request, &until_ms);
+    stop->began_ms += until_ms - hf_server_stop_eighths(stop, 3);
     if (answer == HF_ANSWER_YES)
         how = "stopped after flushing dirty pages";
     else if (connection.state == HF_MARIADB_IDLE &&
@@ -118,7 +95,7 @@ static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *re
 
 /* SIGTERM ends the wait of a commit, whose client may then be told that all is well. So no commit
  * is under way when it ends, and its copy gets the whole log. False: it must not end by itself. */
-static bool hands_over(const struct hf_server_stop *stop)
+static bool hands_over(struct hf_server_stop *stop)
 {
     const struct hf_driver_request *request = stop->request;
     struct hf_mariadb own;
@@ -140,13 +117,13 @@ static bool hands_over(const struct hf_server_stop *stop)
         /* MySQL's commits stay blocked without this session, so SIGTERM follows. */
         if (may && hf_dialect(request) == &hf_mariadb_dialect &&
             hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
-            (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
+            (void)hf_server_stop_await(stop, hf_server_main_process(request->instance, 0), 7);
     }
     hf_mariadb_close(&own);
     return may;
 }
 
-static const char *rungs(const struct hf_server_stop *stop)
+static const char *rungs(struct hf_server_stop *stop)
 {
     /* A shutdown would wait for the clone, whose donor may be lost. */
     if (hf_dialect(stop->request) == &hf_mysql_dialect &&
@@ -165,7 +142,8 @@ static const char *rungs(const struct hf_server_stop *stop)
             stop,
             "killed: a normal shutdown could have acknowledged commits that the replica has not "
             "received");
-    if (hf_server_stop_signal(stop, SIGTERM, 7)) {
+    if (hf_server_stop_signal(stop, SIGTERM, 0) ||
+        hf_server_stop_await(stop, hf_server_main_process(stop->request->instance, 0), 7)) {
         if (stop->request->copy.role == HF_COPY_PRIMARY &&
             hf_dialect(stop->request) == &hf_mariadb_dialect)
             (void)hf_copy_data_touch(stop->request, HF_MARIADB_STOPPED);

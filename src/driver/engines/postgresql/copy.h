@@ -27,8 +27,12 @@ struct hf_wal;
 /* stop.c. Both act only on processes of the instance. */
 #define HF_POSTGRESQL_TITLE_MAX 256u
 bool hf_postgresql_terminate(const char *instance, pid_t pid);
-bool hf_postgresql_find_title(const char *instance, const char *part,
-                              char ret[HF_POSTGRESQL_TITLE_MAX]);
+/* Returns a process whose title contains that part, or 0. */
+pid_t hf_postgresql_find_title(const char *instance, const char *part,
+                               char ret[HF_POSTGRESQL_TITLE_MAX]);
+
+/* settle.c */
+bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t until_ms);
 
 /* copy_settings.c. The value of synchronous_standby_names; "" = it waits for none. */
 void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX]);
@@ -199,7 +203,7 @@ enum hf_replay_wait { HF_WAIT_OTHER, HF_WAIT_WAL, HF_WAIT_READERS };
 /* Waits until a standby has applied every complete record that it received. False: see own->text.
  */
 bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf_connection *own,
-                              uint64_t until_ms);
+                              uint64_t *deadline_ms);
 
 /* copy_audit.c. Starts zeroed; the caller closes `scan` at the end. */
 struct hf_audit {

@@ -109,6 +109,13 @@ static void measure_replay(struct follow *f, uint64_t now_ms)
     copies->apply_lag_ms =
         hf_apply_lag_ms(&f->timer, copies->applied + copies->unapplied, copies->applied, now_ms);
     copies->readers_block = f->facts[WAIT] == HF_WAIT_READERS;
+    copies->backlog_ms =
+        hf_apply_backlog_ms(&f->replay, copies->apply_lag_ms, copies->applied + copies->unapplied,
+                            copies->applied, now_ms);
+    if (copies->readers_block && copies->unapplied <= HF_COPY_BLOCKED_BYTES) {
+        copies->backlog_ms = 0;
+        f->replay = (struct hf_advance){0};
+    }
     if (copies->readers_block && f->request->copy.switchover)
         (void)hf_postgresql_own_ask(&f->main, HF_END_READERS_SQL, now_ms + ASK_MS);
 }

@@ -20,6 +20,7 @@ struct follow {
     struct hf_link link;
     struct hf_catch_up catch_up;
     struct hf_apply_timer timer;
+    struct hf_advance replay;
     uint64_t replays_ms;      /* replay last advanced, or had a reason not to */
     uint64_t receiver_ms;     /* the WAL receiver was last seen to run */
     uint64_t saved, relinked; /* positions at which those two steps last ran */

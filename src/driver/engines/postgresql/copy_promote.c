@@ -4,7 +4,7 @@
  * Happy path: slots for the other members, so that they find the log from before; the settings of a
  * primary; all received WAL is applied (copy_replay.c); pg_promote; the note that it is a copy
  * goes. Of a primary nothing is left to do. Failure modes: no answer, the recovery hangs
- * (replication/hang.c), or the deadline passes -> HF_DRV_FAILED.
+ * (replication/hang.c), or it makes no progress within the deadline -> HF_DRV_FAILED.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -15,6 +15,7 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/replication/hang.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/watch.h"
 
 #define LOOK_MS 2u
 #define LOOKS_A_WATCH 100u
@@ -84,6 +85,8 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
 {
     static const char waits[] = "SELECT 1 WHERE pg_is_in_recovery()";
     struct hf_hang_check hang = {0};
+    struct hf_server_watch watch = {.request = request, .what = "ending the recovery"};
+    char title[HF_POSTGRESQL_TITLE_MAX];
     if (!ask(own, waits, until_ms))
         return false;
     if (!own->value[0])
@@ -99,7 +102,7 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
     hf_postgresql_tag_timeline(request);
     if (!write_settings(request, own) ||
         !hf_postgresql_own_ask(own, "SELECT pg_reload_conf()", until_ms) ||
-        !hf_postgresql_replay_all(request, own, until_ms) ||
+        !hf_postgresql_replay_all(request, own, &until_ms) ||
         (request->copy.replicated && !enforce_awaited(request, own, until_ms)) ||
         !hf_postgresql_own_ask(own, "SELECT pg_promote(false)", until_ms))
         return false;
@@ -112,6 +115,8 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
             return false;
         }
         if (looks % LOOKS_A_WATCH == 0) {
+            watch.pid = hf_postgresql_find_title(request->instance, ": startup", title);
+            until_ms += hf_server_watch(&watch, 0, 0);
             (void)hf_postgresql_limits_watch(request, own);
             (void)hf_postgresql_own_ask(own, HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2",
                                         until_ms);

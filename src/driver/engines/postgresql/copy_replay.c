@@ -14,6 +14,7 @@
 #include "driver/engines/postgresql/replication/hang.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/watch.h"
 
 #define POLL_MS 5u
 #define POLLS_PER_PAUSE_CHECK 40u
@@ -75,13 +76,14 @@ static bool next_is_partial(struct hf_connection *own, const uint64_t *facts, ui
 }
 
 bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf_connection *own,
-                              uint64_t until_ms)
+                              uint64_t *deadline_ms)
 {
+    struct hf_server_watch watch = {.request = request, .what = "applying the received WAL"};
     uint64_t facts[FACTS] = {0}, received = hf_postgresql_received(request);
     struct hf_hang_check hang = {0};
     bool stopped = false;
     for (unsigned polls = 0, stalled = 0; stalled < STALLED_POLLS; polls++) {
-        uint64_t before = facts[REPLAYED];
+        uint64_t before = facts[REPLAYED], until_ms = *deadline_ms;
         if (hf_monotonic_ms() >= until_ms || !hf_postgresql_own_ask(own, question, until_ms) ||
             !hf_pace_numbers(own->value, facts, FACTS))
             return false;
@@ -90,6 +92,7 @@ bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf
         if (facts[REPLAYED] >= facts[RECEIVED] ||
             (facts[WAIT] == HF_WAIT_WAL && next_is_partial(own, facts, until_ms)))
             return true;
+        *deadline_ms += hf_server_watch(&watch, facts[REPLAYED], facts[RECEIVED]);
         /* A stopped process still shows its last wait, which is no sign of damage. */
         if (polls && polls % POLLS_PER_PAUSE_CHECK == 0)
             stopped = hf_postgresql_recovery_is_stopped(request->instance);

@@ -63,6 +63,7 @@ driver_sources += files(
   'upgrade_check.c',
   'rules.c',
   'settings.c',
+  'settle.c',
   'ship.c',
   'ship_base.c',
   'ship_continuity.c',

@@ -1,12 +1,13 @@
 /*
  * stop.c - the rungs of the stopping ladder (engines/server/stop.h) of a PostgreSQL server.
  *
- * A CHECKPOINT while clients are still served, so that the one after the fast stop is short;
- * SIGINT, which ends the sessions and shuts down. No connection or a slow checkpoint -> SIGINT; it
- * hangs -> SIGQUIT (immediate, recovery at the next start). Where poolers hold the clients, that
- * CHECKPOINT is an operation of its own, before they do.
+ * Normal sequence: a CHECKPOINT while clients are still served, which is short after settle.c; then
+ * SIGINT, which ends the sessions and shuts down.
+ * Failure modes: no connection or a slow checkpoint -> SIGINT; the shutdown makes no progress ->
+ * SIGQUIT, with a recovery at the next start.
  *
- * Clients are refused during the shutdown, so a stuck archiver or WAL consumer is not waited for.
+ * Clients are refused during the shutdown, so they never wait long for the archiver or for a WAL
+ * consumer.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -19,20 +20,16 @@
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/stop.h"
+#include "driver/engines/server/watch.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/process.h"
 
-#define POLL_MS 500u
+#define ASK_MS 500U
+#define POLL_MS 100U
+#define PAUSE_MS 300U /* for the archiver, while clients wait and no file would be lost */
 #define SENDER_MS 3000u
 #define ARCHIVER_MS 5000u /* for one WAL segment, */
 #define RETRY_MS 1000u    /* unless it was already stuck before the stop */
-
-static const char long_transactions[] =
-    "SELECT pg_catalog.string_agg(pid || ':' || age || ' ', '') FROM (SELECT pid, "
-    "EXTRACT(epoch FROM pg_catalog.clock_timestamp() - xact_start)::pg_catalog.int8 AS age "
-    "FROM pg_catalog.pg_stat_activity WHERE client_addr IS NOT NULL "
-    "AND xact_start < pg_catalog.clock_timestamp() - '1 s'::pg_catalog.interval "
-    "ORDER BY xact_start LIMIT 14) AS oldest";
 
 /* Its last attempt has failed, or it has archived nothing for 5 s although a file was ready. */
 static const char archiver_fails[] =
@@ -40,52 +37,12 @@ static const char archiver_fails[] =
     "LIKE '%.ready' AND greatest(modification, done) < now() - interval '5 s') "
     "FROM pg_stat_archiver, coalesce(last_archived_time, '-infinity') AS done";
 
-/* reply: gets the long transactions; NULL = nobody asks. */
-static enum hf_answer ask_checkpoint(const struct hf_driver_engine *engine, const char *directory,
-                                     uint64_t until_ms, struct hf_driver_reply *reply)
-{
-    struct hf_connection connection;
-    hf_connection_init(&connection);
-    connection.reserved = true;
-    enum hf_answer answer =
-        hf_connection_open(&connection, directory, engine->port, engine->user, until_ms);
-    if (answer == HF_ANSWER_YES)
-        answer = hf_connection_ask(&connection, "CHECKPOINT", until_ms);
-    if (answer == HF_ANSWER_YES && reply &&
-        hf_connection_ask(&connection, long_transactions, until_ms) == HF_ANSWER_YES)
-        (void)snprintf(reply->text, sizeof(reply->text), "%.255s", connection.value);
-    hf_connection_close(&connection);
-    return answer;
-}
-
-/* Peer authentication wants the engine's user. Whatever fails here, the next rung does. */
-static bool checkpoint(const struct hf_driver_request *request, uint64_t until_ms,
-                       struct hf_driver_reply *reply)
-{
-    char directory[HF_DRIVER_PATH_MAX];
-    struct hf_process_user user;
-    if (hf_process_find_user(request->engine.user, &user) < 0 ||
-        hf_server_directory(request->instance, directory, sizeof(directory)) < 0)
-        return false;
-    if (hf_process_borrow(&user) < 0)
-        return false;
-    enum hf_answer answer = ask_checkpoint(&request->engine, directory, until_ms, reply);
-    hf_process_give_back();
-    return answer == HF_ANSWER_YES;
-}
-
-void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_driver_reply *reply)
-{
-    hf_postgresql_sync_wait(request);
-    if (!checkpoint(request, hf_driver_eighths(request, hf_monotonic_ms(), 8), reply))
-        hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "the checkpoint failed or timed out");
-}
-
 struct shutdown {
     struct hf_strbuf consumers;
     struct hf_senders replicas;
     uint64_t senders_ms, archiver_ms;      /* they have been waited for since then */
     char segment[HF_POSTGRESQL_TITLE_MAX]; /* from the archiver's title */
+    uint64_t alone_ms;                     /* only the archiver has been left since then */
     bool archiver_fails;
 };
 
@@ -93,7 +50,7 @@ struct shutdown {
  * replicas. */
 static void list_consumers(const struct hf_driver_request *request, struct shutdown *state)
 {
-    uint64_t until_ms = hf_monotonic_ms() + POLL_MS;
+    uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
     struct hf_connection own;
     hf_connection_init(&own);
     (void)hf_postgresql_own_session(request, &own, until_ms);
@@ -136,18 +93,18 @@ static void end_consumers(const struct hf_server_stop *stop, const char *lines,
     }
 }
 
-/* Finds a process of the instance by a part of its title. */
-bool hf_postgresql_find_title(const char *instance, const char *part,
-                              char ret[HF_POSTGRESQL_TITLE_MAX])
+pid_t hf_postgresql_find_title(const char *instance, const char *part,
+                               char ret[HF_POSTGRESQL_TITLE_MAX])
 {
     char pids[4096];
     char *rest = hf_cgroup_read(instance, "cgroup.procs", pids, sizeof(pids)) > 0 ? pids : NULL;
     while (rest && *rest) {
-        hf_server_title((pid_t)strtol(strsep(&rest, "\n"), NULL, 10), ret, HF_POSTGRESQL_TITLE_MAX);
+        pid_t pid = (pid_t)strtol(strsep(&rest, "\n"), NULL, 10);
+        hf_server_title(pid, ret, HF_POSTGRESQL_TITLE_MAX);
         if (strstr(ret, part))
-            return true;
+            return pid;
     }
-    return false;
+    return 0;
 }
 
 /* The postmaster waits up to authentication_timeout for a client that connected
@@ -164,8 +121,40 @@ static void end_silent_clients(const char *instance)
     }
 }
 
+/* After a switchover, the members supply Holdfast's repository (ship_received.c). No server would
+ * run the administrator's own archive_command for the remaining files. */
+static bool is_sole_archiver(const struct hf_server_stop *stop)
+{
+    return stop->request->copy.gives_way && !stop->request->engine.ship[0];
+}
+
+/* The archiver's title ends with its segment, also between two attempts. */
+static bool is_archiver_overdue(struct hf_server_stop *stop, struct shutdown *state,
+                                const char *segment, uint64_t position)
+{
+    const struct hf_driver_request *request = stop->request;
+    uint64_t now_ms = hf_monotonic_ms();
+    bool released = request->copy.gives_way && !request->copy.needed_back;
+    bool outlives = released && is_sole_archiver(stop);
+    state->alone_ms = state->alone_ms ? state->alone_ms : now_ms;
+    if (strcmp(segment, state->segment) != 0) {
+        if ((released || !request->resumes) &&
+            hf_driver_advanced("archiving the remaining WAL", released ? position : 0))
+            stop->began_ms = now_ms;
+        state->archiver_fails &= !state->segment[0];
+        (void)snprintf(state->segment, sizeof(state->segment), "%s", segment);
+        state->archiver_ms = now_ms;
+    }
+    if (request->resumes && !is_sole_archiver(stop) &&
+        now_ms >= state->alone_ms + (released ? ARCHIVER_MS : PAUSE_MS))
+        return true;
+    uint64_t limit_ms = outlives ? request->deadline_ms / 2 : ARCHIVER_MS;
+    return now_ms >=
+           state->archiver_ms + (state->archiver_fails && !outlives ? RETRY_MS : limit_ms);
+}
+
 /* The time of the shutdown checkpoint counts against nobody. After it, SIGQUIT loses nothing. */
-static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
+static void unblock(struct hf_server_stop *stop, struct shutdown *state,
                     char how[HF_DRIVER_TEXT_MAX])
 {
     const char *instance = stop->request->instance;
@@ -185,24 +174,23 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
             end_silent_clients(instance);
         return;
     }
-    /* The title ends with the segment, also between two attempts to archive it. */
-    const char *segment = strrchr(title, ' ');
-    if (strcmp(segment, state->segment) != 0) {
-        state->archiver_fails &= !state->segment[0];
-        (void)snprintf(state->segment, sizeof(state->segment), "%s", segment);
-        state->archiver_ms = now_ms;
-    }
-    if (now_ms >= state->archiver_ms + (state->archiver_fails ? RETRY_MS : ARCHIVER_MS) &&
-        !hf_postgresql_find_title(instance, ": walsender ", title) &&
-        hf_process_signal(stop->pidfd, SIGQUIT) == 0)
+    char sender[HF_POSTGRESQL_TITLE_MAX];
+    if (!hf_postgresql_find_title(instance, ": walsender ", sender) &&
+        is_archiver_overdue(stop, state, strrchr(title, ' '), control.redo + 1) &&
+        hf_process_signal(stop->pidfd, SIGQUIT) == 0) {
+        const char *text = "killed the archiver: archive_command blocked the shutdown";
+        bool harmless = stop->request->resumes && !state->archiver_fails && !is_sole_archiver(stop);
         (void)snprintf(how, HF_DRIVER_TEXT_MAX, "%s",
-                       hf_server_stop_forced(
-                           stop, "killed the archiver: archive_command blocked the shutdown"));
+                       harmless ? text : hf_server_stop_forced(stop, text));
+    }
 }
 
-static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT_MAX])
+static bool stop_fast(struct hf_server_stop *stop, char how[HF_DRIVER_TEXT_MAX])
 {
     struct shutdown state = {0};
+    struct hf_server_watch watch = {.request = stop->request,
+                                    .what = "writing the shutdown checkpoint"};
+    char title[HF_POSTGRESQL_TITLE_MAX];
     uint64_t until_ms = hf_server_stop_eighths(stop, 6);
     hf_strbuf_init(&state.consumers);
     if (hf_monotonic_ms() + SENDER_MS < until_ms)
@@ -210,22 +198,25 @@ static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT
     state.senders_ms = hf_monotonic_ms();
     bool ended = hf_server_stop_signal(stop, SIGINT, 0);
     hf_postgresql_end_stalled_senders(stop->request->instance, &state.replicas, state.senders_ms);
-    while (!ended && hf_monotonic_ms() < until_ms) {
-        uint64_t next_ms = hf_monotonic_ms() + POLL_MS;
-        ended = hf_process_wait(stop->pidfd, next_ms < until_ms ? next_ms : until_ms) == 0;
-        if (!ended)
-            unblock(stop, &state, how);
+    while (!ended && hf_left_ms(hf_server_stop_eighths(stop, 6))) {
+        ended = hf_process_wait(stop->pidfd, hf_monotonic_ms() + POLL_MS) == 0;
+        if (ended)
+            break;
+        if (!watch.pid)
+            watch.pid = hf_postgresql_find_title(stop->request->instance, ": checkpointer", title);
+        stop->began_ms += hf_server_watch(&watch, 0, 0);
+        unblock(stop, &state, how);
     }
     hf_strbuf_release(&state.consumers);
     return ended;
 }
 
-static const char *rungs(const struct hf_server_stop *stop)
+static const char *rungs(struct hf_server_stop *stop)
 {
     static char how[HF_DRIVER_TEXT_MAX];
     hf_postgresql_sync_wait(stop->request);
-    bool checkpointed =
-        stop->request->settled || checkpoint(stop->request, hf_server_stop_eighths(stop, 3), NULL);
+    bool checkpointed = stop->request->settled ||
+                        hf_postgresql_checkpoint(stop->request, hf_server_stop_eighths(stop, 3));
     (void)snprintf(how, sizeof(how), "fast stop %s a checkpoint",
                    checkpointed ? "after" : "without");
     if (stop_fast(stop, how))

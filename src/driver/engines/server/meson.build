@@ -31,5 +31,6 @@ driver_sources += files(
   'tls.c',
   'transfer.c',
   'version.c',
+  'watch.c',
 )
 subdir('replication')

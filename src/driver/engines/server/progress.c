@@ -70,6 +70,13 @@ static uint64_t io_bytes_of(pid_t pid)
     return number_after(text, "\nread_bytes: ") + number_after(text, "\nwrite_bytes: ");
 }
 
+uint64_t hf_server_call_bytes(pid_t pid)
+{
+    char text[512];
+    (void)read_of(pid, "io", text, sizeof(text));
+    return number_after(text, "\nwchar: ");
+}
+
 uint64_t hf_server_disk_bytes(const struct hf_driver_engine *engine)
 {
     struct stat found;

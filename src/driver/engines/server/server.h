@@ -126,6 +126,9 @@ void hf_server_process_look(pid_t pid, struct hf_process_work *ret);
 /* What ps shows of a process; "" = it is gone. */
 void hf_server_title(pid_t pid, char *ret, size_t size);
 
+/* Passed to write(2) and its variants. io_bytes omits writes to pages that are already dirty. */
+uint64_t hf_server_call_bytes(pid_t pid);
+
 /* Read and written by anyone on the disk of the data directory; 0 = not known. */
 uint64_t hf_server_disk_bytes(const struct hf_driver_engine *engine);
 

@@ -7,9 +7,11 @@
 
 #include "base/clock.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/watch.h"
 #include "driver/process/cgroup.h"
 
 #define KILL_MIN_MS 100
+#define POLL_MS 50U
 
 uint64_t hf_server_stop_eighths(const struct hf_server_stop *stop, unsigned count)
 {
@@ -23,13 +25,24 @@ bool hf_server_stop_signal(const struct hf_server_stop *stop, int signal, unsign
            (r == 0 && hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, eighths)) == 0);
 }
 
+bool hf_server_stop_await(struct hf_server_stop *stop, pid_t pid, unsigned eighths)
+{
+    struct hf_server_watch watch = {.request = stop->request, .what = "shutting down", .pid = pid};
+    while (hf_left_ms(hf_server_stop_eighths(stop, eighths))) {
+        if (hf_process_wait(stop->pidfd, hf_monotonic_ms() + POLL_MS) == 0)
+            return true;
+        stop->began_ms += hf_server_watch(&watch, 0, 0);
+    }
+    return false;
+}
+
 const char *hf_server_stop_forced(const struct hf_server_stop *stop, const char *how)
 {
     stop->reply->finding = HF_FINDING_FORCED_STOP;
     return how;
 }
 
-static const char *descend(const struct hf_server_stop *stop, hf_server_rungs_fn rungs)
+static const char *descend(struct hf_server_stop *stop, hf_server_rungs_fn rungs)
 {
     if (stop->request->stop_mode == HF_STOP_KILL)
         return "killed";
@@ -55,7 +68,7 @@ void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_serve
                     struct hf_driver_reply *reply)
 {
     struct hf_server_stop stop = {.request = request, .reply = reply, .pidfd = -1};
-    stop.began_ms = hf_monotonic_ms();
+    uint64_t began_ms = stop.began_ms = hf_monotonic_ms();
     memset(reply, 0, sizeof(*reply));
     reply->id = request->id;
     reply->op = request->op;
@@ -66,5 +79,5 @@ void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_serve
         hf_pace_forget(request->instance);
     if (stop.pidfd >= 0)
         (void)close(stop.pidfd);
-    reply->took_ms = (uint32_t)(hf_monotonic_ms() - stop.began_ms);
+    reply->took_ms = (uint32_t)(hf_monotonic_ms() - began_ms);
 }

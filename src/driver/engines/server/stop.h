@@ -16,12 +16,12 @@
 struct hf_server_stop {
     const struct hf_driver_request *request;
     struct hf_driver_reply *reply;
-    uint64_t began_ms;
-    int pidfd; /* of the main process */
+    uint64_t began_ms; /* moves forward by the time in which the stop has advanced */
+    int pidfd;         /* of the main process */
 };
 
 /* The rungs above the kill. Returns how it was stopped, or why it has to be killed. */
-typedef const char *(*hf_server_rungs_fn)(const struct hf_server_stop *stop);
+typedef const char *(*hf_server_rungs_fn)(struct hf_server_stop *stop);
 
 /* pid: of the main process, 0 = it does not run. */
 void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_server_rungs_fn rungs,
@@ -35,5 +35,8 @@ uint64_t hf_server_stop_eighths(const struct hf_server_stop *stop, unsigned coun
 
 /* Signals the main process, and waits until it is gone or so many eighths are over. */
 bool hf_server_stop_signal(const struct hf_server_stop *stop, int signal, unsigned eighths);
+
+/* Waits until the main process is gone, or so many eighths have passed without its doing I/O. */
+bool hf_server_stop_await(struct hf_server_stop *stop, pid_t pid, unsigned eighths);
 
 #endif

@@ -80,7 +80,7 @@ static const char *prepare(const struct hf_server_stop *stop)
                            : "stopped after a checkpoint";
 }
 
-static const char *rungs(const struct hf_server_stop *stop)
+static const char *rungs(struct hf_server_stop *stop)
 {
     const char *how = prepare(stop);
     return hf_sqlserver_end(stop->request->instance, hf_server_stop_eighths(stop, 7))

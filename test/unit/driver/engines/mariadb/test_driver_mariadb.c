@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "driver/engines/examine.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/settle.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/process.h"
 #include "test_driver_mariadb_server.h"
@@ -129,6 +130,49 @@ static void test_start_and_planned_stop(void **state)
     assert_int_equal(replies.last.log_bytes, 0);
     mariadb_must_stop(&request);
     assert_string_equal(mariadb_stop(&request, HF_STOP_PLANNED).text, "the server was not running");
+}
+
+static void test_preparation_flushes_and_restores_the_settings(void **state)
+{
+    static const char settings[] =
+        "SELECT CONCAT_WS(' ', @@innodb_io_capacity, @@innodb_io_capacity_max, "
+        "@@innodb_max_dirty_pages_pct, @@innodb_max_dirty_pages_pct_lwm)";
+    static const char dirty[] =
+        "SELECT VARIABLE_VALUE > 1000 FROM information_schema.GLOBAL_STATUS "
+        "WHERE VARIABLE_NAME = 'INNODB_BUFFER_POOL_PAGES_DIRTY'";
+    struct hf_driver_request request = mariadb_request();
+    struct hf_driver_reply reply = {0};
+    struct hf_mariadb own;
+    char before[96], value[96];
+    (void)state;
+    mariadb_settings(&request, "innodb_buffer_pool_size = 128M\ninnodb_log_file_size = 96M\n"
+                               "innodb_io_capacity = 300\ninnodb_max_dirty_pages_pct = 80.5");
+    (void)mariadb_must_start(&request);
+    mariadb_query(&request, settings, before, sizeof(before), NULL);
+    mariadb_query(&request, "CREATE DATABASE big", value, sizeof(value), NULL);
+    mariadb_query(&request, "CREATE TABLE big.t SELECT REPEAT('x', 2000) FROM big.seq_1_to_12000",
+                  value, sizeof(value), NULL);
+    mariadb_query(&request, dirty, value, sizeof(value), NULL);
+    assert_string_equal(value, "1");
+    hf_mariadb_settle(&request, &reply);
+    assert_int_equal(reply.status, HF_DRV_OK);
+    mariadb_query(&request, dirty, value, sizeof(value), NULL);
+    assert_string_equal(value, "0");
+    mariadb_query(&request, settings, value, sizeof(value), NULL);
+    assert_string_equal(value, before);
+    assert_false(hf_mariadb_is_flushing(&request));
+
+    /* What a worker leaves behind that dies during the flush. */
+    (void)snprintf(value, sizeof(value), HF_SERVER_RUN "/%.40s/flush-settings", request.instance);
+    mariadb_write(value, "300 2000 80500000 0");
+    mariadb_query(&request, "SET GLOBAL innodb_max_dirty_pages_pct = 0, innodb_io_capacity = 2000",
+                  value, sizeof(value), &own);
+    hf_mariadb_end_flush(&own, &request, hf_monotonic_ms() + DEADLINE_MS);
+    hf_mariadb_close(&own);
+    mariadb_query(&request, settings, value, sizeof(value), NULL);
+    assert_string_equal(value, before);
+    mariadb_query(&request, "DROP DATABASE big", value, sizeof(value), NULL);
+    mariadb_must_stop(&request);
 }
 
 static void test_crash_and_recovery(void **state)
@@ -452,6 +496,7 @@ static int all(void)
         cmocka_unit_test(test_settings_that_are_refused),
         cmocka_unit_test(test_log),
         cmocka_unit_test_teardown(test_start_and_planned_stop, mariadb_end),
+        cmocka_unit_test_teardown(test_preparation_flushes_and_restores_the_settings, mariadb_end),
         cmocka_unit_test_teardown(test_crash_and_recovery, mariadb_end),
         cmocka_unit_test_teardown(test_wrong_settings_and_places, mariadb_end),
         cmocka_unit_test_teardown(test_slow_start, mariadb_end),

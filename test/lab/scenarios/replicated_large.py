@@ -1,0 +1,122 @@
+"""PostgreSQL whose replay, checkpoints and archiving take longer than any timeout, as with a large database."""
+
+from contextlib import contextmanager
+
+from support import faults
+from support.replicated import DATA, DEADLINE_S, HOME, Replicated
+from support.world import expect, wait_until
+from support.writers import TABLE, Writers
+
+CLUSTER = "replicated"
+TIMEOUTS = "    start_timeout: 8s\n    stop_timeout: 8s\n    owners: {preferred: [db1, db2, db3]}\n"
+LOAD = "CREATE TABLE load AS SELECT repeat('x', 1000) FROM generate_series(1, 16000)"       # 2,300 pages
+ARCHIVE = f"{HOME}/orders.archive"
+GATE = f"{HOME}/orders.gate"
+
+
+def _begin(world, more=""):
+    orders = Replicated(world, more=TIMEOUTS + more).begin()
+    orders.sql(TABLE)
+    return orders
+
+
+def _slow_replay(world, node):
+    return faults.slowed(world.lab, node, "postgres: .*startup", "pread64", 10)
+
+
+def _condition(orders, name):
+    return orders.cluster.ask("db3", "why", name).get("condition") or ""
+
+
+def _wait_refused(orders, node):
+    wait_until(lambda: "copy-apply-lag" in orders.cluster.attempt("db1", "move", "orders", node, "--dry-run",
+                                                                  "--json").out,
+               DEADLINE_S, f"the backlog of {node} prevents a switchover")
+
+
+def _expect_clean(orders):
+    history = orders.run("history", "--instance", "orders", "--json")
+    expect("switchover-rolled-back" not in history and "immediate stop" not in history, f"one clean stop: {history}")
+
+
+def test_replicated_large_backlog_loses_election(world):
+    """The preferred replica has as much WAL as the other, but needs long to apply it."""
+    orders = _begin(world)
+    with _slow_replay(world, "db2"):
+        orders.sql(LOAD)
+        _wait_refused(orders, "db2")
+        done = orders.cluster.attempt("db1", "move", "orders", "db2", "--json")
+        expect(done.rc and "copy-apply-lag" in done.out, f"the move is refused: {done.out}")
+        wait_until(lambda: orders.sql("SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = "
+                                      "pg_current_wal_insert_lsn()") == "2", DEADLINE_S, "both replicas have all WAL")
+        world.lab.power_off("db1")
+        expect(orders.wait_healthy(0, but="db1") == "db3", "the replica that can serve first is elected")
+        expect("replica-backlog" in orders.cluster.run("db3", "why", "orders", "--json"), "why names the backlog")
+    _expect_clean(orders)
+
+
+def test_replicated_large_promotion_outlasts_timeout(world):
+    orders = _begin(world)
+    with faults.together(_slow_replay(world, "db2"), _slow_replay(world, "db3")):
+        orders.sql(LOAD)
+        servers = [world.lab[node].run(f"head -1 {DATA}/postmaster.pid").out for node in ("db2", "db3")]
+        world.lab.power_off("db1")
+        wait_until(lambda: any("applying the received WAL" in one["text"] and "left" in one["text"]
+                               for one in (world.cluster.status("db2") or {}).get("warnings", ())),
+                   DEADLINE_S, "status shows the progress and an estimate")
+        primary = orders.wait_healthy(0, but="db1")
+        expect([world.lab[node].run(f"head -1 {DATA}/postmaster.pid").out for node in ("db2", "db3")] == servers,
+               "neither server was restarted")
+    expect(orders.sql("SELECT count(*) FROM load", primary) == "16000", "the new primary has every row")
+
+
+@contextmanager
+def _moving(orders, *argv):
+    """Runs the command in the background. It must succeed."""
+    node = orders.lab["db3"]
+    node.run(f"rm -f /tmp/moved; (holdfast {' '.join(argv)} >/tmp/move 2>&1; echo $? >/tmp/moved) >/dev/null 2>&1 &")
+    yield
+    code = wait_until(lambda: node.run("cat /tmp/moved", check=False).out.strip(), DEADLINE_S, "the command ends")
+    expect(code == "0", f"the command succeeds: {node.run('cat /tmp/move').out}")
+
+
+def test_replicated_large_checkpoint_precedes_stop(world):
+    orders = _begin(world)
+    with Writers(world.lab) as writers:
+        for argv in (("move", "orders", "db2"), ("drain", "db2")):
+            primary = orders.wait_healthy()
+            orders.sql("DROP TABLE IF EXISTS load; CREATE TABLE load (x text)")
+            orders.sql("INSERT INTO load SELECT repeat('x', 1000) FROM generate_series(1, 12000)")
+            with faults.slowed(world.lab, primary, "postgres: .*checkpointer", "pwrite64", 8), _moving(orders, *argv):
+                wait_until(lambda: "writing a checkpoint" in _condition(orders, "orders"), DEADLINE_S,
+                           "why shows the checkpoint")
+                expect(writers.wait_commits() == primary, "the primary serves meanwhile")
+                expect(world.cluster.status()["instances"][0]["available"], "status says so")
+                writers.wait_commits(but=primary)
+            expect("writing a checkpoint" in world.lab["db3"].run("cat /tmp/move").out, "the command shows it too")
+        writers.verify()
+    _expect_clean(orders)
+
+
+def test_replicated_large_archive_backlog(world):
+    """The administrator's archive_command is behind. It neither delays the promotion nor misses a segment."""
+    for node in world.lab.nodes:
+        node.run(["install", "-d", "-o", "postgres", ARCHIVE])
+    orders = _begin(world)
+    orders.sql(f"ALTER SYSTEM SET archive_command = '[ ! -e {GATE} ] || sleep 2; touch {ARCHIVE}/%f'")
+    orders.sql("ALTER SYSTEM SET archive_mode = on")
+    orders.run("restart", "orders@db1", "--force")
+    orders.wait_healthy()
+    world.lab["db1"].run(["touch", GATE])
+    segments = {orders.sql("SELECT pg_walfile_name(pg_switch_wal() - 1) FROM pg_logical_emit_message(true, '', '')")
+                for _ in range(12)}
+
+    def archived():
+        return segments <= set(world.lab["db1"].run(["ls", ARCHIVE]).out.split())
+    with Writers(world.lab) as writers, _moving(orders, "move", "orders", "db2"):
+        writers.wait_commits(but="db1")
+        expect(not archived(), "the new primary commits while the former one still archives")
+        wait_until(archived, DEADLINE_S, "every segment is archived")
+        orders.wait_healthy()
+        writers.verify()
+    _expect_clean(orders)
