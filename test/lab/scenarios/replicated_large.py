@@ -91,7 +91,7 @@ def test_replicated_large_checkpoint_precedes_stop(world):
                 wait_until(lambda: "writing a checkpoint" in _condition(orders, "orders"), DEADLINE_S,
                            "why shows the checkpoint")
                 expect(writers.wait_commits() == primary, "the primary serves meanwhile")
-                expect(world.cluster.status()["instances"][0]["available"], "status says so")
+                expect(world.cluster.status()["instances"][0]["health"]["available"], "status says so")
                 writers.wait_commits(but=primary)
             expect("writing a checkpoint" in world.lab["db3"].run("cat /tmp/move").out, "the command shows it too")
         writers.verify()
