@@ -35,6 +35,7 @@
 # make bench-mysql    compare MySQL and MariaDB with Group Replication and Galera
 # make bench-election time the phases of a replicated failover
 # make bench-operations downtime of a restore and an upgrade, at two sizes
+# make bench-sizes    pauses and memory in a life cycle at 0.5 and 5 GB; ARGS="--engine mariadb"
 # make bench-backup   compare backups to S3 with pgBackRest
 # make bench-soak     compare the outage of each fault with its target; STORAGE=replicated ENGINE=mariadb
 # make bench-rest     compare idle resource use with Pacemaker
@@ -94,7 +95,7 @@ check:
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK_OPTIONS) $(CHECK)
 
-.PHONY: lint search bench-soak
+.PHONY: lint search bench-soak bench-sizes
 lint:
 	@tools/install-packages $(LAB_PACKAGES) lint
 	@tools/install-javascript
@@ -144,7 +145,7 @@ soak-array: lab
 bench: lab
 	@$(IN_LAB) bench/failover $(ARGS)
 
-bench-poolers bench-marks bench-election bench-operations: stage
+bench-poolers bench-marks bench-election bench-operations bench-sizes: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-soak: stage
