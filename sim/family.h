@@ -369,6 +369,9 @@ void sim_family_tell_with(struct sim_world *world, sim_family_story *story, unsi
 /* For planted faults: the stories, then seeds, until one goes wrong; returns how many did. */
 unsigned sim_families(struct sim_world *world);
 
+/* driver.c: every stop of a member reports progress. */
+void sim_driver_advance(struct sim_world *world);
+
 /* family_stories.c */
 unsigned sim_family_stories(struct sim_world *world);
 

@@ -488,7 +488,6 @@ void sim_engine_exit(struct sim_world *world, uint8_t node, uint16_t instance);
 /* The only ones that change real[].engine (generation + 1, 0 = none) and real[].address. */
 void sim_engine_set(struct sim_node *node, uint16_t instance, uint32_t engine);
 void sim_address_set(struct sim_node *node, uint16_t instance, bool address);
-void sim_driver_advance(struct sim_world *world); /* every stop of a member reports progress */
 void sim_driver_orphans(struct sim_world *world, uint8_t node); /* their daemon died */
 void sim_driver_power_off(struct sim_world *world, uint8_t node);
 

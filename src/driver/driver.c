@@ -164,6 +164,11 @@ bool hf_driver_advanced(const char *text, uint64_t position)
     return send_stamped(single, &reply) == 0;
 }
 
+bool hf_driver_can_advance(enum hf_driver_op op)
+{
+    return op == HF_OP_ENGINE_STOP || op == HF_OP_ENGINE_SETTLE || op == HF_OP_ENGINE_PROMOTE;
+}
+
 /* The engine's own operations, by its kind. */
 static void run_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {

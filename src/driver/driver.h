@@ -235,6 +235,8 @@ uint64_t hf_driver_eighths(const struct hf_driver_request *request, uint64_t beg
  * `position` is the final position of a primary that has stopped writing, or 0. Returns false if
  * the deadline stays as it is. */
 bool hf_driver_advanced(const char *text, uint64_t position);
+/* Whether the operation uses that function. */
+bool hf_driver_can_advance(enum hf_driver_op op);
 
 /* Name of an operation in logs and in the process list of its worker. */
 const char *hf_driver_op_name(enum hf_driver_op op);

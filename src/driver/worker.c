@@ -216,12 +216,9 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
         return;
     free(worker->renewal);
     worker->renewal = NULL;
-    /* An operation that says "more" is under way and watches its own progress from there on. One
-     * that answers once has only advanced (hf_driver_advanced). */
+    /* Any other operation that says "more" watches its own progress from there on. */
     (void)uv_timer_stop(&worker->timer);
-    if (reply->more && worker->deadline_ms &&
-        (worker->op == HF_OP_ENGINE_STOP || worker->op == HF_OP_ENGINE_SETTLE ||
-         worker->op == HF_OP_ENGINE_PROMOTE))
+    if (reply->more && worker->deadline_ms && hf_driver_can_advance(worker->op))
         (void)uv_timer_start(&worker->timer, on_deadline, worker->deadline_ms, 0);
     if (!reply->more) {
         worker->state = WORKER_FREE;
