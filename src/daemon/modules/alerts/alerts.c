@@ -153,10 +153,7 @@ static json_t *check_warnings(struct hf_alerting *alerting, const struct hf_stat
     hf_sight_close(sight, input->state, hf_voice_book(alerting->voice, HF_BOOK_CLUSTER));
     json_decref(warnings);
     bool planning = hf_tolerance_pending(alerting->host);
-    bool outage = false;
-    for (unsigned s = 0; s < sight->scene.count; s++)
-        outage |= (sight->scene.signs[s].traits & HF_SIGN_GRAVE) != 0;
-    sight->scene.busy |= planning && !outage; /* it could end before the plan is ready */
+    sight->scene.busy |= planning;
     alerting->checked_ms = planning ? 0 : input->now_ms;
     alerting->checked_index = input->state->index;
     return own;
