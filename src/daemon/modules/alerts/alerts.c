@@ -143,6 +143,7 @@ static json_t *check_warnings(struct hf_alerting *alerting, const struct hf_stat
     add_drain_users(alerting->host, input->state, warnings);
     if (hf_status_current(input))
         hf_alert_checks_local(alerting, own);
+    hf_outages_warn(&alerting->outages, input, own);
     hf_voice_sees(alerting->voice, json_incref(own));
     hf_sight_begin(sight, input->state, hf_voice_book(alerting->voice, HF_BOOK_CLUSTER),
                    input->wall_ms);
@@ -166,7 +167,10 @@ static void tick(struct hf_alerting *alerting, unsigned ways)
     struct hf_standing standing = {hf_status_current(&input), ways, input.state->index,
                                    input.wall_ms, NULL};
     json_t *own = NULL;
-    if (!standing.fit || hf_voice_watchful(alerting->voice) || !alerting->checked_ms ||
+    bool ended = hf_outages_check(&alerting->outages, &input,
+                                  hf_voice_book(alerting->voice, HF_BOOK_CLUSTER),
+                                  hf_voice_book(alerting->voice, HF_BOOK_QUORUM));
+    if (ended || !standing.fit || hf_voice_watchful(alerting->voice) || !alerting->checked_ms ||
         standing.index != alerting->checked_index ||
         input.now_ms >= alerting->checked_ms + IDLE_MS) {
         own = check_warnings(alerting, &input);

@@ -4,6 +4,7 @@
 
 #include "daemon/module/module.h"
 #include "daemon/modules/alerts/letter.h"
+#include "daemon/modules/alerts/outages.h"
 #include "daemon/modules/alerts/voice.h"
 
 #define HF_ALERT_JOBS 4U /* for each destination: a delivery, a check, a test and a resend */
@@ -51,6 +52,7 @@ struct hf_alerting {
     json_t *unreported; /* hf_letter_untold at the last check */
     json_t *latest;     /* for resending: the latest message of each open incident, by its ID */
     uint64_t resend_ms;
+    struct hf_outage_watch outages;
 };
 
 struct alerts {

@@ -6,6 +6,7 @@ module_sources += files(
   'delivery.c',
   'destinations.c',
   'letter.c',
+  'outages.c',
   'refuse.c',
   'resend.c',
   'rule.c',

@@ -117,8 +117,8 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
     }
     if (!watch->grave && now_ms >= watch->served_ms + HF_RULE_QUICK_GONE_MS)
         watch->outage_ms = 0;
-    if (outage && !watch->outage_ms) /* it may have begun with a loss of quorum */
-        watch->outage_ms = now_ms - mood.lone_ms;
+    if (outage && !watch->outage_ms)
+        watch->outage_ms = now_ms;
     if (!outage && watch->grave)
         watch->served_ms = now_ms;
     if (!outage && watch->settled)

@@ -40,10 +40,9 @@ void hf_scene_add(struct hf_scene *scene, const char *code, unsigned traits, uns
 
 /* What counts beside the scene. */
 struct hf_mood {
-    bool shaken;      /* a daemon has come or gone, and may not have seen all there is */
-    bool hushed;      /* a loss of quorum was told just now */
-    uint64_t lone_ms; /* how long this node lacked the quorum that it has just regained, or 0 */
-    uint64_t steady;  /* nodes whose daemons have seen all there is of them, shaken or not */
+    bool shaken;     /* a daemon has come or gone, and may not have seen all there is */
+    bool hushed;     /* a loss of quorum was told just now */
+    uint64_t steady; /* nodes whose daemons have seen all there is of them, shaken or not */
 };
 
 struct hf_fading {

@@ -50,6 +50,7 @@ static const struct row {
     {RESTARTED ":often", NULL, HF_SIGN_WORSE},
     {HF_SIGN_FAILOVER, NULL, HF_SIGN_EVENT},
     {HF_SIGN_PROMOTED, NULL, HF_SIGN_EVENT | HF_SIGN_ALWAYS},
+    {HF_SIGN_PAST_OUTAGE, NULL, HF_SIGN_EVENT | HF_SIGN_GRAVE},
     {HF_SIGN_WANDERS, NULL, HF_SIGN_WORSE},
     {"cold-start", NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
 };
@@ -297,6 +298,9 @@ void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const js
         uint8_t n = named[0] ? hf_spec_find_node(&state->spec, named) : node;
         if (hf_warning_is(warning, HF_WARNING_ENGINE_STARTS))
             continue; /* why it starts is told, if that is news */
+        if (hf_json_is(warning, "code", HF_SIGN_PAST_OUTAGE) &&
+            hf_json_uint(warning, "mark_ms") != sight->mark_ms)
+            continue; /* the book has it, and its node is about to withdraw it */
         if (hf_warning_is(warning, HF_WARNING_NOT_CARRIED))
             n = HF_NODE_NONE; /* whoever has worked it out */
         bool of_node = i == HF_INSTANCE_NONE && n != HF_NODE_NONE;
@@ -510,6 +514,7 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
     scene->busy = false;
     scene->mark = state->history_count;
     scene->wall_ms = wall_ms;
+    sight->mark_ms = book->mark_ms;
     sight->items = json_array();
     sight->links = json_array();
     for (unsigned n = 0; n < state->node_end; n++)

@@ -9,12 +9,14 @@
 #define HF_SIGN_FAILOVER "failover"
 #define HF_SIGN_PROMOTED HF_SIGN_FAILOVER ":promotion"
 #define HF_SIGN_NOT_SERVED "not-served"
+#define HF_SIGN_PAST_OUTAGE HF_SIGN_NOT_SERVED ":past" /* see outages.h */
 #define HF_SIGN_RESTARTED "restarted"
 #define HF_SIGN_WANDERS HF_SIGN_RESTARTED ":" HF_SIGN_FAILOVER /* it fails wherever it runs */
 #define HF_SIGN_DRAINED "node-drained"
 
 struct hf_sight {
     struct hf_scene scene;
+    uint64_t mark_ms; /* of the book */
     /* What there is to say of each subject of each sign: warnings, with "sign", "subject", and
      * perhaps "done", and a "headline" for all subjects. */
     json_t *items;

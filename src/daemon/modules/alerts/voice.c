@@ -225,9 +225,6 @@ static void judge(struct hf_voice *voice, enum hf_book_kind kind, const struct h
     struct hf_mood mood = {
         .shaken = now_ms < voice->called_ms + HF_VOICE_SHAKEN_MS,
         .hushed = quorum->trouble_count || scene->wall_ms < quorum->last + HUSH_MS,
-        .lone_ms = kind != HF_BOOK_QUORUM && now_ms < voice->lone_ms + HF_RULE_QUICK_GONE_MS
-                       ? voice->lone_for_ms
-                       : 0,
     };
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         mood.steady |= (uint64_t)(voice->words[n] && voice->words[n]->steady) << n;
@@ -241,13 +238,8 @@ static void judge_quorum(struct hf_voice *voice, uint64_t now_ms)
 {
     struct hf_scene scene;
     bool lone = !has_quorum(voice);
-    if (!lone) {
+    if (!lone)
         voice->lone_from_ms = now_ms + HF_VOICE_LONE_MS;
-        voice->quorum_ms = now_ms;
-    } else if (voice->quorum_ms) {
-        voice->lone_ms = now_ms;
-        voice->lone_for_ms = now_ms - voice->quorum_ms;
-    }
     scene.count = 0;
     scene.unsure = (struct hf_subjects){{0}};
     scene.busy = false;

@@ -40,9 +40,6 @@ struct hf_voice {
     uint64_t called_ms;     /* all had to say their words anew */
     uint64_t quiet_ms;      /* nothing was heard since, or nothing was wanted */
     uint64_t tick_ms, lone_from_ms, steady_from_ms;
-    uint64_t quorum_ms;   /* when it last had quorum; 0 = never */
-    uint64_t lone_for_ms; /* how long the latest loss of quorum has lasted */
-    uint64_t lone_ms;     /* when it last lacked the quorum that it once had; 0 = never */
 };
 
 /* voice_word.c */

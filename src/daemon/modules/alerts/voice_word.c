@@ -126,7 +126,8 @@ void hf_voice_forget_words(struct hf_voice *voice)
 /* Numbers in a text change all the time, and are no news. */
 static bool is_same_warning(const json_t *now, const json_t *was)
 {
-    static const char *const keys[] = {"code", "instance", "network", "nodes", "way", "fault"};
+    static const char *const keys[] = {"code", "instance", "network", "nodes",
+                                       "way",  "fault",    "mark_ms"};
     for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
         const json_t *one = json_object_get(now, keys[k]), *other = json_object_get(was, keys[k]);
         if ((one || other) && !json_equal(one, other))

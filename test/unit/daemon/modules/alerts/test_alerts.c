@@ -114,15 +114,28 @@ static void a_short_break_does_not_hide_an_outage(void **unused)
     assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
 }
 
-static void a_loss_of_quorum_counts_towards_an_outage(void **unused)
+static void an_outage_without_quorum_is_reported_once_afterwards(void **unused)
 {
     (void)unused;
-    pass(10);
-    mood.lone_ms = 3000;
-    block_commits(1, 10);
+    lose_quorum(4);
+    pass(60);
     assert_int_equal(book->letter_count, 0);
-    block_commits(4, 10);
-    assert_true(says(0, "severity", "critical") && says(0, "what", "are blocked"));
+    lose_quorum(4);
+    lose_quorum(3);
+    pass(120);
+    assert_int_equal(book->letter_count, 1);
+    assert_true(says(0, "kind", "past") && says(0, "code", "\"not-served\""));
+    assert_true(says(0, "title", "main was unavailable for about 7 s, because"));
+}
+
+static void a_reported_outage_is_not_repeated_afterwards(void **unused)
+{
+    (void)unused;
+    block_commits(7, 0);
+    lose_quorum(7);
+    pass(120);
+    assert_int_equal(book->letter_count, 2);
+    assert_true(says(0, "code", "commits-wait") && says(1, "kind", "over"));
 }
 
 static void service_is_not_restored_while_commits_are_blocked(void **unused)
@@ -538,7 +551,8 @@ int main(void)
         TEST(service_that_is_back_is_told_before_the_node_is),
         TEST(further_warnings_do_not_hide_a_short_outage),
         TEST(a_short_break_does_not_hide_an_outage),
-        TEST(a_loss_of_quorum_counts_towards_an_outage),
+        TEST(an_outage_without_quorum_is_reported_once_afterwards),
+        TEST(a_reported_outage_is_not_repeated_afterwards),
         TEST(service_is_not_restored_while_commits_are_blocked),
         TEST(restarts_are_one_trouble_with_their_count_and_log),
         TEST(failovers_of_a_sick_engine_are_one_trouble),

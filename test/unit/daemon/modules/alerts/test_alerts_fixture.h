@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "daemon/modules/alerts/letter.h"
+#include "daemon/modules/alerts/outages.h"
 #include "daemon/status/warning.h"
 #include "unit/daemon/status/test_health_world.h"
 
@@ -22,6 +23,16 @@ static json_t *links[DB3 + 1]; /* what each node says of them */
 static json_t *untold;
 static struct hf_mood mood;
 static uint64_t now_ms, stopped;
+static struct hf_outage_watch outages;
+
+static void check_outages(struct hf_status_input *input)
+{
+    static const struct hf_book no_quorum;
+    struct hf_status_input own = *input;
+    own.now_ms = now_ms;
+    own.self = DB2;
+    (void)hf_outages_check(&outages, &own, book, &no_quorum);
+}
 
 static void pass(unsigned seconds)
 {
@@ -32,6 +43,8 @@ static void pass(unsigned seconds)
         input.wall_ms += now_ms += 1000;
         input.stopped = stopped;
         json_t *warnings = hf_status_warnings_json(&input);
+        hf_outages_warn(&outages, &input, warnings); /* the other nodes hear of changes late */
+        check_outages(&input);
         hf_sight_begin(&sight, state, book, input.wall_ms);
         hf_sight_add(&sight, state, warnings, HF_NODE_NONE);
         hf_sight_add(&sight, state, seen, DB3);
@@ -46,6 +59,19 @@ static void pass(unsigned seconds)
         untold = hf_letter_untold(&desk, &watch);
         hf_sight_end(&sight);
         json_decref(warnings);
+    }
+}
+
+/* `main` is a primary that serves for a second, and then keeps running without quorum. */
+static void lose_quorum(unsigned seconds)
+{
+    state->instances[MAIN].copy.role = HF_COPY_PRIMARY;
+    state->instances[MAIN].goal = HF_GOAL_RUN;
+    for (pass(1); seconds; seconds--) {
+        struct hf_status_input input = world_input(state);
+        input.view.condition = HF_CORE_NO_GROUP;
+        input.wall_ms += now_ms += 1000;
+        check_outages(&input);
     }
 }
 
@@ -104,6 +130,7 @@ static int set_up(void **unused)
         state->spec.instances[i].possible = 0;
     book = hf_book_new();
     memset(&watch, 0, sizeof(watch));
+    memset(&outages, 0, sizeof(outages));
     seen = json_array();
     for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
         links[n] = json_array();
