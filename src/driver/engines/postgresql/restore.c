@@ -22,6 +22,7 @@
 #define OWN_PORT 5432u /* names its socket */
 #define LOOK_MS 20u
 #define ORIGINS_MAX 65535u /* an origin's identifier has 16 bits */
+#define MAX_WAL_MB 1024U
 #define NOT_FETCHED "holdfast: not fetched: "
 
 /* The newest timeline that has begun by the end of the file at that position. */
@@ -169,12 +170,25 @@ int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
     return r == 0 && map.length ? write_text(ship, "data/tablespace_map", map.data) : r;
 }
 
+/* The defaults are too small for large segments. Every release has recorded the segment size. */
+static void add_wal_sizes(const json_t *cut, json_t *argv)
+{
+    unsigned least_mb = 2 * (unsigned)(hf_json_uint(cut, "file_bytes") >> 20);
+    hf_ship_add(argv, "--min_wal_size=%uMB", least_mb);
+    hf_ship_add(argv, "--max_wal_size=%uMB", least_mb > MAX_WAL_MB ? least_mb : MAX_WAL_MB);
+}
+
+/* Without track_commit_timestamp, the server would delete the restored timestamps. The limits end
+ * up in pg_control, and a replica does not start with lower ones. */
 json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port)
 {
     static const char *const always[] = {"archive_mode=off",
                                          "hot_standby=off",
                                          "ssl=off",
                                          "wal_log_hints=on",
+                                         "track_commit_timestamp=on",
+                                         "superuser_reserved_connections=0",
+                                         "max_wal_senders=0",
                                          "logging_collector=off",
                                          "log_destination=stderr",
                                          "lc_messages=C",
@@ -203,6 +217,7 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
     {
         hf_ship_add(argv, "--%s=%s", key, json_is_string(value) ? json_string_value(value) : "");
     }
+    add_wal_sizes(cut, argv);
     /* Replay needs room for each origin, and neither a backup nor the WAL has production's limit.
      */
     hf_ship_add(argv, "--%s=%u",
