@@ -48,6 +48,7 @@ struct hf_ship {
     const char *into; /* of a restore: its own folder, with data/ in it */
     pid_t server;     /* the restored one; 0 = none runs */
     void *connection; /* the kind's */
+    bool reconnects;  /* a statement whose session was lost is repeated in a new one */
     bool saw_damage;  /* in a file that was decoded */
     json_t *warnings; /* of a restore; borrowed, may be NULL */
     struct hf_error error;

@@ -26,6 +26,7 @@
 /* A new line begins with files of this age, because no base backup needs older ones. */
 #define RECENT_S 600
 #define OPEN_MS 60000u
+#define SETUP "SET NAMES utf8mb4, wait_timeout = 31536000," HF_SQL_TIME_LIMIT "= 0"
 #define EMPTY 4u /* bytes before a file's first event */
 
 static struct {
@@ -48,23 +49,26 @@ static void disconnect(void)
     session.client = NULL;
 }
 
+/* Replaces the current session only if the server accepts the new one. */
 int hf_mariadb_ship_open(struct hf_ship *ship, const char *directory, const char *database)
 {
     struct hf_mariadb own = {.database = database};
+    while (hf_mariadb_open_at(&own, directory, hf_monotonic_ms() + OPEN_MS) == HF_ANSWER_NOT_YET)
+        continue;
+    if (!own.client) {
+        int r = hf_ship_fail(ship, "%s", own.text);
+        return own.error ? r : -ENOTCONN;
+    }
     if (!session.owner)
         (void)atexit(disconnect);
     disconnect();
     session.owner = getpid();
-    while (hf_mariadb_open_at(&own, directory, hf_monotonic_ms() + OPEN_MS) == HF_ANSWER_NOT_YET)
-        continue;
     ship->connection = session.client = own.client;
-    if (own.client)
-        return hf_mariadb_ship_ask(ship, "SET NAMES utf8mb4", NULL);
-    int r = hf_ship_fail(ship, "%s", own.text);
-    return own.error ? r : -ENOTCONN;
+    return mysql_query(own.client, SETUP) == 0 ? 0
+                                               : hf_ship_fail(ship, "%s", mysql_error(own.client));
 }
 
-int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
+static int ask_once(struct hf_ship *ship, const char *statement, json_t *rows)
 {
     MYSQL *client = ship->connection;
     MYSQL_RES *result = mysql_query(client, statement) == 0 ? mysql_store_result(client) : NULL;
@@ -78,6 +82,15 @@ int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *row
     }
     mysql_free_result(result);
     return 0;
+}
+
+int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
+{
+    int r = ask_once(ship, statement, rows);
+    if (r == 0 || !ship->reconnects || mysql_ping(ship->connection) == 0)
+        return r;
+    r = hf_mariadb_ship_open(ship, hf_mariadb_ship_directory(ship).text, NULL);
+    return r < 0 ? r : ask_once(ship, statement, rows);
 }
 
 unsigned hf_mariadb_file_number(const char *name)
@@ -515,7 +528,8 @@ static int has_replayed(struct hf_ship *ship, const json_t *request)
 
 static int adopt_base(struct hf_ship *ship, const json_t *request, json_t *manifest)
 {
-    return hf_ship_dialect(ship)->adopt_base(ship, request, manifest);
+    int r = hf_mariadb_ship_ask(ship, "DO 0", NULL); /* replaces a lost session */
+    return r < 0 ? r : hf_ship_dialect(ship)->adopt_base(ship, request, manifest);
 }
 
 const struct hf_shipper hf_mariadb_shipper = {

@@ -30,6 +30,15 @@
 
 static struct hf_wal wal; /* of the one mark that a process takes part in */
 
+static void disable_timeouts(PGconn *connection)
+{
+    int version = PQserverVersion(connection);
+    if (version >= 140000)
+        PQclear(PQexec(connection, version >= 170000
+                                       ? "SET idle_session_timeout = 0; SET transaction_timeout = 0"
+                                       : "SET idle_session_timeout = 0"));
+}
+
 int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned port,
                             const char *database)
 {
@@ -37,12 +46,14 @@ int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned 
     (void)snprintf(number, sizeof(number), "%u", port);
     const char *const names[] = {"host",    "port", "user", "dbname", "application_name",
                                  "options", NULL};
-    const char *const values[] = {sockets,    number,
-                                  ship->user, database ? database : "postgres",
-                                  "holdfast", "-c statement_timeout=0 -c client_encoding=UTF8",
-                                  NULL};
+    const char *const values[] = {
+        sockets,    number,
+        ship->user, database ? database : "postgres",
+        "holdfast", "-c statement_timeout=0 -c lock_timeout=0 -c client_encoding=UTF8",
+        NULL};
     PQfinish(ship->connection);
     ship->connection = PQconnectdbParams(names, values, 0);
+    disable_timeouts(ship->connection);
     return PQstatus(ship->connection) == CONNECTION_OK
                ? 0
                : hf_ship_fail(ship, "%s", PQerrorMessage(ship->connection));
@@ -51,6 +62,12 @@ int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned 
 int hf_postgresql_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
 {
     PGresult *result = PQexecParams(ship->connection, statement, 0, NULL, NULL, NULL, NULL, 0);
+    if (ship->reconnects && PQstatus(ship->connection) == CONNECTION_BAD) {
+        PQclear(result);
+        PQreset(ship->connection);
+        disable_timeouts(ship->connection);
+        result = PQexecParams(ship->connection, statement, 0, NULL, NULL, NULL, NULL, 0);
+    }
     ExecStatusType status = PQresultStatus(result);
     int r = status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK
                 ? 0
@@ -277,12 +294,13 @@ static int note_settings(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
     json_t *settings = json_object();
-    int r = hf_postgresql_ship_ask(ship,
-                                   "SELECT name, " HF_WITHOUT_MODULE_SQL
-                                   " FROM pg_settings WHERE name IN ("
-                                   "'max_prepared_transactions', 'max_locks_per_transaction', "
-                                   "'max_connections', 'shared_preload_libraries')",
-                                   rows);
+    int r = hf_postgresql_ship_ask(
+        ship,
+        "SELECT name, " HF_WITHOUT_MODULE_SQL " FROM pg_settings WHERE name IN ("
+        "'max_prepared_transactions', 'max_locks_per_transaction', "
+        "'max_connections', 'shared_preload_libraries') OR (source <> 'default' AND name IN ("
+        "'dynamic_library_path', 'extension_control_path', 'allow_in_place_tablespaces'))",
+        rows);
     for (size_t row = 0; row < json_array_size(rows); row++)
         hf_ship_set_text(settings, hf_ship_cell(rows, row, 0), hf_ship_cell(rows, row, 1));
     (void)json_object_set_new(ret, "settings", settings);
