@@ -442,6 +442,10 @@ foreach repository : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
     args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository],
     suite: repository == 'RemotePostgres' ? ['full'] : [])
 endforeach
+foreach part : ['Settings', 'PostgresJobs', 'MariaDBJobs']
+  test('backup_' + part.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_jobs.py'), holdfast.full_path(), holdfast_ship.full_path(), part])
+endforeach
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
 

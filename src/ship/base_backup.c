@@ -32,6 +32,7 @@ int hf_job_base(struct hf_ship *ship, json_t *ret)
         return hf_ship_fail(ship, "the request is invalid");
     if (!hf_json_is(request, "key", hf_access_key_id().text))
         return hf_ship_fail(ship, "its node has another backup.encryption_key, or none");
+    ship->reconnects = true;
     int r = shipper->has_replayed(ship, request);
     for (; r == 0 && hf_left_ms(until_ms); r = shipper->has_replayed(ship, request))
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);
@@ -39,6 +40,8 @@ int hf_job_base(struct hf_ship *ship, json_t *ret)
         return r < 0 ? r : hf_ship_fail(ship, "it is over %u s behind", CATCH_UP_MS / 1000);
     json_auto_t *manifest = json_object();
     r = shipper->base(ship, hf_ship_path("%s/base/%s", ship->home, name).text, manifest);
+    if (r == 0 && json_object_get(manifest, "corrupt")) /* the primary's pages may be intact */
+        return hf_ship_fail(ship, "it has corrupt pages in %s", hf_json_text(manifest, "corrupt"));
     return r < 0 ? r : json_object_set(ret, "manifest", manifest);
 }
 
@@ -118,7 +121,6 @@ static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *base = json_object();
     hf_ship_set_number(base, "began_ms", hf_wall_ms());
-    /* A connection that was idle for hours may be gone; then all of this is done again. */
     if (copy(ship, delegate, before, draft, base) < 0 || shipper->point(ship, base) < 0 ||
         shipper->describe(ship, base) < 0)
         return -EIO;

@@ -93,6 +93,18 @@ static int scan_log(struct hf_ship *ship, const json_t *base, const json_t *cut)
     return hf_store_shipper(ship)->locate(ship, HF_SHIP_LATEST, point);
 }
 
+static void warn_corrupt(json_t *task, const json_t *base)
+{
+    json_t *warnings = json_array();
+    (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
+    if (json_object_get(base, "corrupt"))
+        hf_ship_warn(&(struct hf_ship){.warnings = warnings}, "base-corrupt",
+                     "the database had corrupt pages in %s when this base backup was taken. To "
+                     "start from an earlier backup, use --base.",
+                     hf_json_text(base, "corrupt"));
+    (void)json_object_set_new(task, "warnings", warnings);
+}
+
 static int plan_one(struct hf_ship *ship, json_t *task)
 {
     const json_t *cut = json_object_get(task, "cut");
@@ -118,6 +130,11 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         lock_backups(ship, task);
     progress(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
+    json_auto_t *newest = json_incref(json_array_get(bases, json_array_size(bases) - 1));
+    for (size_t b = json_array_size(bases); hf_json_text(ship->order, "from_base")[0] && b-- > 0;)
+        if (!hf_json_is(ship->order, "from_base",
+                        basename(hf_json_text(json_array_get(bases, b), "path"))))
+            (void)json_array_remove(bases, b);
     const json_t *base = hf_verify_base_for(&verifier, bases, cut);
     if (!base)
         return bases ? hf_ship_fail(ship, "%s/base has no base backup for this restore point",
@@ -132,10 +149,11 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (hf_verify_keys(&verifier, base, cut) < 0)
         return -EIO;
     if (remote && !again)
-        mark_restore(ship, base == json_array_get(bases, json_array_size(bases) - 1), task);
+        mark_restore(ship, base == newest, task);
     if (hf_json_bool(ship->order, "scan_log") && scan_log(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
+    warn_corrupt(task, base);
     hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;
 }
@@ -269,12 +287,13 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
 }
 
 /* Checks an external base backup, and reports what could not be verified. */
-static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *ret)
+static int finish_verification(struct hf_ship *ship, const json_t *task, json_t *ret)
 {
+    const json_t *cut = json_object_get(task, "cut");
     const char *limit = NULL;
     ship->warnings = json_array();
     (void)json_object_set_new(ret, "warnings", ship->warnings);
-    (void)json_array_extend(ship->warnings, json_object_get(cut, "warnings"));
+    (void)json_array_extend(ship->warnings, json_object_get(task, "warnings"));
     if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
         return hf_ship_fail(ship, "the base backup from backup.unpack failed verification: %s",
                             ship->error.text);
@@ -365,7 +384,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
     int r = unpack(ship, shipper, task);
-    if (r < 0 || (r = finish_verification(ship, cut, ret)) < 0)
+    if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
         return r;
     progress(ship, "replaying the archived log");
     if ((r = shipper->recover(ship, cut)) == 0 &&
@@ -452,7 +471,7 @@ static json_t *describe(const json_t *task, json_t *result)
         result,
         json_pack("{s:O?, s:O?, s:O*, s:O*}", "last_commit_ms", json_object_get(cut, "commit_ms"),
                   "bytes", json_object_get(task, "bytes"), "layout", json_object_get(cut, "layout"),
-                  "warnings", json_object_get(cut, "warnings")));
+                  "warnings", json_object_get(task, "warnings")));
     (void)json_object_update_missing_new(
         result, json_pack("{s:s, s:s, s:s, s:o, s:s}", "name",
                           hf_json_text(json_object_get(task, "order"), "name"), "user",

@@ -120,6 +120,23 @@ static int pin_others(struct hf_ship *ship, json_t *bases)
     return 0;
 }
 
+/* While the database has corrupt pages, the last backup without them may have the only good copy.
+ */
+static void pin_intact(json_t *bases)
+{
+    const json_t *corrupt = NULL;
+    for (size_t b = json_array_size(bases); b-- > 0;) {
+        json_t *base = json_array_get(bases, b);
+        if (json_object_get(base, "corrupt")) {
+            corrupt = base;
+        } else if (!json_object_get(base, "damaged")) {
+            if (corrupt && !json_object_get(base, "pinned"))
+                hf_ship_set_text(base, "pinned", hf_json_text(corrupt, "file"));
+            return;
+        }
+    }
+}
+
 static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
     struct hf_ship *ship = verifier->ship;
@@ -133,6 +150,7 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
     }
     if (pin_others(ship, bases) < 0)
         return -EIO;
+    pin_intact(bases);
     hf_retention_correct_dates(bases, hf_wall_ms());
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     hf_base_backup_remove_unfinished(ship, bases);
@@ -239,6 +257,7 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     hf_ship_set_number(ret, "base_ms", made_ms);
     hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_repo_size(ship->home));
+    hf_ship_set_text(ret, "corrupt", hf_json_text(newest, "corrupt"));
     report_damage(verifier, bases, cuts, now, ret);
     json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);
     hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
@@ -353,6 +372,7 @@ static int connect_as_writer(struct hf_ship *ship, const struct hf_shipper *ship
 {
     if (shipper->connect(ship) < 0)
         return -EIO;
+    ship->reconnects = true; /* the session is idle during a backup or a verification */
     if (shipper->put)
         hf_archiver_publish(ship);
     hf_repo_save_listing(ship->home);

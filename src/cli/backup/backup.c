@@ -94,6 +94,10 @@ static void show(const json_t *instance, struct hf_strbuf *out)
     else if (hf_json_text(instance, "replica_fault")[0])
         hf_strbuf_addf(out, "  newest:       taken on the primary instead of %s\n",
                        hf_json_text(instance, "replica_fault"));
+    if (hf_json_text(instance, "corrupt")[0])
+        hf_strbuf_addf(
+            out, "  warning:      the database and its newest backup have corrupt pages in %s\n",
+            hf_json_text(instance, "corrupt"));
     for (size_t n = 0; n < json_array_size(ranges); n++)
         hf_strbuf_addf(out, "  recoverable:  %s to %s\n",
                        hf_time_zoned(hf_json_int(json_array_get(ranges, n), "from_ms")).text,

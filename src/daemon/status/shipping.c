@@ -49,7 +49,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
                           NULL});
     take(json, told_of(input, "tidy", i),
          (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", "verified_ms", "damaged",
-                          "ranges", NULL});
+                          "ranges", "corrupt", NULL});
     return json;
 }
 
@@ -155,6 +155,13 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name,
               "Check the backup storage. `holdfast marks` shows the affected restore points. "
               "Holdfast takes a new base backup if the newest one is affected.");
+    else if (hf_json_text(tidy, "corrupt")[0])
+        about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED,
+                         "%s: the database and its newest base backup have corrupt pages in %s",
+                         name, hf_json_text(tidy, "corrupt")),
+              "instance", name,
+              "Check the primary's disk. Switch over to an intact replica, or restore from an "
+              "earlier backup with --base. Then run `holdfast backup`.");
     if (hf_json_text(tidy, "other_database")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_OTHER_DATABASE,
                          "%s: %s is a backup of a different database; `restore --to latest` "

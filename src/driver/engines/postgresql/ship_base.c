@@ -16,6 +16,9 @@
 
 #define TYPED_MESSAGES 150000
 #define TAR_END 1024
+#define DATA_CORRUPTED "XX001"
+#define BAD_PAGE "checksum verification failed in file \""
+#define CORRUPT_MAX 200 /* bytes of file names */
 #define MANIFEST "backup_manifest"
 
 struct backup {
@@ -24,6 +27,7 @@ struct backup {
     json_t *manifest;
     PGconn *connection;
     struct hf_base_stream stream;
+    struct hf_ship_path corrupt; /* the last file with a bad page */
 };
 
 static int server_failed(const struct backup *backup)
@@ -106,13 +110,22 @@ static void note_tablespaces(const struct backup *backup, const PGresult *tables
     (void)json_object_set_new(backup->manifest, "tablespace_map", json_string(map.data));
 }
 
+/* The server reports bad pages with an error, after it has sent the complete backup. */
+static bool only_reports_pages(const struct backup *backup, const PGresult *result)
+{
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    return state && strcmp(state, DATA_CORRUPTED) == 0 && backup->corrupt.text[0] &&
+           json_object_get(backup->manifest, "end_position");
+}
+
 static int receive_archives(struct backup *backup, const PGresult *tablespaces)
 {
     bool typed = PQserverVersion(backup->connection) >= TYPED_MESSAGES;
     int r = 0;
     for (int n = 0; r == 0; n++) {
         PGresult *result = PQgetResult(backup->connection);
-        ExecStatusType status = PQresultStatus(result);
+        ExecStatusType status =
+            only_reports_pages(backup, result) ? PGRES_COMMAND_OK : PQresultStatus(result);
         if (status == PGRES_TUPLES_OK && PQntuples(result) == 1)
             hf_ship_set_number(backup->manifest, "end_position", position_in(result));
         PQclear(result);
@@ -153,9 +166,23 @@ static int receive(struct backup *backup)
     return r;
 }
 
-static void ignore_notice(void *user, const char *message)
+/* Only the server's warnings name the files with bad pages. */
+static void note_corruption(void *user, const char *message)
 {
-    (void)user, (void)message;
+    struct backup *backup = user;
+    const char *known = hf_json_text(backup->manifest, "corrupt");
+    const char *name = strstr(message, BAD_PAGE);
+    if (!name || strstr(known, ", ..."))
+        return;
+    name += strlen(BAD_PAGE);
+    name += strncmp(name, "./", 2) == 0 ? 2 : 0;
+    struct hf_ship_path file = hf_ship_path("%.*s", (int)strcspn(name, "\""), name);
+    if (strcmp(file.text, backup->corrupt.text) != 0)
+        hf_ship_set_text(backup->manifest, "corrupt",
+                         hf_ship_path("%s%s%s", known, known[0] ? ", " : "",
+                                      strlen(known) < CORRUPT_MAX ? file.text : "...")
+                             .text);
+    backup->corrupt = file;
 }
 
 /* Another history of this timeline in the archive means that the WAL there is not this server's. */
@@ -175,16 +202,16 @@ static int check_history(struct hf_ship *ship)
 int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
 {
     struct hf_ship_path port = hf_ship_path("%u", (unsigned)hf_json_int(ship->order, "port"));
-    struct backup backup = {ship, directory, manifest, NULL, {.fd = -1}};
+    struct backup backup = {ship, directory, manifest, NULL, {.fd = -1}, {""}};
     bool on_replica = json_object_get(json_object_get(ship->order, "request"), "checkpoint");
     if (!on_replica && check_history(ship) < 0)
         return -EIO;
-    backup.connection =
-        PQconnectdbParams(HF_ARGV("host", "port", "user", "replication", "application_name"),
-                          HF_ARGV(hf_postgresql_ship_sockets(ship).text, port.text, ship->user,
-                                  "true", "holdfast backup"),
-                          0);
-    (void)PQsetNoticeProcessor(backup.connection, ignore_notice, NULL);
+    backup.connection = PQconnectdbParams(
+        HF_ARGV("host", "port", "user", "replication", "application_name", "options"),
+        HF_ARGV(hf_postgresql_ship_sockets(ship).text, port.text, ship->user, "true",
+                "holdfast backup", "-c lc_messages=C -c client_min_messages=warning"),
+        0);
+    (void)PQsetNoticeProcessor(backup.connection, note_corruption, &backup);
     int r = receive(&backup);
     PQfinish(backup.connection);
     int closed = hf_base_close(ship, &backup.stream, r == 0, manifest);

@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""Backup and restore jobs with databases that are slow, damaged or unusually configured. Needs root, but no cluster.
+
+    test_jobs.py HOLDFAST HOLDFAST_SHIP [TEST...]
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
+from repository_case import COUNT, HOME, ROOT, Case  # noqa: E402
+from support.standalone import DEADLINE_S, SHIP, SOCKETS, MariaDB, Postgres, isolate, wait_until  # noqa: E402
+
+
+class Jobs(Case):
+    remote = False
+
+    def lines(self, word, **more):
+        """All output of a job that succeeds."""
+        done = subprocess.run([SHIP, word], input=json.dumps(self.db.order(**more)) + "\n", capture_output=True,
+                              text=True, timeout=DEADLINE_S, check=False, start_new_session=True)
+        self.assertEqual(done.returncode, 0, done)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def listed(self):
+        return json.loads(self.db.cli("backup", "--list", "--json").stdout)["instances"][0]
+
+
+class Settings(Jobs):
+    def create(self, *options, **settings):
+        self.db.stop()
+        shutil.rmtree(self.db.data)
+        self.db.create(*options)
+        self.db.start(**settings)
+        self.sql("CREATE SCHEMA d", "CREATE TABLE d.t (s text)")
+        self.db.back_up()
+        self.insert()
+        self.job("flush")
+
+    def test_large_wal_segments(self):
+        self.create("--wal-segsize=64")
+        self.expect("latest", 1)
+
+    def test_commit_timestamps_are_kept(self):
+        self.create("--wal-segsize=1", track_commit_timestamp="on")
+        query = "SELECT extract(epoch FROM pg_xact_commit_timestamp(xmin)) FROM d.t"
+        self.expect("latest", self.sql(query), query)
+
+    def test_library_path_and_low_limits(self):
+        shutil.copy(Postgres.bindir.parent / "lib/auto_explain.so", ROOT / "own.so")
+        self.create("--wal-segsize=1", dynamic_library_path=f"{ROOT}:$libdir", shared_preload_libraries="own",
+                    max_connections="3", superuser_reserved_connections="0", max_wal_senders="4")
+        self.expect("latest", "t", "SELECT current_setting('max_wal_senders')::int <= 4")
+
+    def test_corrupt_page(self):
+        self.create("--wal-segsize=1", "--data-checksums")
+        intact, = self.bases()
+        file = self.sql("CREATE TABLE bad AS SELECT 1", "CHECKPOINT", "SELECT pg_relation_filepath('bad')")
+        with open(self.db.data / file, "r+b") as table:
+            table.seek(4000)
+            table.write(b"damage")
+        for _ in range(2):
+            self.db.back_up()
+        self.assertEqual(self.listed()["corrupt"], file)
+        report, = json.loads(self.db.restore("latest", f"--query={COUNT}").stdout)["instances"]
+        self.assertEqual((report["answers"][0]["rows"], [one["code"] for one in report["warnings"]]),
+                         ([["1"]], ["base-corrupt"]))
+        result = self.job("tidy", keep_ms=1)
+        self.assertEqual((result["corrupt"], result["bases"], result["damaged"]), (file, 2, []))
+        self.expect("latest", 1, "SELECT * FROM bad", "a", "--base", intact.parent.name)
+        self.sql("DROP TABLE bad")
+        self.db.back_up()
+        result = self.job("tidy", keep_ms=1)
+        self.assertEqual((result["corrupt"], result["bases"]), ("", 1))
+
+
+class Common:
+    def test_backup_outlasts_timeouts_and_the_loss_of_its_session(self):
+        self.insert()
+        self.sql(*self.timeouts)
+        with ThreadPoolExecutor() as pool:
+            backup = pool.submit(self.lines, "tidy", request={"now": True}, rate_mbit=self.slow_mbit)
+            wait_until(lambda: list(HOME.glob("base/.2*/base.*")) or backup.done(), "the copy begins")
+            self.end_session()
+            self.assertEqual(backup.result()[-1]["bases"], 1)
+        self.job("flush")
+        self.expect("latest", 1)
+
+
+class PostgresJobs(Common, Jobs):
+    slow_mbit = 20
+    timeouts = ("ALTER SYSTEM SET idle_session_timeout = '2s'", "ALTER SYSTEM SET statement_timeout = '2s'",
+                "SELECT pg_reload_conf()")
+
+    def end_session(self):
+        self.assertEqual(self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                                  "WHERE application_name = 'holdfast'"), "t")
+
+
+class MariaDBJobs(Common, Jobs):
+    engine = MariaDB
+    slow_mbit = 15
+    timeouts = ("SET GLOBAL wait_timeout = 2, GLOBAL max_statement_time = 2",)
+
+    def setUp(self):
+        """Adds the login that Holdfast creates when it starts a server."""
+        super().setUp()
+        password = "a" * 32
+        self.sql(f"GRANT ALL ON *.* TO holdfast_local@localhost IDENTIFIED BY '{password}' WITH GRANT OPTION")
+        (SOCKETS / "login.cnf").write_text(f"[client]\nuser = holdfast_local\npassword = {password}\n")
+
+    def end_session(self):
+        self.sql("KILL " + self.sql("SELECT min(id) FROM information_schema.processlist WHERE user = 'holdfast_local'"))
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0 or not all(map(shutil.which, ("age", "mariadb-backup", Postgres.bindir / "psql"))):
+        print("needs root, age, PostgreSQL and MariaDB")
+        sys.exit(77)
+    Case.holdfast = Path(sys.argv[1]).resolve()
+    isolate(Path(sys.argv[2]))
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
