@@ -205,6 +205,8 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
     }
     uint64_t queued = sim_inspect_queued(world, pending); /* its deadline begins with its worker */
     uint64_t archiving = 0;
+    if (world->hooks && action->step == HF_STEP_PREPARE)
+        queued += world->hooks->checkpoint_us();
     if (sim_is_member(world, action->instance)) { /* progress extends the deadline too */
         struct sim_member *member = &world->family->member[action->instance];
         queued += long_work_us(member, action->step);

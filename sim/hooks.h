@@ -12,6 +12,7 @@ struct sim_hooks {
     bool (*action)(uint8_t node, const struct hf_action *action);
     void (*stepped)(uint8_t node);
     void (*wake)(uint8_t node, uint64_t id);
+    uint64_t (*checkpoint_us)(void); /* how long a preparation takes that begins now */
 };
 
 #endif

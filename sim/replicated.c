@@ -33,6 +33,7 @@ void sim_replicated_describe_cluster(struct sim_case *c, struct sim_replicated_p
         sim_case_error(c, "'sites' needs one letter from a to g for each node");
     SIM_CASE_NAME(c, "cross-site", layout->cross_site, modes);
     SIM_CASE_FIELD(c, "witness-host", layout->witness_host);
+    SIM_CASE_FIELD(c, "prepares", layout->prepares);
     SIM_CASE_FIELD(c, "watchdog", layout->watchdog);
     SIM_CASE_FIELD(c, "format-4", layout->fourth_format);
     SIM_CASE_FIELD(c, "full-disks", layout->full_disks);

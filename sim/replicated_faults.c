@@ -473,6 +473,7 @@ void sim_replicated_draw(struct sim_replicated_plan *plan, uint64_t seed, uint64
                                          .delays = seed * 0x94d049bb133111ebULL + 1,
                                          .after_us = seed % 2 * 3 * SIM_S};
     layout->watchdog = plan->cluster % 3 == 2;
+    layout->prepares = !layout->old_format && plan->cluster % 4 != 0;
     draw_faults(plan, &rng);
     draw_drift(plan, seed);
     bool forced = sim_chance(&rng, 40) && layout->nodes > 2;

@@ -81,6 +81,7 @@ void sim_modules_draw(struct sim_modules_plan *plan, uint64_t seed)
         at += sim_chance(&rng, 500) ? draw_delay(&rng) : sim_between(&rng, 1, 40) * SIM_S;
     }
     plan->ends_us = at;
+    plan->checkpoint_ms = sim_chance(&rng, 500) ? (uint32_t)sim_between(&rng, 1, 60000) : 0;
 }
 
 unsigned sim_modules_seeds(struct sim_world *world, uint64_t first, uint64_t count)

@@ -220,4 +220,10 @@ static void wake(uint8_t n, uint64_t id)
     sim_tasks_run(sim_host_of(enter(n)), id);
 }
 
-const struct sim_hooks sim_host_hooks = {started, ended, on_event, on_action, stepped, wake};
+static uint64_t checkpoint_us(void)
+{
+    return sim.flushed_us > sim.world->now ? sim.flushed_us - sim.world->now : 0;
+}
+
+const struct sim_hooks sim_host_hooks = {started, ended, on_event,     on_action,
+                                         stepped, wake,  checkpoint_us};

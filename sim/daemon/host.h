@@ -86,6 +86,7 @@ extern struct sim_cluster {
         bool answered;
     } clients[64]; /* by connection */
     unsigned client_count;
+    uint64_t flushed_us; /* see checkpoint_ms */
     struct sim_module_counts counts;
 } sim;
 
@@ -172,7 +173,8 @@ struct sim_modules_plan {
     unsigned nodes, events;
     uint16_t stop_timeout_ms[SIM_DATABASES];
     uint32_t mark_ms;
-    uint64_t ends_us; /* the faults are repaired then at the earliest */
+    uint32_t checkpoint_ms; /* preparations last until then; 0 = stops are not prepared */
+    uint64_t ends_us;       /* the faults are repaired then at the earliest */
     struct sim_fault event[24];
 };
 

@@ -236,8 +236,10 @@ static bool create_cluster(struct sim_world *world, const struct sim_modules_pla
 {
     struct hf_spec *spec = world->spec;
     world->first = sim_bit(world->nodes) - 1;
-    for (unsigned n = 0; n < world->nodes; n++)
+    for (unsigned n = 0; n < world->nodes; n++) {
         sim_version(world, (uint8_t)n, HF_FORMAT_NEWEST);
+        world->node[n].config.prepares = plan->checkpoint_ms != 0;
+    }
     if (!sim_bootstrap(world, world->nodes) || !pass(2 * SIM_S))
         return false;
     *spec = hf_core_state(world->node[0].core)->spec;
@@ -257,6 +259,7 @@ static bool create_cluster(struct sim_world *world, const struct sim_modules_pla
 
 static void exercise(struct sim_world *world, const struct sim_modules_plan *plan)
 {
+    sim.flushed_us = world->now + plan->checkpoint_ms * SIM_MS;
     faults_end_us = world->now + plan->ends_us;
     for (unsigned e = 0; e < plan->events; e++)
         sim_modules_fault(plan->event[e]);
@@ -327,6 +330,7 @@ static void describe(struct sim_case *c, void *any)
                       UINT16_MAX) != SIM_DATABASES)
         sim_case_error(c, "'stop-timeouts-ms' needs %u numbers", SIM_DATABASES);
     SIM_CASE_FIELD(c, "restore-points-every-ms", plan->mark_ms);
+    SIM_CASE_FIELD(c, "checkpoint-ms", plan->checkpoint_ms);
     plan->events =
         sim_case_events(c, plan->event, plan->events, SIM_COUNT(plan->event), kinds, SIM_M_KINDS);
     sim_case_required_line(c, "end");

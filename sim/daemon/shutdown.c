@@ -42,6 +42,9 @@ void sim_shutdown_exit(struct sim_daemon *host)
     if (host->hands_over && (node->engines || node->addresses))
         sim_violation(sim.world, "shutdown: %s exits with a running instance",
                       host->host.node.name);
+    if (sim.world->now > host->signal_us + SHUTDOWN_MAX_US && sim.world->now < sim.flushed_us)
+        sim_violation(sim.world, "shutdown: %s gives up a checkpoint that advances",
+                      host->host.node.name);
     if (host->hands_over && restart)
         sim_violation(sim.world, "shutdown: %s drains for a restart", host->host.node.name);
     sim.counts.handovers += host->hands_over;
@@ -76,7 +79,8 @@ void sim_shutdown_check(bool final)
     for (unsigned n = 0; n < sim.world->nodes; n++) {
         const struct sim_daemon *host = &sim.hosts[n];
         const char *name = host->host.node.name;
-        if (host->signal && sim.world->now > host->signal_us + SHUTDOWN_MAX_US)
+        if (host->signal && sim.world->now > host->signal_us + SHUTDOWN_MAX_US &&
+            sim.world->now > sim.flushed_us + SHUTDOWN_MAX_US)
             sim_violation(sim.world, "shutdown: %s does not exit", name);
         all_saved &= !host->bad_disk_us;
         if (!state || host->bad_disk_us || state->nodes[n].quarantined)

@@ -47,9 +47,8 @@ void hf_systemd_init(void)
     (void)unsetenv("NOTIFY_SOCKET");
 }
 
-int hf_systemd_ready(void)
+static int notify(const char *message, int flags)
 {
-    static const char ready[] = "READY=1";
     if (manager_length == 0)
         return 0;
     if (manager_length >= sizeof(manager.sun_path))
@@ -57,9 +56,22 @@ int hf_systemd_ready(void)
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    ssize_t sent = sendto(fd, ready, sizeof(ready) - 1, MSG_NOSIGNAL, (struct sockaddr *)&manager,
-                          (socklen_t)(offsetof(struct sockaddr_un, sun_path) + manager_length));
+    ssize_t sent =
+        sendto(fd, message, strlen(message), MSG_NOSIGNAL | flags, (struct sockaddr *)&manager,
+               (socklen_t)(offsetof(struct sockaddr_un, sun_path) + manager_length));
     int r = sent < 0 ? -errno : 0;
     (void)close(fd);
     return r;
+}
+
+int hf_systemd_ready(void)
+{
+    return notify("READY=1", 0);
+}
+
+int hf_systemd_extend(unsigned seconds)
+{
+    char message[48];
+    (void)snprintf(message, sizeof(message), "EXTEND_TIMEOUT_USEC=%u000000", seconds);
+    return notify(message, MSG_DONTWAIT);
 }

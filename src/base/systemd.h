@@ -19,4 +19,7 @@ void hf_systemd_init(void);
 /* Reports that start-up is complete. Returns 0, also without systemd, or a negative errno. */
 int hf_systemd_ready(void);
 
+/* Asks for so much more time, counted from now, to finish a stop. Returns as above. */
+int hf_systemd_extend(unsigned seconds);
+
 #endif

@@ -134,9 +134,15 @@ struct hf_local_view {
 
 void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret);
 
-/* Whether a planned stop of the instance is being prepared or advances, or a switchover waits only
- * for a replica to apply its log. */
-bool hf_core_stop_is_coming(const struct hf_core *core, uint16_t instance);
+/* 0 while a planned stop of the instance is being prepared or advances. If a switchover waits only
+ * for replicas to apply their log, the shortest of their backlogs. Otherwise HF_STOP_NOT_COMING. */
+#define HF_STOP_NOT_COMING UINT32_MAX
+uint32_t hf_core_stop_waits_ms(const struct hf_core *core, uint16_t instance);
+
+static inline bool hf_core_stop_is_coming(const struct hf_core *core, uint16_t instance)
+{
+    return hf_core_stop_waits_ms(core, instance) != HF_STOP_NOT_COMING;
+}
 
 /* A node has left the ring and may only stand still: for how long in all it is not lost. 0 = it is
  * not waited for. */

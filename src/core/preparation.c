@@ -77,20 +77,22 @@ bool hf_stop_advances(const struct hf_core *core, uint16_t i)
                                            core->now_ms < core->stop_since_ms[i] + HF_STALL_MS);
 }
 
-bool hf_core_stop_is_coming(const struct hf_core *core, uint16_t instance)
+uint32_t hf_core_stop_waits_ms(const struct hf_core *core, uint16_t instance)
 {
     const struct hf_state *state = &core->state;
     uint16_t members[HF_MEMBERS_MAX];
-    bool coming = hf_stop_advances(core, instance);
+    uint32_t least_ms = hf_stop_advances(core, instance) ? 0 : HF_STOP_NOT_COMING;
     if (!hf_copy_is_replicated(state, instance) || hf_copy_leader(state, instance) != instance)
-        return coming;
+        return least_ms;
     for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++) {
         uint16_t i = members[k];
-        coming |= hf_member_backlog_ms(core, i) >= HF_BACKLOG_LONG_MS &&
-                  hf_copy_may_vote(state, i) && hf_member_runs(core, i) &&
-                  !(core->reports[i].copy_said & (HF_SAID_REPLAY_PAUSED | HF_SAID_NO_REPLAY));
+        uint32_t ms = hf_member_backlog_ms(core, i);
+        if (ms >= HF_BACKLOG_LONG_MS && ms < least_ms && hf_copy_may_vote(state, i) &&
+            hf_member_runs(core, i) &&
+            !(core->reports[i].copy_said & (HF_SAID_REPLAY_PAUSED | HF_SAID_NO_REPLAY)))
+            least_ms = ms;
     }
-    return coming;
+    return least_ms;
 }
 
 static bool can_prepare(const struct hf_core *core, uint16_t i)

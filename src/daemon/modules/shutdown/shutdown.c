@@ -37,8 +37,9 @@
 #define UNCLEAN_S 60u  /* for resources that failed to stop */
 #define AWAY_S 5u      /* without membership; longer than a ring change */
 #define IDLE_S 120u    /* longest wait once nothing runs here */
-#define PREPARE_S 600U /* for checkpoints, and for a replica to apply its backlog */
-#define LIMIT_S 840u   /* less than TimeoutStopSec of the unit */
+#define PREPARE_S 600U /* for a replica's backlog to shrink */
+#define LIMIT_S 840u   /* without progress */
+#define UNIT_S 900U    /* TimeoutStopSec */
 
 struct shutdown {
     struct hf_host *host;
@@ -55,7 +56,9 @@ struct shutdown {
     bool unsafe;  /* the last request for an instance might not be on a majority of disks */
     bool exiting; /* waiting only for alerts to be sent */
     bool waits_logged, core_told;
-    unsigned seconds, stalled_s, away_s, idle_s, unclean_s, member_s;
+    uint64_t least_wait_ms; /* of the backlogs that switchovers wait for */
+    unsigned seconds;       /* since the last progress */
+    unsigned stalled_s, away_s, idle_s, unclean_s, member_s;
     uint64_t
         owned[(HF_INSTANCES_MAX + 63) / 64]; /* instances that were here when the shutdown began */
 };
@@ -489,6 +492,29 @@ static void schedule(struct hf_host *host)
         hf_host_timer(host, advance, shutdown, 0);
 }
 
+/* Progress starts the time limits again, including that of systemd (I20). */
+static void note_progress(struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    uint64_t total_ms = 0;
+    bool advances = false;
+    for (uint16_t i = 0; i < state->instance_end && is_member(shutdown); i++) {
+        if (state->instances[i].owner != self_of(shutdown))
+            continue;
+        uint32_t ms = hf_core_stop_waits_ms(shutdown->host->core, i);
+        advances |= ms == 0;
+        total_ms += ms == HF_STOP_NOT_COMING ? 0 : ms;
+    }
+    if (total_ms && (!shutdown->least_wait_ms || total_ms < shutdown->least_wait_ms)) {
+        shutdown->least_wait_ms = total_ms;
+        advances = true;
+    }
+    if (advances && !HF_PLANTED(SLOW_STOP_ABORTED)) {
+        shutdown->seconds = 0;
+        (void)hf_systemd_extend(UNIT_S);
+    }
+}
+
 static void tick(struct hf_host *host)
 {
     struct shutdown *shutdown = HF_STATE(host, shutdown);
@@ -505,6 +531,7 @@ static void tick(struct hf_host *host)
                      (state_of(shutdown)->instances[i].goal == HF_GOAL_STOP ||
                       (shutdown->seconds < PREPARE_S && hf_core_stop_is_coming(host->core, i)));
         shutdown->seconds++;
+        note_progress(shutdown);
         shutdown->writing_s = shutdown->writes ? shutdown->writing_s + 1 : 0;
         shutdown->stalled_s = moves ? 0 : shutdown->stalled_s + 1;
         shutdown->away_s = is_member(shutdown) ? 0 : shutdown->away_s + 1;
