@@ -20,7 +20,8 @@ FIXED = {
         "rewind-loses-source/primary", "udp-blocked/primary+port-blocked/primary+long", "switch-reboot/primary",
         "unreadable-files/primary", "repeated-freeze/primary", "replication-blocked/others",
         "full-disk/primary+lock+expired-login", "port-blocked/primary+reset/replica+at-once+unattended",
-        "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay"),
+        "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay",
+        "freeze/primary+freeze/replica"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",

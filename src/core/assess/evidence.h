@@ -37,9 +37,10 @@ struct hf_evidence {
     uint64_t wall_ms;      /* now, by the clock of the decisions */
     uint8_t outranked;     /* set of a standby's members that would not lead next */
     bool paused;           /* the leader's node is silent, and its failover delay has not expired */
-    bool futile;           /* a failover would not end the stall that the voters report */
-    bool tiebreak;         /* this node may be about to earn the right to record decisions alone */
-    bool unrecorded;       /* too few nodes can write the cluster state */
+    bool outdated;   /* the caller sets this: its node was paused, and may have missed decisions */
+    bool futile;     /* a failover would not end the stall that the voters report */
+    bool tiebreak;   /* this node may be about to earn the right to record decisions alone */
+    bool unrecorded; /* too few nodes can write the cluster state */
     uint64_t
         unheard; /* set of members' nodes that run without a daemon, and may have a newer state */
 };

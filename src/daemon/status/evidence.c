@@ -67,6 +67,7 @@ struct hf_assessment hf_status_assess(const struct hf_status_input *input, uint1
     uint8_t node = state->instances[hf_copy_leader(state, instance)].owner;
     struct hf_evidence evidence = {.wall_ms = input->wall_ms,
                                    .paused = node < HF_NODES_MAX && input->awaits_ms[node],
+                                   .outdated = input->outdated,
                                    .unrecorded = input->view.unrecorded};
     for (unsigned k = 0, count = hf_copy_members(state, instance, members); k < count; k++)
         evidence.of[k] = describe(input, members[k]);

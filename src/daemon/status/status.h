@@ -68,6 +68,7 @@ struct hf_status_input {
     const struct hf_state *state;
     const struct hf_core *core; /* NULL = only the state and the statistics are known */
     struct hf_core_view view;
+    bool outdated; /* this node was paused, and has not heard from the cluster since */
     uint8_t self;
     const char *self_name; /* also known before this node has the state */
     uint64_t wall_ms;

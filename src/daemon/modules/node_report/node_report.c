@@ -2,15 +2,17 @@
  * keeps the latest report of each member. */
 #include "daemon/modules/node_report/node_report.h"
 
-#define NEW_S 8U    /* a new member has reported by then, if its version can */
-#define SETTLE_S 3U /* other messages are more urgent after a membership change */
+#define NEW_S 8U       /* a new member has reported by then, if its version can */
+#define SETTLE_S 3U    /* other messages are more urgent after a membership change */
+#define PAUSE_MS 3000U /* between two ticks, which are due every second */
 
 struct reports {
     struct hf_host *host;
-    uint64_t boot_ms, members;
+    uint64_t boot_ms, ticked_ms, members;
     unsigned seconds;
     unsigned send_in_s; /* 0 = nothing has changed */
     bool throttled;     /* one long report a second, so that the core's messages are not delayed */
+    bool outdated;      /* after a pause, until a report of this node has come back */
     bool stops;         /* this node is shutting down */
     json_t *unseen;     /* hf_status_unseen_json at the last tick */
     json_t *of[HF_NODES_MAX];
@@ -110,6 +112,13 @@ bool hf_report_may_have(struct hf_host *host, unsigned node, const char *section
                              : reports->seconds < reports->joined_s[node] + NEW_S;
 }
 
+/* Corosync needs a timeout to find that the other nodes have gone on without a paused one. */
+static bool is_outdated(const struct reports *reports)
+{
+    return reports->outdated ||
+           (reports->ticked_ms && hf_host_now_ms(reports->host) >= reports->ticked_ms + PAUSE_MS);
+}
+
 static void on_tick(struct hf_host *host)
 {
     struct reports *reports = HF_STATE(host, node_report);
@@ -123,7 +132,9 @@ static void on_tick(struct hf_host *host)
     reports->unseen = unseen;
     reports->seconds++;
     reports->throttled = false;
-    if (reports->send_in_s && --reports->send_in_s == 0)
+    reports->outdated = is_outdated(reports);
+    reports->ticked_ms = hf_host_now_ms(host);
+    if ((reports->send_in_s && --reports->send_in_s == 0) || reports->outdated)
         hf_report_send(host);
 }
 
@@ -132,6 +143,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     struct reports *reports = HF_STATE(host, node_report);
     if (!json_is_object(json) || hf_json_bool(json, "duplicate"))
         return;
+    reports->outdated &= node != hf_core_self(host->core);
     json_decref(reports->of[node]);
     reports->of[node] = json_incref(json);
     hf_past_hear(&reports->past, hf_core_state(host->core), (uint8_t)node, json);
@@ -162,6 +174,7 @@ static void on_describe(struct hf_host *host, struct hf_status_input *input)
 {
     struct reports *reports = HF_STATE(host, node_report);
     input->notes = reports->of;
+    input->outdated = is_outdated(reports);
     input->past = &reports->past;
 }
 

@@ -132,9 +132,36 @@ static void long_reports_are_sent_once_a_second(void **unused)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static bool is_outdated(void)
+{
+    struct hf_status_input input;
+    hf_modules_describe(sender, &input);
+    return input.outdated;
+}
+
+static void a_paused_node_is_outdated_until_its_report_returns(void **unused)
+{
+    (void)unused;
+    fake.now_ms += 1000;
+    fake_tick(sender);
+    fake.now_ms += 1500;
+    assert_false(is_outdated());
+    fake.now_ms += 10000;
+    assert_true(is_outdated());
+    fake_tick(sender);
+    assert_true(is_outdated());
+    assert_int_equal(fake_deliver(1), 1); /* another node's report can be from before the pause */
+    assert_true(is_outdated());
+    fake_tick(sender);
+    assert_int_equal(fake_deliver(0), 1);
+    assert_false(is_outdated());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_paused_node_is_outdated_until_its_report_returns, set_up,
+                                        tear_down),
         TEST(a_short_report_is_sent_once),
         TEST(a_long_report_arrives_whole_and_is_followed_by_a_shortened_copy),
         TEST(long_reports_are_sent_once_a_second),
