@@ -20,6 +20,7 @@ from support.replicated import ADDRESS
 STRAY = "settings.bak"
 ARCHIVE_OUTAGE = "archive-outage"
 UNARCHIVED_S = 3        # of commits between the start of that outage and the first fault
+BACKLOG_FILES = 20
 
 
 class Condition(NamedTuple):
@@ -90,6 +91,27 @@ def slow_checkpoint(cluster: SoakCluster) -> Iterator[None]:
 
 
 @contextmanager
+def slow_link(cluster: SoakCluster) -> Iterator[None]:
+    """One replica receives 1 MB a second, and needs a few seconds for the log that was just written."""
+    with faults.throttled(cluster.lab, cluster.layout.others(cluster.primary())[0], cluster.engine.port):
+        cluster.sql(f"UPDATE bulk SET n = n + 1, pad = repeat('{time.time_ns():020}', 10) WHERE id % 3 = 0")
+        yield
+
+
+@contextmanager
+def archive_backlog(cluster: SoakCluster) -> Iterator[None]:
+    """Log files wait to be archived. PostgreSQL's archiver also needs a second for each."""
+    assert cluster.repository
+    with ExitStack() as stack:
+        if cluster.engine is POSTGRESQL:
+            stack.enter_context(faults.slowed(cluster.lab, cluster.primary(), "postgres: .*archiver", "wait4", 1000))
+        with cluster.repository.unavailable():
+            switch = "SELECT pg_switch_wal()" if cluster.engine is POSTGRESQL else "FLUSH BINARY LOGS"
+            cluster.sql(*["UPDATE bulk SET n = n + 1 WHERE id = 1", switch] * BACKLOG_FILES)
+        yield
+
+
+@contextmanager
 def _altered(cluster: SoakCluster, accounts: list[str], change: str, undo: str) -> Iterator[None]:
     cluster.sql(*(f"ALTER USER {account} {change}" for account in accounts))
     yield
@@ -156,6 +178,7 @@ def commit_rule(required: int, cluster: SoakCluster) -> Iterator[None]:
 
 WORKLOADS = {"storm": Condition(storm), "bulk": Condition(bulk), "report": Condition(report, "replicated"),
              "lock": Condition(lock), ARCHIVE_OUTAGE: Condition(archive_outage, "backups"),
+             "archive-backlog": Condition(archive_backlog, "backups"), "slow-link": Condition(slow_link, "replicated"),
              "slow-replay": Condition(slow_replay, "postgresql replicated"),
              "slow-checkpoint": Condition(slow_checkpoint, "postgresql replicated")}
 HISTORIES = {

@@ -21,7 +21,7 @@ FIXED = {
         "unreadable-files/primary", "repeated-freeze/primary", "replication-blocked/others",
         "full-disk/primary+lock+expired-login", "port-blocked/primary+reset/replica+at-once+unattended",
         "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay",
-        "freeze/primary+freeze/replica"),
+        "freeze/primary+freeze/replica", "switchover/primary+slow-link"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",
@@ -42,9 +42,10 @@ FIXED = {
         "stop-holdfastd/replica+udp-blocked/primary+required-1+very-long"),
     "postgresql/replicated/backups": (
         "power-cut/primary+archive-outage", "restore/primary", "restore-behind/replica",
-        "rebuild/replica+power-cut/primary+at-once"),
+        "rebuild/replica+power-cut/primary+at-once", "switchover/primary+archive-backlog"),
     "mariadb/replicated/backups": (
-        "power-cut/primary+archive-outage", "drift/others+power-cut/primary", "restore-behind/replica"),
+        "power-cut/primary+archive-outage", "drift/others+power-cut/primary", "restore-behind/replica",
+        "switchover/primary+archive-backlog", "power-cut/primary+slow-link"),
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
     "postgresql/replicated/regions": (
