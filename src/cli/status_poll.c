@@ -71,3 +71,18 @@ bool hf_status_replicates(const json_t *server)
     return hf_json_bool(json_object_get(server, "copy"), "streams") &&
            (!json_object_get(server, "state") || hf_json_is(server, "state", "streaming"));
 }
+
+/* The driver ends a stop or a start that makes no progress. */
+bool hf_status_advances(const json_t *server, uint64_t *least_lag)
+{
+    const json_t *copy = json_object_get(server, "copy");
+    uint64_t lag = hf_json_uint(json_object_get(copy, "lag"), "bytes");
+    if (hf_json_is(server, "phase", "recovering")) {
+        *least_lag = 0;
+        return !hf_json_is(copy, "start", "blocked") && !hf_json_is(copy, "start", "connecting");
+    }
+    if (!lag || (*least_lag && lag >= *least_lag))
+        return false;
+    *least_lag = lag;
+    return true;
+}

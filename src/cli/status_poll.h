@@ -25,4 +25,8 @@ const json_t *hf_status_server(const json_t *status, const char *name);
 /* Whether that replica has rejoined and receives its primary's log. */
 bool hf_status_replicates(const json_t *server);
 
+/* Whether the server is stopping, starting or reducing its lag. *least_lag starts as 0, and keeps
+ * the lowest lag in bytes between calls. */
+bool hf_status_advances(const json_t *server, uint64_t *least_lag);
+
 #endif

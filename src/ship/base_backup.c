@@ -20,6 +20,15 @@
 #define CATCH_UP_MS 15000U
 #define POLL_MS 20U
 
+static int run_copy(struct hf_ship *ship, const char *draft, json_t *manifest)
+{
+    json_auto_t *bases = hf_store_bases(ship);
+    uint64_t bytes = hf_json_uint(json_array_get(bases, json_array_size(bases) - 1), "bytes");
+    hf_ship_stage("copying the data", bytes ? bytes : hf_ship_size(ship->data),
+                  hf_archive_encodes(ship) ? NULL : draft);
+    return hf_store_shipper(ship)->base(ship, draft, manifest);
+}
+
 int hf_job_base(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
@@ -39,7 +48,7 @@ int hf_job_base(struct hf_ship *ship, json_t *ret)
     if (r <= 0)
         return r < 0 ? r : hf_ship_fail(ship, "it is over %u s behind", CATCH_UP_MS / 1000);
     json_auto_t *manifest = json_object();
-    r = shipper->base(ship, hf_ship_path("%s/base/%s", ship->home, name).text, manifest);
+    r = run_copy(ship, hf_ship_path("%s/base/%s", ship->home, name).text, manifest);
     if (r == 0 && json_object_get(manifest, "corrupt")) /* the primary's pages may be intact */
         return hf_ship_fail(ship, "it has corrupt pages in %s", hf_json_text(manifest, "corrupt"));
     return r < 0 ? r : json_object_set(ret, "manifest", manifest);
@@ -78,7 +87,7 @@ static int copy(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
         (void)hf_repo_remove_tree(draft);
         r = hf_store_make(ship, draft, 0700);
     }
-    return r < 0 ? r : hf_store_shipper(ship)->base(ship, draft, base);
+    return r < 0 ? r : run_copy(ship, draft, base);
 }
 
 static uint64_t sum_of(json_t *files)
@@ -184,6 +193,7 @@ int hf_base_backup_take(struct hf_ship *ship, struct hf_delegate *delegate, cons
     if (check_space(ship) < 0)
         return -EIO;
     int r = fill(ship, delegate, now, draft.text);
+    hf_ship_stage("", 0, NULL);
     if (r == 0 && renames && (r = hf_durable_file_rename(draft.text, path.text)) < 0)
         (void)hf_ship_fail(ship, "%s: %s", path.text, strerror(-r));
     if (r < 0) {

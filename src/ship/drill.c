@@ -63,6 +63,7 @@ static void drill(struct hf_ship *ship, const char *mark, json_t *ret)
     struct hf_ship restore;
     hf_ship_set_text(order, "mark", mark);
     hf_ship_set_text(order, "into", into.text);
+    (void)json_object_set(order, "is_test", json_true());
     hf_ship_init(&restore, order);
     clear(into.text);
     json_object_clear(ret);

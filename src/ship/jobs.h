@@ -7,6 +7,7 @@
 
 #include "driver/ship/archive.h"
 #include "driver/ship/base.h"
+#include "driver/ship/progress.h"
 
 #define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's part of the folder, NAME.json each */
 #define HF_SHIP_CLOCK "retention.json" /* in an instance's directory */
@@ -51,6 +52,11 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret);
 
 /* Restores the only instance of the order into an existing directory, as the engine's user. */
 int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
+
+/* ---- restore_progress.c ---- */
+
+void hf_restore_say(const struct hf_ship *ship, const char *text);
+void hf_restore_report(void *user, const char *text); /* for a monitor whose user is the ship */
 
 /* ---- archiver.c ---- */
 

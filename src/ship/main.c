@@ -41,6 +41,14 @@ static int put(const char *folder, const char *home, const char *file)
     return HF_EXIT_REFUSED;
 }
 
+static void report(void *user, const char *text)
+{
+    json_auto_t *line =
+        json_pack("{s:b, s:o*}", "advances", true, "progress", text ? hf_ship_string(text) : NULL);
+    (void)user;
+    hf_job_say(line);
+}
+
 static int run(int (*job)(struct hf_ship *ship, json_t *ret))
 {
     struct hf_ship ship;
@@ -56,8 +64,13 @@ static int run(int (*job)(struct hf_ship *ship, json_t *ret))
         hf_process_be_ordinary(0);
     hf_access_load(order);
     hf_ship_init(&ship, order);
+    struct hf_ship_monitor monitor = {.report = report,
+                                      .stall_ms = hf_json_uint(order, "stall_ms")};
+    if (monitor.stall_ms || json_object_get(order, "request"))
+        hf_ship_monitor_start(&monitor);
     int r =
         order ? job(&ship, last) : hf_ship_fail(&ship, "cannot read the request from holdfastd");
+    hf_ship_monitor_stop(&monitor);
     if (r < 0)
         hf_ship_set_text(last, "fault", ship.error.text);
     if (json_object_get(order, "request"))

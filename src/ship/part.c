@@ -60,23 +60,6 @@ static bool wait_shipped(struct hf_ship *ship, const struct hf_shipper *shipper,
     return true;
 }
 
-int hf_job_flush(struct hf_ship *ship, json_t *ret)
-{
-    const struct hf_shipper *shipper = hf_store_shipper(ship);
-    json_auto_t *cut = json_object();
-    hf_repo_use_cache(NULL);
-    if (!shipper || shipper->connect(ship) < 0 || shipper->check(ship) < 0 ||
-        (!ship->by_commands && hf_owner_renew(ship) < 0) || shipper->point(ship, cut) < 0 ||
-        shipper->seal(ship, cut) < 0)
-        return -EIO;
-    hf_ship_set_text(ret, "file", hf_json_text(cut, "file"));
-    (void)hf_config_files_archive(ship, 0); /* the look job reports a failure */
-    return wait_shipped(ship, shipper, cut)
-               ? 0
-               : hf_ship_fail(ship, "log file %s is not archived yet; check `holdfast status`",
-                              hf_json_text(cut, "file"));
-}
-
 int hf_job_part(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);

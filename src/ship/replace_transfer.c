@@ -182,6 +182,8 @@ static int fetch_files(struct hf_replacement *job, const struct hf_location *at)
     if (pipe2(ends, O_CLOEXEC) < 0)
         return hf_ship_fail(job->ship, "cannot create a pipe: %s", strerror(errno));
     struct hf_ship_path to = hf_location_files(at, HF_REPLACE_NEW);
+    hf_ship_stage("receiving the files",
+                  hf_json_uint(at == job->locations ? job->request : at->about, "bytes"), to.text);
     pid_t pid = hf_ship_start(
         job->ship, &(struct hf_ship_program){
                        .argv = json_pack("[s, s, s, s]", "tar", "--ignore-zeros", "-xpf", "-"),

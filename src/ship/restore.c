@@ -36,16 +36,6 @@
 /* ---- Before anything is written. A task has "order", "cut", "base", "into", "port", "bytes". ----
  */
 
-static void progress(const struct hf_ship *ship, const char *text)
-{
-    if (hf_json_bool(ship->order, "progress"))
-        (void)fprintf(stderr, "%s: %s\n", ship->name, text);
-    if (json_object_get(ship->order, "action")) { /* holdfastd relays it */
-        json_auto_t *line = json_pack("{s:s}", "progress", text);
-        hf_job_say(line);
-    }
-}
-
 /* Suspends retention. The restore proceeds without the lock if necessary: the directory may be
  * read-only, or the file server may still hold the lock of a node that was lost. */
 static void lock_backups(const struct hf_ship *ship, json_t *task)
@@ -57,7 +47,7 @@ static void lock_backups(const struct hf_ship *ship, json_t *task)
     if (lock >= 0)
         hf_ship_set_number(task, "lock", (uint64_t)lock);
     else
-        progress(ship, NOT_LOCKED);
+        hf_restore_say(ship, NOT_LOCKED);
 }
 
 /* The newest base backup stays for at least shipping.keep. */
@@ -68,7 +58,7 @@ static void mark_restore(const struct hf_ship *ship, bool newest, json_t *task)
         return;
     hf_ship_set_text(task, "marker", hf_store_mark_restore(ship).text);
     if (!hf_json_text(task, "marker")[0])
-        progress(ship, NOT_LOCKED);
+        hf_restore_say(ship, NOT_LOCKED);
 }
 
 static void free_tasks(json_t **tasks)
@@ -128,7 +118,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     verifier.lazy = remote && !again && !hf_json_bool(ship->order, "dry_run");
     if (!remote)
         lock_backups(ship, task);
-    progress(ship, "verifying the backup");
+    hf_restore_say(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
     json_auto_t *newest = json_incref(json_array_get(bases, json_array_size(bases) - 1));
     for (size_t b = json_array_size(bases); hf_json_text(ship->order, "from_base")[0] && b-- > 0;)
@@ -154,6 +144,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
     warn_corrupt(task, base);
+    hf_ship_set_number(task, "log_bytes", verifier.log_bytes);
     hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;
 }
@@ -374,6 +365,13 @@ static int stop(struct hf_ship *ship, const struct hf_shipper *shipper)
     return server && kill(server, shipper->stop_signal) == 0 ? hf_ship_wait(server) : 0;
 }
 
+static void begin_stage(const struct hf_ship *ship, const char *what, uint64_t bytes,
+                        const char *directory)
+{
+    hf_restore_say(ship, what);
+    hf_ship_stage(what, bytes, directory);
+}
+
 static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *mark, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
@@ -382,11 +380,15 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     unsigned port = (unsigned)hf_json_int(task, "port");
     json_t *answers = json_array();
     (void)json_object_set_new(ret, "answers", answers);
-    progress(ship, "unpacking the base backup");
+    __attribute__((cleanup(hf_ship_monitor_stop))) struct hf_ship_monitor monitor = {
+        .report = hf_restore_report, .user = ship};
+    hf_ship_monitor_start(&monitor);
+    begin_stage(ship, "unpacking the base backup",
+                hf_json_uint(task, "bytes") - hf_json_uint(task, "log_bytes"), ship->into);
     int r = unpack(ship, shipper, task);
     if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
         return r;
-    progress(ship, "replaying the archived log");
+    begin_stage(ship, "replaying the archived log", hf_json_uint(task, "log_bytes"), NULL);
     if ((r = shipper->recover(ship, cut)) == 0 &&
         (r = list_names(ship, shipper, shipper->databases, "databases", ret)) == 0)
         r = list_names(ship, shipper, shipper->prepared, "prepared", ret);
@@ -421,7 +423,7 @@ static int restore_or_fall_back(struct hf_ship *ship, json_t *task, const json_t
     if (r == 0 || !ship->saw_damage || !hf_ship_is_remote(ship->home) || !hf_store_has_bases(ship))
         return r;
     json_auto_t *names = hf_ship_names(NULL, ship->into);
-    progress(ship, ship->error.text);
+    hf_restore_say(ship, ship->error.text);
     if (plan_one(ship, task) < 0)
         return -EIO;
     for (size_t n = 0; n < json_array_size(names); n++)

@@ -4,9 +4,11 @@
     test_jobs.py HOLDFAST HOLDFAST_SHIP [TEST...]
 """
 
+import fcntl
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import unittest
@@ -85,10 +87,11 @@ class Common:
         self.insert()
         self.sql(*self.timeouts)
         with ThreadPoolExecutor() as pool:
-            backup = pool.submit(self.lines, "tidy", request={"now": True}, rate_mbit=self.slow_mbit)
+            backup = pool.submit(self.lines, "tidy", request={"now": True}, rate_mbit=self.slow_mbit, stall_ms=7000)
             wait_until(lambda: list(HOME.glob("base/.2*/base.*")) or backup.done(), "the copy begins")
             self.end_session()
             self.assertEqual(backup.result()[-1]["bases"], 1)
+        self.assertRegex(str(backup.result()), r"copying the data: [\d.]+ MiB of [\d.]+ MiB, about \d+ \w+ left")
         self.job("flush")
         self.expect("latest", 1)
 
@@ -101,6 +104,23 @@ class PostgresJobs(Common, Jobs):
     def end_session(self):
         self.assertEqual(self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
                                   "WHERE application_name = 'holdfast'"), "t")
+
+    def test_stalled_job_is_killed(self):
+        with open("/run/holdfast/a.backup", "wb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            done = subprocess.run([SHIP, "tidy"], input=json.dumps(self.db.order(stall_ms=1000)) + "\n", text=True,
+                                  capture_output=True, timeout=DEADLINE_S, check=False, start_new_session=True)
+        self.assertEqual(done.returncode, -signal.SIGKILL)
+
+    def test_flush_waits_for_a_slow_archiver(self):
+        self.db.back_up()
+        self.db.stop()
+        self.db.extra["command"] = f"sleep 2; {self.db.command}"
+        self.db.start(archive_command=self.db.extra["command"])
+        self.job("look")
+        self.sql("INSERT INTO d.t VALUES ('x'); SELECT pg_switch_wal();" * 10)
+        self.assertRegex(str(self.lines("flush", request={})), r"archiving the log: [^']* left")
+        self.expect("latest", 10)
 
 
 class MariaDBJobs(Common, Jobs):

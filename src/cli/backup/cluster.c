@@ -6,6 +6,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "cli/backup/backup.h"
+#include "cli/progress.h"
 #include "cli/result.h"
 #include "cli/spec_text.h"
 #include "driver/process/process.h"
@@ -110,11 +111,14 @@ static void cancel(struct hf_backup_cluster *cluster)
 static json_t *await_node(const struct hf_backup_cluster *cluster, const char *node)
 {
     uint64_t until_ms = hf_monotonic_ms() + SILENT_MS;
+    __attribute__((cleanup(hf_progress_end))) struct hf_progress progress = hf_progress_begin();
     for (;;) {
         json_auto_t *outputs = send_message(cluster, json_object());
         json_t *output = json_object_get(outputs, node);
         if (!outputs || hf_json_bool(output, "done"))
             return json_incref(output);
+        if (hf_json_text(output, "progress")[0] && !cluster->options->json)
+            hf_progress_say(&progress, hf_json_text(output, "progress"));
         if (!output && !hf_left_ms(until_ms))
             return json_pack("{s:s}", "fault",
                              "the node does not respond, or runs an older version of Holdfast");

@@ -194,10 +194,12 @@ static int prepare_time(struct hf_backup_cluster *cluster, json_t *order)
         return hf_backup_fail(VERB, "no instance has backups; set `backup` in cluster.yaml");
     if (!cluster->status || may_repeat(order, json_string_value(json_array_get(names, 0))))
         return HF_EXIT_OK;
+    json_auto_t *request = json_pack("{s:O}", "until_ms", json_object_get(order, "target_ms"));
     int code = HF_EXIT_OK;
     for (size_t n = 0; code == HF_EXIT_OK && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
-        const struct hf_backup_step step = {.word = "flush", .instance = name, .quiet = true};
+        const struct hf_backup_step step = {
+            .word = "flush", .instance = name, .request = request, .quiet = true};
         if (hf_json_int(order, "target_ms") == HF_SHIP_LATEST &&
             hf_json_is(hf_backup_primary(cluster, name), "phase", "online"))
             code = hf_latest_prepare(cluster, order, name);

@@ -143,7 +143,7 @@ struct rolling {
     json_t *upgraded;              /* the members that were seen with the new version */
     json_t *stopped;               /* the members that this job has restarted */
     char old_primary[HF_NAME_MAX]; /* was seen with the old version, and has run since */
-    uint64_t until_ms, refused_ms;
+    uint64_t until_ms, refused_ms, least_lag;
     struct hf_error told;
 };
 
@@ -173,15 +173,13 @@ static int stop(const struct rolling *rolling, const char *member, const char *p
     return HF_EXIT_REFUSED;
 }
 
-/* The driver ends a start that makes no progress, so a start may take any time. */
 static int wait_for(struct rolling *rolling, const json_t *member, const char *problem)
 {
     const json_t *copy = json_object_get(member, "copy");
     const char *name = member ? name_of(member) : rolling->name;
     const char *detail = hf_json_text(copy, "text");
     struct hf_error now;
-    if (hf_json_is(member, "phase", "recovering") && !hf_json_is(copy, "start", "blocked") &&
-        !hf_json_is(copy, "start", "connecting"))
+    if (hf_status_advances(member, &rolling->least_lag))
         rolling->until_ms = hf_monotonic_ms() + WAIT_MS;
     if (hf_json_is(member, "phase", "failed"))
         return stop(rolling, name, "has failed");

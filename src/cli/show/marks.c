@@ -41,6 +41,8 @@ static void show_schedules(const json_t *shipping, int64_t now_ms,
                           hf_time_took(hf_json_int(drill, "took_ms")).text);
     else if (json_is_object(drill))
         hf_strbuf_add(out, "restore drill: none yet\n");
+    if (hf_json_text(drill, "progress")[0])
+        hf_terminal_wrapf(terminal, out, "restore drill: %s", hf_json_text(drill, "progress"));
 }
 
 static void show_last_gap(const json_t *instance, const struct hf_terminal *terminal,
@@ -95,6 +97,9 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
     EACH(one, json_object_get(shipping, "instances"))
     {
         show_last_gap(one, terminal, out);
+        if (hf_json_text(one, "progress")[0])
+            hf_terminal_wrapf(terminal, out, "base backup of %s: %s", hf_json_text(one, "name"),
+                              hf_json_text(one, "progress"));
     }
     show_schedules(shipping, now_ms, terminal, out);
 }

@@ -26,6 +26,8 @@
 #define TIMEOUT_S 120
 
 struct restart {
+    uint64_t until_ms, least_lag; /* of the current server */
+    struct hf_error told;
     struct hf_options options;
     bool only_pending;
     json_t *group;      /* [{"name","primary","database"}] */
@@ -208,6 +210,21 @@ static bool has_recovered(const struct restart *restart)
     return synchronized >= 0 || json_array_size(restart->group) == 1;
 }
 
+static void extend_wait(struct restart *restart)
+{
+    restart->until_ms = hf_monotonic_ms() + (uint64_t)restart->options.timeout_s * 1000;
+}
+
+static void note_progress(struct restart *restart, const json_t *server)
+{
+    const char *text = hf_json_text(server, "condition");
+    if (hf_status_advances(server, &restart->least_lag))
+        extend_wait(restart);
+    if (hf_operation_is_job() && strcmp(text, restart->told.text) != 0)
+        hf_operation_say(json_pack("{s:s}", "progress", text));
+    hf_error_set(&restart->told, "%s", text);
+}
+
 static int check_restarted(void *user, const json_t *status, struct hf_error *progress)
 {
     struct restart *restart = user;
@@ -215,6 +232,7 @@ static int check_restarted(void *user, const json_t *status, struct hf_error *pr
     keep_status(&restart->servers, status);
     hf_error_set(progress, "waiting for %s",
                  is_online(now) ? "the servers to report" : restart->name);
+    note_progress(restart, now);
     if (hf_json_is(now, "phase", "unknown"))
         return HF_NOT_YET;
     if (hf_json_int(now, "generation") != restart->generation ||
@@ -223,8 +241,8 @@ static int check_restarted(void *user, const json_t *status, struct hf_error *pr
     return is_online(now) && has_recovered(restart) ? HF_EXIT_OK : HF_NOT_YET;
 }
 
-/* With poolers, the answer comes after a checkpoint, which can outlast hf_answer_get's timeout. */
-static int request_restart(const struct restart *restart, uint64_t until_ms)
+/* The answer comes after a checkpoint, which the daemon ends if it makes no progress. */
+static int request_restart(const struct restart *restart)
 {
     json_auto_t *reply = NULL;
     json_auto_t *request =
@@ -234,7 +252,7 @@ static int request_restart(const struct restart *restart, uint64_t until_ms)
     unsigned tries = 0;
     int r = 0;
     do
-        r = hf_control_stream(request, hf_left_ms(until_ms), NULL, NULL, &reply, &error);
+        r = hf_control_stream(request, -1, NULL, NULL, &reply, &error);
     while (r == 0 && hf_answer_again(&reply, &tries));
     if (r != 0)
         return hf_answer_failed(r, &error);
@@ -244,13 +262,15 @@ static int request_restart(const struct restart *restart, uint64_t until_ms)
 static int restart_one(struct restart *restart, const char *name)
 {
     struct hf_error now;
-    uint64_t until_ms = hf_monotonic_ms() + (uint64_t)restart->options.timeout_s * 1000;
     restart->name = name;
     restart->generation = hf_json_int(hf_status_server(restart->servers, name), "generation");
-    int code = request_restart(restart, until_ms);
+    int code = request_restart(restart);
     if (code != HF_EXIT_OK)
         return code;
-    code = hf_status_poll(check_restarted, restart, until_ms, &now);
+    extend_wait(restart);
+    do
+        code = hf_status_poll(check_restarted, restart, restart->until_ms, &now);
+    while (code == HF_EXIT_TIMED_OUT && hf_left_ms(restart->until_ms));
     if (code == HF_EXIT_OK)
         return code;
     (void)fprintf(stderr,

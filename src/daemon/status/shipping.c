@@ -49,7 +49,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
                           NULL});
     take(json, told_of(input, "tidy", i),
          (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", "verified_ms", "damaged",
-                          "ranges", "corrupt", NULL});
+                          "ranges", "corrupt", "progress", NULL});
     return json;
 }
 
@@ -75,7 +75,7 @@ void hf_status_add_shipping(const struct hf_status_input *input, json_t *status)
                                            "encrypted", spec->cluster.shipping.key[0] != '\0'));
     if (spec->cluster.shipping.drill_ms)
         take(drill = json_object(), told(input, "drill", ""),
-             (const char *[]){"time_ms", "took_ms", "mark", "node", "fault", NULL});
+             (const char *[]){"time_ms", "took_ms", "mark", "node", "fault", "progress", NULL});
     (void)json_object_set_new(json, "drill", drill ? drill : json_null());
     (void)json_object_set_new(status, "shipping", json);
 }

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "driver/process/process.h"
 #include "driver/ship/archive.h"
+#include "driver/ship/progress.h"
 #include "driver/ship/stream.h"
 
 /* An S3 upload of unknown size can have 10,000 chunks of 5 MiB. Larger chunks would need memory. */
@@ -34,6 +35,7 @@ static ssize_t read_limited(void *user, void *data, size_t size)
     uint64_t mbit_s = hf_json_uint(encoder->ship->order, "rate_mbit");
     ssize_t n = hf_stream_read_fd(&encoder->in, data, size);
     encoder->bytes += n > 0 ? (uint64_t)n : 0;
+    hf_ship_stage_add(n > 0 ? (uint64_t)n : 0);
     if (n > 0 && mbit_s) {
         uint64_t now_ms = hf_monotonic_ms();
         if (encoder->due_us / 1000 + BURST_MS < now_ms)

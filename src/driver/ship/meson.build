@@ -9,6 +9,7 @@ driver_sources += files(
   'freeze.c',
   'listing.c',
   'owner.c',
+  'progress.c',
   'rclone.c',
   'repository.c',
   'run.c',

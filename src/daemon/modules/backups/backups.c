@@ -23,8 +23,8 @@
 #define LOOK_MS 5000u
 #define RETRY_MS 10000u
 #define STALLED_MS (2 * MINUTE_MS)
-#define LOOK_TIMEOUT_MS (30 * MINUTE_MS)
-#define LONG_TIMEOUT_MS (48 * 60 * MINUTE_MS)
+#define LOOK_STALL_MS (30 * MINUTE_MS)
+#define LONG_STALL_MS (48 * 60 * MINUTE_MS) /* a job cannot see how far MySQL's clone is */
 #define FORKS_MS 200u /* for starting jobs in one tick; the others wait for the next */
 #define LISTS 4u
 
@@ -34,7 +34,7 @@ struct periodic {
     const char *name; /* of the instance; NULL for a cluster-wide job */
     const char *word;
     struct hf_backup_job job;
-    uint64_t due_ms, began_ms, published_ms;
+    uint64_t due_ms, began_ms, advanced_ms, published_ms;
     json_t *result;
     bool answered;
 };
@@ -190,6 +190,8 @@ static void periodic_output(void *user, json_t *line)
     if (fault[0] && strcmp(fault, hf_json_text(periodic->result, "fault")) != 0)
         hf_log_error("%s: backup job \"%s\" failed: %s",
                      periodic->name ? periodic->name : "cluster", periodic->word, fault);
+    if (hf_json_bool(line, "advances"))
+        periodic->advanced_ms = hf_host_now_ms(periodic->host);
     periodic->answered = next != NULL;
     if (next)
         periodic->due_ms = hf_host_now_ms(periodic->host) + (uint64_t)json_integer_value(next);
@@ -210,12 +212,14 @@ static bool is_due(const struct periodic *periodic)
            now_ms < backups->tick_ms + FORKS_MS;
 }
 
-static void begin(struct periodic *periodic, json_t *input, uint64_t timeout_ms)
+/* The job's monitor kills it after stall_ms without progress (driver/ship/progress.h). */
+static void begin(struct periodic *periodic, json_t *input, uint64_t stall_ms)
 {
-    periodic->began_ms = hf_host_now_ms(periodic->host);
+    (void)json_object_set_new(input, "stall_ms", json_integer((json_int_t)stall_ms));
+    periodic->began_ms = periodic->advanced_ms = hf_host_now_ms(periodic->host);
     periodic->answered = false;
-    hf_backups_run(periodic->host, &periodic->job, periodic->word, input, timeout_ms,
-                   periodic_output, periodic);
+    hf_backups_run(periodic->host, &periodic->job, periodic->word, input, 0, periodic_output,
+                   periodic);
 }
 
 static void reset(struct periodic *periodic)
@@ -256,11 +260,11 @@ static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *arch
         archiver->tidy.due_ms = 0;
     if (is_due(&archiver->tidy)) {
         archiver->tidied_shipped_ms = hf_json_uint(archiver->look.result, "shipped_ms");
-        begin(&archiver->tidy, hf_backups_input(host, i), LONG_TIMEOUT_MS);
+        begin(&archiver->tidy, hf_backups_input(host, i), LONG_STALL_MS);
     }
     if (is_due(&archiver->look))
-        begin(&archiver->look, hf_backups_input(host, i), LOOK_TIMEOUT_MS);
-    else if (archiver->look.job.task && now_ms >= archiver->look.began_ms + STALLED_MS &&
+        begin(&archiver->look, hf_backups_input(host, i), LOOK_STALL_MS);
+    else if (archiver->look.job.task && now_ms >= archiver->look.advanced_ms + STALLED_MS &&
              now_ms >= archiver->look.published_ms + RETRY_MS) {
         json_auto_t *line = json_pack("{s:s}", "fault",
                                       "the archive storage has not responded for several minutes");
@@ -338,7 +342,7 @@ static void update_backlog(struct hf_host *host, uint16_t i)
         backlog->periodic.due_ms = 0; /* the job also updates the archiver's settings */
     if (is_due(&backlog->periodic))
         begin(&backlog->periodic, hf_order_instance(state, root, i, hf_host_program(PROGRAM)),
-              LOOK_TIMEOUT_MS);
+              LOOK_STALL_MS);
     if (hf_host_now_ms(host) >= backlog->periodic.published_ms + MINUTE_MS)
         publish(&backlog->periodic);
 }
@@ -358,7 +362,7 @@ static void update_drill(struct hf_host *host, struct periodic *drill)
         json_t *input = hf_order_cluster(&state->spec);
         (void)json_object_set_new(input, "node", json_string(host->node.name));
         hf_order_add_writer(state, HF_INSTANCE_NONE, input);
-        begin(drill, input, LONG_TIMEOUT_MS);
+        begin(drill, input, LONG_STALL_MS);
     }
     if (hf_host_now_ms(host) >= drill->published_ms + 2 * RETRY_MS)
         publish(drill);

@@ -17,6 +17,7 @@
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/apparmor.h"
+#include "driver/ship/progress.h"
 
 #define LOOK_MS 50u
 #define PROFILE_MS 5000u
@@ -301,6 +302,7 @@ static int replay(struct hf_ship *ship, const struct span *span)
         ship, &(struct hf_ship_program){player, folder.text, .in = ends[0], .errors = said});
     (void)close(ends[0]);
     (void)close(ends[1]);
+    hf_ship_stage_reader(reads);
     bool failed = reads < 0 || hf_ship_wait(reads) != 0;
     failed |= plays < 0 || hf_ship_wait(plays) != 0;
     hf_ship_last_words(said, words, sizeof(words));

@@ -18,11 +18,14 @@
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/server.h"
+#include "driver/ship/progress.h"
 
 #define OWN_PORT 5432u /* names its socket */
 #define LOOK_MS 20u
 #define ORIGINS_MAX 65535u /* an origin's identifier has 16 bits */
 #define MAX_WAL_MB 1024U
+#define PROGRESS_MS 1000U
+#define RESTORED "restored log file \""
 #define NOT_FETCHED "holdfast: not fetched: "
 
 /* The newest timeline that has begun by the end of the file at that position. */
@@ -293,18 +296,37 @@ static int why_not(struct hf_ship *ship)
                         file, ship->into);
 }
 
-/* feed may be NULL. */
-static int await_server(struct hf_ship *ship, unsigned port, struct hf_postgresql_feed *feed)
+static void note_progress(const struct hf_ship *ship, const json_t *cut)
+{
+    static char text[HF_SERVER_LOG_MAX + 1];
+    uint64_t bytes = hf_json_uint(cut, "file_bytes");
+    uint64_t end = hf_postgresql_position_of(hf_json_text(cut, "file"), bytes);
+    uint64_t position = 0;
+    text[hf_server_read_log(hf_ship_path("%s/log", ship->into).text, 0, text)] = '\0';
+    for (const char *at = text; (at = strstr(at, RESTORED)) != NULL; at++)
+        position = hf_postgresql_position_of(at + strlen(RESTORED), bytes);
+    if (position && position <= end)
+        hf_ship_stage_left(end - position + bytes);
+}
+
+/* cut and feed may be NULL. */
+static int await_server(struct hf_ship *ship, unsigned port, const json_t *cut,
+                        struct hf_postgresql_feed *feed)
 {
     struct hf_ship_path where =
         hf_ship_path("host=%s port=%u dbname=postgres", ship->into, port ? port : OWN_PORT);
     char said[1024];
+    uint64_t note_ms = 0;
     /* Each question to a server that recovers is a line in its log: its own file says when. */
     while (hf_theirs_text(ship->user, hf_ship_path("%s/data/postmaster.pid", ship->into).text, said,
                           sizeof(said)) < 0 ||
            !strstr(said, "\nready") || PQping(where.text) != PQPING_OK) {
         if (hf_ship_server_ended(ship))
             return why_not(ship);
+        if (cut && !hf_left_ms(note_ms)) {
+            note_progress(ship, cut);
+            note_ms = hf_monotonic_ms() + PROGRESS_MS;
+        }
         int r = feed ? hf_postgresql_feed_serve(ship, feed, hf_monotonic_ms() + LOOK_MS) : 0;
         if (r < 0)
             return r;
@@ -316,7 +338,7 @@ static int await_server(struct hf_ship *ship, unsigned port, struct hf_postgresq
 
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database)
 {
-    int r = await_server(ship, port, NULL);
+    int r = await_server(ship, port, NULL, NULL);
     return r < 0 ? r : hf_postgresql_ship_open(ship, ship->into, port ? port : OWN_PORT, database);
 }
 
@@ -359,7 +381,7 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     if (r == 0)
         r = hf_ship_start_server(ship, recovery_command(ship, cut, fetch.data), false);
     if (r == 0)
-        r = await_server(ship, 0, ship->by_commands ? NULL : &feed);
+        r = await_server(ship, 0, cut, ship->by_commands ? NULL : &feed);
     hf_postgresql_feed_close(ship, &feed);
     if (r < 0 || (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
         return r;
