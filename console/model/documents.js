@@ -46,9 +46,10 @@
  * @typedef {{name: string, way: string, lag_ms: number?, shipped_ms: number?,
  *     verified_ms?: number?, damaged?: {file: string, problem: string}[]?, fault: string?,
  *     base_fault: string?, base_ms: number?, bases: number?, waiting_bytes: number?, used_bytes: number?,
+ *     tested_ms?: number?, tested_newest?: boolean?, corrupt?: string?, progress?: string?,
  *     free_bytes: number?, ranges?: {from_ms: number, to_ms: number}[]?}} Backup
  * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?, folder?: string?, encrypted?: boolean,
- *     drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
+ *     remote?: boolean, drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
  * @typedef {{state: string, paused: boolean, text: string, hint: string?, node: string?, detail: string?}} Patch
  * @typedef {{id: number, kind: string, instance: string, state: string, text: string, by: string, begun_ms: number,
  *     since_ms: number, committed: boolean, progress: string?, detail: string?, messages?: {text: string}[],

@@ -50,16 +50,22 @@ function range(backup, keepMs, nowMs) {
 }
 
 /** @param {Backup} backup @param {Shipping} shipping @param {number} nowMs */
-function backupCard(backup, { keep_ms, folder, encrypted }, nowMs) {
-    const { name, verified_ms, damaged, fault, base_fault, base_ms, bases } = backup;
+function backupCard(backup, { keep_ms, folder, encrypted, remote }, nowMs) {
+    const { name, verified_ms, damaged, fault, base_fault, base_ms, bases, tested_ms, tested_newest, corrupt } = backup;
     const bytes = (/** @type {number?} */ value) => typeof value === "number" ? size(value) : "unknown";
-    return card(name, [damaged?.length ? badge("bad", "Verification failed")
-        : verified_ms && bases ? badge("good", "Verified") : badge("none", "Not verified"), backupButton(name)],
+    return card(name, [damaged?.length || corrupt ? badge("bad", "Verification failed")
+        : tested_newest ? badge("good", "Restore tested")
+            : !verified_ms || !bases ? badge("none", "Not verified")
+                : remote ? badge("none", "Listed only") : badge("good", "Verified"), backupButton(name)],
     range(backup, keep_ms ?? 0, nowMs),
     fault && note("warn", `Archiving is failing: ${fault}`),
     base_fault && note("warn", `The base backup or cleanup failed: ${base_fault}`),
+    corrupt && note("bad", `The database and its newest base backup have corrupt pages in ${corrupt}.`),
+    backup.progress && note("none", `A base backup is running: ${backup.progress}`),
     damaged?.map(({ file, problem }) => note("bad", h("code", null, file), ` ${problem}`)),
     facts({ "Last verification": verified_ms && bases ? ago(verified_ms, nowMs) : "unknown",
+        "Last restore test": tested_ms ? `${ago(tested_ms, nowMs)}${tested_newest ? "" : ", of an earlier backup"}`
+            : tested_ms === 0 ? "never" : "unknown",
         "Last base backup": base_ms ? ago(base_ms, nowMs) : "unknown", "Base backups": bases ?? "unknown",
         "Not yet archived": bytes(backup.waiting_bytes), "Space used": bytes(backup.used_bytes),
         "Space free": bytes(backup.free_bytes),

@@ -37,16 +37,18 @@ static void clear(const char *into)
     (void)rmdir(into);
 }
 
-/* The newest whose log was shipped when it was made; one made by hand may have few instances. */
-static const char *choose(const json_t *marks)
+/* The newest whose log has been archived; one made by hand may have few instances. */
+static const char *choose(const struct hf_ship *ship, const json_t *marks)
 {
+    json_auto_t *known = json_object();
     for (size_t m = json_array_size(marks); m-- > 0;) {
         json_t *mark = json_array_get(marks, m), *cut;
         const char *name;
         bool fit = hf_json_is(mark, "by", "the schedule");
         json_object_foreach(json_object_get(mark, "instances"), name, cut)
         {
-            fit &= hf_json_bool(cut, "shipped");
+            fit &=
+                hf_json_bool(cut, "shipped") || hf_store_restorable(ship->order, name, cut, known);
         }
         if (fit)
             return hf_json_text(mark, "name");
@@ -96,7 +98,7 @@ int hf_job_drill(struct hf_ship *ship, json_t *ret)
         r = hf_store_fail(ship, ship->home);
     if (r == 0 && due_in(ship, ret) == 0 && !(marks = hf_store_marks(ship, ship->home, unread)))
         r = -EIO;
-    const char *mark = choose(marks);
+    const char *mark = choose(ship, marks);
     if (mark && (r = hf_owner_check_cluster(ship, ship->home)) == 0) {
         hf_job_say(ret);
         drill(ship, mark, ret);

@@ -58,6 +58,16 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
 void hf_restore_say(const struct hf_ship *ship, const char *text);
 void hf_restore_report(void *user, const char *text); /* for a monitor whose user is the ship */
 
+/* ---- tested.c ---- */
+
+/* Records a successful restore test, unless another cluster owns the directory. The first runs as
+ * the engine's user. The job does it for a command, whose request names the "base". */
+int hf_tested_record(struct hf_ship *ship, const char *base_path);
+int hf_job_tested(struct hf_ship *ship, json_t *ret);
+
+/* Sets "tested_ms" (0 = never), and "tested_newest" if the test restored that base backup. */
+void hf_tested_describe(const struct hf_ship *ship, const json_t *newest, json_t *ret);
+
 /* ---- archiver.c ---- */
 
 /* As the engine's user: passes the order's settings to the server's archiver. */

@@ -25,7 +25,8 @@ static const struct {
             {"check", hf_job_check},         {"operation", hf_job_operation},
             {"installed", hf_job_installed}, {"configuration", hf_job_configuration},
             {"base", hf_job_base},           {"login", hf_job_login},
-            {"series", hf_job_series},       {"take-over", hf_job_take_over}};
+            {"series", hf_job_series},       {"take-over", hf_job_take_over},
+            {"tested", hf_job_tested}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)

@@ -31,6 +31,7 @@ ship_lib_sources = files(
   'series.c',
   'store.c',
   'take_over.c',
+  'tested.c',
   'tidy.c',
   'verify.c',
 )

@@ -343,15 +343,17 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
     bool intact =
         !json_object_size(reported ? reported : json_object_get(verifier.last, "damaged"));
     const json_t *newest = json_array_get(archive.bases, json_array_size(archive.bases) - 1);
-    return json_pack("{s:s, s:O?, s:O?, s:s, s:O?, s:O?, s:O?, s:O?, s:I, s:s, s:o}", "corrupt",
-                     hf_json_text(newest, "corrupt"), "replica", json_object_get(newest, "replica"),
-                     "replica_fault", json_object_get(newest, "replica_fault"), "name", name,
-                     "from_ms", json_object_get(json_array_get(ranges, 0), "from_ms"), "to_ms",
-                     json_object_get(last, "to_ms"), "verified_ms",
-                     json_object_get(verifier.last, "full_ms"), "verified_ok",
-                     verifier.last ? json_boolean(intact) : NULL, "bases",
-                     (json_int_t)json_array_size(archive.bases), "way",
-                     hf_json_text(archive.part, "way"), "ranges", ranges);
+    json_t *list = json_pack(
+        "{s:s, s:O?, s:O?, s:s, s:O?, s:O?, s:O?, s:O?, s:I, s:s, s:o}", "corrupt",
+        hf_json_text(newest, "corrupt"), "replica", json_object_get(newest, "replica"),
+        "replica_fault", json_object_get(newest, "replica_fault"), "name", name, "from_ms",
+        json_object_get(json_array_get(ranges, 0), "from_ms"), "to_ms",
+        json_object_get(last, "to_ms"), "verified_ms", json_object_get(verifier.last, "full_ms"),
+        "verified_ok", verifier.last ? json_boolean(intact) : NULL, "bases",
+        (json_int_t)json_array_size(archive.bases), "way", hf_json_text(archive.part, "way"),
+        "ranges", ranges);
+    hf_tested_describe(&archive.ship, newest, list);
+    return list;
 }
 
 static struct hf_ship_path utc_text(uint64_t time_ms)

@@ -444,6 +444,8 @@ static int work(void *user, int report)
     ship.into = hf_json_text(task, "into");
     if (move_in(&ship) < 0 || restore_or_fall_back(&ship, task, mark, result) < 0)
         hf_ship_set_text(result, "fault", ship.error.text);
+    else if (hf_json_bool(ship.order, "is_test"))
+        (void)hf_tested_record(&ship, hf_json_text(task, "base"));
     hf_ship_set_number(result, "took_ms", hf_monotonic_ms() - began_ms);
     hf_repo_drop_prefetched();
     char *text = json_dumps(result, JSON_COMPACT);

@@ -105,6 +105,19 @@ class PostgresJobs(Common, Jobs):
         self.assertEqual(self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
                                   "WHERE application_name = 'holdfast'"), "t")
 
+    def test_restore_test_is_recorded_for_its_base_backup(self):
+        def tested():
+            return {(bool(one["tested_ms"]), one["tested_newest"]) for one in (self.listed(), self.job("tidy"))}
+
+        self.db.back_up()
+        request = {"base": self.expect("latest", 0)["base"]}
+        self.assertIn("another cluster", self.db.attempt("tested", request=request, cluster_id="2")["fault"])
+        self.assertEqual(tested(), {(False, False)})
+        self.job("tested", request=request)
+        self.assertEqual(tested(), {(True, True)})
+        self.db.back_up()
+        self.assertEqual(tested(), {(True, False)})
+
     def test_stalled_job_is_killed(self):
         with open("/run/holdfast/a.backup", "wb") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)

@@ -83,8 +83,9 @@ static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const
     return dry_run ? HF_EXIT_OK : take(cluster, name);
 }
 
-static void show(const json_t *instance, struct hf_strbuf *out)
+static void show(const json_t *instance, bool remote, struct hf_strbuf *out)
 {
+    const char *intact = remote ? "file names and sizes are correct" : "no damage found";
     const json_t *ranges = json_object_get(instance, "ranges");
     hf_strbuf_addf(out, "%s\n  base backups: %d\n", hf_json_text(instance, "name"),
                    (int)hf_json_int(instance, "bases"));
@@ -111,10 +112,16 @@ static void show(const json_t *instance, struct hf_strbuf *out)
         hf_strbuf_addf(out, "  verified:     %s, %s\n",
                        hf_time_zoned(hf_json_int(instance, "verified_ms")).text,
                        hf_json_bool(instance, "verified_ok")
-                           ? "no damage found"
+                           ? intact
                            : "files are damaged; see `holdfast status`");
     else
         hf_strbuf_add(out, "  verified:     never\n");
+    if (hf_json_int(instance, "tested_ms"))
+        hf_strbuf_addf(out, "  restore test: passed at %s, with %s base backup\n",
+                       hf_time_zoned(hf_json_int(instance, "tested_ms")).text,
+                       hf_json_bool(instance, "tested_newest") ? "the newest" : "an earlier");
+    else
+        hf_strbuf_add(out, "  restore test: never\n");
 }
 
 static int list(const char *verb, const json_t *order, const char *name, json_t *instances,
@@ -125,7 +132,7 @@ static int list(const char *verb, const json_t *order, const char *name, json_t 
     json_t *instance = hf_range_list(&ship, name);
     if (!instance)
         return hf_backup_fail(verb, "%s", ship.error.text);
-    show(instance, out);
+    show(instance, hf_ship_is_remote(ship.home), out);
     (void)json_array_append_new(instances, instance);
     return HF_EXIT_OK;
 }

@@ -220,6 +220,18 @@ static bool all_answered(const json_t *instances)
     return true;
 }
 
+/* The primary's node writes the record, because it knows whether this cluster may. */
+static void record_test(struct hf_backup_cluster *cluster, const json_t *restored)
+{
+    json_auto_t *request = json_pack("{s:s}", "base", hf_json_text(restored, "base"));
+    const struct hf_backup_step step = {.word = "tested",
+                                        .instance = hf_json_text(restored, "name"),
+                                        .request = request,
+                                        .quiet = true};
+    if (cluster->status && !json_object_get(restored, "fault"))
+        (void)hf_backup_on_primary(cluster, step, NULL);
+}
+
 static int restore(struct hf_backup_cluster *cluster, json_t *order)
 {
     struct hf_ship ship;
@@ -241,6 +253,8 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
         if (options->dry_run)
             hf_strbuf_addf(&out, "%s would be restored to %s in %s\n", hf_json_text(one, "name"),
                            when.text, hf_json_text(one, "folder"));
+        else if (!in_place)
+            record_test(cluster, one);
         if (!in_place)
             continue;
         json_t *request = json_pack("{s:s, s:o, s:O*, s:b}", "action", "restore", "mark",

@@ -22,6 +22,16 @@ static void ago_cell(struct hf_table *table, int64_t now_ms, const json_t *one, 
     hf_table_cell(table, HF_PLAIN, at_ms ? hf_time_ago(now_ms - at_ms).text : "");
 }
 
+static void tested_cell(struct hf_table *table, int64_t now_ms, const json_t *one)
+{
+    char text[sizeof(struct hf_time_text) + 16] = "never";
+    if (hf_json_int(one, "tested_ms"))
+        (void)snprintf(text, sizeof(text), "%s%s",
+                       hf_time_ago(now_ms - hf_json_int(one, "tested_ms")).text,
+                       hf_json_bool(one, "tested_newest") ? "" : " (older)");
+    hf_table_cell(table, HF_PLAIN, json_is_integer(json_object_get(one, "tested_ms")) ? text : "");
+}
+
 static void show_schedules(const json_t *shipping, int64_t now_ms,
                            const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
@@ -63,8 +73,8 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
                       struct hf_strbuf *out)
 {
     static const struct hf_table_column columns[] = {
-        {"ARCHIVING", 0},   {"METHOD", 3}, {"LAG", 0},  {"PENDING", 0}, {"ARCHIVED", 1},
-        {"BASE BACKUP", 0}, {"OLDEST", 2}, {"USED", 0}, {"FREE", 1}};
+        {"ARCHIVING", 0},   {"METHOD", 3},       {"LAG", 0},    {"PENDING", 0}, {"ARCHIVED", 1},
+        {"BASE BACKUP", 0}, {"RESTORE TEST", 0}, {"OLDEST", 2}, {"USED", 0},    {"FREE", 1}};
     const json_t *shipping = json_object_get(status, "shipping"), *one;
     int64_t now_ms = hf_json_int(status, "time_ms");
     struct hf_table *table =
@@ -87,6 +97,7 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
         bytes_cell(table, one, "waiting_bytes");
         ago_cell(table, now_ms, one, "shipped_ms");
         ago_cell(table, now_ms, one, "base_ms");
+        tested_cell(table, now_ms, one);
         ago_cell(table, now_ms, one, "oldest_ms");
         bytes_cell(table, one, "used_bytes");
         bytes_cell(table, one, "free_bytes");

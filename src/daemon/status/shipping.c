@@ -49,7 +49,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
                           NULL});
     take(json, told_of(input, "tidy", i),
          (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", "verified_ms", "damaged",
-                          "ranges", "corrupt", "progress", NULL});
+                          "ranges", "corrupt", "tested_ms", "tested_newest", "progress", NULL});
     return json;
 }
 

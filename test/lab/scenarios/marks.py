@@ -126,6 +126,8 @@ def test_marks_schedule(world):
     first = wait_until(lambda: passed("db1"), SERVED_S, "a drill passes")
     wait_until(lambda: (name := passed("db2")) and name in world.cluster.run("db2", "status"), SERVED_S,
                "every node's status has it")
+    wait_until(lambda: all(one["tested_ms"] for one in shipped.shipping()["instances"]), SERVED_S,
+               "each instance's backups count as tested")
     world.cluster.apply(shipped.yaml(top.replace("fetch: cp ", "fetch: cp /lost"), "commands"))
     wait_until(lambda: any(LOG_FILE.search(text) for text in shipped.warnings("drill-failed")), SERVED_S,
                "a drill fails, and names the file that it could not fetch")

@@ -67,7 +67,8 @@ static void on_line(void *user, json_t *line)
     (void)hf_message_send(job->host, &hf_backup_jobs_module,
                           json_pack("{s:O, s:s, s:O}", "id", json_object_get(job->start, "id"),
                                     "node", job->host->node.name, "output", line));
-    if (job->done && hf_json_is(job->start, "job", "tidy"))
+    if (job->done &&
+        (hf_json_is(job->start, "job", "tidy") || hf_json_is(job->start, "job", "tested")))
         hf_backups_refresh(job->host, hf_json_text(job->start, "instance"));
 }
 
@@ -89,8 +90,8 @@ static void run(struct job *job)
     const struct hf_state *state = hf_core_state(job->host->core);
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
-    json_auto_t *known = json_pack("[s, s, s, s, s, s, s, s]", "tidy", "flush", "installed",
-                                   "check", "base", "login", "series", "take-over");
+    json_auto_t *known = json_pack("[s, s, s, s, s, s, s, s, s]", "tidy", "flush", "installed",
+                                   "check", "base", "login", "series", "take-over", "tested");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);

@@ -44,6 +44,7 @@ struct archiver {
     uint16_t serving;
     uint32_t generation, attempt;
     struct periodic look, tidy;
+    bool outdated;              /* the repository has changed since tidy last began */
     uint64_t tidied_shipped_ms; /* look's "shipped_ms" when tidy last began */
 };
 
@@ -258,7 +259,10 @@ static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *arch
         archiver->tidy.due_ms = 0; /* the new log history needs a base backup */
     if (awaits_first_range(archiver) && now_ms >= archiver->tidy.began_ms + RETRY_MS)
         archiver->tidy.due_ms = 0;
+    if (archiver->outdated)
+        archiver->tidy.due_ms = 0;
     if (is_due(&archiver->tidy)) {
+        archiver->outdated = false;
         archiver->tidied_shipped_ms = hf_json_uint(archiver->look.result, "shipped_ms");
         begin(&archiver->tidy, hf_backups_input(host, i), LONG_STALL_MS);
     }
@@ -312,7 +316,7 @@ void hf_backups_refresh(struct hf_host *host, const char *name)
     struct backups *backups = HF_STATE(host, backups);
     uint16_t i = hf_spec_find_instance(&hf_core_state(host->core)->spec, name);
     if (i != HF_INSTANCE_NONE && backups->archiver[i])
-        backups->archiver[i]->tidy.due_ms = 0;
+        backups->archiver[i]->outdated = true;
 }
 
 static void update_backlog(struct hf_host *host, uint16_t i)
@@ -395,6 +399,16 @@ static void tick(struct hf_host *host)
 
 /* ---- Messages and commands ---- */
 
+/* The tidy jobs report which base backups a new restore test has used. */
+static void note_drill(struct backups *backups, const json_t *before, const json_t *result)
+{
+    if (!before || hf_json_int(result, "time_ms") <= hf_json_int(before, "time_ms"))
+        return;
+    for (uint16_t i = 0; i < backups->end; i++)
+        if (backups->archiver[i])
+            backups->archiver[i]->outdated = true;
+}
+
 static void receive(struct hf_host *host, unsigned node, json_t *message)
 {
     (void)node;
@@ -402,6 +416,9 @@ static void receive(struct hf_host *host, unsigned node, json_t *message)
     char key[2 * HF_NAME_MAX];
     (void)snprintf(key, sizeof(key), "%.30s %.63s", hf_json_text(message, "tell"),
                    hf_json_text(message, "of"));
+    if (backups && hf_json_is(message, "tell", "drill"))
+        note_drill(backups, json_object_get(backups->results, key),
+                   json_object_get(message, "said"));
     if (backups && json_object_get(message, "tell"))
         (void)json_object_set(backups->results, key, json_object_get(message, "said"));
     else if (backups)
