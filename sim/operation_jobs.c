@@ -76,6 +76,7 @@ static enum result build(const struct work *w)
 {
     struct sim_family *family = w->world->family;
     bool latest = w->operation->kind == HF_OPERATION_RESTORE && hf_is_held(state_of(w), w->i);
+    w->operation->built_held = latest;
     if (latest)
         (void)archive_rest(w);
     return stage(w, &family->archive, latest ? UINT32_MAX : sim_log_rows(&family->archive) / 2);
@@ -143,6 +144,8 @@ static enum result replace(const struct work *w)
         !sim_log_within(w->operation->replaced ? &w->operation->promised : &family->acknowledged,
                         &staging->log))
         sim_violation(w->world, "I12: the upgraded data lacks acknowledged rows");
+    if (w->operation->latest && !w->operation->built_held)
+        sim_violation(w->world, "I12: a restore to latest was built while the primary served");
     install(w);
     if (!w->operation->replaced) {
         w->operation->promised = family->acknowledged;

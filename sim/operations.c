@@ -9,6 +9,7 @@
 #include "operations.h"
 
 #include "core/maintenance.h"
+#include "core/operation/staging.h"
 
 enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, STALL, ABORT, FAILING_JOB, STRIKES };
 
@@ -17,9 +18,9 @@ enum strike { CUT, LOSS, KILL, PARTITION, BLACKOUT, STALL, ABORT, FAILING_JOB, S
 
 static const struct sim_layout layouts[] = {
     {.nodes = 3, .members = 3, .required = 1, .preferred = 2, .quorum = true, .holder = 1},
-    {.nodes = 3, .members = 3, .preferred = 1, .holder = 1},
+    {.nodes = 3, .members = 3, .preferred = 1, .holder = 1, .prepares = true},
     {.nodes = 3, .members = 2, .required = 1, .preferred = 1, .holder = 1, .watchdog = true},
-    {.nodes = 3}, /* a shared disk */
+    {.nodes = 3, .prepares = true}, /* a shared disk */
     {.nodes = 3,
      .members = 3,
      .required = 1,
@@ -39,6 +40,7 @@ static const struct variant {
     {HF_OPERATION_UPGRADE, 0},
     {HF_OPERATION_UPGRADE, HF_WITH_KEEPER},
     {HF_OPERATION_ROLLBACK, HF_WITH_STOP_FIRST | HF_WITH_REQUIRED_LIFTED},
+    {HF_OPERATION_RESTORE, HF_WITH_STAGING},
     {HF_OPERATION_BACKUP, 0},
     {HF_OPERATION_RESTART, HF_WITH_REPLICAS_FIRST},
     {HF_OPERATION_CREATE, 0},
@@ -47,7 +49,7 @@ static const struct variant {
 
 #define LAYOUTS (sizeof(layouts) / sizeof(layouts[0]))
 #define VARIANTS (sizeof(variants) / sizeof(variants[0]))
-#define REPLACING 5U /* the first variants replace the data */
+#define REPLACING 6U /* the first variants replace the data */
 #define START_FAULTS (SIM_COMMITS_ONCE + 1U)
 #define CIRCUMSTANCES (SIM_CONDITIONS * START_FAULTS * 2U)
 #define SAMPLES 4U /* of strikes in each of these */
@@ -216,6 +218,8 @@ static void finish(struct sim_world *world, struct run *run)
     uint64_t begun = world->now;
     while (!world->violation[0] && (world->now < begun + SIM_S || !is_over(world))) {
         sim_operation_pass(world, &run->operation, 100 * SIM_MS);
+        if (world->family->member[0].stop_us)
+            sim_driver_advance(world);
         if (world->now > begun + 60 * SIM_S && needs_lost_node(world, run))
             break;
         if (world->now > begun + OVERDUE_US)
@@ -252,6 +256,15 @@ static bool loses_primary(const struct sim_operation_plan *plan)
     return plan->condition == SIM_REPLICA_AHEAD || plan->condition == SIM_PRIMARY_EMPTIED;
 }
 
+static void expect_served(struct sim_world *world, struct sim_operation *operation, uint64_t us)
+{
+    sim_operation_pass(world, operation, us);
+    uint64_t commits = world->family->commits;
+    sim_operation_pass(world, operation, us);
+    if (world->family->commits == commits)
+        sim_violation(world, "I20: the primary has stopped before its checkpoint was written");
+}
+
 /* Returns the number of decisions that the operation took. */
 static unsigned play(struct sim_world *world, const struct sim_operation_plan *plan)
 {
@@ -262,6 +275,7 @@ static unsigned play(struct sim_world *world, const struct sim_operation_plan *p
                                      .condition = plan->condition,
                                      .start_fault = plan->start_fault,
                                      .archive_stopped = plan->archive_stopped,
+                                     .latest = (plan->options & HF_WITH_STAGING) != 0,
                                      .slow = has_strike(&plan->run, STALL)},
                        .loses_primary = loses_primary(plan)};
     world->user = &run;
@@ -272,6 +286,8 @@ static unsigned play(struct sim_world *world, const struct sim_operation_plan *p
         world->family->required = world->family->must_cross = 0;
     uint32_t omitted = plan->run.layout.members ? 0 : HF_WITH_KEEPER;
     sim_operation_prepare(world, &run.operation);
+    for (unsigned i = 0; plan->stop_s && i < world->family->count; i++)
+        world->family->member[i].dirty_us = world->family->member[i].stop_us = plan->stop_s * SIM_S;
     uint8_t asked = (uint8_t)sim_between(&world->rng, 0, 2);
     sim_operation_ask(world, &run.operation, world->node[asked].daemon ? asked : 0,
                       HF_INSTANCE_NONE,
@@ -279,6 +295,8 @@ static unsigned play(struct sim_world *world, const struct sim_operation_plan *p
                                                  .kind = plan->kind,
                                                  .options = plan->options & ~omitted,
                                                  .count = !hf_operation_types[plan->kind].local});
+    if (plan->stop_s)
+        expect_served(world, &run.operation, plan->stop_s * SIM_S / 3);
     finish(world, &run);
     return run.decisions;
 }
@@ -312,6 +330,7 @@ static void describe(struct sim_case *c, void *any)
         const char *key;
         uint32_t bit;
     } options[] = {{"stop-first", HF_WITH_STOP_FIRST},
+                   {"staging", HF_WITH_STAGING},
                    {"keeper", HF_WITH_KEEPER},
                    {"required-lifted", HF_WITH_REQUIRED_LIFTED},
                    {"replicas-first", HF_WITH_REPLICAS_FIRST}};
@@ -334,6 +353,7 @@ static void describe(struct sim_case *c, void *any)
     SIM_CASE_NAME(c, "condition", plan->condition, conditions);
     SIM_CASE_NAME(c, "new-data-starts", plan->start_fault, start_faults);
     SIM_CASE_FIELD(c, "archive-stopped", plan->archive_stopped);
+    SIM_CASE_FIELD(c, "stop-s", plan->stop_s);
     if (!is_possible(plan))
         sim_case_error(c, "this condition or start does not fit the operation and the members");
     run->faults = sim_case_events(c, run->fault, run->faults, STRIKES_MAX, strikes, STRIKES);

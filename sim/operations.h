@@ -48,6 +48,7 @@ struct sim_operation {
     struct sim_log promised; /* the rows that were acknowledged before the replacement */
     uint8_t condition, start_fault;
     bool archive_stopped;
+    bool latest, built_held; /* its target; whether the source had stopped for the last build */
     bool verified, provisioned, configured, restarted;
     bool slow;            /* the first job outlasts a failover */
     unsigned failing_job; /* so many jobs finish, and the next one fails; 0 = none */
@@ -69,6 +70,7 @@ struct sim_operation_plan {
     uint8_t kind, condition, start_fault;
     bool archive_stopped;
     uint32_t options;
+    uint32_t stop_s; /* that each checkpoint and each stop takes */
 };
 
 /* operations.c. Runs every single strike, and returns how many runs went wrong. */

@@ -287,6 +287,7 @@ static const struct directed {
     {HF_PLANT_OPERATION_STAYS_ON_NODE, sim_operations},
     {HF_PLANT_OPERATION_TRUSTS_ABSENT, sim_restores},
     {HF_PLANT_OPERATION_TRUSTS_LOST_PRIMARY, sim_restores},
+    {HF_PLANT_OPERATION_INSTALLS_STAGED, sim_restores},
     {HF_PLANT_OPERATION_NEVER_REVERTS, sim_restores},
     {HF_PLANT_OPERATION_REVERTS_COMMITS, sim_restores},
     {HF_PLANT_HOLD_LOST_AT_START, sim_operations},

@@ -358,6 +358,7 @@
     X(OPERATION_LIFTS_REQUIRED, 0, "new data accepts commits without its required replicas")       \
     X(OPERATION_TRUSTS_ABSENT, 0, "a restore erases a replica that was not seen to follow")        \
     X(OPERATION_TRUSTS_LOST_PRIMARY, 0, "a restore erases the replicas of an emptied primary")     \
+    X(OPERATION_INSTALLS_STAGED, 0, "a restore to latest omits the commits during its build")      \
     X(OPERATION_NEVER_REVERTS, 0, "restored data that does not start stays in place")              \
     X(OPERATION_REVERTS_COMMITS, 0, "restored data with commits is replaced by the old data")      \
     X(OPERATION_STAYS_ON_NODE, 0, "an operation waits for the node that started it")               \

@@ -158,10 +158,11 @@ static void removed(struct hf_core *core, uint16_t i, enum hf_step kind,
 
 static void stop_advanced(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
-    if (core->local[i].phase != HF_STOPPING)
+    bool stopping = core->local[i].phase == HF_STOPPING;
+    if (!stopping && !hf_is_held(&core->state, i))
         return;
     core->local[i].report = core->preparation[i].advanced = true;
-    if (step->position && !HF_PLANTED(ARCHIVER_AWAITED))
+    if (stopping && step->position && !HF_PLANTED(ARCHIVER_AWAITED))
         hf_local_copy_stopped(core, i, step);
 }
 

@@ -145,7 +145,8 @@ void hf_preparation_replied(struct hf_core *core, uint16_t i, const struct hf_ev
 uint32_t hf_preparation_flags(const struct hf_core *core, uint16_t i)
 {
     const struct hf_preparation *own = &core->preparation[i];
-    bool advances = core->local[i].phase == HF_STOPPING && own->advanced;
+    bool advances =
+        (core->local[i].phase == HF_STOPPING || hf_is_held(&core->state, i)) && own->advanced;
     return (can_prepare(core, i) ? HF_REPORT_PREPARES : 0) |
            (own->asks_until_ms ? HF_REPORT_ASKS : 0) | (own->done_ms ? HF_REPORT_PREPARED : 0) |
            (advances ? HF_REPORT_ADVANCES : 0);

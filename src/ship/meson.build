@@ -23,6 +23,7 @@ ship_lib_sources = files(
   'replace_previous.c',
   'replace_revert.c',
   'replace_rollback.c',
+  'replace_stage.c',
   'replace_transfer.c',
   'replace_work.c',
   'restore.c',

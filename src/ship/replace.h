@@ -43,6 +43,14 @@ int hf_replace_convert(struct hf_replacement *job);
 /* Moves what a conversion has written to the locations into their work directories. */
 int hf_replace_collect(struct hf_replacement *job);
 
+/* ---- replace_stage.c, as the engine's user ---- */
+
+/* Whether the record is from the first pass of a restore, and this job belongs to the second. */
+bool hf_stage_is_outdated(const struct hf_replacement *job, const json_t *record);
+/* Both take the order for hf_restore_into. The second also works without the first. */
+int hf_stage_build(struct hf_replacement *job, json_t *order);
+int hf_stage_finish(struct hf_replacement *job, json_t *order);
+
 /* ---- replace_rollback.c ---- */
 
 /* Finds the way back from the last upgrade. Sets "kept" (a suffix) or "target_ms" in job->result,
@@ -57,6 +65,10 @@ int hf_replace_find_rollback(struct hf_replacement *job);
 int hf_links_list(struct hf_replacement *job, bool shared);
 /* Links the files of a received list from this member's old data. */
 int hf_links_make(struct hf_replacement *job, const struct hf_location *at);
+/* Describes the staged files. For a "resumed" record, those take the place of the old data, and a
+ * replica has moved them to hf_links_staged. */
+int hf_links_note_staged(struct hf_replacement *job);
+struct hf_ship_path hf_links_staged(const struct hf_location *at);
 bool hf_links_can_clone(const struct hf_replacement *job);
 
 /* ---- replace_transfer.c: the jobs `connect` and `send` ---- */

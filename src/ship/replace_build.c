@@ -109,23 +109,25 @@ static int archive_whole(struct hf_replacement *job)
 
 static int build_restored(struct hf_replacement *job)
 {
-    struct hf_ship cluster;
     json_auto_t *order = restore_order(job, job->request);
     json_auto_t *earlier = json_incref(json_object_get(job->result, "warnings"));
     for (size_t n = 1; n < job->count; n++)
         if (hf_json_bool(job->locations[n].about, "logged"))
             (void)json_object_set(order, "scan_log", json_true());
-    hf_ship_init(&cluster, order);
-    int r = hf_replace_begin_work(job);
-    if (r < 0 || job->check)
-        return r;
-    if (hf_restore_into(&cluster, job->ship->into, job->result) < 0)
-        return hf_ship_fail(job->ship, "%s", cluster.error.text);
+    if (job->check)
+        return hf_replace_begin_work(job);
+    if (hf_json_int(job->request, "target_ms") == HF_SHIP_LATEST &&
+        !hf_json_bool(job->ship->order, "stopped"))
+        return hf_stage_build(job, order);
+    if (hf_stage_finish(job, order) < 0)
+        return -EIO;
     (void)json_array_extend(json_object_get(job->result, "warnings"), earlier);
     if (configured_version(job) == hf_replace_version(job, new_data(job).text))
         (void)json_object_del(job->result, "bindir"); /* the backup's may be obsolete */
-    return job->shipper->keep_settings(job->ship) < 0 || finish_build(job) < 0 ? -EIO
-                                                                               : save_built(job);
+    if (job->shipper->keep_settings(job->ship) < 0 || finish_build(job) < 0 ||
+        (hf_json_bool(job->record, "resumed") && hf_links_list(job, true) < 0))
+        return -EIO;
+    return save_built(job);
 }
 
 static int restore(struct hf_replacement *job)
@@ -329,7 +331,7 @@ int hf_replace_build(struct hf_replacement *job)
 {
     unsigned current = hf_replace_version(job, job->ship->data);
     json_auto_t *record = job->check ? NULL : hf_replace_read(job, job->work.text);
-    if (record)
+    if (record && !hf_stage_is_outdated(job, record))
         return json_object_update(job->result, json_object_get(record, "result"));
     hf_ship_set_number(job->result, "previous_version", current);
     hf_ship_set_number(job->result, "version", current);

@@ -40,6 +40,11 @@ static bool is_upgrade(const struct hf_replacement *job)
     return hf_json_is(job->record, "kind", "upgrade");
 }
 
+static bool sends_links(const struct hf_replacement *job)
+{
+    return is_upgrade(job) || hf_json_bool(job->record, "resumed");
+}
+
 /* ---- The source ---- */
 
 static json_t *archiver(const struct hf_replacement *job, const struct hf_location *at)
@@ -49,12 +54,12 @@ static json_t *archiver(const struct hf_replacement *job, const struct hf_locati
     for (const char *const *name = HF_ARGV(HF_STAMP_FILE, "postmaster.pid", "pg_replslot/*"); *name;
          name++)
         hf_ship_add(argv, "--exclude=%s", *name);
-    if (is_upgrade(job)) {
+    if (sends_links(job)) {
         hf_ship_add(argv, "--directory=%s", job->work.text);
         hf_ship_add(argv, "%s.links", at->role);
     }
     hf_ship_add(argv, "--directory=%s", files.text);
-    if (!is_upgrade(job)) {
+    if (!sends_links(job)) {
         hf_ship_add(argv, ".");
         return argv;
     }
@@ -183,7 +188,10 @@ static int fetch_files(struct hf_replacement *job, const struct hf_location *at)
         return hf_ship_fail(job->ship, "cannot create a pipe: %s", strerror(errno));
     struct hf_ship_path to = hf_location_files(at, HF_REPLACE_NEW);
     hf_ship_stage("receiving the files",
-                  hf_json_uint(at == job->locations ? job->request : at->about, "bytes"), to.text);
+                  sends_links(job)
+                      ? 0
+                      : hf_json_uint(at == job->locations ? job->request : at->about, "bytes"),
+                  to.text);
     pid_t pid = hf_ship_start(
         job->ship, &(struct hf_ship_program){
                        .argv = json_pack("[s, s, s, s]", "tar", "--ignore-zeros", "-xpf", "-"),
@@ -199,7 +207,7 @@ static int fetch_files(struct hf_replacement *job, const struct hf_location *at)
                          r < 0 && strstr(words, "EOF") ? job->ship->error.text : words);
     }
     (void)close(errors);
-    return r == 0 && is_upgrade(job) ? hf_links_make(job, at) : r;
+    return r == 0 && sends_links(job) ? hf_links_make(job, at) : r;
 }
 
 /* Only a tablespace that is newer than the new data may exist on one side alone. */
@@ -237,10 +245,27 @@ static int check_caught_up(struct hf_replacement *job)
                : hf_ship_fail(job->ship, "the replica has not replayed the primary's last record");
 }
 
+/* An interrupted attempt may have moved them already. */
+static int set_staged_aside(struct hf_replacement *job)
+{
+    for (const struct hf_location *at = job->locations; at < job->locations + job->count; at++) {
+        struct hf_ship_path files = hf_location_files(at, HF_REPLACE_NEW);
+        if (access(hf_links_staged(at).text, F_OK) == 0)
+            (void)hf_ship_remove(files.text);
+        else
+            (void)rename(files.text, hf_links_staged(at).text);
+        if (mkdir(files.text, 0700) < 0)
+            return hf_ship_fail(job->ship, "cannot create %s: %s", files.text, strerror(errno));
+    }
+    return 0;
+}
+
 static int receive(struct hf_replacement *job)
 {
     bool keeper = hf_json_is(job->ship->order, "role", "keeper");
-    bool built = hf_json_is(job->record, "state", "built");
+    bool staged = hf_json_is(job->record, "state", "staged");
+    bool resumed = hf_json_bool(job->record, "resumed");
+    bool built = staged || hf_json_is(job->record, "state", "built");
     if (built && is_upgrade(job) && check_caught_up(job) < 0)
         return -EIO;
     if (!built && (job->shipper->connect(job->ship) < 0 ||
@@ -248,7 +273,8 @@ static int receive(struct hf_replacement *job)
         return -EIO;
     if (keeper)
         return 0;
-    if (compare_layouts(job) < 0 || hf_replace_begin_work(job) < 0)
+    if (compare_layouts(job) < 0 ||
+        (resumed ? set_staged_aside(job) : hf_replace_begin_work(job)) < 0)
         return -EIO;
     for (size_t n = 0; built && n < job->count; n++)
         if (!hf_json_bool(job->locations[n].about, "abandoned") &&
@@ -256,13 +282,16 @@ static int receive(struct hf_replacement *job)
             return -EIO;
     hf_ship_set_text(job->record, "source", HF_REPLACE_NEW);
     (void)json_object_update(job->result, json_object_get(job->record, "result"));
-    return built ? hf_replace_save(job, "built") : 0;
+    int r = built ? hf_replace_save(job, staged ? "staged" : "built") : 0;
+    for (size_t n = 0; resumed && n < job->count; n++)
+        (void)hf_ship_remove(hf_links_staged(&job->locations[n]).text);
+    return r;
 }
 
 int hf_replace_receive(struct hf_replacement *job)
 {
     json_auto_t *saved = hf_replace_read(job, job->work.text);
-    if (saved)
+    if (saved && !hf_stage_is_outdated(job, saved))
         return 0;
     if (set_key(job) < 0 || hf_replace_as_user(job, fetch_record) < 0)
         return -EIO;

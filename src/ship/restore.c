@@ -267,6 +267,10 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
 {
     char when[40];
     struct tm at;
+    if (json_object_get(ship->order, "staged_base"))
+        return hf_json_is(ship->order, "staged_base", hf_json_text(task, "base"))
+                   ? 0
+                   : hf_ship_fail(ship, "the target needs another base backup now");
     if (hf_store_has_bases(ship))
         return shipper->unpack(ship, hf_json_text(task, "base"));
     (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S+00",
@@ -378,6 +382,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     const json_t *cut = json_object_get(task, "cut");
     const json_t *queries = json_object_get(ship->order, "queries");
     unsigned port = (unsigned)hf_json_int(task, "port");
+    bool stages = hf_json_bool(ship->order, "stages");
     json_t *answers = json_array();
     (void)json_object_set_new(ret, "answers", answers);
     __attribute__((cleanup(hf_ship_monitor_stop))) struct hf_ship_monitor monitor = {
@@ -389,7 +394,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
         return r;
     begin_stage(ship, "replaying the archived log", hf_json_uint(task, "log_bytes"), NULL);
-    if ((r = shipper->recover(ship, cut)) == 0 &&
+    if ((r = shipper->recover(ship, cut)) == 0 && !stages &&
         (r = list_names(ship, shipper, shipper->databases, "databases", ret)) == 0)
         r = list_names(ship, shipper, shipper->prepared, "prepared", ret);
     for (size_t q = 0; r == 0 && q < json_array_size(queries); q++)
@@ -397,6 +402,8 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
             json_string_value(json_array_get(queries, q)), answers);
     if (stop(ship, shipper) != 0 && r == 0)
         return hf_ship_server_failed(ship);
+    if (stages)
+        return r;
     /* After the recovery, which a faulty edit of these files must not prevent. */
     bool latest = hf_json_int(ship->order, "target_ms") == HF_SHIP_LATEST;
     if (r == 0 && hf_store_has_bases(ship))

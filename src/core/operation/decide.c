@@ -16,6 +16,8 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/operation/run.h"
+#include "core/operation/staging.h"
+#include "core/preparation.h"
 #include "core/replication/decide.h"
 
 #define RETRY_MS 2000U    /* before a member that could not be mounted is tried again */
@@ -64,6 +66,18 @@ static bool awaits_report(const struct hf_run *run, uint16_t i)
            !hf_member_report(run->core, i);
 }
 
+/* The owner's reports of progress restart the time of a stop (preparation.c). */
+static bool stop_advances(const struct hf_run *run, uint16_t i)
+{
+    uint64_t until_ms = run->core->stop_since_ms[i] + HF_OPERATION_WAIT_MS +
+                        run->core->state.spec.instances[i].stop_timeout_ms;
+    if (state_of(run, i)->goal != HF_GOAL_RUN || !hf_member_report(run->core, i) ||
+        run->core->now_ms >= until_ms)
+        return false;
+    hf_wake_at(run->core, until_ms);
+    return true;
+}
+
 /* Whether the member can run a job. Shared disks can move to another node, so their loss waits. */
 static enum readiness readiness_of(const struct hf_run *run, uint16_t i)
 {
@@ -77,7 +91,7 @@ static enum readiness readiness_of(const struct hf_run *run, uint16_t i)
         return GONE;
     if (!held && one->part.role == HF_PART_REPLICA && one->phase != HF_ONLINE)
         return GONE;
-    return awaits_report(run, i) ||
+    return awaits_report(run, i) || (held && stop_advances(run, i)) ||
                    !has_waited(run, i, HF_OPERATION_WAIT_MS + spec->stop_timeout_ms)
                ? COMING
                : GONE;
@@ -177,6 +191,14 @@ static bool node_job(const struct hf_run *run)
     return true;
 }
 
+static bool begin_second_pass(const struct hf_run *run)
+{
+    struct hf_change change = hf_run_change(run, HF_OPERATION_SUCCEEDED, HF_INSTANCE_NONE);
+    change.number = HF_WITH_STOP_FIRST;
+    hf_propose(run->proposal, &change);
+    return propose(run, HF_OPERATION_STEP, HF_INSTANCE_NONE); /* step 0 */
+}
+
 static bool member_job(const struct hf_run *run, const struct hf_operation_step *step)
 {
     EACH_MEMBER (run, i) {
@@ -185,6 +207,9 @@ static bool member_job(const struct hf_run *run, const struct hf_operation_step 
         if (part->role & step->roles && !serves && !(part->flags & HF_PART_DONE))
             return false;
     }
+    if (step->traits & HF_TRAIT_SERVES && hf_operation_stages(run->operation) &&
+        !HF_PLANTED(OPERATION_INSTALLS_STAGED))
+        return begin_second_pass(run);
     return advance(run, false);
 }
 
@@ -228,9 +253,22 @@ static bool primaries_settled(const struct hf_run *run)
     return true;
 }
 
+/* The primaries write their checkpoints while they still serve. */
+static bool stops_are_prepared(const struct hf_run *run)
+{
+    bool all = true;
+    EACH_MEMBER (run, i) {
+        if (state_of(run, i)->part.role == HF_PART_SOURCE && !hf_is_held(&run->core->state, i))
+            all &= hf_stop_is_prepared(run->core, i, HF_INSTANCE_NONE);
+    }
+    return all;
+}
+
 static bool hold(const struct hf_run *run, const struct hf_operation_step *step)
 {
     bool all = true;
+    if (step->roles == HF_PART_SOURCE && !stops_are_prepared(run))
+        return false;
     EACH_MEMBER (run, i) {
         const struct hf_instance_state *one = state_of(run, i);
         if (step->roles && !(one->part.role & step->roles))

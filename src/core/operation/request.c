@@ -9,6 +9,7 @@
 #include "core/node_set.h"
 #include "core/operation/decide.h"
 #include "core/operation/rolling.h"
+#include "core/operation/staging.h"
 #include "core/replication/decide.h"
 #include "core/replication/zones.h"
 
@@ -248,7 +249,7 @@ static struct hf_reason start(struct hf_core *core, const struct hf_queued *queu
     const struct hf_run run = {core, proposal, NULL, free_slot(&core->state)};
     for (unsigned n = 0; n < wish.count; n++) {
         if (wish.instances[n] < core->state.instance_end && !serves(core, wish.instances[n]))
-            wish.options |= HF_WITH_STOP_FIRST;
+            wish.options = (wish.options & ~HF_WITH_STAGING) | HF_WITH_STOP_FIRST;
     }
     struct hf_reason reason = obstacle(core, queued, &wish);
     if (reason.code != HF_REASON_NONE)

@@ -203,16 +203,17 @@ static bool is_barred(const struct hf_state *state, uint16_t i, uint8_t self)
            !(hf_spec_possible(&state->spec, &state->spec.instances[i]) >> self & 1);
 }
 
-/* The core shortens the deadline of an urgent stop, and an operation has a limit of its own. */
+/* The core shortens the deadline of an urgent stop. Held data may never serve again. */
 static void fill_stop(const struct hf_state *state, const struct hf_action *action,
                       struct hf_driver_request *ret)
 {
     const struct hf_instance_state *one = &state->instances[action->instance];
     ret->urgent =
         action->deadline_ms < state->spec.instances[action->instance].stop_timeout_ms / 2 ||
-        hf_reason_is_failure(one->reason.code) || hf_is_held(state, action->instance);
-    ret->resumes = !ret->urgent && (one->target != HF_NODE_NONE || one->goal == HF_GOAL_RUN ||
-                                    one->copy.turn == HF_TURN_GIVES_WAY);
+        hf_reason_is_failure(one->reason.code);
+    ret->resumes = !ret->urgent && !hf_is_held(state, action->instance) &&
+                   (one->target != HF_NODE_NONE || one->goal == HF_GOAL_RUN ||
+                    one->copy.turn == HF_TURN_GIVES_WAY);
 }
 
 void hf_host_request(struct hf_host *host, const struct hf_action *action,

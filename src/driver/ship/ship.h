@@ -196,7 +196,9 @@ struct hf_shipper {
     const struct hf_upgrader *upgrade;
 
     /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
-     * at the cut, on a socket alone, and connected. It fails if the data is not that of the cut. */
+     * at the cut, on a socket alone, and connected. It fails if the data is not that of the cut.
+     * If the order "stages", recover may stop the server, and leaves data that it can continue to a
+     * later cut. The order for that has "staged_base". */
     int (*unpack)(struct hf_ship *ship, const char *base);
     int (*recover)(struct hf_ship *ship, const json_t *cut);
     /* Its command line afterwards; port 0 = none. */

@@ -234,6 +234,39 @@ def test_operations_restore_is_exact(world):
     expect(not world.in_node("db2", f"ls -d {DATA}.before-*", check=False).out, "a replica's contained data is deleted")
 
 
+def _restore_latest(life):
+    """The backup is unpacked and sent while clients commit. After the stop, only changed files are written."""
+    world = life.world
+    life.sql("CREATE TABLE still AS SELECT * FROM bulk")
+    file = life.sql("SELECT pg_relation_filepath('still')") if life.instance.kind == "postgresql" else "hf/still.frm"
+    life.holdfast("backup")
+    life.sql("UPDATE bulk SET pad = concat(pad, 'early') WHERE n % 5 = 0")
+    world.in_node("db3", "ip rule add dport 5413 prohibit")        # Holds the first pass for up to 15 s.
+    try:
+        _launch(world, NODE, "restore", "orders", "--in-place", "--yes", "--to", "latest")
+        _await_step(world, "pre-send")
+        life.sql("UPDATE bulk SET pad = concat(pad, 'late') WHERE n % 7 = 0")
+        checksum = life.sql(CHECKSUM)
+        wait_until(lambda: not world.in_node("db2", f"ln {DATA}.holdfast-new/data/{file} {DATA}.still", check=False).rc,
+                   COMMAND_S, "a replica has received the file")
+    finally:
+        world.in_node("db3", "ip rule del dport 5413 prohibit")
+    result = _await_end(world)
+    expect(result["state"] == "done", f"the restore finishes: {result}")
+    _expect_everywhere(life, checksum)
+    world.in_node("db2", f"test {DATA}/{file} -ef {DATA}.still")
+    life.holdfast("restore", "--to", "latest", "--into", "/srv/spare/tested")
+    wait_until(lambda: life.shipped.shipping()["instances"][0]["tested_ms"], COMMAND_S, "status has the restore test")
+
+
+def test_operations_restore_latest_postgresql(world):
+    _restore_latest(_begin(world))
+
+
+def test_operations_restore_latest_mariadb(world):
+    _restore_latest(_begin(world, "mariadb"))
+
+
 def test_operations_pause_the_pooler(world):
     life = _begin(world)
     put_password(world.lab)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/child.h"
+#include "core/operation/staging.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/operations/internal.h"
 #include "daemon/words/reply.h"
@@ -141,7 +142,8 @@ static bool is_for_operators(uint8_t kind)
 }
 
 /* Returns the arguments for the jobs, and sets the options. */
-static json_t *read_arguments(const struct hf_control_request *request,
+static json_t *read_arguments(const struct hf_state *state,
+                              const struct hf_control_request *request,
                               struct hf_operation_wish *wish)
 {
     json_auto_t *given = request->text ? json_loads(request->text, 0, NULL) : NULL;
@@ -155,7 +157,8 @@ static json_t *read_arguments(const struct hf_control_request *request,
         (void)json_object_set(arguments, *key, json_object_get(given, *key));
     if (request->timeout_s)
         (void)json_object_set_new(arguments, "timeout_s", json_integer(request->timeout_s));
-    wish->options = (hf_json_int(given, "target_ms") == INT64_MAX ? HF_WITH_STOP_FIRST : 0) |
+    uint32_t latest = state->format < HF_FORMAT_FIFTH ? HF_WITH_STOP_FIRST : HF_WITH_STAGING;
+    wish->options = (hf_json_int(given, "target_ms") == INT64_MAX ? latest : 0) |
                     (hf_json_is(given, "way_back", "replica") ? HF_WITH_KEEPER : 0) |
                     (hf_json_bool(given, "lift_required") ? HF_WITH_REQUIRED_LIFTED : 0);
     return arguments;
@@ -204,7 +207,7 @@ static void start(struct hf_host *host, uint64_t connection,
     for (uint8_t kind = HF_OPERATION_NONE + 1; kind < (uint8_t)HF_OPERATION_KINDS; kind++)
         wish->kind = strcmp(request->kind, hf_operation_types[kind].word) == 0 ? kind : wish->kind;
     bool by_command = request->text && hf_control_account(host->control, connection)[0];
-    json_auto_t *arguments = read_arguments(request, wish);
+    json_auto_t *arguments = read_arguments(hf_core_state(host->core), request, wish);
     const char *problem = NULL;
     if (!wish->kind || ((request->text || !is_for_operators(wish->kind)) && !by_command))
         problem = "the field 'kind' must be backup or restart; to start other operations, use "

@@ -1,6 +1,7 @@
 /* describe.c - operations as JSON (docs/reference/control-protocol.md), and their warning. */
 #include <string.h>
 
+#include "core/operation/staging.h"
 #include "daemon/modules/operations/internal.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -21,20 +22,32 @@ static const char *step_state(const struct hf_operation *operation, unsigned s)
 }
 
 /* An instance without replicas has nothing to do in the steps for replicas. */
+static void add_step(json_t *list, const struct hf_operation_step *step, const char *prefix,
+                     const char *state, bool alone)
+{
+    if (!alone || !strstr(step->text, "replicas"))
+        (void)json_array_append_new(
+            list, json_pack("{s:s+, s:s+, s:s, s:b}", "name", prefix, step->name, "text",
+                            step->text, prefix[0] ? " while the instance serves" : "", "state",
+                            state, "commits", (step->traits & HF_TRAIT_COMMITS) != 0));
+}
+
 static json_t *steps_json(const struct hf_state *state, const struct hf_operation *operation)
 {
     const struct hf_operation_step *steps = hf_operation_types[operation->kind].steps;
     uint16_t members[HF_MEMBERS_MAX];
     bool alone = operation->instance >= state->instance_end ||
                  hf_copy_members(state, operation->instance, members) == 1;
+    bool stages = hf_operation_stages(operation);
+    struct hf_operation last_pass = *operation;
     json_t *list = json_array();
-    for (uint8_t s = hf_operation_next(operation, 0); steps[s].name;
-         s = hf_operation_next(operation, (uint8_t)(s + 1)))
-        if (!alone || !strstr(steps[s].text, "replicas"))
-            (void)json_array_append_new(
-                list, json_pack("{s:s, s:s, s:s, s:b}", "name", steps[s].name, "text",
-                                steps[s].text, "state", step_state(operation, s), "commits",
-                                (steps[s].traits & HF_TRAIT_COMMITS) != 0));
+    for (uint8_t s = 0; operation->options & HF_WITH_STAGING && steps[s].name; s++)
+        if (steps[s].action == HF_DO_MEMBER_JOB && !steps[s].only)
+            add_step(list, &steps[s], "pre-", stages ? step_state(operation, s) : "done", alone);
+    last_pass.options |= stages ? HF_WITH_STOP_FIRST : 0;
+    for (uint8_t s = hf_operation_next(&last_pass, 0); steps[s].name;
+         s = hf_operation_next(&last_pass, (uint8_t)(s + 1)))
+        add_step(list, &steps[s], "", stages ? "pending" : step_state(operation, s), alone);
     return list;
 }
 

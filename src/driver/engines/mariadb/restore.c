@@ -112,6 +112,15 @@ static int write_position(struct hf_ship *ship, const json_t *manifest, const ch
     return r < 0 ? hf_ship_fail(ship, "cannot write to %s: %s", data, strerror(-r)) : 0;
 }
 
+/* The next replay continues from the cut. */
+static int write_reached(struct hf_ship *ship, const json_t *cut)
+{
+    json_auto_t *start = json_pack("{s:O}", "line", json_object_get(cut, "line"));
+    hf_ship_set_number(start, "start_file", hf_mariadb_file_number(hf_json_text(cut, "file")));
+    hf_ship_set_number(start, "start_position", offset_of(cut));
+    return write_position(ship, start, hf_ship_path("%s/data", ship->into).text);
+}
+
 int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
 {
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
@@ -347,7 +356,7 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
     if (r == 0)
         r = hf_mariadb_restore_settings(ship, cut);
     const char *preparer = hf_ship_dialect(ship)->preparer;
-    if (r == 0 && preparer)
+    if (r == 0 && preparer && !json_object_get(ship->order, "staged_base"))
         r = hf_ship_run(ship, ship->into,
                         json_pack("[s, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
                                   "--no-defaults", "--prepare",
@@ -356,6 +365,8 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
         r = start_and_replay(ship, cut, &span);
     if (r == 0)
         (void)hf_mariadb_restore_login(ship->connection, ship->into);
+    if (r == 0 && hf_json_bool(ship->order, "stages"))
+        r = write_reached(ship, cut);
     /* Several members can receive these files, and each MySQL server needs a UUID of its own. */
     (void)hf_theirs_unlink(ship->user, hf_ship_path("%s/data/auto.cnf", ship->into).text);
     return r < 0                             ? r

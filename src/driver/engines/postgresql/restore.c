@@ -361,8 +361,16 @@ static json_t *recovery_command(const struct hf_ship *ship, const json_t *cut, c
     hf_ship_add(argv, "--recovery_target_inclusive=%s",
                 hf_json_bool(cut, "inclusive") ? "on" : "off");
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
-    hf_ship_add(argv, "--recovery_target_action=promote");
+    hf_ship_add(argv, "--recovery_target_action=%s",
+                hf_json_bool(ship->order, "stages") ? "shutdown" : "promote");
     return argv;
+}
+
+static bool has_shut_down_at_target(const struct hf_ship *ship)
+{
+    static char text[HF_SERVER_LOG_MAX + 1];
+    text[hf_server_read_log(hf_ship_path("%s/log", ship->into).text, 0, text)] = '\0';
+    return !ship->server && strstr(text, "shutdown at recovery target");
 }
 
 int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
@@ -383,6 +391,8 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     if (r == 0)
         r = await_server(ship, 0, cut, ship->by_commands ? NULL : &feed);
     hf_postgresql_feed_close(ship, &feed);
+    if (hf_json_bool(ship->order, "stages") && has_shut_down_at_target(ship))
+        return 0;
     if (r < 0 || (r = hf_postgresql_reach(ship, 0, NULL)) < 0)
         return r;
     return hf_postgresql_check_recovery(ship, cut, invalid);
