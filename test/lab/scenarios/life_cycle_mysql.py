@@ -39,7 +39,11 @@ def _back_up(life):
     life.sql("CREATE TABLE unsafe (n INT) ENGINE = MyISAM")
     refused(life.world, "hf.unsafe", "backup")
     _admin(life, "DROP TABLE hf.unsafe; CREATE DATABASE gone; USE gone; CREATE TABLE t (n INT); DROP DATABASE gone")
+    _admin(life, "SET GLOBAL wait_timeout = 2")
+    life.edit(f"s|folder: {FOLDER}|&, rate: 150Mbit/s|")
     life.holdfast("backup")
+    life.edit("s|, rate: 150Mbit/s||")
+    _admin(life, "SET GLOBAL wait_timeout = DEFAULT")
     left = life.world.in_node(OWNER, "ls -d /srv/orders/*clone /var/tmp/holdfast-orders.clone", check=False).out
     expect(not left, f"the temporary copy is deleted: {left}")
     _admin(life, "CREATE USER later; CREATE TABLE hf.selected AS SELECT 1 AS n")      # Both are hard to replay.
@@ -84,5 +88,9 @@ def test_life_cycle_shared_mysql(world):
     life.restore(first)
     expect(life.rows() == 1, "the restore in place ends at the target")
     target = life.commit(2)
+    with life.writing() as writers:
+        done = world.cluster.attempt(NODE, "restore", "--in-place", "--yes", "--to", "latest", timeout=COMMAND_S)
+    expect(done.rc == 0 and "starting again" not in done.err, f"the second pass continues the first: {done}")
+    writers.expect_none_lost()
     life.spoil_restores(OWNER, "/srv/orders/data")
     life.expect_reverted("restore", "orders", "--in-place", "--to", target)
