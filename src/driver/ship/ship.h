@@ -255,8 +255,9 @@ static inline bool hf_ship_is_remote(const char *path)
 int hf_ship_mounted(const char *folder, struct hf_error *error);
 
 /* Fails if `home` has base backups or cannot be checked, because the backups of a new, empty
- * database would supersede them. As root. order: a JSON text with "folder", which may be "",
- * "home", "endpoint" and "credentials". */
+ * database would supersede them. An unavailable remote repository passes; owner.c and
+ * ship/lineage.c protect its backups later. As root. order: a JSON text with "folder", which may be
+ * "", "home", "endpoint" and "credentials". */
 int hf_ship_check_unused(const char *order, struct hf_error *error);
 
 /* Copies a file into a folder, whole and synced or not at all. One of that name that is there

@@ -7,10 +7,20 @@ from support import database, faults
 from support.bucket import Bucket
 from support.life_cycle import COMMAND_S, NODE, next_second
 from support.marks import SERVED_S, steps_of
-from support.replicated import Replicated
+from support.replicated import DATA, Replicated
 from support.world import expect, wait_until, wall_ms
 
-from .marks_bucket import MARGIN_S, NOTICED_S, _admin, _create, _expect_no_secret, _expect_rows, _listed, _primary
+from .marks_bucket import (
+    MARGIN_S,
+    NOTICED_S,
+    _admin,
+    _create,
+    _expect_no_secret,
+    _expect_rows,
+    _listed,
+    _primary,
+    _yaml,
+)
 
 CLUSTER = "replicated"
 
@@ -103,6 +113,22 @@ def test_bucket_outage_postgresql(world):
 
 def test_bucket_outage_mariadb(world):
     _outage(world, "mariadb")
+
+
+def test_bucket_outage_allows_a_new_instance(world):
+    with Bucket(world) as bucket:
+        life = _create(world, "postgresql")
+        bucket.stop()
+        yaml = _yaml(world, life.instance).replace("instances:\n", f"""instances:
+  fresh:
+    engine: {{type: postgresql, data: {DATA}.fresh, port: 5440}}
+    storage: replicated
+    owners: {{possible: [db1, db2]}}
+    ship: folder
+""")
+        world.cluster.run("db1", "create", "fresh", "-", "--yes", stdin=yaml, timeout=COMMAND_S)
+        bucket.start()
+        life.holdfast("backup", "fresh")
 
 
 def _lose_primary_during_outage(world, kind):
