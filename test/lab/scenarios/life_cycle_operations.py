@@ -482,7 +482,12 @@ def test_operations_upgrade_of_a_subscriber(world):
         life.sql(f"CREATE SUBSCRIPTION s CONNECTION 'host={address} port=5440 user=postgres' PUBLICATION p")
         publish(1)
         wait_until(lambda: life.sql("SELECT srsubstate FROM pg_subscription_rel") == "r", 60, "the table is ready")
+        life.sql("ANALYZE feed")
+        life.sql("CREATE DATABASE hasty")
+        life.sql("ALTER DATABASE hasty SET statement_timeout = 1")
         life.holdfast("upgrade", "orders", "--to", "18", "--bindir", str(new), "--yes")
+        expect(life.sql("SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'feed'") == "1",
+               "no early stage of vacuumdb has replaced the statistics that version 18 keeps")
         publish(2)
         life.wait_healthy()
     finally:

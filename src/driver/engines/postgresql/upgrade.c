@@ -18,6 +18,9 @@
 
 #define CHECKSUMS_BY_DEFAULT 18
 #define NO_SYNC_SINCE 15
+#define TRANSACTION_TIMEOUT_SINCE 17
+#define KEEPS_STATISTICS_SINCE 18
+#define ANALYZE_JOBS_MAX 4
 #define OUTPUT_MAX 16384
 #define POLL_MS 20U
 #define FULL_BYTES (UINT64_C(16) << 20) /* less than one WAL segment is free */
@@ -39,6 +42,18 @@ static unsigned long number_behind(const char *text, const char *label)
 {
     const char *at = strstr(text, label);
     return at ? strtoul(at + strlen(label), NULL, 10) : 0;
+}
+
+/* For the programs that this process runs. Commits do not wait, because some replicas may still
+ * have to be rebuilt. */
+static void lift_timeouts(const struct hf_ship *ship)
+{
+    unsigned version = hf_postgresql_version_in(ship, ship->data);
+    struct hf_ship_path options = hf_ship_path(
+        HF_SESSION_OPTIONS " -cdefault_transaction_read_only=off -csynchronous_commit=local%s%s",
+        version >= 14 ? " -cidle_session_timeout=0" : "",
+        version >= TRANSACTION_TIMEOUT_SINCE ? " -ctransaction_timeout=0" : "");
+    (void)setenv("PGOPTIONS", options.text, 1);
 }
 
 static int initialize(struct hf_ship *ship, const json_t *request, const json_t *facts)
@@ -234,9 +249,6 @@ static int check_live(struct hf_ship *ship, const json_t *request, const json_t 
 
 static int load_schema(struct hf_ship *ship, const json_t *request, const json_t *facts)
 {
-    /* The dump restores each database's own settings before its objects. */
-    const char *database = "--dbname=dbname=postgres options='-c default_transaction_read_only=off "
-                           "-c statement_timeout=0'";
     json_t *dump = json_pack(
         "[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "pg_dumpall").path,
         "--binary-upgrade", "--schema-only", "--no-tablespaces", "--no-role-passwords",
@@ -250,8 +262,8 @@ static int load_schema(struct hf_ship *ship, const json_t *request, const json_t
         return -EIO;
     json_t *load = json_pack("[s, s, s, s, s, s, s, s, s, s, s]", new_tool(request, "psql").path,
                              "-Xq", "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=default",
-                             "--output=/dev/null", "--file=schema.sql", database, "--host",
-                             ship->into, "--username", hf_json_text(facts, "superuser"));
+                             "--output=/dev/null", "--file=schema.sql", "--dbname=postgres",
+                             "--host", ship->into, "--username", hf_json_text(facts, "superuser"));
     hf_ship_add(load, "--port=%u", port_of(ship));
     if (hf_ship_run(ship, ship->into, load) < 0)
         return hf_ship_fail(ship, "the new version rejects the schema: %s", ship->error.text);
@@ -278,6 +290,7 @@ static int installed(struct hf_ship *ship, const json_t *request)
 
 static int try_out(struct hf_ship *ship, const json_t *request, json_t *facts)
 {
+    lift_timeouts(ship);
     return check_live(ship, request, facts) < 0
                ? -EIO
                : stop_server(ship, SIGQUIT, load_schema(ship, request, facts));
@@ -293,6 +306,7 @@ static int convert(struct hf_ship *ship, const json_t *request, const json_t *fa
     if (link(control.text, disabled.text) < 0)
         return hf_ship_fail(ship, "cannot create %s: %s", disabled.text, strerror(errno));
     json_t *argv = pg_upgrade(ship, request, facts);
+    lift_timeouts(ship);
     if (hf_json_int(request, "version") >= NO_SYNC_SINCE)
         hf_ship_add(argv, "--no-sync");
     int r = hf_ship_run(ship, ship->into, argv);
@@ -363,15 +377,35 @@ static int finish(struct hf_ship *ship, const json_t *facts)
     return 0;
 }
 
+static int run_vacuumdb(struct hf_ship *ship, long jobs, const char *const *options)
+{
+    json_t *argv =
+        json_pack("[s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text, "--all",
+                  "--no-password", "-h", hf_postgresql_ship_sockets(ship).text);
+    hf_ship_add(argv, "--port=%u", port_of(ship));
+    hf_ship_add(argv, "--jobs=%ld", jobs);
+    for (; *options; options++)
+        hf_ship_add(argv, "%s", *options);
+    return hf_ship_run(ship, NULL, argv);
+}
+
+/* The first stage would replace the statistics that pg_upgrade has kept with minimal ones. */
+static int analyze_with(struct hf_ship *ship, long jobs)
+{
+    if (hf_postgresql_version_in(ship, ship->data) < KEEPS_STATISTICS_SINCE)
+        return run_vacuumdb(ship, jobs, HF_ARGV("--analyze-in-stages"));
+    int r = run_vacuumdb(ship, jobs, HF_ARGV("--analyze-in-stages", "--missing-stats-only"));
+    return r < 0 ? r : run_vacuumdb(ship, jobs, HF_ARGV("--analyze-only")); /* for autovacuum */
+}
+
+/* Clients are back, and may leave only one connection free. */
 static int analyze(struct hf_ship *ship)
 {
-    json_t *argv = json_pack(
-        "[s, s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text, "--all",
-        "--analyze-in-stages", "--no-password", "-h", hf_postgresql_ship_sockets(ship).text);
-    hf_ship_add(argv, "--port=%u", port_of(ship));
-    /* Some replicas may still have to be rebuilt. */
-    (void)setenv("PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0", 1);
-    return hf_ship_run(ship, NULL, argv);
+    long jobs = sysconf(_SC_NPROCESSORS_ONLN);
+    lift_timeouts(ship);
+    if (jobs > 1 && analyze_with(ship, jobs < ANALYZE_JOBS_MAX ? jobs : ANALYZE_JOBS_MAX) == 0)
+        return 0;
+    return analyze_with(ship, 1);
 }
 
 const struct hf_upgrader hf_postgresql_upgrader = {
