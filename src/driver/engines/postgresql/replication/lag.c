@@ -145,7 +145,7 @@ uint8_t hf_pg_primary_slots_to_keep(const struct primary *primary, uint64_t now_
         const struct replica *replica = &primary->replicas[k];
         steady |= (unsigned)(replica->steady_ms != 0) << k;
         if (facts_of(primary, k)[SENDER] && now_ms < replica->received.moved_ms + STALL_MS &&
-            primary->reply.copies.of[k].behind / 2 < room.free)
+            (primary->reply.copies.of[k].behind / 2 < room.free || room.free > room.size / 10))
             advancing |= 1U << k;
     }
     bool needed = __builtin_popcount(awaited & ~steady) > request->copy.slack;
