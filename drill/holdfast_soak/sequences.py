@@ -2,12 +2,15 @@
 
 import subprocess
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from .cluster import SoakCluster
 from .timings import POWER_OFF_S
 from support import faults
-from support.replicated import DEADLINE_S
+from support.replicated import DATA, DEADLINE_S
+from support.world import expect, wait_until
 from holdfast_lab import places
 
 SWITCH_S = 4
@@ -86,14 +89,26 @@ def _begin_rewind(cluster: SoakCluster, node: str) -> tuple[str, int]:
         return primary, int(stopped.result().out)
 
 
+@contextmanager
+def _without_full_copy(cluster: SoakCluster, node: str) -> Iterator[None]:
+    identify = ["stat", "-c", "%i %z", f"{DATA}/PG_VERSION"]
+    before = cluster.lab[node].run(identify).out
+    yield
+    wait_until(lambda: cluster.lab[node].run(["pgrep", "-f", "walreceiver streaming"], check=False).out, DEADLINE_S,
+               f"{node} replicates again")
+    expect(cluster.lab[node].run(identify).out == before, "the interrupted rewind needs no full copy")
+
+
 def rewind_loses_target(cluster: SoakCluster, node: str) -> None:
-    _begin_rewind(cluster, node)
-    cluster.lab.reset(node)
+    with _without_full_copy(cluster, node):
+        _begin_rewind(cluster, node)
+        cluster.lab.reset(node)
 
 
 def rewind_loses_source(cluster: SoakCluster, node: str) -> None:
-    """Only one intact member remains. Commits resume when the half-rewound one has been rebuilt from it."""
-    primary, pid = _begin_rewind(cluster, node)
-    with faults.powered_off(cluster.lab, primary):
-        cluster.lab[node].run(f"kill -CONT {pid}", check=False)
-        cluster.wait_served(but=primary)
+    """Only one intact member remains. Commits resume when the half-rewound one has been rewound from it."""
+    with _without_full_copy(cluster, node):
+        primary, pid = _begin_rewind(cluster, node)
+        with faults.powered_off(cluster.lab, primary):
+            cluster.lab[node].run(f"kill -CONT {pid}", check=False)
+            cluster.wait_served(but=primary)

@@ -1,8 +1,10 @@
 """PostgreSQL whose replay, checkpoints and archiving take longer than any timeout, as with a large database."""
 
+import time
 from contextlib import contextmanager
 
 from support import faults
+from support.marks import FOLDER, Shipped
 from support.replicated import DATA, DEADLINE_S, HOME, Replicated
 from support.world import expect, wait_until
 from support.writers import TABLE, Writers
@@ -11,6 +13,7 @@ CLUSTER = "replicated"
 TIMEOUTS = "    start_timeout: 8s\n    stop_timeout: 8s\n    owners: {preferred: [db1, db2, db3]}\n"
 LOAD = "CREATE TABLE load AS SELECT repeat('x', 1000) FROM generate_series(1, 16000)"       # 2,300 pages
 ARCHIVE = f"{HOME}/orders.archive"
+OUTAGE_S = 24
 GATE = f"{HOME}/orders.gate"
 
 
@@ -120,3 +123,45 @@ def test_replicated_large_archive_backlog(world):
         orders.wait_healthy()
         writers.verify()
     _expect_clean(orders)
+
+
+def _file_number(world, node):
+    """A full copy changes it, because the second link keeps the old number in use."""
+    return world.lab[node].run(f"ln {DATA}/PG_VERSION {DATA}.link; stat -c %i {DATA}/PG_VERSION").out
+
+
+def test_replicated_large_absent_replica_uses_the_archive(world):
+    Shipped(world).mount()
+    orders = _begin(world, f"    backup: folder\nbackup: {{folder: {FOLDER}}}\n")
+    orders.sql("ALTER SYSTEM SET max_slot_wal_keep_size = '32MB'")
+    orders.sql("SELECT pg_reload_conf()")
+    before = _file_number(world, "db3")
+    orders.run("offline", "orders@db3", "--yes")
+    orders.sql("CREATE TABLE gap AS SELECT 7 AS n")
+    needed = orders.sql("SELECT pg_walfile_name(pg_switch_wal() - 1)")
+
+    def removed():
+        orders.sql("SELECT pg_switch_wal(); CHECKPOINT")
+        orders.sql("CHECKPOINT", "db2")
+        return all(needed not in world.lab[node].run(["ls", f"{DATA}/pg_wal"]).out for node in ("db1", "db2"))
+    wait_until(removed, DEADLINE_S, "no member has the WAL")
+    orders.run("online", "orders@db3")
+    orders.wait_healthy()
+    expect(orders.sql("TABLE gap", "db3") == "7", "the replica has caught up")
+    expect(_file_number(world, "db3") == before, "it was not rebuilt")
+
+
+def test_replicated_large_copy_outlasts_an_outage(world):
+    orders = _begin(world)
+    for setting in ("wal_sender_timeout", "idle_session_timeout", "tcp_user_timeout"):
+        orders.sql(f"ALTER SYSTEM SET {setting} = '5s'")
+    orders.sql("SELECT pg_reload_conf()")
+    orders.sql(LOAD)
+    with faults.throttled(world.lab, "db3", 5432):
+        orders.run("recopy", "orders@db3", "--yes", "--no-wait")
+        wait_until(lambda: " left" in _condition(orders, "orders@db3"), DEADLINE_S, "why shows an estimate")
+        label = orders.sql("SELECT redo_lsn FROM pg_control_checkpoint()")
+        with faults.filtered(world.lab, "db3", "tcp sport 5432 drop"):
+            time.sleep(OUTAGE_S)
+    orders.wait_healthy()
+    expect(label in world.lab["db3"].run(f"cat {DATA}/backup_label.old").out, "the copy did not begin again")

@@ -32,6 +32,7 @@ bool hf_postgresql_primary_session(const struct hf_driver_request *request, cons
                                    struct hf_connection *session);
 /* If the primary had no free WAL sender for the last connection, asks for one. Takes up to 2 s. */
 void hf_source_request_sender(const struct hf_source *source);
+void hf_postgresql_request_sender(const struct hf_driver_request *request); /* unconditionally */
 /* The same for a client connection. */
 void hf_postgresql_request_session(const struct hf_driver_request *request);
 /* On a primary: grants those requests. blocked: commits wait for a disconnected replica. */

@@ -20,7 +20,9 @@ struct hf_wal;
 #define HF_COPIES_FILE "copies.conf"
 #define HF_CONNINFO_MAX 1536u
 #define HF_AWAITED_MAX (16u + 66u * HF_MEMBERS_MAX)
-#define HF_TRANSFER_OPTIONS "tcp_user_timeout=20000 keepalives_idle=5"
+#define HF_TRANSFER_TIMEOUT_MS "600000" /* a copy outlasts a network outage of nearly this long */
+#define HF_TRANSFER_OPTIONS                                                                        \
+    "tcp_user_timeout=" HF_TRANSFER_TIMEOUT_MS " keepalives_idle=5 keepalives_interval=5"
 #define HF_PROMOTED_BY_HAND_TEXT "the replica was promoted outside Holdfast and accepts writes"
 #define HF_OTHER_SYSTEM_TEXT "the primary's system identifier differs from the replica's"
 
@@ -279,6 +281,9 @@ uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
  * segment is gone, or -EAGAIN. Closes the connection. */
 int hf_source_has_wal(struct hf_source *source, uint64_t position, uint32_t timeline,
                       const char *bytes, size_t length);
+/* Both wait for the server until that time, and return false or NULL if it is silent or gone. */
+bool hf_postgresql_hear(PGconn *pg, uint64_t until_ms);
+PGresult *hf_postgresql_next_result(PGconn *pg, uint64_t until_ms);
 /* Whether a member that needs a rebuild can be copied from it. */
 bool hf_source_is_upstream(const struct hf_source *source);
 
@@ -290,13 +295,15 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
 void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
                               uint64_t until_ms);
 
-/* copy_start.c. Parses a line of pg_basebackup or pg_rewind for hf_copy_task.progress. */
+/* copy_base.c. Parses a line of pg_basebackup or pg_rewind for hf_copy_task.progress. */
 bool hf_postgresql_progress(const char *line, char *ret, size_t size);
 
 /* copy_start.c: what has to be before the server is started. False: the reply says why not.
  * *ret_promote: it is started as a copy, and promoted then. */
 bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driver_reply_fn send,
                                 void *user, bool *ret_promote, struct hf_driver_reply *reply);
+/* Ends the fetching of WAL that the preparation of a replica has begun. */
+void hf_postgresql_copy_started(void);
 
 /* The operations (engines/kind.h). */
 void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply_fn send,

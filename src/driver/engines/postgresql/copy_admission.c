@@ -98,11 +98,16 @@ static void send_request(const struct hf_driver_request *request, const char *pa
     hf_process_sleep(hf_monotonic_ms() + (sent ? EXIT_MS : ASK_MS / 4));
 }
 
+void hf_postgresql_request_sender(const struct hf_driver_request *request)
+{
+    send_request(request, "application_name=" NEEDS_SENDER);
+}
+
 void hf_source_request_sender(const struct hf_source *source)
 {
     if (strcmp(source->connection.sqlstate, HF_SERVER_FULL) == 0 &&
         source->request->copy.role == HF_COPY_FOLLOWS)
-        send_request(source->request, "application_name=" NEEDS_SENDER);
+        hf_postgresql_request_sender(source->request);
 }
 
 void hf_postgresql_request_session(const struct hf_driver_request *request)

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/postgresql/access.h"
-#include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_fetch.h"
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
@@ -107,7 +107,9 @@ static bool find_end(struct retarget *r, uint64_t replayed, uint64_t received)
         return true;
     r->least = replayed;
     r->most = r->received = received;
-    if (received == replayed || (received > replayed + QUICK_READ_BYTES && !r->needs_exact))
+    bool fetched = hf_postgresql_has_file(&r->request->engine, HF_FETCH_MARKER);
+    if (!fetched &&
+        (received == replayed || (received > replayed + QUICK_READ_BYTES && !r->needs_exact)))
         return true;
     hf_postgresql_drop_partial_switch(r->request);
     if (hf_postgresql_read_from(&r->request->engine, replayed, &wal) < 0)
@@ -115,6 +117,8 @@ static bool find_end(struct retarget *r, uint64_t replayed, uint64_t received)
     /* Damage must not lower the position, because the member has confirmed that WAL. */
     bool damaged = wal.next < received && wal.stopped <= received;
     r->least = r->most = damaged ? received : hf_wal_end(&wal);
+    if (fetched) /* a promotion must reach the reported position */
+        hf_postgresql_note_received(r->request, wal.timeline, r->most);
     return true;
 }
 

@@ -1,269 +1,172 @@
 /*
- * copy_catch_up.c - fills a gap in a standby's WAL from the other site's backups.
+ * copy_catch_up.c - fetches WAL in the background for a replica that is not streaming.
  *
- * Normal sequence: a child process puts a batch of segments into pg_wal, where the server looks
- * before each attempt to stream. The server needs no restore_command, credentials or keys.
- * Streaming resumes when replay reaches WAL that the other site still has. Failure modes: the
- * repository lacks a segment -> the caller rebuilds the replica; it cannot be read -> the batch is
- * repeated, and the text says why.
+ * PostgreSQL starts a WAL receiver only after it has replayed all local WAL. After a copy, or with
+ * a delay, that can take longer than the source keeps WAL.
+ *
+ * Normal sequence: a child process checks that the source has all local WAL, and then fetches each
+ * complete segment (copy_fetch.c). It frees the slot in between, so that streaming can resume.
+ * Failure modes: a segment is gone everywhere -> the caller rebuilds the replica; the archive
+ * cannot be read -> the same after GIVE_UP_MS, unless the copy would come from another site.
  */
 #include "driver/engines/postgresql/copy_catch_up.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <signal.h>
-#include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/sendfile.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
-#include "driver/engines/postgresql/copy_member.h"
-#include "driver/engines/postgresql/wal.h"
+#include "base/theirs.h"
 
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
-#define DRAFT "holdfast-fetched"
-#define BATCH_BYTES (UINT64_C(128) << 20) /* at most twice this waits in pg_wal */
-#define ASK_MS 3000U
+#define POLL_MS 1000U
 #define RETRY_MS 5000U
+#define GIVE_UP_MS 300000U
+#define SPARE_SEGMENTS 3U
+#define IDLE 1 /* a status: there is nothing to fetch now */
 
-struct hf_catch_up_result {
-    uint64_t next;
-    int status; /* 0, or a negative errno */
+static int find_start(struct hf_fetch *fetch, struct hf_source *source)
+{
+    struct hf_postgresql_control control;
     struct hf_error error;
-};
-
-void hf_catch_up_publish(const struct hf_driver_request *request, struct hf_strbuf *out)
-{
-    json_auto_t *repository = json_loads(request->engine.backups, 0, NULL);
-    const char *folder = hf_json_text(repository, "folder");
-    const char *home = hf_json_text(repository, "home");
-    const char *below = folder[0] && strlen(home) > strlen(folder) ? home + strlen(folder) + 1 : "";
-    if (request->copy.site[0] && !below[strspn(below, NAME_CHARACTERS "/")])
-        hf_strbuf_addf(out, "holdfast.archive = '%s'\n", below);
-}
-
-/* The other site must not lead this one out of its repository. */
-static bool is_archive_name(const char *name)
-{
-    size_t cluster = strspn(name, NAME_CHARACTERS);
-    const char *instance = name + cluster + 1;
-    return cluster && name[cluster] == '/' && instance[0] &&
-           !instance[strspn(instance, NAME_CHARACTERS)];
-}
-
-enum hf_catch_up_offer hf_catch_up_begin(struct hf_catch_up *catch_up, struct hf_source *source,
-                                         uint64_t replayed)
-{
-    const struct hf_driver_request *request = source->request;
-    json_auto_t *repository = json_loads(request->engine.backups, 0, NULL);
-    struct hf_connection *site = &source->connection;
-    struct hf_wal wal;
-    (void)hf_postgresql_read_from(&request->engine, replayed, &wal);
-    uint64_t first = wal.file_bytes ? replayed - replayed % wal.file_bytes : 0;
-    if (!request->copy.leads || !hf_json_text(repository, "folder")[0] || !first ||
-        first == catch_up->missing)
-        return HF_CATCH_UP_IMPOSSIBLE;
-    if (!hf_postgresql_own_ask(site, "SHOW holdfast.archive", hf_monotonic_ms() + ASK_MS))
-        return strcmp(site->sqlstate, "42704") == 0 ? HF_CATCH_UP_IMPOSSIBLE : HF_CATCH_UP_UNKNOWN;
-    if (!is_archive_name(site->value))
-        return HF_CATCH_UP_IMPOSSIBLE;
-    hf_catch_up_end(catch_up);
-    hf_cut(catch_up->archive, sizeof(catch_up->archive), "%s", site->value);
-    hf_strbuf_init(&catch_up->history);
-    catch_up->engine = &request->engine;
-    catch_up->timeline = source->timeline;
-    catch_up->system = source->system;
-    catch_up->segment_bytes = wal.file_bytes;
-    catch_up->next = catch_up->first = first;
-    catch_up->result = mmap(NULL, sizeof(*catch_up->result), PROT_READ | PROT_WRITE,
-                            MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    catch_up->result = catch_up->result == MAP_FAILED ? NULL : catch_up->result;
-    if (catch_up->result && hf_source_history(source, source->timeline, &catch_up->history))
-        return HF_CATCH_UP_BEGUN;
-    hf_catch_up_end(catch_up);
-    return HF_CATCH_UP_UNKNOWN;
-}
-
-static struct hf_ship_path segment_name(const struct hf_catch_up *catch_up, uint32_t timeline,
-                                        uint64_t position)
-{
-    char name[HF_WAL_NAME_MAX];
-    hf_wal_name(timeline, position, catch_up->segment_bytes, name);
-    return hf_ship_path("%s", name);
-}
-
-/* The first segment of a timeline also has the end of the previous one. */
-static uint32_t timeline_of(const struct hf_catch_up *catch_up, uint64_t segment)
-{
-    uint32_t timeline = 1;
-    while (timeline < catch_up->timeline &&
-           hf_postgresql_timeline_end(catch_up->history.data, timeline) <
-               segment + catch_up->segment_bytes)
-        timeline++;
-    return timeline;
-}
-
-/* A WAL sender may have the file open, and would go on sending from one that is replaced. */
-static int overwrite(int from, const char *path, uint64_t bytes)
-{
-    int to = open(path, O_WRONLY | O_CLOEXEC);
-    int r = to < 0 ? -errno : 0;
-    for (off_t at = 0; r == 0 && (uint64_t)at < bytes;) {
-        ssize_t n = sendfile(to, from, &at, bytes - (uint64_t)at);
-        r = n > 0 ? 0 : n < 0 ? -errno : -EIO;
-    }
-    if (r == 0 && fsync(to) < 0)
-        r = -errno;
-    hf_ship_close(&to);
-    return r;
-}
-
-/* Completes the files of earlier timelines that end in this segment, and then the segment's own. */
-static int place(const struct hf_catch_up *catch_up, int from, const char *draft, uint64_t segment)
-{
-    uint32_t own = timeline_of(catch_up, segment);
-    struct hf_ship_path path = {""};
-    int r = 0;
-    for (uint32_t timeline = 1; timeline <= own && (r == 0 || r == -ENOENT); timeline++) {
-        uint64_t end = timeline < own ? hf_postgresql_timeline_end(catch_up->history.data, timeline)
-                                      : segment + catch_up->segment_bytes;
-        path = hf_ship_path("%s/pg_wal/%s", catch_up->engine->data,
-                            segment_name(catch_up, timeline, segment).text);
-        r = end > segment ? overwrite(from, path.text, end - segment) : 0;
-    }
-    if (r != -ENOENT)
-        return r;
-    /* The server reuses old segments, and then relies on their space being allocated. */
-    r = -posix_fallocate(from, 0, (off_t)catch_up->segment_bytes);
-    return r == 0 && (fsync(from) < 0 || rename(draft, path.text) < 0) ? -errno : r;
-}
-
-static int install(struct hf_ship *ship, const struct hf_catch_up *catch_up, const char *stored)
-{
-    struct hf_ship_path directory = hf_ship_path("%s/pg_wal", ship->data);
-    struct hf_ship_path draft = hf_ship_path("%s/" DRAFT, directory.text);
-    struct hf_segment_header header;
-    int r = hf_archive_get(ship, HF_ARCHIVE_LOG, stored, draft.text);
+    fetch->timeline = 0;
+    if (hf_postgresql_ask_control(&fetch->request->engine, &control) < 0 ||
+        control.system != source->system)
+        return -EAGAIN;
+    /* A server without sessions is promoted by a signal, and would not look for a new timeline. */
+    if (!fetch->state->replayed &&
+        source->timeline > hf_postgresql_timelines(&fetch->request->engine).written)
+        return -EAGAIN;
+    int r = hf_postgresql_compare(source, &error);
     if (r < 0)
-        return r;
-    bool ours = hf_postgresql_read_segment(ship->user, draft.text, &header) &&
-                header.system == catch_up->system;
-    int fd = ours ? open(draft.text, O_RDWR | O_CLOEXEC) : -1;
-    r = fd >= 0 ? place(catch_up, fd, draft.text, catch_up->result->next) : ours ? -errno : -ENOENT;
-    hf_ship_close(&fd);
-    (void)unlink(draft.text);
-    r = r < 0 ? r : hf_ship_sync(directory.text);
-    return r < 0 && ours
-               ? hf_ship_fail(ship, "cannot write to %s: %s", directory.text, strerror(-r))
-               : r;
+        return r == -EAGAIN ? r : -ENOENT;
+    uint64_t end = hf_postgresql_wal_end(fetch->request, &fetch->segment_bytes);
+    if (!end)
+        return -ENOENT;
+    fetch->state->first = fetch->state->next = end - end % fetch->segment_bytes;
+    return hf_fetch_prepare(fetch, source);
 }
 
-/* This and the functions that it calls run as the engine's user. */
-static int fetch_batch(struct hf_ship *ship, const struct hf_catch_up *catch_up)
+/* WAL is safe in the archive, so at most two batches of it wait in pg_wal. */
+static int fetch_batch(struct hf_fetch *fetch, struct hf_source *source)
 {
-    json_auto_t *names = json_array();
-    int r = hf_ship_mounted(ship->folder, &ship->error) < 0 ? -EIO : hf_ship_become(ship);
-    if (r < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) /* a change of user clears it */
-        return -EIO;
-    hf_repo_refresh();
-    hf_archive_forget();
-    json_auto_t *listed = hf_archive_names(ship, HF_ARCHIVE_LOG);
-    if (!listed && errno != ENOENT)
-        return hf_ship_fail(ship, "cannot list %s: %s", ship->home, hf_repo_strerror(errno));
-    for (uint64_t done = 0; done < BATCH_BYTES; done += catch_up->segment_bytes) {
-        uint64_t segment = catch_up->next + done;
-        struct hf_ship_path name = segment_name(catch_up, timeline_of(catch_up, segment), segment);
-        struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name.text, catch_up->system);
-        hf_ship_add(names, "%s", hf_archive_has(ship, own.text) ? own.text : name.text);
-    }
-    for (size_t n = 0; n < json_array_size(names); n++) {
-        const char *name = json_string_value(json_array_get(names, n));
-        hf_archive_prefetch(ship, names, n);
-        r = hf_archive_has(ship, name) ? install(ship, catch_up, name) : -ENOENT;
-        if (r < 0)
-            return r;
-        catch_up->result->next += catch_up->segment_bytes;
-    }
-    return 0;
+    const struct hf_driver_engine *engine = &fetch->request->engine;
+    struct hf_fetch_state *state = fetch->state;
+    struct hf_file_room room = {0};
+    uint64_t size = fetch->segment_bytes;
+    uint64_t batch = size > HF_FETCH_BATCH_BYTES ? size : HF_FETCH_BATCH_BYTES;
+    (void)hf_theirs_room(engine->user, hf_ship_path("%s/pg_wal", engine->data).text, &room);
+    bool tight = room.free < room.size / 10 + batch;
+    batch = tight ? size : batch;
+    state->goal = source->position - source->position % size;
+    if (state->next >= state->goal || room.free < SPARE_SEGMENTS * size ||
+        (state->next > state->replayed + batch && (tight || state->origin == HF_FETCH_ARCHIVE)))
+        return IDLE;
+    if (state->status == IDLE)
+        state->status = 0;
+    uint64_t most = state->next + batch;
+    return hf_fetch_some(fetch, source, most < state->goal ? most : state->goal);
 }
 
-static int run_batch(void *user, int fd)
+static bool has_receiver(const struct hf_driver_request *request)
+{
+    char title[HF_POSTGRESQL_TITLE_MAX];
+    return hf_postgresql_find_title(request->instance, ": walreceiver streaming", title) != 0;
+}
+
+static int run(void *user, int fd)
 {
     const struct hf_catch_up *catch_up = user;
-    const struct hf_driver_engine *engine = catch_up->engine;
-    json_auto_t *order = json_loads(engine->backups, 0, NULL);
-    struct hf_ship ship;
+    const struct hf_driver_request *request = catch_up->request;
+    struct hf_fetch fetch = {.request = request, .state = catch_up->state, .advances_slot = true};
+    struct hf_source source;
+    uint64_t began = 0;
     (void)fd;
-    hf_ship_set_text(order, "home",
-                     hf_ship_path("%s/%s", hf_json_text(order, "folder"), catch_up->archive).text);
-    hf_ship_set_text(order, "user", engine->user);
-    hf_ship_set_text(order, "data", engine->data);
-    hf_access_load(order);
-    hf_ship_init(&ship, order);
-    int r = fetch_batch(&ship, catch_up);
-    catch_up->result->error = ship.error;
-    catch_up->result->status = r;
+    hf_strbuf_init(&fetch.history);
+    hf_process_sleep(hf_monotonic_ms() + POLL_MS); /* most replicas stream by then */
+    while (!has_receiver(request)) {
+        hf_source_init(&source, request, request->copy.source);
+        int r = hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES ? 0 : -EAGAIN;
+        if (r == 0 && (source.timeline != fetch.timeline || source.system != fetch.system ||
+                       source.began != began)) {
+            began = source.began;
+            r = find_start(&fetch, &source);
+        }
+        fetch.state->status = r = r < 0 ? r : fetch_batch(&fetch, &source);
+        hf_source_close(&source);
+        if (r != 0)
+            hf_process_sleep(hf_monotonic_ms() + (r == IDLE || r == -EAGAIN ? POLL_MS : RETRY_MS));
+    }
+    hf_strbuf_release(&fetch.history);
     return 0;
 }
 
-static void start_batch(struct hf_catch_up *catch_up)
+void hf_catch_up_begin(struct hf_catch_up *catch_up, const struct hf_driver_request *request)
 {
-    const struct hf_child_spec spec = {
-        .run = run_batch, .user = catch_up, .name = "hf:catch-up", .flags = HF_CHILD_TIED};
-    *catch_up->result = (struct hf_catch_up_result){
-        .next = catch_up->next, .status = -EIO, .error = {"the download was interrupted"}};
-    if (hf_child_spawn(&spec, &catch_up->child) < 0)
-        catch_up->retry_ms = hf_monotonic_ms() + RETRY_MS;
+    const struct hf_child_spec spec = {.run = run,
+                                       .user = catch_up,
+                                       .name = "hf:catch-up",
+                                       .flags = HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
+    if (catch_up->state)
+        return;
+    catch_up->request = request;
+    catch_up->state = hf_fetch_state_new();
+    if (catch_up->state && hf_child_spawn(&spec, &catch_up->child) < 0)
+        hf_catch_up_end(catch_up);
 }
 
-/* Returns false if the repository has no more. */
-static bool finish_batch(struct hf_catch_up *catch_up)
+bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed)
 {
-    const struct hf_catch_up_result *result = catch_up->result;
-    catch_up->next = result->next;
-    catch_up->text[0] = '\0';
-    if (result->status == -ENOENT) {
-        catch_up->missing = catch_up->first;
+    char amount[96];
+    if (catch_up->state && hf_child_wait(&catch_up->child, 0) != -ETIMEDOUT)
+        hf_catch_up_end(catch_up);
+    struct hf_fetch_state *state = catch_up->state;
+    if (!state)
         return false;
-    }
-    if (result->status < 0) {
-        catch_up->retry_ms = hf_monotonic_ms() + RETRY_MS;
-        hf_cut(catch_up->text, sizeof(catch_up->text), "cannot catch up from the backups: %s",
-               result->error.text);
-    }
-    return true;
+    state->replayed = replayed;
+    uint64_t first = state->first, goal = state->goal;
+    hf_advance_note(&catch_up->advance, state->next - first, goal > first ? goal - first : 0,
+                    hf_monotonic_ms());
+    hf_advance_text(&catch_up->advance, amount, sizeof(amount));
+    const char *origin = state->origin == HF_FETCH_ARCHIVE ? "the backups" : "another member";
+    if (state->origin == HF_FETCH_SOURCE || state->status == -ENOENT)
+        catch_up->text[0] = '\0';
+    else if (state->status == -EIO)
+        hf_cut(catch_up->text, sizeof(catch_up->text), "cannot catch up from %s: %.*s", origin,
+               (int)sizeof(catch_up->text), state->error.text);
+    else
+        hf_cut(catch_up->text, sizeof(catch_up->text),
+               "catching up from %s, because the %s no longer has the WAL: %s", origin,
+               catch_up->request->copy.leads ? "other site" : "primary", amount);
+    return state->holds_slot;
 }
 
-bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed, bool streams)
+bool hf_catch_up_has_failed(struct hf_catch_up *catch_up, uint64_t waits_ms)
 {
-    if (!catch_up->archive[0])
+    const struct hf_fetch_state *state = catch_up->state;
+    if (!state)
         return false;
-    bool done = catch_up->child.pid && hf_child_wait(&catch_up->child, 0) != -ETIMEDOUT;
-    if ((done && !finish_batch(catch_up)) || streams) {
-        catch_up->missing = streams ? 0 : catch_up->missing;
+    int status = state->status;
+    /* The server cannot use a segment that counts as fetched. */
+    if (status == IDLE && catch_up->repeated_at != state->replayed) {
+        catch_up->repeated_at = state->replayed;
         hf_catch_up_end(catch_up);
         return false;
     }
-    if (!catch_up->text[0])
-        hf_cut(catch_up->text, sizeof(catch_up->text),
-               "catching up from the backups, because the other site no longer has the WAL");
-    if (!catch_up->child.pid && catch_up->next <= replayed + BATCH_BYTES &&
-        hf_monotonic_ms() >= catch_up->retry_ms)
-        start_batch(catch_up);
-    return true;
+    if (status == -ENOENT)
+        return true;
+    if (status != IDLE && catch_up->request->copy.leads)
+        return false;
+    uint64_t since_ms =
+        catch_up->advance.moved_ms > waits_ms ? catch_up->advance.moved_ms : waits_ms;
+    return catch_up->advance.started &&
+           hf_monotonic_ms() >= since_ms + (status == IDLE ? RETRY_MS : GIVE_UP_MS);
 }
 
 void hf_catch_up_end(struct hf_catch_up *catch_up)
 {
-    if (catch_up->child.pid)
+    if (catch_up->child.pid) {
         (void)hf_child_stop(&catch_up->child);
-    if (catch_up->result)
-        (void)munmap(catch_up->result, sizeof(*catch_up->result));
-    if (catch_up->archive[0])
-        hf_strbuf_release(&catch_up->history);
-    *catch_up = (struct hf_catch_up){.missing = catch_up->missing};
+        (void)hf_postgresql_remove_file(&catch_up->request->engine, HF_FETCH_DRAFT);
+    }
+    hf_fetch_state_free(catch_up->state);
+    *catch_up = (struct hf_catch_up){.repeated_at = catch_up->repeated_at};
 }

@@ -211,6 +211,13 @@ static uint64_t with_proof(struct follow *f)
     return HF_SAID_FORKED | hf_postgresql_fork_proof(&f->source);
 }
 
+static bool is_out_of_wal(struct follow *f)
+{
+    uint64_t wait = 0;
+    return ask(f, "SELECT " HF_REPLAY_WAIT_SQL) && hf_pace_numbers(f->main.value, &wait, 1) &&
+           wait == HF_WAIT_WAL && hf_catch_up_has_failed(&f->catch_up, f->moved_ms);
+}
+
 /* A source that is a copy itself may only be behind. */
 static void find_out(struct follow *f)
 {
@@ -224,11 +231,12 @@ static void find_out(struct follow *f)
         &f->source, (uint32_t)(timeline > f->timeline ? timeline : f->timeline),
         f->facts[REPLAYED]);
     uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED], timeline);
+    if (said == HF_SAID_LOG_GONE && !is_out_of_wal(f)) {
+        f->source.text[0] = '\0';
+        return;
+    }
     if (said == HF_SAID_LOG_GONE)
         said = hf_follow_confirm_log_gone(f);
-    if (said == HF_SAID_LOG_GONE &&
-        hf_catch_up_begin(&f->catch_up, &f->source, f->facts[REPLAYED]) != HF_CATCH_UP_IMPOSSIBLE)
-        return;
     if (said == HF_SAID_FORKED && hf_source_can_reject(&f->source))
         said = with_proof(f);
     if (hf_source_can_reject(&f->source) || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
@@ -349,8 +357,7 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         return; /* neither site accepts writes until this is reported */
     if (copies->streams && hf_source_is_upstream(&f->source) && answered && !f->verdict)
         hf_unmanaged_clear(f->request);
-    if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS &&
-        !f->catch_up.archive[0])
+    if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS)
         find_out(f);
     else if (answered && !f->verdict && !copies->streams)
         (void)hf_source_slot(&f->source, false);
@@ -386,6 +393,7 @@ static void compare_with_primary(struct follow *f)
 
 static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
 {
+    hf_catch_up_end(&f->catch_up);
     f->moved = f->reply.copies.streams = false;
     f->reply.copies.said = f->of_site = 0;
     if (!hf_postgresql_retarget(f->request, &f->reply, send, user))
@@ -395,6 +403,23 @@ static bool attach(struct follow *f, hf_driver_reply_fn send, void *user)
     /* Commits may be waiting for the new WAL receiver, so these checks come later. */
     f->source_ms = f->audit.next_ms = f->audit.next_scan_ms = hf_monotonic_ms() + TELL_MS / 2;
     return true;
+}
+
+/* Returns whether the slot is in use for that. */
+static bool catch_up(struct follow *f, uint64_t now_ms)
+{
+    bool streams = f->reply.copies.streams;
+    if (streams || f->verdict || f->outsider || f->request->copy.switchover) {
+        hf_catch_up_end(&f->catch_up);
+        if (streams && f->unfed_ms)
+            (void)hf_postgresql_remove_file(&f->request->engine, HF_FETCH_MARKER);
+        f->unfed_ms = 0;
+    } else if (!f->unfed_ms) {
+        f->unfed_ms = now_ms;
+    } else if (now_ms >= f->unfed_ms + TELL_MS / 2) {
+        hf_catch_up_begin(&f->catch_up, f->request);
+    }
+    return hf_catch_up_poll(&f->catch_up, f->facts[REPLAYED]);
 }
 
 /* When the next poll is due if no WAL arrives, or 0 if the replica needs attention. */
@@ -431,9 +456,8 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
                                  f.facts[f.reply.copies.unapplied ? RECEIVED : XID]);
         if (!f.verdict)
             compare_with_primary(&f);
-        if (hf_catch_up_poll(&f.catch_up, f.facts[REPLAYED], f.reply.copies.streams))
-            f.moved_ms = now_ms;
-        bool no_claim = f.facts[RECEIVER] || !f.main.pg || f.verdict || f.outsider;
+        bool no_claim =
+            catch_up(&f, now_ms) || f.facts[RECEIVER] || !f.main.pg || f.verdict || f.outsider;
         hf_postgresql_link_poll(request, &f.main, &f.link, no_claim, &f.reply.copies);
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;

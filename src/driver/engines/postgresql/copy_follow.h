@@ -30,6 +30,7 @@ struct follow {
     uint64_t source_timeline, received_ms; /* as last answered; its received WAL last advanced */
     uint64_t moved_ms, source_ms;          /* its replay advanced; the source is asked next */
     uint64_t streamed_ms, access_ms;
+    uint64_t unfed_ms; /* it has not streamed since then; 0 = it streams */
     uint64_t asked_ms; /* wall clock: the last look at the source began */
     /* The last receiver whose source's start is known, that start (0: before it had copies), and
      * what it had got. */

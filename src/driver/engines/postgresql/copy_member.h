@@ -78,6 +78,8 @@ enum hf_lineage {
 };
 /* The source's connection must be open. */
 enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork);
+/* Where the two histories part, which can be before the local timeline began. False: no answer. */
+bool hf_postgresql_common_end(struct hf_source *source, uint64_t *ret);
 /* Whether each of the source's promotions since the local timeline kept every acknowledged commit.
  * The source's connection must be open. */
 bool hf_postgresql_promotions_proved(struct hf_source *source);
@@ -120,6 +122,10 @@ const char *hf_postgresql_unmanaged_cause(const struct hf_driver_request *reques
 
 /* ---- copy_truncate.c ---- */
 
+/* The position X/X that follows the label, or 0. */
+uint64_t hf_postgresql_lsn_after(const char *text, const char *label);
+/* How far a standby has to replay before its data files are consistent, or 0. */
+uint64_t hf_postgresql_consistent_at(const struct hf_driver_engine *engine);
 /* Whether the stopped server is a delayed standby that has applied nothing after the fork. */
 bool hf_postgresql_can_truncate(const struct hf_driver_request *request, uint64_t fork);
 int hf_postgresql_truncate_wal(const struct hf_driver_request *request,
@@ -133,12 +139,28 @@ int hf_postgresql_truncate_wal(const struct hf_driver_request *request,
 bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_driver_reply *reply,
                             hf_driver_reply_fn send, void *user);
 
+/* ---- copy_base.c ---- */
+
+struct hf_base_copy {
+    int version;
+    json_t *tablespaces;     /* locations by OID */
+    struct hf_ship_path wal; /* a separate WAL directory, or "" */
+};
+/* Copies the source into HF_COPY_MAKING. The replica's slot must exist. */
+int hf_postgresql_copy_base(const struct hf_driver_request *request,
+                            const struct hf_base_copy *base, hf_driver_reply_fn send, void *user,
+                            struct hf_error *error);
+
 /* ---- copy_rewind.c ---- */
 
 /* Makes the stopped data fit to follow the source, whose connection must be open. After -EAGAIN the
- * data is unchanged and the source did not answer. Any other error calls for a full copy. */
+ * source was lost, and the call can be repeated. Any other error calls for a full copy. */
 int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdict,
                          hf_driver_reply_fn send, void *user, struct hf_error *error);
+
+/* copy_rewind_resume.c. Whether that function can complete an interrupted rewind. */
+bool hf_postgresql_can_resume_rewind(const struct hf_driver_request *request);
+void hf_postgresql_abandon_rewind(const struct hf_driver_request *request);
 
 /* ---- copy_rewind_files.c: the directory DATA.rewind, which pg_rewind does not touch ---- */
 

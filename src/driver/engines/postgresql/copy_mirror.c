@@ -31,7 +31,8 @@ const char hf_postgresql_slots_sql[] =
     "' AND " HF_SLOT_CARRIES_SQL;
 
 const char hf_postgresql_member_slots_sql[] =
-    "SELECT json_object_agg(slot_name, restart_lsn - '0/0') FROM pg_replication_slots "
+    "SELECT json_object_agg(slot_name, json_build_object('lsn', restart_lsn - '0/0', "
+    "'active', active)) FROM pg_replication_slots "
     "WHERE slot_name ~ '^" HF_COPY_PREFIX "'";
 
 /* Evaluates an expression for the slot if it meets the condition. Returns whether it did. */
@@ -231,6 +232,15 @@ bool hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct 
     return any_logical && !ret_logical[0];
 }
 
+/* A primary that was itself rewound or rebuilt has new slots, which say nothing about an absent
+ * member. The position 1 keeps this server's slot where it is. */
+static long long wanted_position(const json_t *slots, const char *name, bool even_if_inactive)
+{
+    const json_t *slot = json_object_get(slots, name);
+    long long position = hf_json_int(slot, "lsn");
+    return even_if_inactive || hf_json_bool(slot, "active") ? position : position > 0;
+}
+
 /* The replica's own slot follows the primary's own, and keeps the WAL that a rewind would read. A
  * slot with an xmin dates from this server's time as the primary, and would hold back VACUUM. */
 void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
@@ -243,12 +253,13 @@ void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
     for (unsigned k = 1; k < copy->count; k++)
         primary = strcmp(copy->nodes[k], copy->source) == 0 ? k : primary;
     for (unsigned k = 1; k < copy->count; k++)
-        hf_strbuf_addf(
-            &wanted, "%s('%s', '0/0'::pg_lsn + %lld)", k > 1 ? ", " : "", copy->members[k],
-            (long long)hf_json_int(positions, copy->members[k == copy->self ? primary : k]));
+        hf_strbuf_addf(&wanted, "%s('%s', '0/0'::pg_lsn + %lld)", k > 1 ? ", " : "",
+                       copy->members[k],
+                       wanted_position(positions, copy->members[k == copy->self ? primary : k],
+                                       k == copy->self || k == primary));
     if (copy->site[0])
         hf_strbuf_addf(&wanted, ", ('" HF_COPY_SITE "', '0/0'::pg_lsn + %lld)",
-                       (long long)hf_json_int(positions, HF_COPY_SITE));
+                       wanted_position(positions, HF_COPY_SITE, true));
     struct hf_ship_path statement = hf_ship_path(
         "SELECT CASE WHEN slot_name IS NULL THEN CASE WHEN lsn > '0/0' THEN "
         "pg_create_physical_replication_slot(name, true)::text END WHEN active THEN '' "

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/copy_fetch.h"
 #include "driver/engines/postgresql/replication/hang.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/watch.h"
@@ -63,9 +63,11 @@ static bool enforce_awaited(const struct hf_driver_request *request, struct hf_c
 /* An elected member may accept no session until it is promoted (see promote_by_signal in start.c).
  */
 static bool open_session(const struct hf_driver_request *request, struct hf_connection *own,
-                         uint64_t until_ms)
+                         uint64_t *deadline_ms)
 {
-    if (hf_postgresql_own_session(request, own, until_ms))
+    struct hf_server_watch watch = {.request = request, .what = "applying the received WAL"};
+    char title[HF_POSTGRESQL_TITLE_MAX];
+    if (hf_postgresql_own_session(request, own, *deadline_ms))
         return true;
     if (!request->copy.replicated || strcmp(own->sqlstate, "57P03") != 0 ||
         hf_postgresql_is_rewinding(request) || !write_settings(request, own))
@@ -74,9 +76,12 @@ static bool open_session(const struct hf_driver_request *request, struct hf_conn
     if (!hf_postgresql_signal(request, SIGHUP) || hf_copy_data_touch(request, "promote") < 0 ||
         !hf_postgresql_signal(request, SIGUSR1))
         return false;
-    while (!hf_postgresql_own_session(request, own, until_ms) && hf_monotonic_ms() < until_ms &&
-           strcmp(own->sqlstate, "57P03") == 0)
+    while (!hf_postgresql_own_session(request, own, *deadline_ms) && hf_left_ms(*deadline_ms) &&
+           strcmp(own->sqlstate, "57P03") == 0) {
+        watch.pid = hf_postgresql_find_title(request->instance, ": startup", title);
+        *deadline_ms += hf_server_watch(&watch, 0, 0);
         hf_process_sleep(hf_monotonic_ms() + 10 * LOOK_MS);
+    }
     return own->pg != NULL;
 }
 
@@ -95,6 +100,10 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
         (void)snprintf(own->text, sizeof(own->text), HF_WAL_DAMAGED_TEXT);
         return false;
     }
+    /* An election has already done this for a member. */
+    if (!request->copy.replicated && hf_postgresql_has_file(&request->engine, HF_FETCH_MARKER))
+        hf_postgresql_note_received(request, hf_postgresql_timelines(&request->engine).written,
+                                    hf_postgresql_wal_end(request, &(uint64_t){0}));
     hf_postgresql_config_undo(request);
     if (!hf_postgresql_disinherit_running(request, own))
         return false;
@@ -132,7 +141,7 @@ void hf_postgresql_promote(const struct hf_driver_request *request, struct hf_dr
     struct hf_connection own;
     hf_connection_init(&own);
     memset(reply, 0, sizeof(*reply));
-    if (open_session(request, &own, until_ms) && promote(request, &own, until_ms)) {
+    if (open_session(request, &own, &until_ms) && promote(request, &own, until_ms)) {
         hf_postgresql_relink_tablespaces(request);
         hf_postgresql_untag_timeline(request);
         hf_postgresql_forget_received(request);

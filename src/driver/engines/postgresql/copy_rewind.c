@@ -3,27 +3,39 @@
  *
  * Normal sequence: compare the histories, and stop if nothing has diverged; save the WAL that will
  * be discarded; force a checkpoint on the primary, because pg_rewind reads its timeline from
- * pg_control; set the marker; finish crash recovery; run pg_rewind; check that the WAL to replay is
- * there. Failure modes: the caller copies everything, also if a later start finds the marker.
+ * pg_control; set the marker; finish crash recovery; run pg_rewind; fetch the WAL from the fork to
+ * the point of consistency, so that the server can start even if the source is then lost.
+ * Failure modes: an interruption -> the next call continues (copy_rewind_resume.c); any other
+ * failure -> the caller copies everything.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advance.h"
 #include "base/clock.h"
 #include "driver/disk/stamp.h"
 #include "driver/engines/postgresql/access.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_rewind.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define AGAIN_MS 1000U
+#define FLUSH_POLL_MS 50U
+#define STARTS_MAX 3U
 
 struct rewind {
     const struct hf_driver_request *request;
     hf_driver_reply_fn send;
     void *user;
     struct hf_error *error;
+    struct hf_rewind_state state;
+    struct hf_fetch fetch;
+    struct hf_advance advance;
+    uint32_t timeline; /* this and `began` are the source's */
+    uint64_t began;
+    uint64_t fork;
 };
 
 static int refuse(struct hf_error *error, const char *why)
@@ -90,12 +102,6 @@ static int finish_recovery(const struct rewind *r)
     return result;
 }
 
-/* pg_rewind changes nothing before it has connected. These are libpq's untranslated words. */
-static bool was_refused(const struct hf_error *error)
-{
-    return strstr(error->text, "connection to server at ") && !strstr(error->text, "pg_hba.conf");
-}
-
 static bool is_source_readable(const struct rewind *r, struct hf_source *source)
 {
     struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
@@ -116,80 +122,192 @@ static int run_pg_rewind(const struct rewind *r)
         .doing = "rewinding", .verb = "rewind", .progress = hf_postgresql_progress};
     const struct hf_driver_request *request = r->request;
     struct hf_server_command command = {0};
-    char conninfo[HF_SESSION_CONNINFO_MAX];
-    if (hf_postgresql_session_conninfo(request, conninfo, r->error) < 0)
-        return -EINVAL;
     (void)hf_server_add(
         &command, "%s",
         hf_postgresql_program(&request->engine, hf_postgresql_data_version(request), "pg_rewind")
             .path);
-    (void)hf_server_add(&command, "--source-server=%s " HF_TRANSFER_OPTIONS, conninfo);
+    (void)hf_server_add(&command,
+                        "--source-server=host=" HF_SERVER_RUN "/%s port=" HF_REWIND_RELAY_PORT,
+                        request->instance);
     (void)hf_server_add(&command, "--target-pgdata=%s", request->engine.data);
     (void)hf_server_add(&command, "--no-ensure-shutdown");
-    (void)hf_server_add(&command, "--no-sync"); /* the server syncs before it recovers */
     (void)hf_server_add(&command, "--progress");
-    hf_postgresql_set_aside(request, true);
     for (uint64_t until_ms = hf_monotonic_ms() + request->deadline_ms / 4;;) {
-        int result = hf_copy_run_task(request, &command, &task, r->send, r->user, r->error);
-        if (result != -EIO || !was_refused(r->error) || hf_monotonic_ms() >= until_ms)
+        struct hf_child relay;
+        int result = hf_rewind_relay_begin(request, &relay);
+        if (result < 0)
+            return refuse(r->error, strerror(-result));
+        result = hf_copy_run_task(request, &command, &task, r->send, r->user, r->error);
+        if (result < 0 && result != -EIO)
+            hf_child_kill(&relay);
+        enum hf_relay_end end = hf_rewind_relay_end(request, &relay);
+        if (result == -ETIMEDOUT || end == HF_RELAY_LOST)
+            return -EAGAIN;
+        if (end != HF_RELAY_FULL || hf_monotonic_ms() >= until_ms)
             return result;
         hf_postgresql_request_session(request);
     }
 }
 
-/* The source's timelines. */
-struct history {
-    const struct hf_driver_engine *engine;
-    const char *text;
-    uint32_t current;
-};
+/* ---- The WAL to replay ---- */
 
-/* pg_rewind keeps some segments of a timeline that it has undone. They would count as local WAL. */
-static bool drop_if_abandoned(void *argument, const char *name)
+static bool tell_progress(void *argument, uint64_t position)
 {
-    const struct history *history = argument;
-    uint32_t timeline = (uint32_t)strtoul(hf_ship_path("%.8s", name).text, NULL, 16);
-    if (hf_postgresql_is_segment(name) && timeline != history->current &&
-        !hf_postgresql_timeline_end(history->text, timeline))
-        (void)hf_postgresql_remove_file(history->engine, hf_ship_path("pg_wal/%s", name).text);
-    return true;
+    struct rewind *r = argument;
+    const struct hf_fetch_state *state = r->fetch.state;
+    char amount[96];
+    if (hf_monotonic_ms() < r->advance.sampled_ms + AGAIN_MS)
+        return true;
+    hf_advance_note(&r->advance, position - state->first, state->goal - state->first,
+                    hf_monotonic_ms());
+    hf_advance_text(&r->advance, amount, sizeof(amount));
+    return hf_copy_tell(r->send, r->user, "rewinding: fetching WAL: %s", amount) >= 0;
 }
 
-/* A segment with a switch point is complete only on the later timeline. */
-static uint32_t timeline_before(const struct history *history, uint64_t position)
+/* Waits until the same source answers, and has flushed the WAL up to the goal. */
+static bool reconnect(struct rewind *r, struct hf_source *source)
 {
-    uint32_t timeline = 1;
-    while (timeline < history->current &&
-           hf_postgresql_timeline_end(history->text, timeline) < position)
-        timeline++;
-    return timeline;
+    uint64_t until_ms = hf_monotonic_ms() + UINT64_C(10) * r->request->deadline_ms;
+    while (hf_left_ms(until_ms) && tell_progress(r, r->fetch.state->next)) {
+        if (!source->connection.pg)
+            hf_source_init(source, r->request, r->request->copy.source);
+        bool answers = hf_source_look(source, UINT64_MAX) == HF_ANSWER_YES;
+        if (answers && (source->timeline != r->timeline || source->began != r->began))
+            return false;
+        if (answers && source->position >= r->fetch.state->goal)
+            return true;
+        hf_source_request_sender(source);
+        hf_process_sleep(hf_monotonic_ms() + (answers ? FLUSH_POLL_MS : AGAIN_MS));
+    }
+    return false;
+}
+
+static bool has_segment(const struct hf_fetch *fetch, uint64_t segment)
+{
+    return hf_postgresql_has_file(
+        &fetch->request->engine,
+        hf_ship_path("pg_wal/%s", hf_fetch_name(fetch, segment).text).text);
 }
 
 /* With a gap, the server would wait for WAL for ever. */
-static int check_wal(const struct rewind *r, const struct hf_source *source, uint64_t segment_bytes)
+static int fetch_wal(struct rewind *r, struct hf_source *source)
 {
     const struct hf_driver_engine *engine = &r->request->engine;
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
-    hf_strbuf_init(&text);
-    if (source->timeline > 1 &&
-        hf_copy_data_read(r->request, hf_ship_path("pg_wal/%08X.history", source->timeline).text,
-                          &text) < 0)
-        return refuse(r->error, "the primary has no timeline history");
-    struct history history = {engine, text.data, source->timeline};
-    char label[256] = "", name[HF_WAL_NAME_MAX];
+    struct hf_fetch *fetch = &r->fetch;
+    struct hf_fetch_state *state = fetch->state;
+    char label[256] = "";
     (void)hf_server_read_file(engine->user, engine->data, "backup_label", label, sizeof(label));
-    char *rest = strchr(label, ':'); /* START WAL LOCATION: X/X */
-    if (!rest || !strchr(rest, '/'))
+    uint64_t redo = hf_postgresql_lsn_after(label, "START WAL LOCATION:");
+    state->goal = hf_postgresql_consistent_at(engine);
+    if (!redo || !state->goal)
         return refuse(r->error, "pg_rewind did not find where the timelines diverged");
-    uint64_t at = strtoull(rest + 1, &rest, 16) << 32;
-    at |= strtoull(rest + 1, NULL, 16);
-    (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_wal", engine->data).text,
-                                   drop_if_abandoned, &history);
-    for (at -= at % segment_bytes; at < source->position; at += segment_bytes) {
-        hf_wal_name(timeline_before(&history, at + segment_bytes), at, segment_bytes, name);
-        if (!hf_postgresql_has_file(engine, hf_ship_path("pg_wal/%s", name).text))
-            return refuse(r->error, "the primary no longer has the required WAL");
+    state->first = state->next = redo - redo % fetch->segment_bytes;
+    if (!reconnect(r, source))
+        return -EAGAIN;
+    hf_error_set(&state->error, "cannot change the files in pg_wal");
+    int result = hf_rewind_clear_wal(r->request);
+    result = result < 0 ? result : hf_fetch_prepare(fetch, source);
+    result = result < 0 ? result : hf_rewind_restore_wal(fetch, r->fork);
+    while (result == 0 && has_segment(fetch, state->next))
+        state->first = state->next += fetch->segment_bytes;
+    state->goal = source->position;
+    while (result == 0 && state->next < state->goal) {
+        if (!source->connection.pg && !reconnect(r, source))
+            return -EAGAIN;
+        result = hf_fetch_some(fetch, source, state->goal);
+        if (result == -EAGAIN) {
+            hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+            result = 0;
+        }
     }
+    if (result == 0 || result == -EAGAIN)
+        return result;
+    return refuse(r->error, result == -ENOENT ? "the primary no longer has the required WAL"
+                                              : state->error.text);
+}
+
+/* ---- The phases ---- */
+
+static int cannot_record(const struct rewind *r, int result)
+{
+    return refuse(r->error,
+                  hf_ship_path("cannot keep the state in %s: %s",
+                               hf_rewind_path(&r->request->engine, "").text, strerror(-result))
+                      .text);
+}
+
+static int enter(struct rewind *r, enum hf_rewind_phase phase)
+{
+    bool repeated = r->state.phase == phase && r->state.timeline == r->timeline;
+    r->state =
+        (struct hf_rewind_state){phase, r->fork, r->timeline, repeated ? r->state.starts + 1 : 1};
+    int result = hf_rewind_store(r->request, r->state);
+    return result < 0 ? cannot_record(r, result) : 0;
+}
+
+static void clean_up(const struct hf_driver_request *request)
+{
+    hf_rewind_drop_links(request);
+    (void)hf_postgresql_remove_file(&request->engine, HF_STAMP_FILE);
+    hf_postgresql_restore_files(request);
+}
+
+static int begin_copying(struct rewind *r)
+{
+    bool again = r->state.phase == HF_REWIND_COPYING;
+    if (r->state.phase == HF_REWIND_NONE)
+        hf_postgresql_abandon_rewind(r->request);
+    if (!again) {
+        if (hf_postgresql_mark_rewind(r->request, r->error) < 0 ||
+            enter(r, HF_REWIND_RECOVERING) < 0 || finish_recovery(r) < 0)
+            return -EIO;
+        hf_postgresql_set_aside(r->request, true);
+    }
+    int result = hf_rewind_record(r->request, again);
+    return result < 0 ? cannot_record(r, result) : enter(r, HF_REWIND_COPYING);
+}
+
+static int copy_changes(struct rewind *r, struct hf_source *source)
+{
+    json_auto_t *tablespaces = json_object();
+    if (!is_source_readable(r, source) ||
+        hf_copy_tell(r->send, r->user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
+        !hf_source_tablespaces(source, tablespaces, NULL))
+        return -EAGAIN;
+    if (prepare_tablespaces(r, tablespaces) < 0 || begin_copying(r) < 0)
+        return -EIO;
+    int result = run_pg_rewind(r);
+    if (result < 0)
+        return result;
+    hf_strbuf_init(&r->fetch.history);
+    r->fetch.state = hf_fetch_state_new();
+    result = r->fetch.state ? fetch_wal(r, source) : -EAGAIN;
+    hf_fetch_state_free(r->fetch.state);
+    hf_strbuf_release(&r->fetch.history);
+    result = result < 0 ? result : enter(r, HF_REWIND_REPLAYING);
+    if (result == 0)
+        clean_up(r->request);
+    return result;
+}
+
+/* Finds the end of the local WAL, after undoing what an interruption has left. */
+static int inspect(struct rewind *r, uint64_t *ret_end)
+{
+    const struct hf_driver_engine *engine = &r->request->engine;
+    int result = r->state.phase == HF_REWIND_COPYING ? hf_rewind_reset(r->request) : 0;
+    if (result < 0)
+        return cannot_record(r, result);
+    if (r->state.phase == HF_REWIND_REPLAYING) {
+        clean_up(r->request);
+        if (r->state.timeline == r->timeline && r->state.starts >= STARTS_MAX)
+            return refuse(r->error, "the rewound server does not become consistent");
+    }
+    hf_postgresql_drop_partial_switch(r->request);
+    *ret_end = hf_postgresql_wal_end(r->request, &r->fetch.segment_bytes);
+    if (!*ret_end || hf_postgresql_has_file(engine, HF_WAL_DAMAGED_FILE) ||
+        (r->state.phase == HF_REWIND_NONE && hf_postgresql_has_file(engine, "backup_label")))
+        return refuse(r->error, "the local WAL is damaged or incomplete");
+    hf_postgresql_forget_timelines(engine);
     return 0;
 }
 
@@ -198,44 +316,45 @@ int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdic
 {
     const struct hf_driver_request *request = source->request;
     const struct hf_driver_engine *engine = &request->engine;
-    const struct rewind r = {request, send, user, error};
-    json_auto_t *tablespaces = json_object();
-    HF_ASSERT(verdict.action == HF_VERDICT_REWIND);
-    hf_postgresql_drop_partial_switch(request);
-    uint64_t segment_bytes = 0, fork = 0, end = hf_postgresql_wal_end(request, &segment_bytes);
-    if (!end || hf_postgresql_has_file(engine, HF_WAL_DAMAGED_FILE) ||
-        hf_postgresql_has_file(engine, "backup_label"))
-        return refuse(error, "the local WAL is damaged or incomplete");
-    hf_postgresql_forget_timelines(engine);
+    struct rewind r = {.request = request,
+                       .send = send,
+                       .user = user,
+                       .error = error,
+                       .state = hf_rewind_load(request),
+                       .timeline = source->timeline,
+                       .began = source->began,
+                       .fetch = {.request = request, .on_progress = tell_progress, .user = &r}};
+    bool fresh = r.state.phase == HF_REWIND_NONE, rewound = r.state.phase == HF_REWIND_REPLAYING;
+    uint64_t fork = 0, end = 0;
+    HF_ASSERT(verdict.action == HF_VERDICT_REWIND || verdict.action == HF_VERDICT_ERASE);
+    if (fresh && verdict.action == HF_VERDICT_ERASE)
+        return refuse(error, "the state of the interrupted rewind is lost");
+    if (inspect(&r, &end) < 0)
+        return -EINVAL;
     enum hf_lineage lineage =
         hf_source_is_upstream(source) ? hf_postgresql_lineage(source, &fork) : HF_LINEAGE_UNKNOWN;
-    if (lineage == HF_LINEAGE_UNKNOWN)
+    if (lineage == HF_LINEAGE_UNKNOWN || !hf_postgresql_common_end(source, &r.fork))
         return -EAGAIN;
     bool same_timeline = hf_postgresql_timelines(engine).written == source->timeline;
-    if (lineage == HF_LINEAGE_ANCESTOR && end <= fork &&
-        (!same_timeline || hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL)))
+    bool contained = lineage == HF_LINEAGE_ANCESTOR && end <= fork;
+    if (contained && rewound)
+        return enter(&r, HF_REWIND_REPLAYING);
+    if (contained && fresh && (!same_timeline || hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL)))
         return 0;
-    hf_postgresql_save_files(request, fork < end ? fork : end - 1, end, segment_bytes);
+    if (fresh || rewound)
+        hf_postgresql_save_files(request, fork < end ? fork : end - 1, end, r.fetch.segment_bytes);
+    else if (r.fork > r.state.fork)
+        return refuse(error, "the primary has WAL that the interrupted rewind began to undo");
     if (lineage == HF_LINEAGE_AMBIGUOUS || same_timeline)
         return refuse(error, "the timeline history does not show where the servers diverged");
-    if (lineage == HF_LINEAGE_ANCESTOR && hf_postgresql_can_truncate(request, fork)) {
+    if (fresh && lineage == HF_LINEAGE_ANCESTOR && hf_postgresql_can_truncate(request, fork)) {
         hf_postgresql_restore_files(request);
-        return hf_postgresql_truncate_wal(request, verdict, fork, segment_bytes, error);
+        return hf_postgresql_truncate_wal(request, verdict, fork, r.fetch.segment_bytes, error);
     }
     struct hf_ship_path kept = hf_postgresql_find_kept(engine, true);
     if (kept.text[0])
         return refuse(error, hf_ship_path("pg_rewind would delete %s", kept.text).text);
     if (!logs_hint_bits(engine))
         return refuse(error, "the server ran without data checksums and wal_log_hints");
-    if (!is_source_readable(&r, source) ||
-        hf_copy_tell(send, user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
-        !hf_source_tablespaces(source, tablespaces, NULL))
-        return -EAGAIN;
-    if (prepare_tablespaces(&r, tablespaces) < 0 || hf_postgresql_mark_rewind(request, error) < 0 ||
-        finish_recovery(&r) < 0 || run_pg_rewind(&r) < 0 ||
-        check_wal(&r, source, segment_bytes) < 0)
-        return -EIO;
-    (void)hf_postgresql_remove_file(engine, HF_STAMP_FILE);
-    hf_postgresql_restore_files(request);
-    return 0;
+    return copy_changes(&r, source);
 }

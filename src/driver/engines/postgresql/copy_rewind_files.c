@@ -2,13 +2,14 @@
  * copy_rewind_files.c - what must survive pg_rewind, which deletes all files that the source lacks.
  *
  *     DATA.rewind/incomplete   the data directory must not be started
+ *     DATA.rewind/state        with sizes and pg_control: see copy_rewind_resume.c
  *     DATA.rewind/discarded/   WAL that the last rewind undid, for pg_waldump
  *     DATA.rewind/unarchived/  WAL from before the fork that the archive still needs
  *     DATA.rewind/settings/    the member's own configuration files
  *     DATA.rewind/aside/       server logs, links and read-only files; `\` stands for `/` in a name
  *     DATA.rewind/log/         copies of the server logs, if the data directory is a mount point
  *
- * Only the marker is essential. A file that cannot be saved does not prevent the rewind.
+ * Only the first two are essential. Another file that cannot be saved does not prevent the rewind.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,12 +22,13 @@
 #include "driver/disk/folder.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
+#include "driver/engines/postgresql/copy_rewind.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define MARKER "incomplete"
 #define DISCARDED_MAX (UINT64_C(256) << 20)
 
-static struct hf_ship_path beside(const struct hf_driver_engine *engine, const char *name)
+struct hf_ship_path hf_rewind_path(const struct hf_driver_engine *engine, const char *name)
 {
     size_t length = strlen(engine->data);
     while (length > 1 && engine->data[length - 1] == '/')
@@ -36,7 +38,8 @@ static struct hf_ship_path beside(const struct hf_driver_engine *engine, const c
 
 static void sync_directory(const struct hf_driver_engine *engine, const char *name)
 {
-    int fd = hf_theirs_open(engine->user, beside(engine, name).text, O_RDONLY | O_DIRECTORY, 0);
+    int fd =
+        hf_theirs_open(engine->user, hf_rewind_path(engine, name).text, O_RDONLY | O_DIRECTORY, 0);
     if (fd < 0)
         return;
     (void)fsync(fd);
@@ -46,7 +49,7 @@ static void sync_directory(const struct hf_driver_engine *engine, const char *na
 /* On shared storage, the marker has to move to other nodes with the data. */
 static bool make_home(const struct hf_driver_request *request)
 {
-    struct hf_ship_path home = beside(&request->engine, "");
+    struct hf_ship_path home = hf_rewind_path(&request->engine, "");
     struct hf_strbuf HF_STRBUF_CLEANUP ignored;
     struct hf_server_places places;
     struct hf_process_user user;
@@ -61,7 +64,7 @@ static bool make_home(const struct hf_driver_request *request)
 
 int hf_postgresql_mark_rewind(const struct hf_driver_request *request, struct hf_error *error)
 {
-    struct hf_ship_path marker = beside(&request->engine, MARKER);
+    struct hf_ship_path marker = hf_rewind_path(&request->engine, MARKER);
     int r = make_home(request) ? hf_copy_file_write(request, marker.text, "") : -ENOENT;
     sync_directory(&request->engine, "..");
     if (r < 0)
@@ -71,13 +74,16 @@ int hf_postgresql_mark_rewind(const struct hf_driver_request *request, struct hf
 
 bool hf_postgresql_is_rewinding(const struct hf_driver_request *request)
 {
-    return hf_theirs_access(request->engine.user, beside(&request->engine, MARKER).text, F_OK) == 0;
+    return hf_theirs_access(request->engine.user, hf_rewind_path(&request->engine, MARKER).text,
+                            F_OK) == 0;
 }
 
 void hf_postgresql_unmark_rewind(const struct hf_driver_request *request)
 {
-    if (hf_theirs_unlink(request->engine.user, beside(&request->engine, MARKER).text) == 0)
-        sync_directory(&request->engine, "");
+    if (hf_theirs_unlink(request->engine.user, hf_rewind_path(&request->engine, MARKER).text) < 0)
+        return;
+    hf_postgresql_abandon_rewind(request);
+    sync_directory(&request->engine, "");
 }
 
 /* ---- These functions run as the engine's user ---- */
@@ -114,11 +120,11 @@ static bool save_segment(const struct saving *saving, const char *name, uint64_t
         return engine->ship[0] &&
                hf_postgresql_has_file(engine,
                                       hf_ship_path("pg_wal/archive_status/%s.ready", name).text) &&
-               copy_file(engine->user, wal.text, beside(engine, "unarchived").text, name);
+               copy_file(engine->user, wal.text, hf_rewind_path(engine, "unarchived").text, name);
     if (strcmp(name + 8, last + 8) > 0 || *budget < saving->segment_bytes)
         return false;
     *budget -= saving->segment_bytes;
-    return copy_file(engine->user, wal.text, beside(engine, "discarded").text, name);
+    return copy_file(engine->user, wal.text, hf_rewind_path(engine, "discarded").text, name);
 }
 
 static int save(void *argument)
@@ -129,13 +135,14 @@ static int save(void *argument)
     const struct hf_driver_engine *engine = &saving->request->engine;
     json_auto_t *names = hf_ship_names(engine->user, hf_ship_path("%s/pg_wal", engine->data).text);
     struct hf_file_room room = {0};
-    (void)hf_ship_remove(beside(engine, "discarded").text);
-    (void)hf_ship_remove(beside(engine, "settings").text);
+    (void)hf_ship_remove(hf_rewind_path(engine, "discarded").text);
+    (void)hf_ship_remove(hf_rewind_path(engine, "settings").text);
     for (size_t n = 0; n < sizeof(settings) / sizeof(settings[0]); n++)
-        (void)copy_file(engine->user, engine->data, beside(engine, "settings").text, settings[n]);
+        (void)copy_file(engine->user, engine->data, hf_rewind_path(engine, "settings").text,
+                        settings[n]);
     (void)copy_all(engine->user, hf_ship_path("%s/" HF_POSTGRESQL_SPOOL, engine->data).text,
-                   beside(engine, "unarchived").text);
-    (void)hf_theirs_room(engine->user, beside(engine, "").text, &room);
+                   hf_rewind_path(engine, "unarchived").text);
+    (void)hf_theirs_room(engine->user, hf_rewind_path(engine, "").text, &room);
     uint64_t budget = room.free / 10 < DISCARDED_MAX ? room.free / 10 : DISCARDED_MAX;
     for (size_t n = 0; n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
@@ -170,7 +177,7 @@ static bool move_aside(void *argument, const char *path, const char *name, mode_
 {
     const struct aside *aside = argument;
     const struct hf_driver_engine *engine = aside->engine;
-    struct hf_ship_path directory = beside(engine, "aside");
+    struct hf_ship_path directory = hf_rewind_path(engine, "aside");
     bool log = is_log(aside, path, name);
     if (strstr(name, "holdfast") || strcmp(name, "base") == 0 || strcmp(name, "global") == 0)
         return false;
@@ -182,8 +189,8 @@ static bool move_aside(void *argument, const char *path, const char *name, mode_
                hf_ship_path("%s/\\%s", directory.text, translate(name, '/', '\\').text).text) == 0)
         return false;
     if (S_ISDIR(mode) && errno != ENOTEMPTY) {
-        (void)hf_ship_remove(beside(engine, "log").text);
-        (void)copy_all(engine->user, path, beside(engine, "log").text);
+        (void)hf_ship_remove(hf_rewind_path(engine, "log").text);
+        (void)copy_all(engine->user, path, hf_rewind_path(engine, "log").text);
     } else if (!S_ISREG(mode) || chmod(path, mode | S_IWUSR) < 0) {
         (void)unlink(path);
     }
@@ -196,7 +203,7 @@ static bool move_back(void *argument, const char *name)
     struct hf_ship_path path = hf_ship_path("%s%s", engine->data, translate(name, '\\', '/').text);
     if (name[0] == '\\' && name[1]) {
         (void)hf_ship_remove(path.text);
-        (void)rename(beside(engine, hf_ship_path("aside/%s", name).text).text, path.text);
+        (void)rename(hf_rewind_path(engine, hf_ship_path("aside/%s", name).text).text, path.text);
     }
     return true;
 }
@@ -204,7 +211,8 @@ static bool move_back(void *argument, const char *name)
 static bool restore_setting(void *argument, const char *name)
 {
     const struct hf_driver_request *request = ((const struct saving *)argument)->request;
-    struct hf_ship_path path = beside(&request->engine, hf_ship_path("settings/%s", name).text);
+    struct hf_ship_path path =
+        hf_rewind_path(&request->engine, hf_ship_path("settings/%s", name).text);
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     if (hf_copy_data_read(request, path.text, &text) == 0)
@@ -215,10 +223,12 @@ static bool restore_setting(void *argument, const char *name)
 static int restore(void *argument)
 {
     const struct hf_driver_engine *engine = &((const struct saving *)argument)->request->engine;
-    struct hf_ship_path settings = beside(engine, "settings"), wal = beside(engine, "unarchived");
+    struct hf_ship_path settings = hf_rewind_path(engine, "settings"),
+                        wal = hf_rewind_path(engine, "unarchived");
     (void)hf_postgresql_each_entry(engine->user, settings.text, restore_setting, argument);
     (void)hf_ship_remove(settings.text);
-    (void)hf_postgresql_each_entry(engine->user, beside(engine, "aside").text, move_back, argument);
+    (void)hf_postgresql_each_entry(engine->user, hf_rewind_path(engine, "aside").text, move_back,
+                                   argument);
     if (copy_all(engine->user, wal.text,
                  hf_ship_path("%s/" HF_POSTGRESQL_SPOOL, engine->data).text))
         (void)hf_ship_remove(wal.text);

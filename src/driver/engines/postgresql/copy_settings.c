@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "driver/engines/postgresql/copy_catch_up.h"
+#include "driver/engines/postgresql/copy_fetch.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
@@ -181,7 +181,7 @@ static void add_leading(const struct hf_driver_request *request, const char *beg
         hf_strbuf_addf(out, "synchronous_standby_names = '%s'\n", awaited);
         add_standby_slots(request, out);
     }
-    hf_catch_up_publish(request, out);
+    hf_fetch_publish_archive(request, out);
     /* No reader puts off its promotion. */
     hf_strbuf_addf(
         out, "max_standby_streaming_delay = 0\nmax_standby_archive_delay = 0\n" BEGAN "%.*s'\n",

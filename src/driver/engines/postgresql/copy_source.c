@@ -41,10 +41,10 @@ static void init(struct hf_source *source, const struct hf_driver_request *reque
     if (source->refuses)
         hf_cut(source->text, sizeof(source->text), "%s", error.text);
     else
-        (void)snprintf(
-            source->conninfo, sizeof(source->conninfo),
-            "%s replication=true application_name=holdfast keepalives_idle=5 keepalives_interval=2",
-            conninfo);
+        (void)snprintf(source->conninfo, sizeof(source->conninfo),
+                       "%s replication=true application_name=holdfast keepalives_idle=5 "
+                       "keepalives_interval=2 tcp_user_timeout=23000",
+                       conninfo);
 }
 
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
@@ -224,16 +224,16 @@ bool hf_source_slot(struct hf_source *source, bool anew)
     return false;
 }
 
-static bool hear(PGconn *pg, uint64_t until_ms)
+bool hf_postgresql_hear(PGconn *pg, uint64_t until_ms)
 {
     return PQflush(pg) >= 0 && hf_file_wait(PQsocket(pg), POLLIN, until_ms) > 0 &&
            PQconsumeInput(pg);
 }
 
-static PGresult *next_result(PGconn *pg, uint64_t until_ms)
+PGresult *hf_postgresql_next_result(PGconn *pg, uint64_t until_ms)
 {
     while (PQisBusy(pg)) {
-        if (!hear(pg, until_ms))
+        if (!hf_postgresql_hear(pg, until_ms))
             return NULL;
     }
     return PQgetResult(pg);
@@ -250,7 +250,8 @@ bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_st
         return true;
     (void)snprintf(command, sizeof(command), "TIMELINE_HISTORY %" PRIu32, timeline);
     bool sent = source->connection.state == HF_CONNECTION_IDLE && PQsendQuery(pg, command);
-    for (PGresult *result; sent && (result = next_result(pg, until_ms)) != NULL; PQclear(result)) {
+    for (PGresult *result; sent && (result = hf_postgresql_next_result(pg, until_ms)) != NULL;
+         PQclear(result)) {
         const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
         if (PQntuples(result) == 1 && PQnfields(result) == 2)
             hf_strbuf_add(out, PQgetvalue(result, 0, 1));
@@ -263,11 +264,11 @@ bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_st
 }
 
 /* A replication login can list tablespaces only by starting a base backup: its second result has
- * them. The checkpoint is not wasted, because it shortens that of the real backup. */
+ * them. The checkpoint is not wasted, because it shortens that of the real backup. The login
+ * cannot see its progress, so only the loss of the connection ends the wait. */
 bool hf_source_tablespaces(struct hf_source *source, json_t *locations, json_t *sizes)
 {
     PGconn *pg = source->connection.pg;
-    uint64_t until_ms = hf_monotonic_ms() + UINT64_C(10) * source->request->deadline_ms;
     char command[64];
     if (PQserverVersion(pg) >= 150000)
         hf_cut(command, sizeof(command), "BASE_BACKUP (CHECKPOINT 'fast', PROGRESS %d)",
@@ -276,7 +277,7 @@ bool hf_source_tablespaces(struct hf_source *source, json_t *locations, json_t *
         hf_cut(command, sizeof(command), "BASE_BACKUP FAST%s", sizes ? " PROGRESS" : "");
     bool ok = PQsendQuery(pg, command);
     for (int n = 0; ok && n < 2; n++) {
-        PGresult *result = next_result(pg, until_ms);
+        PGresult *result = PQgetResult(pg);
         ok = PQresultStatus(result) == PGRES_TUPLES_OK;
         for (int row = 0; ok && n == 1 && row < PQntuples(result); row++) {
             if (sizes)
@@ -289,7 +290,7 @@ bool hf_source_tablespaces(struct hf_source *source, json_t *locations, json_t *
         }
         PQclear(result);
     }
-    const char *why = PQerrorMessage(pg)[0] ? PQerrorMessage(pg) : "timed out";
+    const char *why = PQerrorMessage(pg)[0] ? PQerrorMessage(pg) : "no result";
     if (!ok)
         hf_cut(source->text, sizeof(source->text),
                "cannot start a base backup of the primary: %.*s", (int)strcspn(why, "\n"), why);
@@ -316,8 +317,8 @@ static PGresult *first_sent(PGconn *pg, uint64_t until_ms, struct sample *ret)
         }
         PQfreemem(bytes);
         if (n < 0)
-            return next_result(pg, until_ms);
-        if (ret->length || (n == 0 && !hear(pg, until_ms)))
+            return hf_postgresql_next_result(pg, until_ms);
+        if (ret->length || (n == 0 && !hf_postgresql_hear(pg, until_ms)))
             return NULL;
     }
 }
@@ -330,7 +331,8 @@ static uint64_t request_wal(struct hf_source *source, uint64_t position, uint64_
     (void)snprintf(command, sizeof(command), "START_REPLICATION PHYSICAL %X/%X TIMELINE %" PRIu64,
                    (unsigned)(position >> 32), (unsigned)position, timeline);
     bool idle = source->connection.state == HF_CONNECTION_IDLE;
-    PGresult *result = idle && PQsendQuery(pg, command) ? next_result(pg, until_ms) : NULL;
+    PGresult *result =
+        idle && PQsendQuery(pg, command) ? hf_postgresql_next_result(pg, until_ms) : NULL;
     if (PQresultStatus(result) == PGRES_COPY_BOTH) {
         PQclear(result);
         result = first_sent(pg, until_ms, ret);

@@ -7,7 +7,6 @@
  * source that does not answer, or refuses -> it waits, and says why.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "base/theirs.h"
 #include "driver/disk/stamp.h"
 #include "driver/engines/postgresql/access.h"
+#include "driver/engines/postgresql/copy_catch_up.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/postgresql/copy_site.h"
@@ -36,13 +36,12 @@ struct start {
     struct hf_error error;
     bool from_unmanaged; /* it has copied a server that Holdfast does not manage */
     struct hf_data_case data;
-    unsigned compared;     /* the source's timeline at a standby's comparison; 0 = none */
-    struct hf_error cause; /* how the data has diverged */
-    /* Of the source, once the space is measured. */
-    json_t *tablespaces;
-    struct hf_ship_path wal;
-    int version;
+    unsigned compared;        /* the source's timeline at a standby's comparison; 0 = none */
+    struct hf_error cause;    /* how the data has diverged */
+    struct hf_base_copy base; /* of the source, once the space is measured */
 };
+
+static struct hf_catch_up catch_up;
 
 static bool fail(struct start *start, uint64_t said, const char *text)
 {
@@ -120,54 +119,6 @@ static bool wait_for_source(struct start *start, bool new_slot)
     return fail(start, 0, "the start was cancelled");
 }
 
-/* "  1234/56789 kB (2%), 0/1 tablespace" */
-bool hf_postgresql_progress(const char *line, char *ret, size_t size)
-{
-    uint64_t done, all;
-    if (sscanf(line, "%" SCNu64 "/%" SCNu64 " kB", &done, &all) == 2)
-        (void)snprintf(ret, size, "%" PRIu64 " of %" PRIu64 " MiB", done >> 10, all >> 10);
-    else if (!strncmp(line, "waiting for checkpoint", 22))
-        (void)snprintf(ret, size, "waiting for a checkpoint on the primary");
-    else
-        return false;
-    return true;
-}
-
-static int back_up(struct start *start, int version, json_t *tablespaces, const char *wal)
-{
-    const struct hf_driver_request *request = start->request;
-    struct hf_server_command command = {0};
-    char conninfo[HF_CONNINFO_MAX];
-    int r = hf_postgresql_conninfo(request, request->copy.source, conninfo, &start->error);
-    if (r < 0)
-        return r;
-    (void)hf_server_add(
-        &command, "%s",
-        hf_postgresql_program(&request->engine, (unsigned)version, "pg_basebackup").path);
-    (void)hf_server_add(&command, "--dbname=%s application_name=holdfast " HF_TRANSFER_OPTIONS,
-                        conninfo);
-    (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
-    (void)hf_server_add(&command, "--wal-method=fetch");
-    (void)hf_server_add(&command, "--checkpoint=fast");
-    (void)hf_server_add(&command, "--progress");
-    if (wal[0])
-        (void)hf_server_add(&command, "--waldir=%s", wal);
-    else if (!request->copy.replicated || !json_object_size(tablespaces))
-        (void)hf_server_add(&command, "--no-sync"); /* hf_copy_data_end syncs one file system */
-    (void)hf_server_add(&command, "--no-password");
-    if (version >= 13)
-        (void)hf_server_add(&command, "--no-manifest");
-    for (void *at = json_object_iter(tablespaces); at && r == 0 && !request->copy.replicated;
-         at = json_object_iter_next(tablespaces, at))
-        r = hf_postgresql_map_tablespace(request, json_string_value(json_object_iter_value(at)),
-                                         &command, &start->error);
-    if (r < 0)
-        return r;
-    const struct hf_copy_task task = {"building the replica", "build the replica",
-                                      hf_postgresql_progress};
-    return hf_copy_run_task(request, &command, &task, start->send, start->user, &start->error);
-}
-
 static bool become_copy(struct start *start)
 {
     hf_postgresql_forget_received(start->request);
@@ -226,22 +177,23 @@ static bool measure(struct start *start)
     const struct hf_driver_request *request = start->request;
     if (!is_on_its_disk(start) || !wait_for_source(start, true))
         return false;
-    start->version = PQserverVersion(start->source.connection.pg) / 10000;
+    start->base.version = PQserverVersion(start->source.connection.pg) / 10000;
     if (request->copy.leads && request->engine.version &&
-        request->engine.version != (unsigned)start->version) {
+        request->engine.version != (unsigned)start->base.version) {
         hf_error_set(&start->error,
                      "cannot copy the other site, which runs PostgreSQL %d; set engine.version, "
                      "and any engine.bindir, to that version",
-                     start->version);
+                     start->base.version);
         return fail(start, 0, start->error.text);
     }
     start->from_unmanaged = hf_site_is_unmanaged(&start->source);
-    start->wal = wal_directory(start);
+    start->base.wal = wal_directory(start);
     json_auto_t *sizes = json_object();
-    if (!hf_source_tablespaces(&start->source, start->tablespaces, sizes))
+    (void)hf_copy_tell(start->send, start->user, "waiting for a checkpoint on the primary");
+    if (!hf_source_tablespaces(&start->source, start->base.tablespaces, sizes))
         return fail(start, 0, start->source.text);
     struct hf_program program =
-        hf_postgresql_program(&request->engine, (unsigned)start->version, "pg_basebackup");
+        hf_postgresql_program(&request->engine, (unsigned)start->base.version, "pg_basebackup");
     if (hf_theirs_access(request->engine.user, program.path, X_OK) < 0) {
         hf_error_set(&start->error, "cannot build the replica: %s is not installed", program.path);
         return fail(start, 0, start->error.text);
@@ -252,7 +204,7 @@ static bool measure(struct start *start)
     if (has_data && !hf_postgresql_can_erase(request, &start->error))
         return fail(start, 0, start->error.text);
     start->data.space =
-        has_data ? hf_postgresql_copy_space(request, start->tablespaces, sizes, &start->error)
+        has_data ? hf_postgresql_copy_space(request, start->base.tablespaces, sizes, &start->error)
                  : HF_SPACE_INSTEAD;
     return true;
 }
@@ -265,11 +217,13 @@ static int clear(struct start *start, struct hf_data_verdict verdict)
         hf_error_set(&start->error, "the account in engine.user does not exist on this node");
         return -ENOENT;
     }
+    hf_postgresql_abandon_rewind(request);
     hf_postgresql_make_space_to_erase(&request->engine, verdict);
     hf_postgresql_set_aside(request, false);
     return request->copy.replicated
-               ? hf_postgresql_clear_member(request, verdict, start->cause.text, start->tablespaces,
-                                            start->wal.text, &start->error)
+               ? hf_postgresql_clear_member(request, verdict, start->cause.text,
+                                            start->base.tablespaces, start->base.wal.text,
+                                            &start->error)
                : hf_postgresql_clear_data(request, verdict, start->cause.text, &user,
                                           &start->error);
 }
@@ -277,15 +231,20 @@ static int clear(struct start *start, struct hf_data_verdict verdict)
 static bool build(struct start *start, struct hf_data_verdict verdict)
 {
     const struct hf_driver_request *request = start->request;
-    bool built = clear(start, verdict) == 0 &&
-                 back_up(start, start->version, start->tablespaces, start->wal.text) == 0 &&
-                 hf_copy_data_end(request, &start->error) == 0;
+    bool built =
+        clear(start, verdict) == 0 && hf_postgresql_copy_base(request, &start->base, start->send,
+                                                              start->user, &start->error) == 0;
+    if (built) /* syncing the copy and deleting the previous data can take minutes */
+        hf_catch_up_begin(&catch_up, request);
+    built = built && hf_copy_data_end(request, &start->error) == 0;
     if (built) {
         hf_unmanaged_clear(request);
         hf_postgresql_restore_files(request);
         hf_postgresql_unmark_rewind(request);
     }
     built = built ? become_copy(start) : fail(start, 0, start->error.text);
+    if (!built)
+        hf_catch_up_end(&catch_up);
     if (hf_previous_settle(request, &start->error) < 0 && built)
         return fail(start, 0, start->error.text);
     return built;
@@ -301,20 +260,33 @@ static bool connect_to_source(struct start *start)
     return true;
 }
 
+/* The gate lets half-rewound data be erased. Completing the rewind discards less. */
+static bool rewinds(const struct start *start, struct hf_data_verdict verdict)
+{
+    const struct hf_data_case *data = &start->data;
+    return verdict.action == HF_VERDICT_REWIND ||
+           (verdict.action == HF_VERDICT_ERASE && data->order != HF_DATA_DISCARD &&
+            !data->unusable && data->relation != HF_RELATION_UNRELATED &&
+            hf_postgresql_can_resume_rewind(start->request));
+}
+
 /* Sets *ret_done if the data can follow. The reply's text goes to the daemon's log when the server
  * has started. */
-static bool rewind_data(struct start *start, struct hf_data_verdict verdict, bool *ret_done)
+static bool rewind_data(struct start *start, bool *ret_done)
 {
     int r = -EAGAIN;
     while (r == -EAGAIN) {
         if (!is_on_its_disk(start) || !connect_to_source(start))
             return false;
-        if (hf_data_judge(&start->data).action != HF_VERDICT_REWIND)
+        struct hf_data_verdict verdict = hf_data_judge(&start->data);
+        if (!rewinds(start, verdict))
             return true;
         hf_unmanaged_clear(start->request);
         hf_postgresql_free_wal(start->request);
         r = hf_postgresql_rewind(&start->source, verdict, start->send, start->user, &start->error);
         hf_source_close(&start->source);
+        if (r < 0 && hf_postgresql_is_rewinding(start->request))
+            start->data.contents = HF_CONTENTS_NONE;
         if (r == -EAGAIN)
             hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
@@ -324,8 +296,6 @@ static bool rewind_data(struct start *start, struct hf_data_verdict verdict, boo
         hf_reply_fail(start->reply, HF_DRV_OK, 0, "made a full copy: %s", start->error.text);
     else if (hf_postgresql_is_rewinding(start->request))
         hf_reply_fail(start->reply, HF_DRV_OK, 0, "rewound with pg_rewind");
-    if (r < 0 && hf_postgresql_is_rewinding(start->request))
-        start->data.contents = HF_CONTENTS_NONE;
     return true;
 }
 
@@ -472,9 +442,9 @@ static bool obey_gate(struct start *start)
                         hf_ship_path("cannot rebuild the replica: %s", start->error.text).text);
         if (hf_verdict_builds(verdict) && start->data.space != HF_SPACE_UNMEASURED)
             return build(start, verdict);
-        going = verdict.action == HF_VERDICT_COMPARE  ? compare(start)
-                : verdict.action == HF_VERDICT_REWIND ? rewind_data(start, verdict, &rewound)
-                                                      : measure(start);
+        going = verdict.action == HF_VERDICT_COMPARE ? compare(start)
+                : rewinds(start, verdict)            ? rewind_data(start, &rewound)
+                                                     : measure(start);
     }
     return false;
 }
@@ -486,7 +456,7 @@ static bool prepare_copy(struct start *start)
     start->data.order = unproved_order(start->request);
     bool expected = start->data.contents == HF_CONTENTS_CURRENT || copy->data == HF_DATA_ADOPT;
     json_auto_t *tablespaces = json_object();
-    start->tablespaces = tablespaces;
+    start->base.tablespaces = tablespaces;
     return ((!expected || ensure_space(start)) && obey_gate(start)) ||
            (is_without_source(start) && become_copy(start));
 }
@@ -549,6 +519,7 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
     static struct start start;
     start = (struct start){.request = request, .send = send, .user = user, .reply = reply};
     *ret_promote = false;
+    hf_catch_up_end(&catch_up);
     if (request->copy.data == HF_DATA_SURVEY) {
         hf_member_survey(request, hf_postgresql_classify, send, user);
         return fail(&start, 0, "the start was cancelled");
@@ -581,5 +552,12 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
         return false;
     if (request->engine.ship[0])
         hf_postgresql_save_unarchived(&request->engine);
+    if (!request->copy.detach && request->copy.source[0])
+        hf_catch_up_begin(&catch_up, request);
     return true;
+}
+
+void hf_postgresql_copy_started(void)
+{
+    hf_catch_up_end(&catch_up);
 }

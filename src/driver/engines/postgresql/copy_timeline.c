@@ -176,6 +176,27 @@ enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fo
     return find_entry(remote.data, own.written, ret_fork) ? HF_LINEAGE_ANCESTOR : HF_LINEAGE_BRANCH;
 }
 
+bool hf_postgresql_common_end(struct hf_source *source, uint64_t *ret)
+{
+    uint32_t own = hf_postgresql_timelines(&source->request->engine).written;
+    struct hf_strbuf HF_STRBUF_CLEANUP local, HF_STRBUF_CLEANUP remote;
+    hf_strbuf_init(&local);
+    hf_strbuf_init(&remote);
+    (void)hf_copy_data_read(source->request, history_name(own).text, &local);
+    if (!hf_source_history(source, source->timeline, &remote))
+        return false;
+    *ret = 0;
+    for (uint32_t t = 1; t <= own; t++) {
+        uint64_t a = t == own ? INT64_MAX : hf_postgresql_timeline_end(local.data, t);
+        uint64_t b = t == source->timeline ? INT64_MAX : hf_postgresql_timeline_end(remote.data, t);
+        if (a && b)
+            *ret = a < b ? a : b;
+        if (a != b)
+            break;
+    }
+    return true;
+}
+
 /* Whether every promotion since the end of that timeline has the comment. */
 static bool all_proved(char *history, uint32_t since)
 {

@@ -15,20 +15,28 @@
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
-bool hf_postgresql_can_truncate(const struct hf_driver_request *request, uint64_t fork)
+uint64_t hf_postgresql_lsn_after(const char *text, const char *label)
 {
-    static const char label[] = "Minimum recovery ending location:";
-    char text[8192];
-    if (!request->copy.delay_ms || !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL) ||
-        !hf_postgresql_controldata(&request->engine, text, sizeof(text)))
-        return false;
     char *rest = strstr(text, label);
     if (!rest)
+        return 0;
+    uint64_t high = strtoull(rest + strlen(label), &rest, 16);
+    return *rest == '/' ? high << 32 | strtoull(rest + 1, NULL, 16) : 0;
+}
+
+uint64_t hf_postgresql_consistent_at(const struct hf_driver_engine *engine)
+{
+    char text[8192];
+    return hf_postgresql_controldata(engine, text, sizeof(text))
+               ? hf_postgresql_lsn_after(text, "Minimum recovery ending location:")
+               : 0;
+}
+
+bool hf_postgresql_can_truncate(const struct hf_driver_request *request, uint64_t fork)
+{
+    if (!request->copy.delay_ms || !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
         return false;
-    uint64_t applied = strtoull(rest + strlen(label), &rest, 16) << 32;
-    if (*rest != '/')
-        return false;
-    applied |= strtoull(rest + 1, NULL, 16);
+    uint64_t applied = hf_postgresql_consistent_at(&request->engine);
     return applied && applied <= fork;
 }
 

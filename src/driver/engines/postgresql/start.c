@@ -387,4 +387,5 @@ void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_repl
         hf_server_start(request, &kind, &control, send, user);
     else
         (void)send(user, &refused);
+    hf_postgresql_copy_started();
 }

@@ -1,6 +1,5 @@
 #include "driver/engines/server/copy.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -9,15 +8,18 @@
 #include <libgen.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/advance.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
+#include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
 #include "driver/disk/stamp.h"
@@ -422,16 +424,40 @@ static int begin(const struct hf_driver_request *request, const struct hf_server
     return hf_command_begin(&how, ret);
 }
 
-/* Once a transfer has reported an amount, a program that is idle for long has lost its source. */
-static bool is_starved(pid_t pid, const struct output *out, uint32_t limit_ms, uint64_t *busy_ms,
-                       uint64_t *ran_us)
+/* Crash recovery and a sync print nothing. The kernel charges the writes of a sync to no process.
+ */
+static bool has_stalled(const struct hf_driver_request *request, pid_t pid,
+                        const struct output *out, struct hf_advance *io)
 {
     struct hf_process_work work = {0};
+    uint64_t now_ms = hf_monotonic_ms(), limit_ms = UINT64_C(10) * request->deadline_ms;
     hf_server_process_look(pid, &work);
-    if (!isdigit((unsigned char)out->far[0]) || work.in_kernel || work.ran_us != *ran_us)
-        *busy_ms = hf_monotonic_ms();
-    *ran_us = work.ran_us;
-    return hf_monotonic_ms() > (*busy_ms > out->news_ms ? *busy_ms : out->news_ms) + limit_ms;
+    uint64_t synced = work.in_kernel ? hf_server_disk_bytes(&request->engine) : 0;
+    hf_advance_note(io, work.io_bytes + hf_server_call_bytes(pid) + synced, 0, now_ms);
+    return out->far[0] && now_ms > out->news_ms + limit_ms &&
+           now_ms > hf_advance_due_ms(io, limit_ms);
+}
+
+static int end_group(void *leader, int pidfd)
+{
+    return hf_child_poll(pidfd, HF_CHILD_FOREVER) == 0 && kill(-*(pid_t *)leader, SIGKILL) < 0;
+}
+
+/* The program dies with this worker, but its children would not: that of pg_basebackup would go on
+ * writing WAL. The guard outlives both, and ends them. */
+static int guard_group(pid_t leader, struct hf_child *ret)
+{
+    int pidfd = hf_process_pidfd(leader);
+    if (pidfd < 0)
+        return pidfd;
+    const struct hf_child_spec spec = {.run = end_group,
+                                       .user = &leader,
+                                       .name = "hf:copy-guard",
+                                       .fd = pidfd,
+                                       .flags = HF_CHILD_SESSION};
+    int r = hf_child_spawn(&spec, ret);
+    (void)close(pidfd);
+    return r;
 }
 
 int hf_copy_run_task(const struct hf_driver_request *request,
@@ -440,25 +466,33 @@ int hf_copy_run_task(const struct hf_driver_request *request,
 {
     struct output out = {
         .progress = task->progress, .news_ms = hf_monotonic_ms(), .far = "starting"};
-    struct hf_child child = {0};
-    uint64_t told_ms = 0, busy_ms = 0, ran_us = 0, patience_ms = 10ull * request->deadline_ms;
+    struct hf_child child = {0}, guard = {0};
+    struct hf_advance io = {0};
+    uint64_t told_ms = 0;
     int ends[2] = {-1, -1};
     int r = pipe2(ends, O_CLOEXEC) < 0
                 ? -errno
                 : begin(request, command, (struct hf_command){.output = ends[1]}, &child);
     (void)close(ends[1]);
+    r = r < 0 ? r : guard_group(child.pid, &guard);
     while (r == 0 && listen_to(ends[0], &out)) {
         uint64_t now_ms = hf_monotonic_ms();
-        if (now_ms > out.news_ms + patience_ms ||
-            is_starved(child.pid, &out, request->deadline_ms, &busy_ms, &ran_us))
-            r = -ETIMEDOUT;
-        else if (now_ms >= told_ms + TELL_MS)
-            r = hf_copy_tell(send, user, "%s: %s", task->doing, out.far), told_ms = now_ms;
+        if (now_ms < told_ms + TELL_MS)
+            continue;
+        if (!task->progress && told_ms)
+            hf_cut(out.far, sizeof(out.far), "%s written",
+                   hf_size((double)hf_server_call_bytes(child.pid)).text);
+        told_ms = now_ms;
+        r = has_stalled(request, child.pid, &out, &io)
+                ? -ETIMEDOUT
+                : hf_copy_tell(send, user, "%s: %s", task->doing,
+                               out.far[0] ? out.far : "waiting for the primary");
     }
     (void)close(ends[0]);
     if (r == 0)
         r = hf_child_wait(&child, hf_monotonic_ms() + request->deadline_ms);
     (void)hf_child_stop(&child);
+    (void)hf_child_stop(&guard);
     if (r != 0)
         hf_error_set(error, "cannot %s: %s", task->verb,
                      out.said[0] && r != -ETIMEDOUT ? out.said : strerror(r < 0 ? -r : EIO));

@@ -79,9 +79,10 @@ int hf_copy_data_begin(const struct hf_driver_request *request, struct hf_data_v
                        const char *cause, const struct hf_process_user *user,
                        struct hf_error *error);
 
-/* Runs a program as the engine's user until it ends, or has neither said nor written anything
- * within the request's deadline. progress finds how far it is in a line of its output: false = it
- * is no such line, and may be the reason of a failure. */
+/* Runs a program as the engine's user until it ends, or has reported, read and written nothing for
+ * ten times the request's deadline. progress finds how far it is in a line of its output: false =
+ * it is no such line, and may be the reason of a failure. An empty result means that the primary is
+ * working, and only the loss of the connection ends that wait. */
 struct hf_copy_task {
     const char *doing, *verb; /* for messages: "rewinding", and "rewind" after "cannot" */
     bool (*progress)(const char *line, char *ret, size_t size);

@@ -77,7 +77,9 @@ static void compose(struct primary *primary)
     hf_strbuf_add(
         &primary->question,
         "]) WITH ORDINALITY m(name, k) LEFT JOIN pg_get_replication_slots() s ON "
-        "s.slot_name = m.name LEFT JOIN pg_stat_get_wal_senders() r ON r.pid = s.active_pid))");
+        "s.slot_name = m.name LEFT JOIN pg_stat_get_wal_senders() r ON r.pid = s.active_pid "
+        "AND (r.replay_lsn IS NOT NULL OR (SELECT application_name FROM "
+        "pg_stat_get_activity(r.pid)) <> 'holdfast')))"); /* which only copies WAL */
     hf_strbuf_addf(&primary->question, "; %s; PREPARE grant_claims AS %s", settings_question,
                    hf_postgresql_grant_claims_sql);
 }

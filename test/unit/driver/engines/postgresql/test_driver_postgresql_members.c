@@ -196,7 +196,7 @@ static void a_timeline_that_was_never_reached_is_not_trusted(void **unused)
     expect_sum(A, 3);
 }
 
-static void an_interrupted_rewind_becomes_a_full_copy(void **unused)
+static void an_interrupted_rewind_never_serves_and_is_completed(void **unused)
 {
     (void)unused;
     start_members(2);
@@ -211,7 +211,7 @@ static void an_interrupted_rewind_becomes_a_full_copy(void **unused)
     assign(B, 0);
     start(A, HF_DATA_REWIND);
     expect_sum(A, 3);
-    assert_true(was_copied(A));
+    assert_false(was_copied(A));
 }
 
 static void a_failed_rewind_becomes_a_full_copy(void **unused)
@@ -547,7 +547,7 @@ static int tests(void)
         TEST(a_reused_timeline_number_is_detected),
         TEST(an_interrupted_timeline_switch_loses_nothing),
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
-        TEST(an_interrupted_rewind_becomes_a_full_copy),
+        TEST(an_interrupted_rewind_never_serves_and_is_completed),
         TEST(a_failed_rewind_becomes_a_full_copy),
         TEST(a_comparison_follows_or_changes_nothing),
         TEST(divergence_on_one_timeline_is_detected),

@@ -361,7 +361,7 @@ static void interrupted_build_is_repeated(void **unused)
     for (size_t n = 1; n < 3; n++) {
         int signal_number = n == 1 ? SIGTERM : SIGSTOP;
         SHELL("truncate -s 1500M %s/large", data(A));
-        members[all[n]].deadline_ms = 5000;
+        members[all[n]].deadline_ms = 1000;
         hf_postgresql_start(&members[all[n]], disturb, &signal_number);
         assert_int_equal(signal_number, 0);
         assert_int_equal(last.status, HF_DRV_FAILED);
@@ -401,7 +401,7 @@ static void confirm(PGconn *replica, uint64_t position)
     assert_true(PQputCopyData(replica, message, sizeof(message)) == 1 && PQflush(replica) == 0);
 }
 
-/* B confirms one byte at a time, and C is absent. Both retain over a quarter of the disk. */
+/* B confirms one byte at a time, and C is absent. Both retain two thirds of the disk. */
 static void slow_replica_keeps_its_slot(void **unused)
 {
     (void)unused;
@@ -414,7 +414,7 @@ static void slow_replica_keeps_its_slot(void **unused)
         slow,
         hf_ship_path("START_REPLICATION SLOT holdfast_5_orders 0/%X", (unsigned)position).text));
     confirm(slow, position);
-    write_segments(A, 8);
+    write_segments(A, 17);
     watch(A);
     UNTIL((confirm(slow, ++position), !server_has(&members[A], "pg_replslot/holdfast_7_orders")));
     for (int n = 0; n < 4; n++) {
