@@ -307,7 +307,7 @@ json_t *hf_base_for(const json_t *bases, const json_t *cut);
 /* Sets "kept" in the base backups that are needed to reach any time since since_ms, or one of the
  * cuts. Returns the spans of log that are: objects with "first", and "last" unless it is open.
  * A base backup with "damaged" never replaces an older one. A base backup with "pinned" is always
- * kept, with its log up to the file of that name. */
+ * kept, with its log up to the file of that name, or without end for "". */
 json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms);
 
 /* Whether a log file is in one of the spans, or must stay for another reason. */

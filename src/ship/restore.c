@@ -83,14 +83,38 @@ static int scan_log(struct hf_ship *ship, const json_t *base, const json_t *cut)
     return hf_store_shipper(ship)->locate(ship, HF_SHIP_LATEST, point);
 }
 
+/* A backup with corrupt pages is used only if no intact one reaches the cut. */
+static const json_t *choose_base(struct hf_verifier *verifier, const json_t *bases,
+                                 const json_t *cut)
+{
+    const char *named = hf_json_text(verifier->ship->order, "from_base");
+    json_auto_t *allowed = json_array();
+    json_auto_t *intact = json_array();
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        json_t *base = json_array_get(bases, b);
+        if (named[0] && strcmp(named, basename(hf_json_text(base, "path"))) != 0)
+            continue;
+        (void)json_array_append(allowed, base);
+        if (!json_object_get(base, "corrupt"))
+            (void)json_array_append(intact, base);
+    }
+    const json_t *newest = hf_verify_base_for(verifier, allowed, cut);
+    const json_t *older =
+        json_object_get(newest, "corrupt") ? hf_verify_base_for(verifier, intact, cut) : NULL;
+    return older && !json_object_get(older, "damaged") &&
+                   hf_verify_log(verifier, older, cut) == HF_LOG_COMPLETE
+               ? older
+               : newest;
+}
+
 static void warn_corrupt(json_t *task, const json_t *base)
 {
     json_t *warnings = json_array();
     (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
     if (json_object_get(base, "corrupt"))
         hf_ship_warn(&(struct hf_ship){.warnings = warnings}, "base-corrupt",
-                     "the database had corrupt pages in %s when this base backup was taken. To "
-                     "start from an earlier backup, use --base.",
+                     "the database had corrupt pages in %s when this base backup was taken. Check "
+                     "those tables.",
                      hf_json_text(base, "corrupt"));
     (void)json_object_set_new(task, "warnings", warnings);
 }
@@ -120,12 +144,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         lock_backups(ship, task);
     hf_restore_say(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
-    json_auto_t *newest = json_incref(json_array_get(bases, json_array_size(bases) - 1));
-    for (size_t b = json_array_size(bases); hf_json_text(ship->order, "from_base")[0] && b-- > 0;)
-        if (!hf_json_is(ship->order, "from_base",
-                        basename(hf_json_text(json_array_get(bases, b), "path"))))
-            (void)json_array_remove(bases, b);
-    const json_t *base = hf_verify_base_for(&verifier, bases, cut);
+    const json_t *base = choose_base(&verifier, bases, cut);
     if (!base)
         return bases ? hf_ship_fail(ship, "%s/base has no base backup for this restore point",
                                     ship->home)
@@ -139,7 +158,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (hf_verify_keys(&verifier, base, cut) < 0)
         return -EIO;
     if (remote && !again)
-        mark_restore(ship, base == newest, task);
+        mark_restore(ship, base == json_array_get(bases, json_array_size(bases) - 1), task);
     if (hf_json_bool(ship->order, "scan_log") && scan_log(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));

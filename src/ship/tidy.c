@@ -124,14 +124,14 @@ static int pin_others(struct hf_ship *ship, json_t *bases)
  */
 static void pin_intact(json_t *bases)
 {
-    const json_t *corrupt = NULL;
+    bool corrupt = false;
     for (size_t b = json_array_size(bases); b-- > 0;) {
         json_t *base = json_array_get(bases, b);
         if (json_object_get(base, "corrupt")) {
-            corrupt = base;
+            corrupt = true;
         } else if (!json_object_get(base, "damaged")) {
             if (corrupt && !json_object_get(base, "pinned"))
-                hf_ship_set_text(base, "pinned", hf_json_text(corrupt, "file"));
+                hf_ship_set_text(base, "pinned", ""); /* with all later log */
             return;
         }
     }

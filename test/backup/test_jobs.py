@@ -33,6 +33,27 @@ class Jobs(Case):
     def listed(self):
         return json.loads(self.db.cli("backup", "--list", "--json").stdout)["instances"][0]
 
+    def corrupt(self, file, offset):
+        """Damages the table d.bad, which is newer than the only base backup."""
+        with open(self.db.data / file, "r+b") as table:
+            table.seek(offset + 4000)
+            table.write(b"damage")
+        for _ in range(2):
+            self.db.back_up()
+        self.assertEqual(self.listed()["corrupt"], file)
+        done = self.db.restore("latest", f"--query={COUNT}", "a", "--base", self.bases()[-1].parent.name)
+        self.assertEqual(done.returncode, 0, done)
+        report, = json.loads(done.stdout)["instances"]
+        self.assertEqual((report["answers"][0]["rows"], [one["code"] for one in report["warnings"]]),
+                         ([["1"]], ["base-corrupt"]))
+        result = self.job("tidy", keep_ms=1)
+        self.assertEqual((result["corrupt"], result["bases"], result["damaged"]), (file, 2, []))
+        self.expect("latest", 1, "SELECT * FROM d.bad")
+        self.sql("DROP TABLE d.bad")
+        self.db.back_up()
+        result = self.job("tidy", keep_ms=1)
+        self.assertEqual((result["corrupt"], result["bases"]), ("", 1))
+
 
 class Settings(Jobs):
     def create(self, *options, **settings):
@@ -62,24 +83,8 @@ class Settings(Jobs):
 
     def test_corrupt_page(self):
         self.create("--wal-segsize=1", "--data-checksums")
-        intact, = self.bases()
-        file = self.sql("CREATE TABLE bad AS SELECT 1", "CHECKPOINT", "SELECT pg_relation_filepath('bad')")
-        with open(self.db.data / file, "r+b") as table:
-            table.seek(4000)
-            table.write(b"damage")
-        for _ in range(2):
-            self.db.back_up()
-        self.assertEqual(self.listed()["corrupt"], file)
-        report, = json.loads(self.db.restore("latest", f"--query={COUNT}").stdout)["instances"]
-        self.assertEqual((report["answers"][0]["rows"], [one["code"] for one in report["warnings"]]),
-                         ([["1"]], ["base-corrupt"]))
-        result = self.job("tidy", keep_ms=1)
-        self.assertEqual((result["corrupt"], result["bases"], result["damaged"]), (file, 2, []))
-        self.expect("latest", 1, "SELECT * FROM bad", "a", "--base", intact.parent.name)
-        self.sql("DROP TABLE bad")
-        self.db.back_up()
-        result = self.job("tidy", keep_ms=1)
-        self.assertEqual((result["corrupt"], result["bases"]), ("", 1))
+        self.sql("CREATE TABLE d.bad AS SELECT 1", "CHECKPOINT")
+        self.corrupt(self.sql("SELECT pg_relation_filepath('d.bad')"), 0)
 
 
 class Common:
@@ -150,6 +155,14 @@ class MariaDBJobs(Common, Jobs):
 
     def end_session(self):
         self.sql("KILL " + self.sql("SELECT min(id) FROM information_schema.processlist WHERE user = 'holdfast_local'"))
+
+    def test_corrupt_page(self):
+        self.db.back_up()
+        self.insert()
+        self.sql("CREATE TABLE d.bad SELECT 1", "SHUTDOWN")
+        self.db.process.wait(DEADLINE_S)
+        self.db.start()
+        self.corrupt("d/bad.ibd", 3 * 16384)
 
 
 if __name__ == "__main__":

@@ -160,8 +160,8 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
                          "%s: the database and its newest base backup have corrupt pages in %s",
                          name, hf_json_text(tidy, "corrupt")),
               "instance", name,
-              "Check the primary's disk. Switch over to an intact replica, or restore from an "
-              "earlier backup with --base. Then run `holdfast backup`.");
+              "Check the primary's disk. Switch over to an intact replica, or restore to `latest`. "
+              "Then run `holdfast backup`.");
     if (hf_json_text(tidy, "other_database")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_OTHER_DATABASE,
                          "%s: %s is a backup of a different database; `restore --to latest` "

@@ -17,6 +17,7 @@
 #define PART_BYTES (UINT64_C(32) << 30)
 #define BURST_MS 1000U
 #define WORDS_MAX 700
+#define CORRUPT_MAX 200
 
 struct encoder {
     struct hf_ship *ship;
@@ -156,6 +157,19 @@ int hf_base_close(struct hf_ship *ship, struct hf_base_stream *stream, bool comp
     if (complete && json_object_update_recursive(manifest, result) < 0)
         return hf_ship_fail(ship, "the process that compresses the base backup was killed");
     return 0;
+}
+
+void hf_base_note_corrupt(json_t *manifest, const char *file)
+{
+    const char *known = hf_json_text(manifest, "corrupt");
+    file += strncmp(file, "./", 2) == 0 ? 2 : 0;
+    if (strstr(known, ", ...") ||
+        strstr(hf_ship_path(" %s,", known).text, hf_ship_path(" %s,", file).text))
+        return;
+    hf_ship_set_text(manifest, "corrupt",
+                     hf_ship_path("%s%s%s", known, known[0] ? ", " : "",
+                                  strlen(known) < CORRUPT_MAX ? file : "...")
+                         .text);
 }
 
 /* ---- Reading ---- */

@@ -25,6 +25,9 @@ int hf_base_open(struct hf_ship *ship, const char *directory, const char *name,
 int hf_base_close(struct hf_ship *ship, struct hf_base_stream *stream, bool complete,
                   json_t *manifest);
 
+/* Adds a file with a bad page to the manifest's "corrupt", a short list for people. */
+void hf_base_note_corrupt(json_t *manifest, const char *file);
+
 /* The manifest of a stored backup, with its "path"; NULL with errno. */
 json_t *hf_base_manifest(const struct hf_ship *ship, const char *path);
 

@@ -135,6 +135,8 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
     int r = hf_base_extract(
         ship, manifest, dialect->stream, data.text,
         json_pack("[s, s]", dialect->preparer ? own.path : dialect->unpacker, "-x"));
+    /* With this list, --prepare would fail. The restore warns about those pages. */
+    (void)hf_theirs_unlink(ship->user, hf_ship_path("%s/innodb_corrupted_pages", data.text).text);
     if (r == 0 && json_object_get(streams, "my.cnf"))
         r = hf_base_extract(ship, manifest, "my.cnf", data.text,
                             json_pack("[s, s]", "dd", "of=my.cnf"));

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -28,6 +29,7 @@
 #define TAIL_BYTES 16384
 #define TEMPORARY "/var/tmp"
 #define IDENTITY "mysql/transaction_registry.frm"
+#define BAD_PAGE " retries. File "
 #define POSITION "binlog position: filename '"
 
 /* MariaDB has no system identifier, but each table definition contains a UUID. mariadb-install-db
@@ -161,6 +163,22 @@ static void note_position(struct hf_ship *ship, int errors, json_t *manifest)
                                        hf_json_uint(manifest, "start_position")));
 }
 
+static void note_corruption(int errors, json_t *manifest)
+{
+    char line[PATH_MAX];
+    FILE *output = lseek(errors, 0, SEEK_SET) == 0 ? fdopen(dup(errors), "r") : NULL;
+    while (output && fgets(line, sizeof(line), output)) {
+        const char *name = strstr(line, BAD_PAGE);
+        char *end = name ? strstr(name, " seems to be corrupted") : NULL;
+        if (!end)
+            continue;
+        *end = '\0';
+        hf_base_note_corrupt(manifest, name + strlen(BAD_PAGE));
+    }
+    if (output)
+        (void)fclose(output);
+}
+
 static int run_backup(struct hf_ship *ship, int to, json_t *manifest)
 {
     char words[700];
@@ -175,6 +193,7 @@ static int run_backup(struct hf_ship *ship, int to, json_t *manifest)
         return hf_ship_fail(ship, "cannot start mariadb-backup: %s", strerror(errno));
     }
     hf_ship_add(argv, "--stream=xbstream");
+    hf_ship_add(argv, "--log-innodb-page-corruption");
     pid_t pid =
         hf_ship_start(ship, &(struct hf_ship_program){argv, .out = ends[1], .errors = errors});
     hf_ship_close(&ends[1]);
@@ -188,6 +207,7 @@ static int run_backup(struct hf_ship *ship, int to, json_t *manifest)
         r = hf_ship_fail(ship, "mariadb-backup exited with status %d: %s", status, words);
     if (r == 0)
         note_position(ship, errors, manifest);
+    note_corruption(errors, manifest);
     hf_ship_close(&errors);
     return r;
 }

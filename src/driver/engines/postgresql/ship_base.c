@@ -18,7 +18,6 @@
 #define TAR_END 1024
 #define DATA_CORRUPTED "XX001"
 #define BAD_PAGE "checksum verification failed in file \""
-#define CORRUPT_MAX 200 /* bytes of file names */
 #define MANIFEST "backup_manifest"
 
 struct backup {
@@ -27,7 +26,6 @@ struct backup {
     json_t *manifest;
     PGconn *connection;
     struct hf_base_stream stream;
-    struct hf_ship_path corrupt; /* the last file with a bad page */
 };
 
 static int server_failed(const struct backup *backup)
@@ -114,7 +112,8 @@ static void note_tablespaces(const struct backup *backup, const PGresult *tables
 static bool only_reports_pages(const struct backup *backup, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-    return state && strcmp(state, DATA_CORRUPTED) == 0 && backup->corrupt.text[0] &&
+    return state && strcmp(state, DATA_CORRUPTED) == 0 &&
+           json_object_get(backup->manifest, "corrupt") &&
            json_object_get(backup->manifest, "end_position");
 }
 
@@ -169,20 +168,11 @@ static int receive(struct backup *backup)
 /* Only the server's warnings name the files with bad pages. */
 static void note_corruption(void *user, const char *message)
 {
-    struct backup *backup = user;
-    const char *known = hf_json_text(backup->manifest, "corrupt");
     const char *name = strstr(message, BAD_PAGE);
-    if (!name || strstr(known, ", ..."))
+    if (!name)
         return;
     name += strlen(BAD_PAGE);
-    name += strncmp(name, "./", 2) == 0 ? 2 : 0;
-    struct hf_ship_path file = hf_ship_path("%.*s", (int)strcspn(name, "\""), name);
-    if (strcmp(file.text, backup->corrupt.text) != 0)
-        hf_ship_set_text(backup->manifest, "corrupt",
-                         hf_ship_path("%s%s%s", known, known[0] ? ", " : "",
-                                      strlen(known) < CORRUPT_MAX ? file.text : "...")
-                             .text);
-    backup->corrupt = file;
+    hf_base_note_corrupt(user, hf_ship_path("%.*s", (int)strcspn(name, "\""), name).text);
 }
 
 /* Another history of this timeline in the archive means that the WAL there is not this server's. */
@@ -202,7 +192,7 @@ static int check_history(struct hf_ship *ship)
 int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
 {
     struct hf_ship_path port = hf_ship_path("%u", (unsigned)hf_json_int(ship->order, "port"));
-    struct backup backup = {ship, directory, manifest, NULL, {.fd = -1}, {""}};
+    struct backup backup = {ship, directory, manifest, NULL, {.fd = -1}};
     bool on_replica = json_object_get(json_object_get(ship->order, "request"), "checkpoint");
     if (!on_replica && check_history(ship) < 0)
         return -EIO;
@@ -211,7 +201,7 @@ int hf_postgresql_base(struct hf_ship *ship, const char *directory, json_t *mani
         HF_ARGV(hf_postgresql_ship_sockets(ship).text, port.text, ship->user, "true",
                 "holdfast backup", "-c lc_messages=C -c client_min_messages=warning"),
         0);
-    (void)PQsetNoticeProcessor(backup.connection, note_corruption, &backup);
+    (void)PQsetNoticeProcessor(backup.connection, note_corruption, manifest);
     int r = receive(&backup);
     PQfinish(backup.connection);
     int closed = hf_base_close(ship, &backup.stream, r == 0, manifest);
