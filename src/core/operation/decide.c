@@ -213,6 +213,15 @@ static bool member_job(const struct hf_run *run, const struct hf_operation_step 
     return advance(run, false);
 }
 
+/* Each retry of a failed start would begin the wait for the primary again. */
+static bool new_data_fails(const struct hf_run *run, uint16_t root)
+{
+    const struct hf_replication g = hf_replication_of(run->core, root, NULL);
+    return hf_operation_types[run->operation->kind].replaces && g.lead->phase == HF_STRANDED &&
+           g.lead->excluded && g.lead->copy.turn == HF_TURN_NONE &&
+           has_waited(run, hf_copy_leader(&run->core->state, root), HF_OPERATION_WAIT_MS / 2);
+}
+
 static bool leader_job(const struct hf_run *run)
 {
     bool all = true;
@@ -223,7 +232,7 @@ static bool leader_job(const struct hf_run *run)
             continue;
         if (hf_operation_is_at_standby(&run->core->state, root))
             return hf_run_fail(run, root, standby);
-        if (leader_readiness(run, root) == GONE)
+        if (leader_readiness(run, root) == GONE || new_data_fails(run, root))
             return fail_on(run, root);
         all = false;
     }
@@ -445,7 +454,7 @@ static bool rebuild(const struct hf_run *run)
     uint16_t spare = HF_INSTANCE_NONE;
     bool all = true;
     EACH_GROUP (run, root) {
-        if (leader_readiness(run, root) == GONE)
+        if (leader_readiness(run, root) == GONE || new_data_fails(run, root))
             return advance(run, true);
     }
     EACH_MEMBER (run, i) {
