@@ -412,7 +412,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     int r = unpack(ship, shipper, task);
     if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
         return r;
-    begin_stage(ship, "replaying the archived log", hf_json_uint(task, "log_bytes"), NULL);
+    begin_stage(ship, "replaying the archived log", 0, NULL);
     if ((r = shipper->recover(ship, cut)) == 0 && !stages &&
         (r = list_names(ship, shipper, shipper->databases, "databases", ret)) == 0)
         r = list_names(ship, shipper, shipper->prepared, "prepared", ret);

@@ -313,6 +313,7 @@ static int replay(struct hf_ship *ship, const struct span *span)
         ship, &(struct hf_ship_program){player, folder.text, .in = ends[0], .errors = said});
     (void)close(ends[0]);
     (void)close(ends[1]);
+    hf_ship_stage_left(hf_ship_size(folder.text));
     hf_ship_stage_reader(reads);
     bool failed = reads < 0 || hf_ship_wait(reads) != 0;
     failed |= plays < 0 || hf_ship_wait(plays) != 0;

@@ -223,6 +223,7 @@ static json_t *pg_upgrade(struct hf_ship *ship, const json_t *request, const jso
     hf_ship_add(argv, "--jobs=%ld", jobs < JOBS_MAX ? jobs : JOBS_MAX);
     add_options(argv, "--old-options", old_options);
     add_options(argv, "--new-options", new_options);
+    (void)setenv("PGCTLTIMEOUT", "86400", 1); /* pg_ctl would allow a checkpoint only 60 s */
     return argv;
 }
 
