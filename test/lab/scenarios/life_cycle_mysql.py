@@ -92,5 +92,6 @@ def test_life_cycle_shared_mysql(world):
         done = world.cluster.attempt(NODE, "restore", "--in-place", "--yes", "--to", "latest", timeout=COMMAND_S)
     expect(done.rc == 0 and "starting again" not in done.err, f"the second pass continues the first: {done}")
     writers.expect_none_lost()
+    world.in_node(OWNER, "rm -r /srv/orders/data.before-*")
     life.spoil_restores(OWNER, "/srv/orders/data")
     life.expect_reverted("restore", "orders", "--in-place", "--to", target)
