@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
-from .cluster import SoakCluster
+from .cluster import SoakCluster, Status
 from .sessions import MARIADB, MYSQL, POSTGRESQL, SqlError
 from support import faults
 from support.replicated import ADDRESS
@@ -157,6 +157,12 @@ def stray_files(cluster: SoakCluster) -> Iterator[None]:
         cluster.lab[node].run(f"install -m 600 /etc/hosts {path} && sync {path} {cluster.data}")
     yield
     remove_stray_files(cluster)
+
+
+def waits_for_stray_file(status: Status | None) -> bool:
+    """A member may wait with its data intact while status names the file that prevents its repair."""
+    return any(STRAY in warning["text"] for warning in (status or {}).get("warnings", ())
+               if warning["code"] == "engine-starts")
 
 
 def remove_stray_files(cluster: SoakCluster) -> None:

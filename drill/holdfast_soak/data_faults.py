@@ -5,6 +5,7 @@ import time
 from contextlib import ExitStack, suppress
 
 from .cluster import Finding, SoakCluster
+from .conditions import STRAY, remove_stray_files, waits_for_stray_file
 from .sequences import replication_blocked
 from .sessions import MYSQL, POSTGRESQL, SqlError
 from support import faults
@@ -13,8 +14,8 @@ from holdfast_lab import wait_until
 
 RESTORE_S = 300     # The command also waits for the replicas and for a base backup.
 ANNOUNCEMENT = "COMMITS THAT ARE NOT ARCHIVED LEAVE THE SERVED DATA"
-# Returns when the file $1 has been moved, deleted or replaced.
 THROTTLED_S = 12
+# Returns when the file $1 has been moved, deleted or replaced.
 UNTIL_REPLACED = 'while [ "$(stat -c %i "$1")" = "$2" ]; do sleep 0.05; done'
 
 
@@ -52,6 +53,9 @@ def rebuild(cluster: SoakCluster, node: str) -> None:
     file = f"{cluster.data}/{'global/pg_control' if cluster.engine is POSTGRESQL else 'ibdata1'}"
     inode = cluster.lab[node].run(["stat", "-c", "%i", file]).out.strip()
     cluster.world.cluster.run(node, "recopy", f"orders@{node}", "--yes", "--no-wait")
+    if cluster.engine is POSTGRESQL and STRAY in cluster.lab[cluster.primary()].run(["ls", cluster.data]).out:
+        wait_until(lambda: waits_for_stray_file(cluster.status(node)), DEADLINE_S, "status names the unreadable file")
+        remove_stray_files(cluster)
     cluster.lab[node].run(["sh", "-c", UNTIL_REPLACED, "sh", file, inode], timeout=DEADLINE_S)
 
 

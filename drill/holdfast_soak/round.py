@@ -9,7 +9,7 @@ from dataclasses import replace
 from . import data_faults, judge, judge_reports, search
 from .cluster import Finding, SoakCluster
 from .commits import clock
-from .conditions import ARCHIVE_OUTAGE, HISTORIES, STRAY, WORKLOADS, remove_stray_files
+from .conditions import ARCHIVE_OUTAGE, HISTORIES, STRAY, WORKLOADS, remove_stray_files, waits_for_stray_file
 from .expectation import Harm, can_record, intact, must_advise
 from .faults import FAULTS, REACTION_S
 from .history import History, Json, Remedy, Sample, Step
@@ -86,9 +86,7 @@ class Round:
                 self.cluster.lab.power_on(node)
 
     def _remove_named_file(self) -> None:
-        """A member may wait with its data intact while status names the file that prevents its repair."""
-        if STRAY in str([warning["text"] for warning in (self.observer.status or {}).get("warnings", ())
-                         if warning["code"] == "engine-starts"]):
+        if waits_for_stray_file(self.observer.status):
             self._note(f"removing {STRAY}")
             remove_stray_files(self.cluster)
 
