@@ -93,14 +93,18 @@ static bool sees_stall(struct sim_world *world, uint8_t n, uint16_t i, uint8_t m
         stall->commit_ms = now_ms;
     observer->has_polled = true;
     observer->rows = rows;
-    if (m != HF_NODE_NONE) {
+    bool refused = m != HF_NODE_NONE && world->family->member[primary].refuses;
+    if (!refused || !stall->refused_ms)
+        stall->refused_ms = refused ? now_ms : 0;
+    if (m != HF_NODE_NONE && !refused) {
         sample.waits = !disk_answers(world, m, primary);
         sample.position = sim_log_rows(&world->family->member[primary].log);
     }
     hf_stall_note_log(stall, &sample, now_ms);
     if (m != HF_NODE_NONE || !stall->unreached_ms)
         stall->unreached_ms = m != HF_NODE_NONE ? 0 : now_ms;
-    bool tests = hf_stall_is_suspected(stall, now_ms), fails = !disk_answers(world, n, i);
+    bool tests = refused || hf_stall_is_suspected(stall, now_ms),
+         fails = !disk_answers(world, n, i);
     if (tests && !fails)
         stall->tested_ms = now_ms;
     if (!tests || !fails || !stall->testing_ms)
@@ -121,5 +125,8 @@ uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)
     said |= family->member[i].frozen_unseen ? HF_SAID_HANGS : 0;
     for (unsigned k = 1; source && k < family->count; k++)
         said |= k != i && k != source && family->member[k].blocked ? HF_SAID_CANNOT_REACH(k) : 0;
-    return said | (source && sees_stall(world, n, i, m, of) ? HF_SAID_PRIMARY_STALLED : 0);
+    said |= source && sees_stall(world, n, i, m, of) ? HF_SAID_PRIMARY_STALLED : 0;
+    if (hf_stall_is_refused(&family->server[n][i].observer.stall, world->now / SIM_MS + 1))
+        said |= HF_SAID_SESSION_REFUSED;
+    return said;
 }

@@ -189,6 +189,33 @@ static void primary_pauses_during_a_rebuild(struct sim_world *world, unsigned va
     pass(world, 30000);
 }
 
+static void hang_disk(struct sim_world *world, uint16_t i, bool hangs)
+{
+    world->family->member[i].hung = hangs;
+    world->node[i - 1].real[i].sick = hangs ? SIM_SICK_HANGS : 0;
+}
+
+/* A freeze of the storage that all members share causes no failover. */
+static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
+{
+    *world->spec = sim_state_of(world)->spec;
+    for (uint16_t i = 0; i <= 3; i++)
+        world->spec->instances[i].health.timeout_ms = 30000; /* the default */
+    expect(world, sim_apply(world, world->spec), "the configuration is accepted");
+    world->family->member[1].refuses = true;
+    expect_no_pause(world, 12000 + 500 * variant);
+    for (uint16_t i = 1; i <= 3; i++)
+        hang_disk(world, i, true);
+    pass(world, 9000);
+    for (uint16_t i = 1; i <= 3; i++)
+        hang_disk(world, i, false);
+    expect(world, serves_after(world, 12000) == 1, "the primary stays");
+    hang_disk(world, 1, true);
+    expect(world, serves_after(world, 9000) != 1, "the primary is replaced");
+    hang_disk(world, 1, false);
+    world->family->member[1].refuses = false;
+}
+
 #define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
 #define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
@@ -211,5 +238,6 @@ const struct sim_story sim_outage_stories[] = {
     {"the primary pauses during a rebuild",
      primary_pauses_during_a_rebuild,
      {TRIO, .quorum = true}},
+    {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
     {0},
 };

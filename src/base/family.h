@@ -118,6 +118,9 @@ enum hf_copy_data {
 #define HF_SAID_REACHES_NONE HF_SAID_HOLDS_NOTHING
 /* A replica's own server has left a query of its node unanswered. */
 #define HF_SAID_HANGS HF_SAID_HOLDS_NOTHING
+/* Replicated storage. The primary refuses the session in which this replica would see a hung disk,
+ * while the replica's own server and disk work. Member 0 has no server, so this bit is free. */
+#define HF_SAID_SESSION_REFUSED HF_SAID_PROVED(0)
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */

@@ -21,6 +21,7 @@
 #include "core/local_companion.h"
 #include "core/local_health.h"
 #include "core/maintenance.h"
+#include "core/replication/blame.h"
 #include "core/replication/local.h"
 #include "core/times.h"
 
@@ -174,6 +175,29 @@ static bool waits_for_nfs(const struct hf_core *core, uint16_t i)
            !HF_PLANTED(HUNG_NFS_RESTARTED);
 }
 
+/* A write begins at most a third of this time after the last, so it has hung for HF_STALL_MS. */
+static uint32_t write_timeout_ms(struct hf_core *core, uint16_t i)
+{
+    const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
+    uint32_t usual_ms = core->state.spec.instances[i].health.timeout_ms;
+    uint32_t stall_ms =
+        (HF_STALL_MS + (cluster->patience_stated ? cluster->patience_ms : 0U)) * 3 / 2;
+    return stall_ms < usual_ms && hf_blame_needs_test_writes(core, i) ? stall_ms : usual_ms;
+}
+
+/* A check whose write is late is not restarted, so that the time keeps counting. */
+static uint32_t adapt_disk_check(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    uint32_t wanted_ms = write_timeout_ms(core, i);
+    if (local->disk_id && wanted_ms != local->write_timeout_ms && !local->disk_sick.status &&
+        core->now_ms <= local->write_ok_ms + local->write_timeout_ms / 3) {
+        hf_emit_cancel(core, &local->disk_id);
+        hf_local_watch(core, i);
+    }
+    return wanted_ms > local->write_timeout_ms ? wanted_ms : local->write_timeout_ms;
+}
+
 void hf_local_health(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
@@ -198,6 +222,7 @@ void hf_local_health(struct hf_core *core, uint16_t i)
         local->event_wall_ms -= KEY_SILENCE_MS;
         return;
     }
+    timeout_ms = adapt_disk_check(core, i);
     if (local->disk_id && silent(core, i, HF_STEP_DISK_IO, local->write_ok_ms + timeout_ms,
                                  "a test write to the disk timed out")) {
         local->event_wall_ms -= timeout_ms - timeout_ms / 6; /* halfway between two test writes */
@@ -227,7 +252,8 @@ void hf_local_watch(struct hf_core *core, uint16_t i)
         memset(&local->engine_sick, 0, sizeof(local->engine_sick));
     }
     if (!local->disk_id && hf_spec_has_data(spec) && counts(core, i, HF_STEP_DISK_IO)) {
-        local->disk_id = hf_emit_step(core, HF_STEP_DISK_CHECK, i, 0, spec->health.timeout_ms / 3);
+        local->write_timeout_ms = write_timeout_ms(core, i);
+        local->disk_id = hf_emit_step(core, HF_STEP_DISK_CHECK, i, 0, local->write_timeout_ms / 3);
         local->write_ok_ms = core->now_ms;
         memset(&local->disk_sick, 0, sizeof(local->disk_sick));
     }
@@ -308,7 +334,7 @@ void hf_local_written(struct hf_core *core, uint16_t i, const struct hf_event_st
 bool hf_local_disk_hangs(const struct hf_core *core, uint16_t i)
 {
     const struct hf_local *local = &core->local[i];
-    uint64_t due_ms = local->write_ok_ms + core->state.spec.instances[i].health.timeout_ms / 3;
+    uint64_t due_ms = local->write_ok_ms + local->write_timeout_ms / 3;
     return local->disk_id && core->now_ms > due_ms + WRITE_HANGS_MS;
 }
 

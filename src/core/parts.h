@@ -210,7 +210,8 @@ struct hf_local {
     uint64_t size_hash;        /* the state for which size is right, 0 = not known */
     uint32_t size, size_asked; /* hf_size_number that it was told, 0 = not known; is being told */
     uint64_t key_ok_ms, probe_ok_ms, write_ok_ms;
-    uint64_t slow_since_ms; /* no answer since, but progress; 0 = it answers */
+    uint32_t write_timeout_ms; /* for which the disk check was started */
+    uint64_t slow_since_ms;    /* no answer since, but progress; 0 = it answers */
     struct hf_symptom engine_sick, disk_sick;
     uint64_t watched_version; /* configuration that probe and disk check were begun with */
     uint64_t stop_by_ms;      /* the promise: stopped by then, 0 = none */

@@ -182,6 +182,18 @@ static void judge_primary(const struct hf_replication *g, struct hf_blame *blame
     blame->primary = due ? HF_BLAME_FAILED : HF_BLAME_SUSPECTED;
 }
 
+bool hf_blame_needs_test_writes(struct hf_core *core, uint16_t i)
+{
+    if (core->state.instances[i].copy.role != HF_COPY_PRIMARY || !hf_has_quorum(core) ||
+        HF_PLANTED(UNOBSERVED_DISK_HANGS))
+        return false;
+    const struct hf_replication g = hf_replication_of(core, i, NULL);
+    uint64_t said = 0;
+    for (unsigned k = 1; k < g.count; k++)
+        said |= hf_member_votes(&g, g.members[k]) ? hf_replica_observed(&g, g.members[k]) : 0;
+    return said & HF_SAID_SESSION_REFUSED && can_be_replaced(&g) && !backoff_left_ms(&g);
+}
+
 /* ---- The replicas ---- */
 
 /* While a silent replica counts as alive, a lagging one must not be dropped in its favour. */

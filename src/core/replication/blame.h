@@ -35,6 +35,10 @@ struct hf_blame {
 /* Changes nothing, and gives the same verdict on every node that has had the same reports. */
 struct hf_blame hf_blame(const struct hf_replication *g);
 
+/* Whether i is a primary that could be replaced, but whose hung disk a voter would not see. Its own
+ * test writes then take the place of the voters' reports. */
+bool hf_blame_needs_test_writes(struct hf_core *core, uint16_t i);
+
 /* Call with every report. Records since when each symptom has lasted. */
 void hf_blame_note(struct hf_core *core, uint8_t node, const struct hf_report *report);
 

@@ -158,6 +158,8 @@ void hf_contact_query(struct hf_contacts *contacts, struct hf_contact_session *s
         stall->unanswered_ms = 0;
     if (session->samples || !session->established)
         hf_stall_note_log(stall, &sample, now_ms);
+    if (session->established || !stall->refused_ms)
+        stall->refused_ms = result == HF_CONTACT_REJECTED ? now_ms : 0;
     if (result == HF_CONTACT_REJECTED)
         session->due_ms = now_ms + (sample.reported ? SAMPLE_MS : next_retry_ms(session));
     else if (session->established)

@@ -116,7 +116,8 @@ static void observe_primary(struct observer *o)
         hf_contact_query(contacts, &o->session, &o->stall);
     hf_contact_check_port(contacts, &o->port, contacts->request->copy.source, port_is_due(o));
     o->stall.unreached_ms = o->port.unanswered_ms;
-    hf_contact_test_self(contacts, &o->self, hf_stall_is_suspected(&o->stall, contacts->now_ms));
+    hf_contact_test_self(contacts, &o->self,
+                         o->stall.refused_ms || hf_stall_is_suspected(&o->stall, contacts->now_ms));
     o->stall.tested_ms = o->self.passed_ms;
     o->stall.testing_ms = o->self.testing_ms;
     o->cause = hf_stall_judge(&o->stall, contacts->now_ms);
@@ -124,6 +125,7 @@ static void observe_primary(struct observer *o)
     bool answers = o->attached && (before(o, o->session.exchange.answered_ms + HF_CONTACT_MS) ||
                                    before(o, o->port.answered_ms + HF_CONTACT_MS));
     o->said = (answers ? HF_SAID_PRIMARY_ANSWERS : 0) |
+              (hf_stall_is_refused(&o->stall, contacts->now_ms) ? HF_SAID_SESSION_REFUSED : 0) |
               (o->cause != HF_STALL_NONE ? HF_SAID_PRIMARY_STALLED : 0);
 }
 

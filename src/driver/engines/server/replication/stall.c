@@ -114,6 +114,12 @@ bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms)
                   HF_STALL_MS);
 }
 
+bool hf_stall_is_refused(const struct hf_stall *stall, uint64_t now_ms)
+{
+    return lasted(stall->refused_ms, 0, now_ms, SUSPECT_MS) &&
+           now_ms >= stall->excused_ms + HF_STALL_MS && now_ms < stall->tested_ms + TEST_VALID_MS;
+}
+
 const char *hf_stall_text(enum hf_stall_cause cause)
 {
     switch (cause) {

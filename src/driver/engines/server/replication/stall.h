@@ -36,6 +36,7 @@ struct hf_stall {
     uint64_t commit_ms;     /* a commit last arrived from the primary */
     uint64_t unreached_ms;  /* new connections have had no answer since then */
     uint64_t unanswered_ms; /* queries have had no answer since then */
+    uint64_t refused_ms;    /* the primary has refused a session since then */
     uint64_t tested_ms;     /* start of the last test that this node's server and disk passed */
     uint64_t testing_ms;    /* start of the first such test since then */
 
@@ -65,6 +66,9 @@ enum hf_stall_cause hf_stall_judge(struct hf_stall *stall, uint64_t now_ms);
 /* Whether HF_STALL_PORT holds, whatever the state of this node's own server and disk. That is
  * enough for status, but not for a failover. Call after hf_stall_judge. */
 bool hf_stall_is_unreached(const struct hf_stall *stall, uint64_t now_ms);
+
+/* Whether HF_SAID_SESSION_REFUSED holds. Call after hf_stall_judge. */
+bool hf_stall_is_refused(const struct hf_stall *stall, uint64_t now_ms);
 
 const char *hf_stall_text(enum hf_stall_cause cause);
 
