@@ -10,6 +10,9 @@
 #include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
+/* Beside a replicated instance, a daemon that hangs alone is restarted before that time. */
+#define HOST_PAUSE_MS (HF_STALL_MS + 2000U)
+
 /* A stop, a restart and a failover are reported from history. */
 static bool is_running_primary(const struct hf_status_input *input, uint16_t i)
 {
@@ -34,11 +37,9 @@ static bool has_critical_incident(const struct hf_book *book, uint16_t subject)
     return false;
 }
 
-/* Nothing is known about a time in which this daemon was paused. */
 static void extend(struct hf_primary_outages *own, const struct hf_status_input *input,
                    uint64_t elapsed_ms)
 {
-    elapsed_ms = elapsed_ms < HF_RULE_QUICK_GONE_MS ? elapsed_ms : HF_RULE_QUICK_GONE_MS;
     if (!own->current.length_ms) {
         own->current = (struct hf_ended_outage){.since_ms = input->wall_ms - elapsed_ms};
         own->reported = false;
@@ -60,6 +61,7 @@ static void finish(struct hf_primary_outages *own, const struct hf_book *book)
 bool hf_outages_check(struct hf_outage_watch *watch, const struct hf_status_input *input,
                       const struct hf_book *book, const struct hf_book *no_quorum)
 {
+    uint64_t elapsed_ms = input->now_ms - watch->checked_ms;
     bool changed = false;
     for (uint16_t i = 0; i < input->state->instance_end; i++) {
         struct hf_primary_outages *own = &watch->of[i];
@@ -69,15 +71,17 @@ bool hf_outages_check(struct hf_outage_watch *watch, const struct hf_status_inpu
         if (!is_running_primary(input, i)) {
             own->served = false;
             own->current.length_ms = 0;
+        } else if (own->served && elapsed_ms >= HOST_PAUSE_MS && hf_is_member(input->state, i)) {
+            extend(own, input, elapsed_ms);
         } else if (!is_unavailable(input, i)) {
             own->served = true;
         } else if (own->served) {
-            extend(own, input, input->now_ms - watch->checked_ms);
+            extend(own, input, elapsed_ms < HF_RULE_QUICK_GONE_MS ? elapsed_ms : 0);
         }
         if (own->current.length_ms) {
             own->reported |= no_quorum->trouble_count ||
                              has_critical_incident(book, hf_group_served(input->state, i));
-            if (hf_status_current(input) &&
+            if (hf_status_current(input) && !input->outdated &&
                 input->now_ms >= own->stopped_ms + HF_RULE_QUICK_GONE_MS)
                 finish(own, book);
         }
