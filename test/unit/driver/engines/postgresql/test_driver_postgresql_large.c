@@ -355,17 +355,12 @@ static void primary_changes_during_crash_recovery(void **unused)
     continue_with_third();
 }
 
-static void interrupt_before_the_wal(void)
-{
-    diverge_widely();
-    start_with(A, HF_DATA_REWIND,
-               (struct event){.text = "fetching WAL", .run = lose_source, .cancels = true});
-}
-
 static void primary_changes_before_the_wal_arrives(void **unused)
 {
     (void)unused;
-    interrupt_before_the_wal();
+    diverge_widely();
+    start_with(A, HF_DATA_REWIND,
+               (struct event){.text = "fetching WAL", .run = lose_source, .cancels = true});
     continue_with_third();
 }
 
