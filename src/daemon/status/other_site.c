@@ -181,9 +181,10 @@ static bool is_candidate(const struct hf_status_input *input, uint16_t member)
     const struct hf_state *state = input->state;
     const struct hf_instance_state *one = &state->instances[member];
     const struct hf_copies_spec *role = &state->spec.instances[member].copies;
-    return one->copy.role == HF_COPY_FOLLOWS && one->copy.made && !one->stamp.refused &&
-           !role->never_promoted && !role->delay_ms && !hf_member_is_excused(state, member) &&
-           !hf_gave_up(one) && !hf_remedy_obstacle(input, member);
+    return one->copy.role == HF_COPY_FOLLOWS && hf_copy_has_data(state, member) &&
+           !one->stamp.refused && !role->never_promoted && !role->delay_ms &&
+           !hf_member_is_excused(state, member) && !hf_gave_up(one) &&
+           !hf_remedy_obstacle(input, member);
 }
 
 uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t instance)
@@ -193,12 +194,18 @@ uint16_t hf_other_site_candidate(const struct hf_status_input *input, uint16_t i
     uint64_t most = 0;
     for (unsigned k = 1, count = hf_copy_members(input->state, instance, members); k < count; k++) {
         uint64_t position = hf_json_uint(hf_copies_last(input, members[k]), "position");
-        if (is_candidate(input, members[k]) && (best == HF_INSTANCE_NONE || position > most ||
-                                                (position == most && members[k] == leader))) {
+        if (input->state->instances[members[k]].copy.made && is_candidate(input, members[k]) &&
+            (best == HF_INSTANCE_NONE || position > most ||
+             (position == most && members[k] == leader))) {
             best = members[k];
             most = position;
         }
     }
+    /* A rebuild waits minutes for a lost site. A promotion brings the previous data back. */
+    if (best == HF_INSTANCE_NONE && is_candidate(input, leader) &&
+        input->state->instances[leader].copy.data == HF_DATA_SPARE &&
+        !(hf_other_site_contact(input, instance).view.facts & HF_SITE_REACHED))
+        return leader;
     return best;
 }
 
