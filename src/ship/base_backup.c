@@ -51,6 +51,8 @@ int hf_job_base(struct hf_ship *ship, json_t *ret)
     r = run_copy(ship, hf_ship_path("%s/base/%s", ship->home, name).text, manifest);
     if (r == 0 && json_object_get(manifest, "corrupt")) /* the primary's pages may be intact */
         return hf_ship_fail(ship, "it has corrupt pages in %s", hf_json_text(manifest, "corrupt"));
+    if (r == 0)
+        r = hf_base_export_parts(ship, hf_ship_path("%s/base/%s", ship->home, name).text, manifest);
     return r < 0 ? r : json_object_set(ret, "manifest", manifest);
 }
 
@@ -62,12 +64,14 @@ static int copy_on_replica(struct hf_ship *ship, struct hf_delegate *delegate, c
     json_auto_t *request = json_deep_copy(before);
     hf_ship_set_text(request, "directory", basename(draft));
     hf_ship_set_text(request, "key", hf_access_key_id().text);
+    (void)json_object_set(request, HF_BASE_PART_LIST, json_true());
     if (hf_config_files_archive(ship, hf_json_uint(base, "began_ms")) < 0 ||
         shipper->base_request(ship, request) < 0)
         return -EIO;
     json_auto_t *output = hf_delegate_run(ship, delegate, request);
     json_t *manifest = json_object_get(output, "manifest");
-    if (!output || shipper->adopt_base(ship, request, manifest) < 0)
+    if (!output || hf_base_import_parts(ship, draft, manifest) < 0 ||
+        shipper->adopt_base(ship, request, manifest) < 0)
         return -EIO;
     hf_ship_set_text(manifest, "replica",
                      hf_json_text(json_object_get(ship->order, "replica"), "member"));
@@ -192,8 +196,10 @@ int hf_base_backup_take(struct hf_ship *ship, struct hf_delegate *delegate, cons
     struct hf_ship_path draft = renames ? hf_ship_path("%s/.%s", directory.text, name.text) : path;
     if (check_space(ship) < 0)
         return -EIO;
+    bool waited = hf_repo_wait_for_store(true);
     int r = fill(ship, delegate, now, draft.text);
     hf_ship_stage("", 0, NULL);
+    (void)hf_repo_wait_for_store(waited);
     if (r == 0 && renames && (r = hf_durable_file_rename(draft.text, path.text)) < 0)
         (void)hf_ship_fail(ship, "%s: %s", path.text, strerror(-r));
     if (r < 0) {

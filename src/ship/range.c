@@ -29,6 +29,7 @@ struct archive {
     json_t *bases;
     json_t *scanned; /* by base backup: where the last scan of its log stopped */
     json_t *joined;  /* HF_SHIP_JOINED */
+    json_t *start;   /* the base backup before which the log was not listed, or NULL */
 };
 
 static void close_archive(struct archive *archive)
@@ -38,6 +39,7 @@ static void close_archive(struct archive *archive)
     json_decref(archive->names);
     json_decref(archive->scanned);
     json_decref(archive->joined);
+    json_decref(archive->start);
 }
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -123,13 +125,42 @@ static int find_usable(void *argument)
     select_bases(archive);
     for (size_t b = 0; b < json_array_size(archive->bases); b++) {
         json_t *base = json_array_get(archive->bases, b);
-        if (follow_log(archive, base, intact) && hf_verify_base(&verifier, base))
+        if (!hf_json_bool(base, "unlisted") && follow_log(archive, base, intact) &&
+            hf_verify_base(&verifier, base))
             (void)json_object_set(base, "usable", json_true());
     }
     return 0;
 }
 
-static int read_archive(struct archive *archive)
+/* A restore needs only the end of each earlier line, to tell the histories apart. Returns the spans
+ * between the base backups of a line, up to the last base backup before the target. */
+static json_t *skip_old_log(struct archive *archive, uint64_t target_ms)
+{
+    json_auto_t *spans = json_object();
+    const json_t *oldest = json_array_get(archive->bases, 0); /* of the current line */
+    size_t start = 0;
+    for (size_t b = 1; b < json_array_size(archive->bases); b++) {
+        const json_t *base = json_array_get(archive->bases, b);
+        const json_t *former = json_array_get(archive->bases, b - 1);
+        if (strcmp(hf_store_identity(base).text, hf_store_identity(former).text) != 0 ||
+            strcmp(hf_json_text(base, "first"), hf_json_text(former, "first")) < 0)
+            return NULL;
+        if (hf_json_int(base, "line") != hf_json_int(oldest, "line"))
+            oldest = base;
+        if (hf_json_uint(base, "time_ms") > target_ms)
+            continue;
+        start = b;
+        if (base != oldest)
+            hf_ship_set_text(spans, hf_json_text(oldest, "first"), hf_json_text(base, "first"));
+    }
+    for (size_t b = 0; b < start; b++)
+        (void)json_object_set(json_array_get(archive->bases, b), "unlisted", json_true());
+    archive->start = start ? json_incref(json_array_get(archive->bases, start)) : NULL;
+    return json_incref(spans);
+}
+
+/* target_ms: the only time that the caller will ask for; 0 = any. */
+static int read_archive(struct archive *archive, uint64_t target_ms)
 {
     struct hf_ship *ship = &archive->ship;
     struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
@@ -144,14 +175,16 @@ static int read_archive(struct archive *archive)
         return hf_ship_mounted(ship->folder, &ship->error);
     if (ship->by_commands)
         return 0;
-    archive->names = hf_archive_names(ship, HF_ARCHIVE_LOG);
+    json_auto_t *spans = target_ms ? skip_old_log(archive, target_ms) : NULL;
+    archive->names = hf_archive_names_except(ship, HF_ARCHIVE_LOG, spans);
     if ((archive->names || errno == ENOENT) &&
         hf_repo_as(ship->user, ship->home, find_usable, archive) == 0)
         return 0;
     return ship->error.text[0] ? -EIO : hf_store_fail(ship, log.text);
 }
 
-static int open_archive(struct hf_ship *cluster, const char *name, struct archive *archive)
+static int open_archive(struct hf_ship *cluster, const char *name, uint64_t target_ms,
+                        struct archive *archive)
 {
     archive->part = json_object_get(json_object_get(cluster->order, "archived"), name);
     if (!archive->part) {
@@ -160,10 +193,24 @@ static int open_archive(struct hf_ship *cluster, const char *name, struct archiv
     }
     archive->order = hf_order_marked(cluster->order, name, archive->part);
     hf_ship_init(&archive->ship, archive->order);
-    int r = read_archive(archive);
+    int r = read_archive(archive, target_ms);
     if (r < 0)
         (void)hf_ship_fail(cluster, "%s: %s", name, archive->ship.error.text);
     return r;
+}
+
+/* Reads the whole archive only if the last base backup before the target does not serve. */
+static int open_for_target(struct hf_ship *cluster, const char *name, uint64_t target_ms,
+                           struct archive *archive)
+{
+    int r = open_archive(cluster, name, target_ms, archive);
+    if (r < 0 || !archive->start ||
+        (hf_json_bool(archive->start, "usable") &&
+         !hf_json_bool(json_object_get(archive->start, "history"), "ambiguous")))
+        return r;
+    close_archive(archive);
+    *archive = (struct archive){0};
+    return open_archive(cluster, name, 0, archive);
 }
 
 /* Whether the encoded files that the last scan has not covered can block no recovery to until_ms.
@@ -312,7 +359,7 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret)
     json_auto_t *scanned = json_object();
     const json_t *base = NULL;
     hf_ship_init(&archive.ship, ship->order);
-    if (ship->by_commands || read_archive(&archive) < 0)
+    if (ship->by_commands || read_archive(&archive, 0) < 0)
         return false;
     json_t *ranges = find_ranges(&archive);
     while (json_array_size(ranges) > STATUS_RANGES)
@@ -333,7 +380,7 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret)
 json_t *hf_range_list(struct hf_ship *cluster, const char *name)
 {
     __attribute__((cleanup(close_archive))) struct archive archive = {0};
-    if (open_archive(cluster, name, &archive) < 0)
+    if (open_archive(cluster, name, 0, &archive) < 0)
         return NULL;
     json_t *ranges = find_ranges(&archive);
     const json_t *last = json_array_get(ranges, json_array_size(ranges) - 1);
@@ -420,7 +467,7 @@ static int choose_base(struct archive *archive, uint64_t target_ms)
 int hf_range_reaches(struct hf_ship *cluster, const char *name, const json_t *point)
 {
     __attribute__((cleanup(close_archive))) struct archive archive = {0};
-    if (open_archive(cluster, name, &archive) < 0)
+    if (open_for_target(cluster, name, HF_SHIP_LATEST, &archive) < 0)
         return -EIO;
     int b = choose_base(&archive, HF_SHIP_LATEST);
     if (b < 0)
@@ -501,7 +548,7 @@ static int add_cut(struct hf_ship *cluster, const char *name, json_t *mark)
     __attribute__((cleanup(close_archive))) struct archive archive = {0};
     json_auto_t *cut = json_object();
     uint64_t target_ms = hf_json_uint(cluster->order, "target_ms");
-    if (open_archive(cluster, name, &archive) < 0)
+    if (open_for_target(cluster, name, target_ms, &archive) < 0)
         return -EIO;
     if (find_cut(&archive, target_ms, cut) < 0)
         return hf_ship_fail(cluster, "%s: %s", name, archive.ship.error.text);

@@ -409,6 +409,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     hf_ship_monitor_start(&monitor);
     begin_stage(ship, "unpacking the base backup",
                 hf_json_uint(task, "bytes") - hf_json_uint(task, "log_bytes"), ship->into);
+    (void)hf_repo_wait_for_store(true);
     int r = unpack(ship, shipper, task);
     if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
         return r;
@@ -523,7 +524,9 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret)
     (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
     hf_ship_init(&ship, json_object_get(task, "order"));
     ship.into = into;
-    if (restore_one(&ship, task, mark, ret) < 0)
+    int r = restore_one(&ship, task, mark, ret);
+    (void)hf_repo_wait_for_store(false);
+    if (r < 0)
         return hf_ship_fail(cluster, "%s", ship.error.text);
     for (const char *const *key = HF_ARGV("name", "user", "at", "base"); *key; key++)
         (void)json_object_del(ret, *key);

@@ -78,16 +78,19 @@ static json_t *parse_profiles(const char *credentials)
 int hf_access_s3_config(const char *endpoint, const char *credentials, struct hf_strbuf *out,
                         struct hf_error *error)
 {
-    hf_strbuf_addf(out,
-                   "[" HF_ACCESS_S3_REMOTE "]\ntype = s3\nprovider = %s\nendpoint = %s\n"
-                   "no_check_bucket = true\nenv_auth = %s\n",
-                   endpoint[0] ? "Other" : "AWS", endpoint, credentials ? "false" : "true");
-    if (!credentials)
-        return 0;
-    json_auto_t *profiles = parse_profiles(credentials);
+    json_auto_t *profiles = parse_profiles(credentials ? credentials : "");
     const json_t *profile = json_object_size(profiles) == 1
                                 ? json_object_iter_value(json_object_iter(profiles))
                                 : json_object_get(profiles, "default");
+    bool role =
+        !credentials || (json_object_size(profile) == 1 && json_object_get(profile, "https_proxy"));
+    hf_strbuf_addf(out,
+                   "[" HF_ACCESS_S3_REMOTE "]\ntype = s3\nprovider = %s\nendpoint = %s\n"
+                   "no_check_bucket = true\nno_head = true\nuse_multipart_etag = false\n"
+                   "env_auth = %s\n",
+                   endpoint[0] ? "Other" : "AWS", endpoint, role ? "true" : "false");
+    if (role)
+        return 0;
     if (!hf_json_text(profile, "access_key_id")[0] ||
         !hf_json_text(profile, "secret_access_key")[0]) {
         hf_error_set(error, "%s",
@@ -103,6 +106,34 @@ int hf_access_s3_config(const char *endpoint, const char *credentials, struct hf
     return 0;
 }
 
+/* In an rclone configuration, the section is the remote's. */
+static void load_proxies(const char *text, bool s3)
+{
+    json_auto_t *profiles = parse_profiles(text);
+    const char *folder = hf_access_folder();
+    const json_t *profile =
+        json_object_size(profiles) == 1
+            ? json_object_iter_value(json_object_iter(profiles))
+            : json_object_get(profiles,
+                              s3 ? "default"
+                                 : hf_ship_path("%.*s", (int)strcspn(folder, ":"), folder).text);
+    for (const char *const *name = HF_ARGV("http_proxy", "https_proxy"); *name; name++)
+        (void)json_object_set(loaded, *name, json_object_get(profile, *name));
+}
+
+const char *hf_access_proxy(const char *name)
+{
+    return hf_json_text(loaded, name);
+}
+
+json_t *hf_access_s3_settings(void)
+{
+    if (strncmp(hf_access_folder(), HF_ACCESS_S3, strlen(HF_ACCESS_S3)) != 0)
+        return NULL;
+    json_auto_t *profiles = parse_profiles(hf_json_text(loaded, "config"));
+    return json_incref(json_object_get(profiles, HF_ACCESS_S3_REMOTE));
+}
+
 static int load_credentials(const json_t *order, struct hf_error *error)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP config;
@@ -114,6 +145,8 @@ static int load_credentials(const json_t *order, struct hf_error *error)
     const char *text = path[0] ? read_file("credentials", path, error) : NULL;
     if (path[0] && !text)
         return -EIO;
+    if (text)
+        load_proxies(text, s3);
     if (s3 && hf_access_s3_config(hf_json_text(order, "endpoint"), text, &config, &cause) < 0) {
         hf_error_set(error, "cannot use %s (backup.credentials): %s", path, cause.text);
         return -EINVAL;

@@ -3,6 +3,7 @@
  *
  * A process works on one repository. It reads the files while it is root and keeps their contents
  * in memory. Programs get secrets through a descriptor, never as arguments or in the environment.
+ * The exception is a proxy's URL, which rclone takes only from the environment.
  */
 #ifndef HF_DRIVER_SHIP_ACCESS_H
 #define HF_DRIVER_SHIP_ACCESS_H
@@ -24,6 +25,12 @@ void hf_access_import(const json_t *exported);
 
 const char *hf_access_folder(void);
 bool hf_access_encrypts(void);
+
+/* The value of "http_proxy" or "https_proxy" in the credentials file, or "". */
+const char *hf_access_proxy(const char *name);
+
+/* The keys and values of the rclone remote for an S3 URL; NULL for another repository. */
+json_t *hf_access_s3_settings(void);
 
 /* These return NULL with an error. The last key in the file encrypts, and all keys decrypt. */
 const char *hf_access_rclone_config(struct hf_error *error);

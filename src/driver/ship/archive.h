@@ -19,7 +19,7 @@
 #define HF_ARCHIVE_SUM_LENGTH 16
 #define HF_ARCHIVE_NOTE_MAX 32
 #define HF_ARCHIVE_BATCH 16U                /* files for one rclone process, */
-#define HF_ARCHIVE_BATCH_BYTES (32LL << 20) /* and their stored size */
+#define HF_ARCHIVE_BATCH_BYTES (64LL << 20) /* and their stored size */
 
 /* The notes of log files. An engine may have more, of letters, digits and _. */
 #define HF_NOTE_COMMITS "c"  /* has a commit, and no record that recovery must prepare for */
@@ -51,7 +51,16 @@ bool hf_archive_find(const struct hf_ship *ship, const char *directory, const ch
 /* Each NAME once, sorted; NULL with errno. */
 json_t *hf_archive_names(const struct hf_ship *ship, const char *directory);
 
-bool hf_archive_has(const struct hf_ship *ship, const char *name); /* a log file */
+/* The same without some spans, which need not be listed. `spans` maps the first name of each to the
+ * name that follows it. */
+json_t *hf_archive_names_except(const struct hf_ship *ship, const char *directory, json_t *spans);
+
+/* For a process that only fetches logs, before it asks for a name. It spares the listing if this
+ * node has seen the file before, and fails if the repository cannot be read. */
+int hf_archive_expect(struct hf_ship *ship, const char *name);
+
+/* For a log file. After false, errno is ENOENT unless the repository cannot be read. */
+bool hf_archive_has(const struct hf_ship *ship, const char *name);
 bool hf_archive_has_encoded(const struct hf_ship *ship);
 
 /* Where a scan of these consecutive log files for a time can continue instead of at `first`: the
@@ -92,6 +101,12 @@ void hf_archive_prefetch(const struct hf_ship *ship, const json_t *names, size_t
  * may be a prefix, for each. fd may be a pipe. Sets *ret_part to the file that has failed. */
 int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key, int fd,
                       struct hf_ship_path *ret_part);
+
+/* ---- check.c ---- */
+
+/* Fails if this node could not archive. Asks a remote store every 15 minutes, and after a change of
+ * the credentials. */
+int hf_archive_check(struct hf_ship *ship);
 
 /* ---- owner.c ---- */
 

@@ -4,15 +4,10 @@
 
 #include "base/cut.h"
 #include "driver/ship/archive.h"
+#include "driver/ship/listing.h"
 #include "driver/ship/stream.h"
 
 enum { NAME, CLOSED_MS, CONTENT, BYTES, CHECKSUM, NOTE, KEY, FIELDS };
-
-/* The sorted names in the directory that was read last. */
-static struct {
-    struct hf_ship_path directory;
-    json_t *files;
-} listed;
 
 bool hf_archive_parse(const char *file, struct hf_stored *ret)
 {
@@ -52,19 +47,7 @@ struct hf_ship_path hf_archive_name_of(const char *file)
 
 void hf_archive_forget(void)
 {
-    json_decref(listed.files);
-    listed.files = NULL;
-}
-
-static const json_t *files_in(const struct hf_ship *ship, const char *directory)
-{
-    struct hf_ship_path path = hf_ship_path("%s/%s", ship->home, directory);
-    if (!listed.files || strcmp(path.text, listed.directory.text) != 0) {
-        hf_archive_forget();
-        listed.directory = path;
-        listed.files = hf_repo_names(ship->user, path.text);
-    }
-    return listed.files;
+    hf_listing_forget_local(false);
 }
 
 static const char *name_at(const json_t *names, size_t n)
@@ -73,85 +56,112 @@ static const char *name_at(const json_t *names, size_t n)
     return name ? name : "";
 }
 
-/* The index of the first name that does not sort before the text. */
-static size_t search(const json_t *names, const char *text)
+static bool is_whole(const struct hf_ship *ship, const struct hf_listed *file,
+                     const struct hf_stored *stored)
 {
-    size_t low = 0;
-    size_t high = json_array_size(names);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (strcmp(name_at(names, middle), text) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-static bool is_whole(const struct hf_ship *ship, const struct hf_stored *stored)
-{
-    struct stat found;
-    return hf_repo_stat(ship->user, hf_ship_path("%s/%s", listed.directory.text, stored->file).text,
-                        &found) == 0 &&
+    struct stat found = {.st_size = file->bytes};
+    return (hf_ship_is_remote(file->path) || hf_repo_stat(ship->user, file->path, &found) == 0) &&
            (uint64_t)found.st_size == stored->bytes;
 }
 
 /* Some providers, such as SFTP, show an upload that is running or was interrupted. */
-static bool is_unfinished(const struct hf_ship *ship, const struct hf_stored *stored)
+static bool is_unfinished(const struct hf_listed *file, const struct hf_stored *stored)
 {
-    struct stat found;
-    return hf_ship_is_remote(ship->home) &&
-           hf_repo_stat(NULL, hf_ship_path("%s/%s", listed.directory.text, stored->file).text,
-                        &found) == 0 &&
-           (uint64_t)found.st_size < stored->bytes;
+    return hf_ship_is_remote(file->path) && (uint64_t)file->bytes < stored->bytes;
 }
 
 /* The earliest file counts. A repeated upload replaces one that has the wrong size. */
 bool hf_archive_find(const struct hf_ship *ship, const char *directory, const char *name,
                      struct hf_stored *ret)
 {
-    const json_t *files = files_in(ship, directory);
-    struct hf_ship_path prefix = hf_ship_path("%s-", name);
-    bool found = false;
+    struct hf_listing listing;
+    const struct hf_listed *found = NULL;
     *ret = (struct hf_stored){0};
     hf_cut(ret->file, sizeof(ret->file), "%s", name);
-    for (size_t n = search(files, prefix.text);
-         strncmp(name_at(files, n), prefix.text, strlen(prefix.text)) == 0; n++) {
+    (void)hf_listing_prefix(ship->user, hf_ship_path("%s/%s/%s-", ship->home, directory, name).text,
+                            &listing);
+    for (size_t n = 0; n < listing.count; n++) {
+        const struct hf_listed *file = &listing.files[n];
         struct hf_stored other;
-        if (!hf_archive_parse(name_at(files, n), &other) || is_unfinished(ship, &other))
+        if (!hf_archive_parse(basename(file->path), &other) || is_unfinished(file, &other))
             continue;
-        if (!found || !is_whole(ship, ret))
+        if (!found || !is_whole(ship, found, ret)) {
             *ret = other;
-        else if (strcmp(other.content, ret->content) != 0 && is_whole(ship, &other))
+            found = file;
+        } else if (strcmp(other.content, ret->content) != 0 && is_whole(ship, file, &other))
             ret->twice = true;
-        found = true;
     }
     return found;
 }
 
+static int add_names(const struct hf_ship *ship, const char *directory, const char *from,
+                     const char *to, json_t *set)
+{
+    struct hf_ship_path path = hf_ship_path("%s/%s/", ship->home, directory);
+    struct hf_listing listing;
+    struct hf_stored stored;
+    int r = hf_listing_range(ship->user, hf_ship_path("%s%s", path.text, from).text,
+                             hf_ship_path("%s%s", path.text, to).text, &listing);
+    for (size_t n = 0; n < listing.count; n++) {
+        const char *file = listing.files[n].path + strlen(path.text);
+        bool encoded = hf_archive_parse(file, &stored);
+        stored.file[strcspn(stored.file, encoded ? "-/" : "/")] = '\0';
+        if (file[0] != '.' && !(encoded && is_unfinished(&listing.files[n], &stored)))
+            (void)json_object_set(set, stored.file, json_true());
+    }
+    return r;
+}
+
+json_t *hf_archive_names_except(const struct hf_ship *ship, const char *directory, json_t *spans)
+{
+    json_auto_t *starts = hf_ship_sorted_keys(spans);
+    json_auto_t *set = json_object();
+    const char *from = "";
+    int r = 0;
+    for (size_t n = 0; r == 0 && n < json_array_size(starts); n++) {
+        r = add_names(ship, directory, from, name_at(starts, n), set);
+        from = hf_json_text(spans, name_at(starts, n));
+    }
+    r = r < 0 ? r : add_names(ship, directory, from, HF_CATALOG_END, set);
+    errno = -r;
+    return r < 0 ? NULL : hf_ship_sorted_keys(set);
+}
+
 json_t *hf_archive_names(const struct hf_ship *ship, const char *directory)
 {
-    const json_t *files = files_in(ship, directory);
-    json_auto_t *set = files ? json_object() : NULL;
-    struct hf_stored stored;
-    for (size_t n = 0; n < json_array_size(files); n++)
-        if (!hf_archive_parse(name_at(files, n), &stored) || !is_unfinished(ship, &stored))
-            (void)json_object_set(set, hf_archive_name_of(name_at(files, n)).text, json_true());
-    return set ? hf_ship_sorted_keys(set) : NULL;
+    return hf_archive_names_except(ship, directory, NULL);
 }
 
 bool hf_archive_has(const struct hf_ship *ship, const char *name)
 {
+    struct hf_ship_path path = hf_ship_path("%s/" HF_ARCHIVE_LOG "/%s", ship->home, name);
     struct hf_stored stored;
-    return hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored) ||
-           strcmp(name_at(listed.files, search(listed.files, name)), name) == 0;
+    struct hf_listing listing;
+    if (hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored))
+        return true;
+    int r = hf_listing_prefix(ship->user, path.text, &listing);
+    errno = r < 0 ? -r : ENOENT;
+    return listing.count && strcmp(listing.files[0].path, path.text) == 0;
+}
+
+int hf_archive_expect(struct hf_ship *ship, const char *name)
+{
+    int r = hf_listing_recall(ship->user,
+                              hf_ship_path("%s/" HF_ARCHIVE_LOG "/%s-", ship->home, name).text);
+    return r < 0 && r != -ENOENT
+               ? hf_ship_fail(ship, "cannot list %s: %s", ship->home, hf_repo_strerror(-r))
+               : 0;
 }
 
 bool hf_archive_has_encoded(const struct hf_ship *ship)
 {
-    const json_t *files = files_in(ship, HF_ARCHIVE_LOG);
-    for (size_t n = json_array_size(files); n-- > 0;)
-        if (strstr(name_at(files, n), ".zst"))
+    struct hf_listing listing;
+    if (hf_ship_is_remote(ship->home))
+        return true;
+    (void)hf_listing_prefix(ship->user, hf_ship_path("%s/" HF_ARCHIVE_LOG "/", ship->home).text,
+                            &listing);
+    for (size_t n = listing.count; n-- > 0;)
+        if (strstr(basename(listing.files[n].path), ".zst"))
             return true;
     return false;
 }

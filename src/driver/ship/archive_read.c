@@ -9,7 +9,6 @@
 #include "driver/ship/archive.h"
 #include "driver/ship/stream.h"
 
-#define TEMPORARY "/var/tmp"
 #define PREFETCH_FILES 64U
 
 /* ---- Streams ---- */
@@ -18,7 +17,7 @@ struct source {
     const struct hf_ship *ship;
     const json_t *parts;
     size_t index;
-    struct hf_transfer_file file;
+    struct hf_transfer_file file, next;
     struct hf_ship_hash *hash;
     uint64_t bytes;
     int failure;
@@ -43,16 +42,27 @@ static int finish_part(struct source *source)
     return 0;
 }
 
+/* The download of the next part starts early, so that the stream does not pause between parts. */
+static int begin_part(struct source *source)
+{
+    const char *path = hf_json_text(json_array_get(source->parts, source->index), "path");
+    const char *next = hf_json_text(json_array_get(source->parts, source->index + 1), "path");
+    source->bytes = 0;
+    source->hash = hf_ship_hash_new();
+    source->file = source->next;
+    source->next = (struct hf_transfer_file){.fd = -1};
+    int r = source->file.fd < 0 ? hf_repo_open(source->ship->user, path, &source->file) : 0;
+    if (r == 0 && hf_ship_is_remote(next))
+        (void)hf_repo_open(NULL, next, &source->next);
+    return r;
+}
+
 static ssize_t read_parts(void *user, void *data, size_t size)
 {
     struct source *source = user;
     while (!source->failure && source->index < json_array_size(source->parts)) {
         if (source->file.fd < 0) {
-            const json_t *part = json_array_get(source->parts, source->index);
-            source->bytes = 0;
-            source->hash = hf_ship_hash_new();
-            source->failure =
-                hf_repo_open(source->ship->user, hf_json_text(part, "path"), &source->file);
+            source->failure = begin_part(source);
             continue;
         }
         ssize_t n = hf_repo_receive(&source->file, data, size);
@@ -79,7 +89,7 @@ static int write_sparse(void *user, const void *data, size_t size)
 int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key, int fd,
                       struct hf_ship_path *ret_part)
 {
-    struct source source = {.ship = ship, .parts = parts, .file.fd = -1};
+    struct source source = {.ship = ship, .parts = parts, .file.fd = -1, .next.fd = -1};
     const struct hf_stream stream = {read_parts, &source, write_sparse, &fd, true, key[0] != '\0'};
     struct hf_error cause;
     *ret_part = hf_ship_path("%s", hf_json_text(json_array_get(parts, 0), "path"));
@@ -91,6 +101,7 @@ int hf_archive_decode(struct hf_ship *ship, const json_t *parts, const char *key
     int r = hf_stream_decode(&stream, &cause);
     (void)signal(SIGPIPE, before);
     (void)hf_repo_close(&source.file, false);
+    (void)hf_repo_close(&source.next, false);
     (void)hf_ship_hash_end(source.hash);
     off_t end = r == 0 ? lseek(fd, 0, SEEK_CUR) : -1;
     if (end >= 0 && ftruncate(fd, end) < 0)
@@ -176,9 +187,9 @@ int hf_archive_open(struct hf_ship *ship, const char *directory, const char *nam
         return open_plain(ship, directory, name);
     size_t slot = strcmp(recent[1].stored.file, stored.file) == 0;
     if (strcmp(recent[slot].stored.file, stored.file) != 0) {
-        int fd = open(TEMPORARY, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+        int fd = open(HF_REPO_TEMPORARY, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
         fd = fd < 0 ? memfd_create("log", MFD_CLOEXEC) : fd;
-        int r = fd < 0 ? hf_ship_fail(ship, "cannot create a file in " TEMPORARY)
+        int r = fd < 0 ? hf_ship_fail(ship, "cannot create a file in " HF_REPO_TEMPORARY)
                        : decode_file(ship, directory, &stored, fd);
         if (r < 0) {
             hf_ship_close(&fd);

@@ -11,11 +11,14 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
+#include "base/match.h"
 #include "driver/ship/archive.h"
-#include "driver/ship/rclone.h"
+#include "driver/ship/listing.h"
 #include "driver/ship/stream.h"
 
-#define THREADS 2 /* the archiver works on one file at a time, and must keep up with the server */
+#define IN_MEMORY_BYTES (80LL << 20) /* a binary log ends somewhat beyond its limit of 64 MiB */
+#define CORES 2                      /* the archiver must keep up with the server */
 
 struct side {
     int fd;
@@ -49,6 +52,7 @@ struct entry {
     const char *path, *name;
     struct stat found;
     struct hf_archive_summary summary;
+    int threads;
     struct hf_ship_path file; /* the results of encode */
     uint64_t bytes;
 };
@@ -65,7 +69,7 @@ static int encode(struct hf_ship *ship, struct entry *entry, const char *draft)
     struct side out = {target.fd, hf_ship_hash_new(), 0};
     in.hash = hf_ship_hash_new();
     const struct hf_stream stream = {read_side, &in, write_side, &out, true, hf_access_encrypts()};
-    r = in.hash && out.hash ? hf_stream_encode(&stream, THREADS, &ship->error) : -ENOMEM;
+    r = in.hash && out.hash ? hf_stream_encode(&stream, entry->threads, &ship->error) : -ENOMEM;
     int closed = hf_repo_close(&target, r == 0);
     hf_ship_close(&in.fd);
     uint64_t closed_ms = (uint64_t)entry->found.st_mtim.tv_sec * 1000 +
@@ -89,14 +93,30 @@ static int store(struct hf_ship *ship, struct entry *entry, const char *into)
     struct hf_ship_path path = hf_ship_path("%s/%s", into, entry->file.text);
     if (r == 0)
         r = hf_repo_rename(draft.text, path.text);
-    if (r == 0 && hf_ship_is_remote(into))
-        hf_listing_record(path.text, (int64_t)entry->bytes, NULL);
+    if (r == 0 && hf_path_within(into, ship->home))
+        hf_listing_record(path.text, (int64_t)entry->bytes);
     if (r < 0 && r != -ENOKEY)
         (void)hf_ship_fail(ship, "cannot write %s to %s: %s", entry->name, into,
                            hf_repo_strerror(-r));
     if (r < 0 && r != -EREMOTEIO)
         (void)hf_repo_unlink(draft.text);
     return r;
+}
+
+static struct hf_ship_path version_of(const struct entry *entry)
+{
+    const struct stat *found = &entry->found;
+    return hf_ship_path("%ju %ju %jd %jd.%ld", (uintmax_t)found->st_dev, (uintmax_t)found->st_ino,
+                        (intmax_t)found->st_size, (intmax_t)found->st_ctim.tv_sec,
+                        found->st_ctim.tv_nsec);
+}
+
+/* Such a file need not be read again when its own turn comes. */
+static bool was_in_last_batch(const struct hf_ship *ship, const struct entry *entry,
+                              const char *file)
+{
+    json_auto_t *versions = hf_ship_read(NULL, hf_scratch_path(ship->home, "batch").text);
+    return hf_json_is(versions, file, version_of(entry).text);
 }
 
 /* Returns 1 if the file is in the archive, 0 if not, or a negative errno. */
@@ -112,6 +132,8 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
                                               hf_repo_strerror(errno));
     if (encoded && (uint64_t)found.st_size != stored.bytes)
         return 0;
+    if (encoded && was_in_last_batch(ship, entry, stored.file))
+        return 1;
     json_auto_t *ours = hf_ship_checksum(entry->path);
     json_auto_t *plain = ours && !encoded ? hf_repo_checksum(path.text) : NULL;
     if (!ours || (!encoded && !plain))
@@ -127,12 +149,11 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
 /* A cached listing may predate the administrator's repair, so a conflict is checked again. */
 static int is_stored(struct hf_ship *ship, const char *directory, const struct entry *entry)
 {
-    hf_archive_forget();
+    hf_listing_forget_local(true);
     int r = compare(ship, directory, entry);
-    if (r != -EEXIST || !hf_ship_is_remote(ship->home))
+    if (r != -EEXIST)
         return r;
     hf_repo_refresh();
-    hf_archive_forget();
     return compare(ship, directory, entry);
 }
 
@@ -140,7 +161,8 @@ static int load_entry(struct hf_ship *ship, const json_t *pair, struct entry *re
 {
     *ret = (struct entry){.path = json_string_value(json_array_get(pair, 0)),
                           .name = json_string_value(json_array_get(pair, 1)),
-                          .summary = {HF_NOTE_ORDINARY, 0}};
+                          .summary = {HF_NOTE_ORDINARY, 0},
+                          .threads = CORES};
     if (!ret->path || !ret->name)
         return hf_ship_fail(ship, "the path of a file to archive is not UTF-8");
     if (stat(ret->path, &ret->found) < 0)
@@ -148,33 +170,92 @@ static int load_entry(struct hf_ship *ship, const json_t *pair, struct entry *re
     return 0;
 }
 
+static bool fits_in_memory(const struct entry *entry)
+{
+    struct hf_file_room room;
+    return entry->found.st_size <= IN_MEMORY_BYTES &&
+           (hf_file_room(HF_REPO_RUN, &room) < 0 || room.free / 3 > (uint64_t)entry->found.st_size);
+}
+
+struct batch {
+    struct hf_ship *ship;
+    hf_archive_summarizer *summarize;
+    struct hf_ship_path local;
+    struct entry entries[HF_ARCHIVE_BATCH];
+    size_t count;
+};
+
+/* Encodes every second file. */
+static void encode_half(struct batch *batch, size_t first)
+{
+    uint64_t bytes = 0;
+    for (size_t n = first; n < batch->count && bytes < HF_ARCHIVE_BATCH_BYTES / 2; n += 2) {
+        struct entry *entry = &batch->entries[n];
+        if (n && !fits_in_memory(entry))
+            return;
+        entry->threads = batch->count > 1 ? 0 : CORES;
+        if (batch->summarize)
+            entry->summary = batch->summarize(batch->ship, entry->path);
+        if (store(batch->ship, entry, batch->local.text) < 0)
+            return;
+        bytes += entry->bytes;
+    }
+}
+
+static int encode_odd(void *user, int fd)
+{
+    (void)fd;
+    encode_half(user, 1);
+    return 0;
+}
+
+/* Returns the version of each original by its encoded name, up to the first file that is missing.
+ */
+static json_t *encode_batch(struct batch *batch)
+{
+    struct hf_child child = {0};
+    const struct hf_child_spec spec = {.run = encode_odd,
+                                       .user = batch,
+                                       .name = "hf:encode",
+                                       .flags = HF_CHILD_TIED | HF_CHILD_INHERIT};
+    if (batch->count > 1)
+        (void)hf_child_spawn(&spec, &child);
+    encode_half(batch, 0);
+    (void)hf_child_wait(&child, HF_CHILD_FOREVER);
+    json_auto_t *files = hf_ship_names(NULL, batch->local.text);
+    json_t *versions = json_object();
+    for (size_t n = 0; n < batch->count && json_object_size(versions) == n; n++)
+        for (size_t f = 0; f < json_array_size(files); f++) {
+            const char *file = json_string_value(json_array_get(files, f));
+            if (strcmp(hf_archive_name_of(file).text, batch->entries[n].name) == 0)
+                hf_ship_set_text(versions, file, version_of(&batch->entries[n]).text);
+        }
+    return versions;
+}
+
 /* Only the first file must succeed. Each of the others has its own turn later. */
 static int put_batch(struct hf_ship *ship, const char *directory, const json_t *files,
                      hf_archive_summarizer *summarize)
 {
-    struct hf_ship_path local = hf_scratch_directory("upload");
+    struct batch batch = {
+        .ship = ship, .summarize = summarize, .local = hf_scratch_directory("upload")};
     struct hf_ship_path target = hf_ship_path("%s/%s", ship->home, directory);
-    json_auto_t *names = json_array();
-    int64_t bytes = 0;
-    if (!local.text[0])
+    if (!batch.local.text[0])
         return hf_ship_fail(ship, "cannot write to " HF_REPO_RUN ": %s", strerror(errno));
-    for (size_t n = 0; n < json_array_size(files) && n < HF_ARCHIVE_BATCH; n++) {
-        struct entry entry;
-        if (load_entry(ship, json_array_get(files, n), &entry) < 0 ||
-            bytes + entry.found.st_size > HF_ARCHIVE_BATCH_BYTES ||
-            (n && compare(ship, directory, &entry) != 0))
+    for (; batch.count < json_array_size(files) && batch.count < HF_ARCHIVE_BATCH; batch.count++) {
+        struct entry *entry = &batch.entries[batch.count];
+        if (load_entry(ship, json_array_get(files, batch.count), entry) < 0 ||
+            (batch.count && compare(ship, directory, entry) != 0))
             break;
-        if (summarize)
-            entry.summary = summarize(ship, entry.path);
-        if (store(ship, &entry, local.text) < 0)
-            break;
-        bytes += (int64_t)entry.bytes;
-        hf_ship_add(names, "%s", entry.file.text);
     }
-    int r = json_array_size(names) ? hf_repo_upload(local.text, target.text, names) : -EIO;
+    json_auto_t *versions = encode_batch(&batch);
+    json_auto_t *names = hf_ship_sorted_keys(versions);
+    int r = json_array_size(names) ? hf_repo_upload(batch.local.text, target.text, names) : -EIO;
     if (r < 0 && json_array_size(names))
         (void)hf_ship_fail(ship, "cannot write to %s: %s", target.text, hf_repo_strerror(-r));
-    (void)hf_ship_remove(local.text);
+    if (r == 0 && json_array_size(names) > 1)
+        (void)json_dump_file(versions, hf_scratch_path(ship->home, "batch").text, JSON_COMPACT);
+    (void)hf_ship_remove(batch.local.text);
     return r;
 }
 
@@ -191,11 +272,12 @@ int hf_archive_put(struct hf_ship *ship, const char *directory, const json_t *fi
     else if (r == 0)
         r = is_stored(ship, directory, &entry);
     if (r == 0 && hf_archive_encodes(ship)) {
-        bool batch = hf_ship_is_remote(ship->home) && entry.found.st_size <= HF_ARCHIVE_BATCH_BYTES;
+        bool batch = hf_ship_is_remote(ship->home) && fits_in_memory(&entry);
         if (!batch && summarize)
             entry.summary = summarize(ship, entry.path);
         r = batch ? put_batch(ship, directory, files, summarize) : store(ship, &entry, target.text);
     }
-    hf_archive_forget();
+    if (!hf_archive_encodes(ship))
+        hf_archive_forget();
     return r < 0 ? r : 0;
 }

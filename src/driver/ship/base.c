@@ -12,9 +12,13 @@
 #include "driver/ship/archive.h"
 #include "driver/ship/progress.h"
 #include "driver/ship/stream.h"
+#include "driver/ship/upload.h"
 
 /* An S3 upload of unknown size can have 10,000 chunks of 5 MiB. Larger chunks would need memory. */
 #define PART_BYTES (UINT64_C(32) << 30)
+#define PART_LIST "parts.json"
+#define INLINE_PARTS 2U
+#define SHORT_NUMBER_MAX 999U
 #define BURST_MS 1000U
 #define WORDS_MAX 700
 #define CORRUPT_MAX 200
@@ -23,10 +27,10 @@ struct encoder {
     struct hf_ship *ship;
     const char *directory, *name;
     int in;
-    uint64_t bytes, due_us; /* of the original; when the rate allows the next byte */
-    struct hf_transfer_file file;
+    uint64_t bytes, due_us;          /* of the original; when the rate allows the next byte */
+    struct hf_upload part, previous; /* the store may still be receiving the previous part */
     struct hf_ship_hash *hash;
-    uint64_t part_bytes;
+    uint64_t stored, limit; /* bytes of all parts, and at which this part ends */
     json_t *parts, *checksums;
 };
 
@@ -49,40 +53,59 @@ static ssize_t read_limited(void *user, void *data, size_t size)
 
 static int finish_part(struct encoder *encoder)
 {
-    const char *name = strrchr(encoder->file.path.text, '/') + 1;
+    const char *name = basename(encoder->part.file.path.text);
     hf_ship_add(encoder->parts, "%s", name);
     (void)json_object_set_new(encoder->checksums, name,
-                              json_pack("{s:I, s:s}", "bytes", (json_int_t)encoder->part_bytes,
+                              json_pack("{s:I, s:s}", "bytes", (json_int_t)encoder->part.bytes,
                                         "sha256", hf_ship_hash_end(encoder->hash).hex));
     encoder->hash = NULL;
-    return hf_repo_close(&encoder->file, true);
+    hf_upload_end(&encoder->part);
+    int r = hf_upload_close(&encoder->previous, true);
+    encoder->previous = encoder->part;
+    encoder->part.open = false;
+    return r;
 }
 
+/* A primary of version 0.3.0 can receive only a short list of parts from its replica. */
+static uint64_t part_limit(const struct encoder *encoder)
+{
+    const json_t *order = encoder->ship->order;
+    const json_t *request = json_object_get(order, "request");
+    if (hf_json_uint(order, "part_bytes"))
+        return hf_json_uint(order, "part_bytes");
+    if (!hf_ship_is_remote(encoder->directory) ||
+        (json_object_get(request, "directory") && !hf_json_bool(request, HF_BASE_PART_LIST)))
+        return PART_BYTES;
+    return hf_upload_part_bytes(encoder->stored);
+}
+
+/* The names sort in the order of the parts, for a restore with `cat`. */
 static int begin_part(struct encoder *encoder)
 {
     size_t number = json_array_size(encoder->parts);
-    encoder->part_bytes = 0;
+    struct hf_ship_path suffix =
+        hf_ship_path(number > SHORT_NUMBER_MAX ? ".999.%07zu" : ".%03zu", number);
+    encoder->limit = part_limit(encoder);
     encoder->hash = hf_ship_hash_new();
-    return hf_repo_create(hf_ship_path("%s/%s%s%s", encoder->directory, encoder->name,
+    return hf_upload_open(hf_ship_path("%s/%s%s%s", encoder->directory, encoder->name,
                                        hf_stream_suffix(hf_access_encrypts()),
-                                       number ? hf_ship_path(".%03zu", number).text : "")
+                                       number ? suffix.text : "")
                               .text,
-                          &encoder->file);
+                          encoder->limit, &encoder->part);
 }
 
 static int write_parts(void *user, const void *data, size_t size)
 {
     struct encoder *encoder = user;
-    uint64_t limit = hf_json_uint(encoder->ship->order, "part_bytes");
-    if (size && encoder->part_bytes >= (limit ? limit : PART_BYTES)) {
+    if (size && encoder->part.bytes >= encoder->limit) {
         int r = finish_part(encoder);
         r = r < 0 ? r : begin_part(encoder);
         if (r < 0)
             return r;
     }
-    encoder->part_bytes += size;
+    encoder->stored += size;
     hf_ship_hash_add(encoder->hash, data, size);
-    return hf_stream_write_fd(&encoder->file.fd, data, size);
+    return hf_upload_write(&encoder->part, data, size);
 }
 
 /* Runs in the child, and writes the result as JSON to its standard output. */
@@ -100,11 +123,15 @@ static int encode(void *user, int fd)
     int r = begin_part(encoder);
     if (r == 0)
         r = hf_stream_encode(&stream, 0, &ship->error);
-    int closed = r == 0 ? finish_part(encoder) : hf_repo_close(&encoder->file, false);
-    r = closed < 0 ? closed : r;
+    if (r == 0)
+        r = finish_part(encoder);
+    if (r == 0)
+        r = hf_upload_close(&encoder->previous, true);
     if (r < 0 && r != -ENOKEY)
-        (void)hf_ship_fail(ship, "cannot write %s: %s", encoder->file.path.text,
+        (void)hf_ship_fail(ship, "cannot write %s: %s", encoder->part.file.path.text,
                            hf_repo_strerror(-r));
+    (void)hf_upload_close(&encoder->part, false);
+    (void)hf_upload_close(&encoder->previous, false);
     json_auto_t *result = r < 0
                               ? json_pack("{s:o}", "fault", hf_ship_string(ship->error.text))
                               : json_pack("{s:{s:{s:I, s:O}}, s:O, s:s}", "streams", encoder->name,
@@ -170,6 +197,32 @@ void hf_base_note_corrupt(json_t *manifest, const char *file)
                      hf_ship_path("%s%s%s", known, known[0] ? ", " : "",
                                   strlen(known) < CORRUPT_MAX ? file : "...")
                          .text);
+}
+
+int hf_base_export_parts(struct hf_ship *ship, const char *directory, json_t *manifest)
+{
+    if (!hf_json_bool(json_object_get(ship->order, "request"), HF_BASE_PART_LIST) ||
+        !hf_ship_is_remote(directory) ||
+        json_object_size(json_object_get(manifest, "checksums")) <= INLINE_PARTS)
+        return 0;
+    bool waited = hf_repo_wait_for_store(true);
+    int r = hf_repo_write(manifest, directory, PART_LIST, true, &ship->error);
+    (void)hf_repo_wait_for_store(waited);
+    (void)json_object_del(manifest, "streams");
+    (void)json_object_del(manifest, "checksums");
+    return r;
+}
+
+int hf_base_import_parts(struct hf_ship *ship, const char *directory, json_t *manifest)
+{
+    if (json_object_get(manifest, "streams"))
+        return 0;
+    struct hf_ship_path path = hf_ship_path("%s/" PART_LIST, directory);
+    json_auto_t *whole = hf_repo_fetch(NULL, path.text);
+    if (!whole || json_object_update_missing(manifest, whole) < 0)
+        return hf_ship_fail(ship, "cannot read %s: %s", path.text, hf_repo_strerror(errno));
+    (void)hf_repo_unlink(path.text);
+    return 0;
 }
 
 /* ---- Reading ---- */

@@ -28,6 +28,12 @@ int hf_base_close(struct hf_ship *ship, struct hf_base_stream *stream, bool comp
 /* Adds a file with a bad page to the manifest's "corrupt", a short list for people. */
 void hf_base_note_corrupt(json_t *manifest, const char *file);
 
+/* The parts of a large backup do not fit into a replica's reply. If the request has this field, the
+ * replica moves them from the manifest to the repository, and the primary moves them back. */
+#define HF_BASE_PART_LIST "part_list"
+int hf_base_export_parts(struct hf_ship *ship, const char *directory, json_t *manifest);
+int hf_base_import_parts(struct hf_ship *ship, const char *directory, json_t *manifest);
+
 /* The manifest of a stored backup, with its "path"; NULL with errno. */
 json_t *hf_base_manifest(const struct hf_ship *ship, const char *path);
 

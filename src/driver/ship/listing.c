@@ -1,49 +1,117 @@
 /*
- * listing.c - what this process knows about a remote repository.
+ * listing.c - lists as little of the repository as possible, and remembers the result.
  *
- * Starting rclone takes about 0.1 s, and each request has a price. One rclone process therefore
- * lists a whole instance, and another one updates this node's copy of its JSON documents. The
- * archiver, which runs for every log file, reads a saved listing instead.
+ * The sources, in order:
+ *   1. a range of this node's saved listing, for the jobs that run for every log file;
+ *   2. a range of an S3 bucket;
+ *   3. the whole directory, or the whole root through rclone.
  */
-#include <fcntl.h>
-#include <ftw.h>
-#include <inttypes.h>
-#include <stdio.h>
+#include "driver/ship/listing.h"
+
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/clock.h"
-#include "base/durable_file.h"
-#include "driver/ship/access.h"
+#include "base/match.h"
+#include "base/theirs.h"
+#include "driver/ship/archive.h"
 #include "driver/ship/rclone.h"
 
-#define CACHE_MS 3600000U
-#define RETRY_MS                                                                                   \
-    10000U /* after a failure, so that a job waits for one timeout and not for many                \
-            */
-#define OPEN_DIRECTORIES 8
+#define RETRY_MS 10000U
+#define LOGS "/" HF_ARCHIVE_LOG "/"
+#define NUMBER_MAX 24U  /* characters of a log's name that give its order */
+#define GROUP_DIGITS 2U /* in which the logs of one request differ */
+
+struct root {
+    struct root *next;
+    struct hf_ship_path path;
+    struct hf_catalog catalog;
+    json_t *ranges; /* the start and the end of each range that the catalog has */
+    bool whole;     /* the repository itself has supplied all files */
+    uint64_t stamp;
+};
 
 static struct {
-    json_t *files, *documents; /* by root */
+    struct root *roots;
     bool cached;
     struct hf_ship_path except;
     uint64_t failed_ms;
 } known;
 
-void hf_repo_refresh_listings(void)
+/* ---- Roots ---- */
+
+struct hf_ship_path hf_listing_root(const char *path)
 {
-    json_object_clear(known.files);
-    known.cached = false;
-    known.failed_ms = 0;
+    size_t folder = strlen(hf_access_folder());
+    const char *end = NULL;
+    if (!hf_ship_is_remote(path)) {
+        end = strrchr(path, '/');
+    } else if (folder && strncmp(path, hf_access_folder(), folder) == 0 && path[folder]) {
+        const char *name = strchr(path + folder + 1, '/');
+        end = name ? strchrnul(name + 1, '/') : NULL;
+    }
+    return hf_ship_path("%.*s", end ? (int)(end - path) : 0, path);
 }
 
-void hf_repo_refresh(void)
+/* The cluster's own directories have a dot in their names. */
+bool hf_listing_is_instance(const char *root)
 {
-    hf_repo_refresh_listings();
-    json_object_clear(known.documents);
+    return !strchr(basename(root), '.');
+}
+
+static struct root *root_of(const char *path)
+{
+    struct hf_ship_path name = hf_listing_root(path);
+    struct root *root = known.roots;
+    while (root && strcmp(root->path.text, name.text) != 0)
+        root = root->next;
+    if (root || !name.text[0])
+        return root;
+    root = malloc(sizeof(*root));
+    if (root) {
+        *root = (struct root){.next = known.roots, .path = name, .ranges = json_array()};
+        known.roots = root;
+    }
+    return root;
+}
+
+static void forget(struct root *root)
+{
+    hf_catalog_release(&root->catalog);
+    json_array_clear(root->ranges);
+    root->whole = false;
+    root->stamp = 0;
+}
+
+/* Opening the directory makes an NFS client ask the server. Returns 0 with errno. */
+static uint64_t stamp_of(const char *user, const struct root *root)
+{
+    struct stat found;
+    DIR *dir = user ? hf_theirs_opendir(user, root->path.text) : opendir(root->path.text);
+    if (!dir)
+        return 0;
+    int r = fstat(dirfd(dir), &found);
+    (void)closedir(dir);
+    return r < 0 ? 0
+                 : (uint64_t)found.st_ctim.tv_sec * 1000000000 + (uint64_t)found.st_ctim.tv_nsec +
+                       found.st_ino;
+}
+
+void hf_listing_forget_local(bool only_changed)
+{
+    for (struct root *root = known.roots; root; root = root->next)
+        if (!hf_ship_is_remote(root->path.text) &&
+            (!only_changed || root->stamp != stamp_of(NULL, root)))
+            forget(root);
+}
+
+void hf_repo_refresh_listings(void)
+{
+    for (struct root *root = known.roots; root; root = root->next)
+        forget(root);
+    known.cached = false;
+    known.failed_ms = 0;
 }
 
 void hf_repo_use_cache(const char *except)
@@ -52,218 +120,215 @@ void hf_repo_use_cache(const char *except)
     known.except = hf_ship_path("%s", except ? except : "");
 }
 
-size_t hf_listing_root(const char *path)
+static bool is_excepted(const struct root *root)
 {
-    size_t folder = strlen(hf_access_folder());
-    if (!folder || strncmp(path, hf_access_folder(), folder) != 0 || !path[folder])
-        return 0;
-    const char *name = strchr(path + folder + 1, '/');
-    return name ? (size_t)(strchrnul(name + 1, '/') - path) : 0;
+    return known.except.text[0] && hf_path_within(root->path.text, known.except.text);
 }
 
-static struct hf_ship_path root_of(const char *path)
+static bool uses_cache(const struct root *root)
 {
-    return hf_ship_path("%.*s", (int)hf_listing_root(path), path);
+    return known.cached && hf_listing_is_instance(root->path.text) && !is_excepted(root);
 }
 
-/* The cluster's own directories have a dot in their names. */
-static bool is_instance(const char *root)
+static void save(const struct root *root)
 {
-    return !strchr(basename(root), '.');
+    if (root && root->whole)
+        hf_catalog_save(&root->catalog, root->path.text, root->stamp);
 }
 
-static int run(const char *const *arguments, struct hf_strbuf *out)
+void hf_repo_save_listing(const char *home)
 {
-    if (known.failed_ms && hf_monotonic_ms() < known.failed_ms + RETRY_MS)
+    if (hf_ship_is_remote(home))
+        save(root_of(home));
+}
+
+/* The store's clock sets change times, so a file of our own has none until it is listed. */
+void hf_listing_record(const char *path, int64_t bytes)
+{
+    struct root *root = root_of(path);
+    if (!root || strcmp(root->path.text, path) == 0)
+        return;
+    uint64_t before = root->stamp;
+    root->stamp = before ? stamp_of(NULL, root) : 0;
+    hf_catalog_save_change(root->path.text, path, bytes, before, root->stamp);
+    if (hf_catalog_set(&root->catalog, path, bytes) < 0)
+        forget(root);
+}
+
+/* ---- Sources ---- */
+
+static bool has_just_failed(void)
+{
+    return known.failed_ms && hf_monotonic_ms() < known.failed_ms + RETRY_MS;
+}
+
+int hf_listing_run(const char *const *arguments, struct hf_strbuf *out)
+{
+    if (has_just_failed())
         return -EREMOTEIO;
     int r = hf_rclone_run(arguments, NULL, out);
     known.failed_ms = r == -EREMOTEIO ? hf_monotonic_ms() : 0;
     return r;
 }
 
-/* ---- Files ---- */
-
-static void set_file(json_t *files, const char *path, int64_t bytes, int64_t changed_s)
-{
-    if (bytes < 0)
-        (void)json_object_del(files, path);
-    else
-        (void)json_object_set_new(files, path,
-                                  json_pack("[I, I]", (json_int_t)bytes, (json_int_t)changed_s));
-}
-
-/* The saved form has the time of the listing, and then lines of size, change time and path. */
-static void save(const char *root, json_t *files)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
-    hf_strbuf_init(&text);
-    hf_strbuf_addf(&text, "%" PRIu64 "\n", hf_boottime_ms());
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
-        hf_strbuf_addf(&text, "%lld %lld %s\n",
-                       (long long)json_integer_value(json_array_get(json_object_iter_value(at), 0)),
-                       (long long)json_integer_value(json_array_get(json_object_iter_value(at), 1)),
-                       json_object_iter_key(at));
-    struct hf_ship_path draft = hf_scratch_path(root, "XXXXXX");
-    const struct hf_durable_file file = {
-        .data = text.data, .length = text.length, .sync = HF_FSYNC_NONE, .unique = draft.text};
-    if (hf_strbuf_ok(&text))
-        (void)hf_durable_file_write_at(AT_FDCWD, hf_scratch_path(root, "listing").text, &file);
-}
-
-void hf_repo_save_listing(const char *home)
-{
-    if (json_object_get(known.files, home))
-        save(home, json_object_get(known.files, home));
-}
-
-static json_t *load(const char *root)
-{
-    char line[PATH_MAX];
-    FILE *file = fopen(hf_scratch_path(root, "listing").text, "re");
-    if (!file)
-        return NULL;
-    bool current =
-        fgets(line, sizeof(line), file) && hf_boottime_ms() - strtoull(line, NULL, 10) < CACHE_MS;
-    json_t *files = current ? json_object() : NULL;
-    while (files && fgets(line, sizeof(line), file) && strchr(line, '\n')) {
-        char *rest = line;
-        *strchr(line, '\n') = '\0';
-        int64_t bytes = strtoll(rest, &rest, 10);
-        int64_t changed_s = strtoll(rest, &rest, 10);
-        if (*rest == ' ')
-            set_file(files, rest + 1, bytes, changed_s);
-    }
-    (void)fclose(file);
-    return files;
-}
-
-static json_t *list(const char *root)
+static int list_remote(const char *root, struct hf_catalog *ret)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    int r = run(HF_ARGV("lsf", "--recursive", "--fast-list", "--files-only", "--format=stp",
-                        hf_rclone_path(root).text),
-                &out);
-    if (r < 0 && r != -ENOENT) {
-        errno = -r;
-        return NULL;
-    }
-    json_t *files = json_object();
-    for (char *rest = out.length ? out.data : NULL; rest;) {
+    int r = hf_listing_run(HF_ARGV("lsf", "--recursive", "--fast-list", "--files-only",
+                                   "--format=stp", hf_rclone_directory(root).text),
+                           &out);
+    r = r == -ENOENT ? 0 : r;
+    for (char *rest = out.length ? out.data : NULL; r == 0 && rest;) {
         char *line = strsep(&rest, "\n");
         struct tm changed = {0};
         int64_t bytes = strtoll(line, &line, 10);
         const char *name = strptime(line, ";%Y-%m-%d %H:%M:%S;", &changed);
-        if (name)
-            set_file(files, hf_ship_path("%s/%s", root, name).text, bytes, timegm(&changed));
+        if (name && bytes >= 0)
+            r = hf_catalog_add(ret, hf_ship_path("%s/%s", root, name).text, bytes,
+                               timegm(&changed));
     }
-    save(root, files);
-    return files;
+    hf_catalog_sort(ret);
+    return r;
 }
 
-json_t *hf_listing_files(const char *path)
+static int list_local(const char *user, const char *directory, struct hf_catalog *ret)
 {
-    struct hf_ship_path root = root_of(path);
-    json_t *files = json_object_get(known.files, root.text);
-    if (files)
-        return files;
-    if (!root.text[0]) {
-        errno = EINVAL;
-        return NULL;
-    }
-    files = known.cached && is_instance(root.text) && strcmp(root.text, known.except.text) != 0
-                ? load(root.text)
-                : NULL;
-    files = files ? files : list(root.text);
-    known.files = known.files ? known.files : json_object();
-    return files && json_object_set_new(known.files, root.text, files) == 0 ? files : NULL;
+    json_auto_t *names = hf_ship_names(user, directory);
+    int r = names ? 0 : -errno;
+    for (size_t n = 0; r == 0 && n < json_array_size(names); n++)
+        r = hf_catalog_add(
+            ret, hf_ship_path("%s/%s", directory, json_string_value(json_array_get(names, n))).text,
+            0, 0);
+    return r;
 }
 
-/* ---- Documents ---- */
-
-static struct {
-    json_t *documents;
-    const char *root;
-    size_t prefix;
-} walk;
-
-/* A damaged document is null. */
-static int add_document(const char *path, const struct stat *found, int kind, struct FTW *where)
+static int load_whole(const char *user, struct root *root, bool try_s3)
 {
-    (void)found, (void)where;
-    json_t *json = kind == FTW_F ? hf_ship_read(NULL, path) : NULL;
-    if (kind == FTW_F)
-        (void)json_object_set_new(walk.documents,
-                                  hf_ship_path("%s%s", walk.root, path + walk.prefix).text,
-                                  json ? json : json_null());
+    const char *path = root->path.text;
+    struct hf_catalog all = {0};
+    int r = 0;
+    if (!hf_ship_is_remote(path))
+        r = list_local(user, path, &all);
+    else if (!try_s3 || !hf_s3_list(hf_ship_path("%s/", path).text,
+                                    hf_ship_path("%s/" HF_CATALOG_END, path).text, &all))
+        r = list_remote(path, &all);
+    hf_catalog_release(r < 0 ? &all : &root->catalog);
+    if (r < 0)
+        return r;
+    root->catalog = all;
+    root->whole = true;
+    if (hf_ship_is_remote(path) || uses_cache(root))
+        save(root);
     return 0;
 }
 
-/* For some providers, rclone compares only sizes. The documents at the top of an instance's
- * directory change often, and the name of a restore point can be used again. */
-static void drop_changeable(const char *root, const char *copy)
+static int add_range(struct root *root, const char *from, const char *to, struct hf_catalog *part)
 {
-    json_auto_t *names = hf_ship_names(NULL, copy);
-    const json_t *files = is_instance(root) ? NULL : json_object_get(known.files, root);
-    for (size_t n = 0; n < json_array_size(names); n++) {
-        const char *name = json_string_value(json_array_get(names, n));
-        const json_t *listed = json_object_get(files, hf_ship_path("%s/%s", root, name).text);
-        struct hf_ship_path path = hf_ship_path("%s/%s", copy, name);
-        struct stat found;
-        if (is_instance(root) || (stat(path.text, &found) == 0 &&
-                                  found.st_mtime < json_integer_value(json_array_get(listed, 1))))
-            (void)unlink(path.text);
-    }
-}
-
-static json_t *synchronize(const char *root)
-{
-    struct hf_ship_path copy = hf_scratch_path(root, "documents");
-    (void)mkdir(copy.text, 0700);
-    int lock = open(copy.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int r = lock < 0 || flock(lock, LOCK_EX) < 0 ? -errno : 0;
-    if (r == 0) {
-        drop_changeable(root, copy.text);
-        r = run(HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**", "--filter=+ *.json",
-                        "--filter=+ /backlog/*", "--filter=- *", "--transfers=16",
-                        hf_rclone_path(root).text, copy.text),
-                NULL);
-    }
-    json_t *documents = r == 0 || r == -ENOENT ? json_object() : NULL;
-    walk.documents = documents;
-    walk.root = root;
-    walk.prefix = strlen(copy.text);
+    int r = hf_catalog_replace(&root->catalog, from, to, part);
     if (r == 0)
-        (void)nftw(copy.text, add_document, OPEN_DIRECTORIES, FTW_PHYS);
-    hf_ship_close(&lock);
-    errno = -r;
-    return documents;
+        (void)json_array_append_new(
+            root->ranges, json_pack("[o, o]", json_string_nocheck(from), json_string_nocheck(to)));
+    return r;
 }
 
-json_t *hf_listing_documents(const char *path)
+static bool has_range(const struct root *root, const char *from, const char *to)
 {
-    struct hf_ship_path root = root_of(path);
-    json_t *documents = json_object_get(known.documents, root.text);
-    if (documents)
-        return documents;
-    documents = synchronize(root.text);
-    known.documents = known.documents ? known.documents : json_object();
-    return documents && json_object_set_new(known.documents, root.text, documents) == 0 ? documents
-                                                                                        : NULL;
+    for (size_t n = root->whole ? 0 : json_array_size(root->ranges); n-- > 0;)
+        if (strcmp(hf_ship_cell(root->ranges, n, 0), from) <= 0 &&
+            strcmp(to, hf_ship_cell(root->ranges, n, 1)) <= 0)
+            return true;
+    return root->whole;
 }
 
-/* The store's clock sets change times, so a file of our own has none until it is listed. */
-void hf_listing_record(const char *path, int64_t bytes, const json_t *document)
+static int load(const char *user, struct root *root, const char *from, const char *to)
 {
-    struct hf_ship_path root = root_of(path);
-    json_t *documents = json_object_get(known.documents, root.text);
-    set_file(json_object_get(known.files, root.text), path, bytes, 0);
-    if (document)
-        (void)json_object_set_new(documents, path, json_deep_copy(document));
-    else
-        (void)json_object_del(documents, path);
-    int fd = open(hf_scratch_path(root.text, "listing").text, O_WRONLY | O_APPEND | O_CLOEXEC);
-    if (fd >= 0)
-        (void)dprintf(fd, "%" PRId64 " 0 %s\n", bytes, path);
-    hf_ship_close(&fd);
+    struct hf_catalog part = {0};
+    const char *below = from + strlen(root->path.text);
+    bool remote = hf_ship_is_remote(from);
+    if (!remote && !root->stamp)
+        root->stamp = stamp_of(user, root);
+    if (!remote && !root->stamp)
+        return -errno;
+    if (uses_cache(root) && hf_catalog_load(root->path.text, root->stamp, from, to, &part))
+        return add_range(root, from, to, &part);
+    if (remote && has_just_failed())
+        return -EREMOTEIO;
+    /* The look job renews the saved listing, so that it needs no request every few seconds. */
+    bool partly = remote && below[1] && !is_excepted(root) &&
+                  (!uses_cache(root) || strncmp(below, LOGS, strlen(LOGS)) == 0);
+    return partly && hf_s3_list(from, to, &part) ? add_range(root, from, to, &part)
+                                                 : load_whole(user, root, !partly);
+}
+
+/* ---- Queries ---- */
+
+static struct hf_listing slice(const struct root *root, const char *from, const char *to)
+{
+    size_t first = hf_catalog_search(&root->catalog, from);
+    size_t end = hf_catalog_search(&root->catalog, to);
+    return end > first ? (struct hf_listing){root->catalog.files + first, end - first}
+                       : (struct hf_listing){0};
+}
+
+int hf_listing_range(const char *user, const char *from, const char *to, struct hf_listing *ret)
+{
+    struct root *root = root_of(from);
+    int r = root ? 0 : -EINVAL;
+    if (r == 0 && strcmp(from, to) < 0 && !has_range(root, from, to))
+        r = load(user, root, from, to);
+    *ret = r < 0 ? (struct hf_listing){0} : slice(root, from, to);
+    return r;
+}
+
+/* A shorter prefix that also answers the next queries: the neighbouring logs, or a directory. */
+static struct hf_ship_path widen(const struct root *root, const char *prefix)
+{
+    const char *below = prefix + strlen(root->path.text);
+    const char *end = below + 1;
+    bool remote = hf_ship_is_remote(prefix);
+    if (!remote || strncmp(below, LOGS, strlen(LOGS)) == 0) {
+        end = remote ? below + strlen(LOGS) : end;
+        size_t length = strcspn(end, "-");
+        length = length < NUMBER_MAX ? length : NUMBER_MAX;
+        end += length > GROUP_DIGITS ? length - GROUP_DIGITS : length;
+    } else if (hf_listing_is_instance(root->path.text)) {
+        end = strchrnul(end, '/');
+        end += *end == '/';
+    }
+    return hf_ship_path("%.*s", (int)(end - prefix), prefix);
+}
+
+int hf_listing_prefix(const char *user, const char *prefix, struct hf_listing *ret)
+{
+    struct hf_ship_path to = hf_ship_path("%s" HF_CATALOG_END, prefix);
+    struct root *root = root_of(prefix);
+    int r = root && prefix[strlen(root->path.text)] ? 0 : -EINVAL;
+    if (r == 0 && !has_range(root, prefix, to.text)) {
+        struct hf_ship_path wide = widen(root, prefix);
+        r = load(user, root, wide.text, hf_ship_path("%s" HF_CATALOG_END, wide.text).text);
+    }
+    *ret = r < 0 ? (struct hf_listing){0} : slice(root, prefix, to.text);
+    return r;
+}
+
+int hf_listing_recall(const char *user, const char *prefix)
+{
+    struct hf_ship_path to = hf_ship_path("%s" HF_CATALOG_END, prefix);
+    struct root *root = root_of(prefix);
+    struct hf_catalog part = {0};
+    struct hf_stored stored;
+    if (!root || has_range(root, prefix, to.text))
+        return root ? 0 : -EINVAL;
+    bool usable = hf_catalog_load(root->path.text, 0, prefix, to.text, &part) && part.count;
+    for (size_t n = 0; hf_ship_is_remote(prefix) && n < part.count; n++)
+        usable &= hf_archive_parse(basename(part.files[n].path), &stored) &&
+                  stored.bytes == (uint64_t)part.files[n].bytes;
+    if (usable)
+        return add_range(root, prefix, to.text, &part);
+    hf_catalog_release(&part);
+    int r = hf_listing_prefix(user, prefix, &(struct hf_listing){0});
+    if (!hf_ship_is_remote(prefix))
+        save(root);
+    return r;
 }

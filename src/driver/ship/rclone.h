@@ -2,36 +2,31 @@
 #ifndef HF_DRIVER_SHIP_RCLONE_H
 #define HF_DRIVER_SHIP_RCLONE_H
 
+#include "base/advance.h"
 #include "driver/ship/repository.h"
-
-/* ---- rclone.c ---- */
 
 /* A path of the repository as rclone takes it. */
 struct hf_ship_path hf_rclone_path(const char *path);
+struct hf_ship_path hf_rclone_directory(const char *path);
 
 /* Starts rclone with these arguments. in, out: descriptors, or 0. Sets "child" and "errors". */
 int hf_rclone_start(const char *const *arguments, int in, int out, struct hf_transfer_file *ret);
 
-/* Waits for it. Returns -ENOENT for a missing directory or file, and otherwise -EREMOTEIO. */
-int hf_rclone_wait(struct hf_transfer_file *run);
+/* Waits for it. Returns -ENOENT for a missing directory or file, and otherwise -EREMOTEIO.
+ * If the caller has `killed` it, only an earlier failure counts. */
+int hf_rclone_wait(struct hf_transfer_file *run, bool killed);
 
 /* Both steps. The names, if any, are its input for --files-from-raw. out may be NULL. */
 int hf_rclone_run(const char *const *arguments, const json_t *names, struct hf_strbuf *out);
 
 const char *hf_rclone_error(void);
 
-/* ---- listing.c ---- */
+/* If r is a failure that may pass, pauses and returns true, until `done` has not changed for
+ * HF_REPO_OUTAGE_MS. */
+bool hf_rclone_retry(int r, struct hf_advance *advance, uint64_t done);
 
-/* The length of FOLDER/CLUSTER/NAME at the start of a path; 0 for a shorter path. */
-size_t hf_listing_root(const char *path);
-
-/* The files below the path's root: [bytes, change time] by path. Borrowed; NULL with errno. */
-json_t *hf_listing_files(const char *path);
-
-/* The documents below that root, by path. Borrowed; NULL with errno. */
-json_t *hf_listing_documents(const char *path);
-
-/* Records a change by this process. bytes: -1 for a removed file. document may be NULL. */
-void hf_listing_record(const char *path, int64_t bytes, const json_t *document);
+/* Extracts the last error from rclone's output, which it changes. Returns whether the error needs
+ * an administrator, so that a retry is useless. */
+bool hf_rclone_explain(char *output, struct hf_error *ret);
 
 #endif

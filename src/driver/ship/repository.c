@@ -8,18 +8,15 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/durable_file.h"
 #include "base/theirs.h"
-#include "driver/process/process.h"
-#include "driver/ship/access.h"
+#include "driver/ship/archive.h"
+#include "driver/ship/listing.h"
 #include "driver/ship/rclone.h"
 #include "driver/ship/stream.h"
 
 #define SECTOR 512
 #define BLOCK 65536
-#define RESUME_MS 120000U
-#define PAUSE_MS 2000U
 
 static struct {
     struct hf_ship_path local, directory;
@@ -45,15 +42,24 @@ static const char *below(const char *path, const char *directory)
     return strncmp(path, directory, length) == 0 && path[length] == '/' ? path + length + 1 : NULL;
 }
 
+/* Sets errno, to 0 after a success. */
+static struct hf_listing files_below(const char *directory)
+{
+    struct hf_listing listing;
+    int r = hf_listing_prefix(NULL, hf_ship_path("%s/", directory).text, &listing);
+    errno = -r;
+    return listing;
+}
+
 json_t *hf_repo_names(const char *user, const char *directory)
 {
     if (!hf_ship_is_remote(directory))
         return hf_ship_names(user, directory);
-    json_t *files = hf_listing_files(directory);
-    json_auto_t *set = files ? json_object() : NULL;
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
-        const char *name = below(json_object_iter_key(at), directory);
-        if (name && name[0] != '.')
+    struct hf_listing listing = files_below(directory);
+    json_auto_t *set = errno ? NULL : json_object();
+    for (size_t n = 0; n < listing.count; n++) {
+        const char *name = listing.files[n].path + strlen(directory) + 1;
+        if (name[0] != '.')
             (void)json_object_set(set, hf_ship_path("%.*s", (int)strcspn(name, "/"), name).text,
                                   json_true());
     }
@@ -62,17 +68,17 @@ json_t *hf_repo_names(const char *user, const char *directory)
 
 int hf_repo_stat(const char *user, const char *path, struct stat *ret)
 {
+    struct hf_listing listing;
     if (!hf_ship_is_remote(path))
         return user ? hf_theirs_stat(user, path, ret) : stat(path, ret);
-    const json_t *files = hf_listing_files(path);
-    const json_t *file = json_object_get(files, path);
-    if (!file) {
-        errno = files ? ENOENT : errno;
+    int r = hf_listing_prefix(NULL, path, &listing);
+    if (!listing.count || strcmp(listing.files[0].path, path) != 0) {
+        errno = r < 0 ? -r : ENOENT;
         return -1;
     }
-    *ret = (struct stat){.st_size = (off_t)json_integer_value(json_array_get(file, 0))};
+    *ret = (struct stat){.st_size = (off_t)listing.files[0].bytes};
     ret->st_blocks = (ret->st_size + SECTOR - 1) / SECTOR;
-    ret->st_ctime = ret->st_mtime = (time_t)json_integer_value(json_array_get(file, 1));
+    ret->st_ctime = ret->st_mtime = (time_t)listing.files[0].changed_s;
     return 0;
 }
 
@@ -80,22 +86,19 @@ uint64_t hf_repo_size(const char *directory)
 {
     if (!hf_ship_is_remote(directory))
         return hf_ship_size(directory);
-    json_t *files = hf_listing_files(directory);
+    struct hf_listing listing = files_below(directory);
     uint64_t bytes = 0;
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
-        if (below(json_object_iter_key(at), directory))
-            bytes += (uint64_t)json_integer_value(json_array_get(json_object_iter_value(at), 0));
+    for (size_t n = 0; n < listing.count; n++)
+        bytes += (uint64_t)listing.files[n].bytes;
     return bytes;
 }
 
 time_t hf_repo_latest_change(const char *home)
 {
-    json_t *files = hf_listing_files(home);
-    json_int_t latest_s = 0;
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
-        json_int_t changed_s = json_integer_value(json_array_get(json_object_iter_value(at), 1));
-        latest_s = changed_s > latest_s ? changed_s : latest_s;
-    }
+    struct hf_listing listing = files_below(home);
+    int64_t latest_s = 0;
+    for (size_t n = 0; n < listing.count; n++)
+        latest_s = listing.files[n].changed_s > latest_s ? listing.files[n].changed_s : latest_s;
     return (time_t)latest_s;
 }
 
@@ -116,12 +119,14 @@ void hf_repo_prefetch(const char *directory, const json_t *names)
     prefetched.owner = getpid();
     prefetched.directory = hf_ship_path("%s", directory);
     prefetched.local = hf_scratch_directory("download");
+    bool waited = hf_repo_wait_for_store(false);
     if (prefetched.local.text[0] &&
-        hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--transfers=8",
+        hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--transfers=16",
                               hf_ship_path("--checkers=%zu", json_array_size(names)).text,
-                              hf_rclone_path(directory).text, prefetched.local.text),
+                              hf_rclone_directory(directory).text, prefetched.local.text),
                       names, NULL) < 0)
         hf_repo_drop_prefetched();
+    (void)hf_repo_wait_for_store(waited);
 }
 
 static struct hf_ship_path prefetched_path(const char *path)
@@ -135,16 +140,32 @@ bool hf_repo_is_prefetched(const char *path)
     return access(prefetched_path(path).text, R_OK) == 0;
 }
 
-static int start_transfer(const char *command, struct hf_transfer_file *file)
+/* Given the file's own path, rclone would list its directory, and would take a failed request for
+ * an empty directory. */
+static int start_download(struct hf_transfer_file *file, int out)
+{
+    const char *name = basename(file->path.text);
+    struct hf_ship_path directory =
+        hf_ship_path("%.*s", (int)(name - file->path.text), file->path.text);
+    struct hf_ship_path offset = hf_ship_path("--offset=%llu", (unsigned long long)file->received);
+    int in = hf_access_descriptor(name, strlen(name));
+    int r = in < 0 ? -errno
+                   : hf_rclone_start(HF_ARGV("cat", "--files-from-raw=-", "--no-traverse",
+                                             offset.text, hf_rclone_path(directory.text).text),
+                                     in, out, file);
+    hf_ship_close(&in);
+    return r;
+}
+
+static int start_transfer(struct hf_transfer_file *file)
 {
     int ends[2];
     int r = hf_stream_pipe(ends);
     if (r < 0)
         return r;
-    struct hf_ship_path offset = hf_ship_path("--offset=%llu", (unsigned long long)file->received);
-    r = hf_rclone_start(
-        HF_ARGV(command, hf_rclone_path(file->path.text).text, file->received ? offset.text : NULL),
-        file->writes ? ends[0] : 0, file->writes ? 0 : ends[1], file);
+    r = file->writes ? hf_rclone_start(HF_ARGV("rcat", hf_rclone_path(file->path.text).text),
+                                       ends[0], 0, file)
+                     : start_download(file, ends[1]);
     file->fd = ends[file->writes];
     hf_ship_close(&ends[!file->writes]);
     if (r < 0)
@@ -157,7 +178,7 @@ int hf_repo_open(const char *user, const char *path, struct hf_transfer_file *re
     *ret = (struct hf_transfer_file){.fd = -1, .path = hf_ship_path("%s", path)};
     if (hf_ship_is_remote(path)) {
         ret->fd = open(prefetched_path(path).text, O_RDONLY | O_CLOEXEC);
-        return ret->fd >= 0 ? 0 : start_transfer("cat", ret);
+        return ret->fd >= 0 ? 0 : start_transfer(ret);
     }
     ret->fd = user ? hf_theirs_open(user, path, O_RDONLY, 0) : open(path, O_RDONLY | O_CLOEXEC);
     return ret->fd < 0 ? -errno : 0;
@@ -167,7 +188,7 @@ int hf_repo_create(const char *path, struct hf_transfer_file *ret)
 {
     *ret = (struct hf_transfer_file){.fd = -1, .writes = true, .path = hf_ship_path("%s", path)};
     if (hf_ship_is_remote(path))
-        return start_transfer("rcat", ret);
+        return start_transfer(ret);
     ret->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return ret->fd < 0 ? -errno : 0;
 }
@@ -175,7 +196,7 @@ int hf_repo_create(const char *path, struct hf_transfer_file *ret)
 /* rclone would take the end of its input for the end of the file, so it is killed first. */
 int hf_repo_close(struct hf_transfer_file *file, bool complete)
 {
-    if (file->fd < 0)
+    if (file->fd < 0 && !file->child.pid)
         return 0;
     if (!file->child.pid) {
         int r = complete && file->writes && fsync(file->fd) < 0 ? -errno : 0;
@@ -186,23 +207,20 @@ int hf_repo_close(struct hf_transfer_file *file, bool complete)
     if (!complete)
         hf_child_kill(&file->child);
     hf_ship_close(&file->fd);
-    int r = hf_rclone_wait(file);
-    return !complete && file->child.signal ? 0 : r;
+    return hf_rclone_wait(file, !complete);
 }
 
 ssize_t hf_repo_receive(struct hf_transfer_file *file, void *data, size_t size)
 {
-    for (uint64_t until_ms = 0;;) {
+    for (struct hf_advance advance = {0};;) {
         ssize_t n = hf_stream_read_fd(&file->fd, data, size);
         file->received += n > 0 ? (uint64_t)n : 0;
         if (n != 0 || !file->child.pid)
             return n;
         int r = hf_repo_close(file, true);
-        until_ms = until_ms ? until_ms : hf_monotonic_ms() + RESUME_MS;
-        if (r != -EREMOTEIO || !hf_left_ms(until_ms))
+        if (!hf_rclone_retry(r, &advance, file->received))
             return r;
-        hf_process_sleep(hf_monotonic_ms() + PAUSE_MS);
-        r = start_transfer("cat", file);
+        r = start_transfer(file);
         if (r < 0)
             return r;
     }
@@ -231,14 +249,15 @@ json_t *hf_repo_checksum(const char *path)
 int hf_repo_upload(const char *local, const char *directory, const json_t *names)
 {
     int r = hf_rclone_run(HF_ARGV("copy", "--files-from-raw=-", "--no-traverse", "--no-check-dest",
-                                  "--order-by=name", local, hf_rclone_path(directory).text),
+                                  "--order-by=name", "--transfers=16", local,
+                                  hf_rclone_directory(directory).text),
                           names, NULL);
     for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         struct stat found;
         r = stat(hf_ship_path("%s/%s", local, name).text, &found) < 0 ? -errno : 0;
         if (r == 0)
-            hf_listing_record(hf_ship_path("%s/%s", directory, name).text, found.st_size, NULL);
+            hf_listing_record(hf_ship_path("%s/%s", directory, name).text, found.st_size);
     }
     return r;
 }
@@ -255,7 +274,7 @@ json_t *hf_repo_fetch(const char *user, const char *path)
     const char *name = strrchr(path, '/');
     struct hf_ship_path directory = hf_ship_path("%.*s", (int)(name - path), path);
     int r = hf_rclone_run(HF_ARGV("cat", "--max-depth=1", hf_ship_path("--include=%s", name).text,
-                                  hf_rclone_path(directory.text).text),
+                                  hf_rclone_directory(directory.text).text),
                           NULL, &out);
     json_auto_t *json = r == 0 && out.length ? json_loads(out.data, 0, NULL) : NULL;
     if (json_is_object(json))
@@ -267,9 +286,9 @@ json_t *hf_repo_fetch(const char *user, const char *path)
 
 json_t *hf_repo_read(const char *user, const char *path)
 {
-    if (!hf_ship_is_remote(path) || !path[hf_listing_root(path)])
+    if (!hf_ship_is_remote(path) || strcmp(hf_listing_root(path).text, path) == 0)
         return hf_repo_fetch(user, path);
-    const json_t *documents = hf_listing_documents(path);
+    const json_t *documents = hf_documents_of(path);
     const json_t *json = json_object_get(documents, path);
     if (json_is_object(json))
         return json_deep_copy(json);
@@ -287,7 +306,7 @@ static int write_remote(const json_t *json, const char *directory, const char *n
         r = hf_repo_upload(local.text, directory, names);
     struct hf_ship_path path = hf_ship_path("%s/%s", directory, name);
     if (r == 0)
-        hf_listing_record(path.text, (int64_t)json_dumpb(json, NULL, 0, JSON_INDENT(1)) + 1, json);
+        hf_documents_record(path.text, json);
     (void)hf_ship_remove(local.text);
     return r;
 }
@@ -312,6 +331,12 @@ int hf_repo_write(const json_t *json, const char *directory, const char *name, b
 
 /* ---- Removing and renaming ---- */
 
+static void record_removal(const char *path)
+{
+    hf_documents_record(path, NULL);
+    hf_listing_record(path, -1);
+}
+
 int hf_repo_remove(const char *directory, const json_t *names)
 {
     bool remote = hf_ship_is_remote(directory);
@@ -325,10 +350,12 @@ int hf_repo_remove(const char *directory, const json_t *names)
         struct hf_ship_path path =
             hf_ship_path("%s/%s", directory, json_string_value(json_array_get(names, n)));
         if (remote)
-            hf_listing_record(path.text, -1, NULL);
+            record_removal(path.text);
         else if (unlink(path.text) < 0 && errno != ENOENT)
             r = -errno;
     }
+    if (json_array_size(names) > HF_ARCHIVE_BATCH) /* readers go through all recorded changes */
+        hf_repo_save_listing(directory);
     return r;
 }
 
@@ -346,10 +373,12 @@ int hf_repo_remove_tree(const char *directory)
         return hf_ship_remove(directory);
     int r =
         hf_rclone_run(HF_ARGV("delete", "--rmdirs", hf_rclone_path(directory).text), NULL, NULL);
-    json_auto_t *files = r == 0 ? json_copy(hf_listing_files(directory)) : NULL;
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
-        if (below(json_object_iter_key(at), directory))
-            hf_listing_record(json_object_iter_key(at), -1, NULL);
+    struct hf_listing listing = r == 0 ? files_below(directory) : (struct hf_listing){0};
+    json_auto_t *paths = json_array();
+    for (size_t n = 0; n < listing.count; n++)
+        hf_ship_add(paths, "%s", listing.files[n].path);
+    for (size_t n = 0; n < json_array_size(paths); n++)
+        record_removal(json_string_value(json_array_get(paths, n)));
     return r == -ENOENT ? 0 : r;
 }
 
@@ -363,11 +392,12 @@ static bool is_old_draft(const char *directory, const char *name, time_t age_s)
 
 void hf_repo_remove_drafts(const char *directory, time_t age_s)
 {
-    json_t *files = hf_ship_is_remote(directory) ? hf_listing_files(directory) : NULL;
+    struct hf_listing listing =
+        hf_ship_is_remote(directory) ? files_below(directory) : (struct hf_listing){0};
     json_auto_t *names = json_array();
-    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at))
-        if (is_old_draft(directory, below(json_object_iter_key(at), directory), age_s))
-            hf_ship_add(names, "%s", below(json_object_iter_key(at), directory));
+    for (size_t n = 0; n < listing.count; n++)
+        if (is_old_draft(directory, below(listing.files[n].path, directory), age_s))
+            hf_ship_add(names, "%s", below(listing.files[n].path, directory));
     (void)hf_repo_remove(directory, names);
     DIR *dir = hf_ship_is_remote(directory) ? NULL : opendir(directory);
     for (const struct dirent *entry = dir ? readdir(dir) : NULL; entry; entry = readdir(dir))

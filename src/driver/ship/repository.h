@@ -5,7 +5,7 @@
  * (hf_ship_is_remote). The functions behave like their counterparts in ship.h and the C library.
  * They fail with EREMOTEIO if rclone does; hf_repo_strerror then has its message.
  *
- * For a remote repository, a process lists each FOLDER/CLUSTER/NAME once, and then sees only its
+ * For a remote repository, a process lists each file once (listing.h), and then sees only its
  * own changes until hf_repo_refresh. user: who accesses a directory; NULL = the caller.
  */
 #ifndef HF_DRIVER_SHIP_REPOSITORY_H
@@ -17,6 +17,8 @@
 #include "driver/ship/ship.h"
 
 #define HF_REPO_RUN "/run/holdfast/.repository"
+#define HF_REPO_TEMPORARY "/var/tmp"
+#define HF_REPO_OUTAGE_MS 600000U /* for which a transfer waits for the store */
 
 const char *hf_repo_strerror(int error);
 
@@ -45,6 +47,9 @@ void hf_repo_remove_drafts(const char *directory, time_t age_s);
 /* hf_theirs_do for a directory. For a remote path it just calls work, which may start programs. */
 int hf_repo_as(const char *user, const char *path, int (*work)(void *argument), void *argument);
 
+/* Writes and removes a small file. Returns 0 or a negative errno. */
+int hf_repo_check_write(const char *user, const char *directory, struct hf_error *error);
+
 /* ---- Transfers of one file; all return 0 or a negative errno ---- */
 
 struct hf_transfer_file {
@@ -59,7 +64,7 @@ struct hf_transfer_file {
 int hf_repo_open(const char *user, const char *path, struct hf_transfer_file *ret);
 int hf_repo_create(const char *path, struct hf_transfer_file *ret);
 
-/* Like read(2), with a negative errno. It resumes a download that breaks off, for two minutes. */
+/* Like read(2), with a negative errno. It resumes a download that breaks off. */
 ssize_t hf_repo_receive(struct hf_transfer_file *file, void *data, size_t size);
 
 /* After `complete`, a new file is durable. Otherwise the transfer is abandoned, which can leave a
@@ -68,12 +73,20 @@ int hf_repo_close(struct hf_transfer_file *file, bool complete);
 
 /* ---- Only for a remote repository ---- */
 
+/* Fails with -EREMOTEIO if rclone is missing or too old. */
+int hf_repo_check_rclone(void);
+
+/* While on, every request waits out an outage, as downloads and the streams of a base backup always
+ * do. For jobs that would otherwise lose much work. Returns the previous setting. */
+bool hf_repo_wait_for_store(bool on);
+
 /* Forgets the listings and documents, and lists again on the next access. */
 void hf_repo_refresh(void);
 void hf_repo_refresh_listings(void);
 
 /* Lets this process use an instance's listing of up to an hour ago, with this node's later changes.
- * `except` is an instance's directory that must be listed afresh, or NULL. */
+ * That includes a local archive that nothing else has changed.
+ * `except` is an instance's directory that must be listed afresh and as a whole, or NULL. */
 void hf_repo_use_cache(const char *except);
 
 /* Saves the listing of an instance's directory for the later processes of the current user. */

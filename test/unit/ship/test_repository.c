@@ -4,13 +4,18 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "driver/ship/archive.h"
+#include "driver/ship/catalog.h"
+#include "driver/ship/rclone.h"
 #include "driver/ship/stream.h"
 #include "ship/jobs.h"
+#include "unit/skip.h"
 
 /* JSON with single quotes, or NULL. */
 static json_t *parse(const char *text)
@@ -234,6 +239,96 @@ static void a_truncated_or_changed_stream_is_damaged(void **state)
     assert_int_equal(decode(&encoded, encoded.length, &decoded), -EBADMSG);
 }
 
+static void errors_keep_their_cause_in_each_rclone_version(void **state)
+{
+    static const struct {
+        const char *output, *text;
+        bool permanent;
+    } cases[] = {
+        {"Failed to copy: Forbidden: no\n\tstatus code: 403, request id: 1, host id: 2\n",
+         "rclone: copy: Forbidden: no", true},
+        {"NOTICE: Failed to copy: StatusCode: 400, RequestID: 1, HostID: 2, api error "
+         "ExpiredToken\n",
+         "rclone: copy: StatusCode: 400, api error ExpiredToken", true},
+        {"NOTICE: Failed to cat: StatusCode: 503, RequestID: 403, HostID: , api error SlowDown\n",
+         "rclone: cat: StatusCode: 503, api error SlowDown", false},
+        {"Failed to rcat with 2 errors: last error was: connection refused\n",
+         "rclone: connection refused", false}};
+    (void)state;
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        struct hf_ship_path output = hf_ship_path("%s", cases[n].output);
+        struct hf_error error;
+        assert_int_equal(hf_rclone_explain(output.text, &error), cases[n].permanent);
+        assert_string_equal(error.text, cases[n].text);
+    }
+}
+
+static size_t count_saved(const char *root, uint64_t stamp, unsigned from, unsigned to)
+{
+    struct hf_catalog part = {0};
+    size_t count = hf_catalog_load(root, stamp, hf_ship_path("%s/%04u", root, from).text,
+                                   hf_ship_path("%s/%04u", root, to).text, &part)
+                       ? part.count
+                       : SIZE_MAX;
+    hf_catalog_release(&part);
+    return count;
+}
+
+static void every_range_of_a_saved_listing_is_found(void **state)
+{
+    struct hf_ship_path root = hf_ship_path("/test/%d", (int)getpid());
+    struct hf_catalog all = {0};
+    (void)state;
+    if (geteuid() != 0)
+        skip_because("needs root");
+    for (unsigned n = 0; n < 3000; n++)
+        assert_int_equal(hf_catalog_add(&all, hf_ship_path("%s/%04u", root.text, n).text, n, 1), 0);
+    hf_catalog_save(&all, root.text, 5);
+    hf_catalog_release(&all);
+    for (unsigned n = 0; n <= 3000; n++)
+        assert_int_equal(count_saved(root.text, 5, n, n + 1), n < 3000);
+    hf_catalog_save_change(root.text, hf_ship_path("%s/0001", root.text).text, -1, 5, 6);
+    assert_int_equal(count_saved(root.text, 6, 0, 9999), 2999);
+    /* Another node has changed the directory from 6 to 7. */
+    hf_catalog_save_change(root.text, hf_ship_path("%s/5000", root.text).text, 1, 7, 8);
+    assert_int_equal(count_saved(root.text, 8, 0, 9999), SIZE_MAX);
+    assert_int_equal(count_saved(root.text, 0, 2999, 9999), 2);
+    assert_int_equal(unlink(hf_scratch_path(root.text, "catalog").text), 0);
+}
+
+static struct hf_ship_path add_log(const char *home, unsigned number)
+{
+    json_auto_t *empty = json_object();
+    struct hf_ship_path log = hf_ship_path("%s/log", home);
+    struct hf_ship_path name = hf_ship_path("1.%06u-1-%016d-3-%016d-c.zst", number, 0, 0);
+    (void)mkdir(log.text, 0700);
+    assert_int_equal(hf_ship_write(empty, log.text, name.text, true, NULL), 0);
+    return log;
+}
+
+static bool can_fetch(struct hf_ship *ship, const char *name)
+{
+    hf_repo_refresh();
+    assert_int_equal(hf_archive_expect(ship, name), 0);
+    return hf_archive_has(ship, name);
+}
+
+static void a_fetch_lists_only_for_an_unknown_log(void **state)
+{
+    char home[] = "/tmp/holdfast-test-XXXXXX";
+    (void)state;
+    if (geteuid() != 0)
+        skip_because("needs root");
+    struct hf_ship ship = {.home = mkdtemp(home)};
+    (void)add_log(home, 1);
+    assert_false(can_fetch(&ship, "1.000002"));
+    struct hf_ship_path log = add_log(home, 2);
+    assert_true(can_fetch(&ship, "1.000002"));
+    assert_int_equal(hf_ship_remove(home), 0); /* a listing would be empty now */
+    assert_true(can_fetch(&ship, "1.000001"));
+    assert_int_equal(unlink(hf_scratch_path(log.text, "catalog").text), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +339,9 @@ int main(void)
         cmocka_unit_test(credentials_are_read_as_people_write_them),
         cmocka_unit_test(only_complete_names_are_encoded_files),
         cmocka_unit_test(a_truncated_or_changed_stream_is_damaged),
+        cmocka_unit_test(errors_keep_their_cause_in_each_rclone_version),
+        cmocka_unit_test(every_range_of_a_saved_listing_is_found),
+        cmocka_unit_test(a_fetch_lists_only_for_an_unknown_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

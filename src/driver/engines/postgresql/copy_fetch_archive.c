@@ -80,13 +80,11 @@ static int fetch_batch(struct hf_ship *ship, const struct hf_fetch *fetch, uint6
     if (r < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) /* a change of user clears it */
         return -EIO;
     hf_repo_refresh();
-    hf_archive_forget();
-    json_auto_t *listed = hf_archive_names(ship, HF_ARCHIVE_LOG);
-    if (!listed && errno != ENOENT)
-        return hf_ship_fail(ship, "cannot list %s: %s", ship->home, hf_repo_strerror(errno));
     for (uint64_t segment = fetch->state->next; segment < until; segment += fetch->segment_bytes) {
         struct hf_ship_path name = hf_fetch_name(fetch, segment);
         struct hf_ship_path own = hf_ship_path("%s.%" PRIu64, name.text, fetch->system);
+        if (hf_archive_expect(ship, own.text) < 0)
+            return -EIO;
         hf_ship_add(names, "%s", hf_archive_has(ship, own.text) ? own.text : name.text);
     }
     for (size_t n = 0; r >= 0 && n < json_array_size(names); n++) {

@@ -39,12 +39,24 @@ int hf_postgresql_feed_open(struct hf_ship *ship, struct hf_postgresql_feed *fee
     return 0;
 }
 
+/* The index of a name in the chain, or the chain's size. The server asks mostly in order. */
+static size_t place_of(struct hf_postgresql_feed *feed, const char *name)
+{
+    size_t count = json_array_size(feed->chain);
+    for (size_t step = 0; step < count; step++) {
+        size_t n = (feed->place + step) % count;
+        if (strcmp(json_string_value(json_array_get(feed->chain, n)), name) == 0) {
+            feed->place = n;
+            return n;
+        }
+    }
+    return count;
+}
+
 static int fetch(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name,
                  const char *as)
 {
-    for (size_t n = 0; n < json_array_size(feed->chain); n++)
-        if (strcmp(json_string_value(json_array_get(feed->chain, n)), name) == 0)
-            hf_archive_prefetch(ship, feed->chain, n);
+    hf_archive_prefetch(ship, feed->chain, place_of(feed, name));
     return hf_archive_get(ship, HF_ARCHIVE_LOG, name,
                           hf_ship_path(DIRECTORY "/%s", ship->into, as).text);
 }
@@ -52,33 +64,45 @@ static int fetch(struct hf_ship *ship, struct hf_postgresql_feed *feed, const ch
 /* Runs while the server replays. A failure repeats itself when the server asks for the file. */
 static void fetch_ahead(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *name)
 {
-    for (size_t n = 1; n < json_array_size(feed->chain); n++) {
-        const char *next = json_string_value(json_array_get(feed->chain, n));
-        if (strcmp(json_string_value(json_array_get(feed->chain, n - 1)), name) == 0 &&
-            strcmp(feed->ready.text, next) != 0) {
-            feed->ahead = n % 2 ? "odd" : "even"; /* the server is still moving the other one */
-            feed->ready = hf_ship_path("%s", fetch(ship, feed, next, feed->ahead) == 0 ? next : "");
-        }
+    size_t n = place_of(feed, name) + 1;
+    const char *next = json_string_value(json_array_get(feed->chain, n));
+    if (next && strcmp(feed->ready.text, next) != 0) {
+        feed->ahead = n % 2 ? "odd" : "even"; /* the server is still moving the other one */
+        feed->ready = hf_ship_path("%s", fetch(ship, feed, next, feed->ahead) == 0 ? next : "");
     }
+}
+
+static void begin_chain(struct hf_ship *ship, struct hf_postgresql_feed *feed, const char *first)
+{
+    json_decref(feed->chain);
+    feed->chain = json_array();
+    feed->ready.text[0] = '\0';
+    hf_postgresql_needs(feed->cut, first, feed->chain);
+    hf_postgresql_stored_names(ship, feed->cut, feed->chain);
+    hf_archive_prefetch(ship, feed->chain, 0);
 }
 
 int hf_postgresql_feed_serve(struct hf_ship *ship, struct hf_postgresql_feed *feed,
                              uint64_t until_ms)
 {
     char request[REQUEST_MAX] = "";
+    if (!feed->chain) /* while the server syncs its data */
+        begin_chain(ship, feed, hf_json_text(feed->cut, "first"));
     if (hf_file_wait(feed->requests, POLLIN, until_ms) <= 0 ||
         read(feed->requests, request, sizeof(request) - 1) <= 0)
         return 0;
     request[strcspn(request, "\n")] = '\0';
-    if (!feed->chain && hf_postgresql_is_segment(request)) {
-        feed->chain = json_array();
-        hf_postgresql_needs(feed->cut, request, feed->chain);
-        hf_postgresql_stored_names(ship, feed->cut, feed->chain);
-    }
     struct hf_ship_path name = hf_postgresql_stored_name(ship, feed->cut, request);
+    if (hf_postgresql_is_segment(request) && hf_archive_has(ship, name.text) &&
+        place_of(feed, name.text) == json_array_size(feed->chain))
+        begin_chain(ship, feed, request);
     bool stored = hf_archive_has(ship, name.text);
+    int r = stored || errno == ENOENT
+                ? 0
+                : hf_ship_fail(ship, "cannot list %s: %s", ship->home, hf_repo_strerror(errno));
     bool ready = stored && strcmp(feed->ready.text, name.text) == 0;
-    int r = stored && !ready ? fetch(ship, feed, name.text, "asked") : 0;
+    if (stored && !ready)
+        r = fetch(ship, feed, name.text, "asked");
     if (r < 0) {
         (void)kill(ship->server, SIGQUIT);
         return r;

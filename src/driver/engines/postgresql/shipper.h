@@ -53,6 +53,7 @@ struct hf_postgresql_feed {
     const json_t *cut;
     int requests, answers;
     json_t *chain;             /* the stored names of the segments, from the first one requested */
+    size_t place;              /* of the last one that was looked up */
     struct hf_ship_path ready; /* the segment that was fetched ahead, */
     const char *ahead;         /* and the file that has it */
 };
