@@ -47,7 +47,7 @@
 #define POOLER_FAILS "a connection pooler cannot be paused; "
 #define APPLY_FAILS                                                                                \
     "a disk is missing or belongs to something else; the configuration fails a test on an "        \
-    "instance's possible owners; "
+    "instance's possible owners; a node cannot write to a new backup repository; "
 #define FORCE_APPLY FORCE(APPLY_FAILS "or if ")
 #define START_FAILS                                                                                \
     "the database is not expected to start again, has data outside its shared disks, or needs "    \

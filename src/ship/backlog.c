@@ -2,6 +2,8 @@
  * backlog.c - the job backlog: a former primary archives the log files that were still waiting at
  * the switchover, and every member those that it has received and the archive lacks.
  *
+ * The job also checks that the member could archive after a promotion.
+ *
  * The files first go to a spool directory on the same disk, where the server cannot recycle them.
  * For an external archive, INSTANCE/backlog/MEMBER in the backup
  * directory names the first waiting file. That note stays if the spool is lost.
@@ -13,8 +15,7 @@
 #include "ship/jobs.h"
 
 #define RETRY_MS 5000u
-#define CHECK_MS 60000U  /* a replica learns of a new timeline while it runs */
-#define IDLE_MS 3600000u /* the job also runs whenever the member starts */
+#define CHECK_MS 60000U /* a replica learns of a new timeline while it runs */
 
 json_t *hf_backlog_notes(const struct hf_ship *ship)
 {
@@ -97,13 +98,17 @@ int hf_job_backlog(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     int r = shipper && shipper->fill_spool ? archive_backlog(ship, shipper, ret) : 0;
-    uint64_t next_ms = r < 0 ? RETRY_MS : IDLE_MS;
+    uint64_t next_ms = r < 0 ? RETRY_MS : CHECK_MS;
     /* The primary reports an unavailable repository, and a gap that remains. */
     if (geteuid() != 0 && shipper && shipper->archive_received) {
         struct hf_error error = ship->error;
         int received = shipper->archive_received(ship);
         next_ms = r < 0 || (received < 0 && received != -EPERM) ? RETRY_MS : CHECK_MS;
         ship->error = error;
+    }
+    if (r == 0 && ship->folder[0] && !ship->by_commands && hf_archive_check(ship) < 0) {
+        hf_ship_set_text(ret, "access_fault", ship->error.text);
+        next_ms = RETRY_MS;
     }
     hf_ship_set_number(ret, "next_ms", next_ms);
     return r;

@@ -120,7 +120,7 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
     size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) - 2 : 0;
     if (spec && spec->cluster.pooler_count)
         asides[aside_count++].put = put_stated_poolers;
-    if (spec && (spec->cluster.shipping.remote || spec->cluster.shipping.key[0]))
+    if (spec && (spec->cluster.shipping.folder[0] || spec->cluster.shipping.key[0]))
         asides[aside_count++].put = put_repository;
     json_t *aliases = NULL;
     json_t *facts = json_pack("{s:i, s:s, s:b}", "format", HF_FACTS_FORMAT, "holdfast", HF_VERSION,

@@ -89,7 +89,8 @@ struct hf_facts_source {
     json_t *(*poolers)(void *user, const struct hf_spec *spec);
 
     /* The backup repository: the identifiers of its "keys", a file that is "exposed" to other
-     * users, and a "fault". Changes nothing. until_ms: as above. NULL: it is not asked. */
+     * users, a "fault", and the "write_fault" of a test file, which is "" after a success.
+     * until_ms: as above. NULL: it is not asked. */
     json_t *(*repository)(void *user, const struct hf_spec *spec, uint64_t until_ms);
 
     /* Whether something listens there. NULL: nothing is tried. */

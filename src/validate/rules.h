@@ -147,6 +147,7 @@ bool hf_all_replicated(const struct hf_run *run);
 /* rules_shipping.c: rows of the table of storage. */
 void hf_rule_shipping_folder(struct hf_run *run);
 void hf_rule_shipping_repository(struct hf_run *run);
+void hf_rule_shipping_write(struct hf_run *run);
 
 /* rules_guards.c: rows of the tables of storage and engines. */
 void hf_rule_mount_owner(struct hf_run *run);

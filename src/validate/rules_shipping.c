@@ -72,3 +72,21 @@ void hf_rule_shipping_repository(struct hf_run *run)
         hf_alike(run, with_keys, "the keys in backup.encryption_key", HF_RESULT_FAIL, keys_of,
                  NULL);
 }
+
+static void one_write(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *node = hf_node_name(run, n);
+    const char *fault = hf_fact_text(facts, "repository.write_fault");
+    if (fault[0])
+        hf_saw(run, HF_RESULT_FAIL, node, "%s", fault);
+    else
+        hf_saw(run, HF_RESULT_PASS, node, "%s is writable", run->spec->cluster.shipping.folder);
+}
+
+void hf_rule_shipping_write(struct hf_run *run)
+{
+    if (run->spec->cluster.shipping.folder[0])
+        hf_each_with(run, hf_all_nodes(run), "repository.write_fault", one_write);
+    else
+        hf_saw(run, HF_RESULT_PASS, "", "no backup repository (backup.folder) is configured");
+}

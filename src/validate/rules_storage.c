@@ -510,5 +510,10 @@ const struct hf_check hf_checks_storage[] = {
      "backup.credentials "
      "and backup.encryption_key, with the owner root and mode 0600.",
      .run = hf_rule_shipping_repository},
+    {"storage.backup-write", "Every node can write to the backup repository",
+     "After a failover to a node that cannot write, archiving stops.",
+     "Give that node write access. For a test cluster that must only read the backups, use "
+     "`holdfast apply --force`.",
+     .run = hf_rule_shipping_write},
 };
 HF_TABLE_OF(storage);

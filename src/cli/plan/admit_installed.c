@@ -111,12 +111,21 @@ static bool new_addresses(const struct hf_spec *before, const struct hf_spec *af
            strcmp(before->cluster.private_subnet, after->cluster.private_subnet) != 0;
 }
 
+static bool archives(const struct hf_spec *spec)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        if (spec->instances[i].name[0] && spec->instances[i].ship != HF_SHIP_NO)
+            return true;
+    return false;
+}
+
 static bool new_repository(const struct hf_spec *before, const struct hf_spec *after)
 {
     const struct hf_shipping_spec *was = &before->cluster.shipping;
     const struct hf_shipping_spec *is = &after->cluster.shipping;
-    return (is->remote || is->key[0]) &&
-           (strcmp(was->folder, is->folder) != 0 || strcmp(was->endpoint, is->endpoint) != 0 ||
+    return (is->folder[0] || is->key[0]) &&
+           ((archives(after) && !archives(before)) || strcmp(was->folder, is->folder) != 0 ||
+            strcmp(was->endpoint, is->endpoint) != 0 ||
             strcmp(was->credentials, is->credentials) != 0 || strcmp(was->key, is->key) != 0);
 }
 
@@ -228,15 +237,17 @@ static void tell_doubts(const struct hf_admit_text *file, const struct hf_valida
 
 /* An outage of an unchanged backup repository must not block other changes. */
 static int judge(const struct hf_admit_text *file, const struct hf_validate_source *source,
-                 bool repository, bool *ret_partly)
+                 bool repository, bool force, bool *ret_partly)
 {
     tell_doubts(file, source);
     /* These commands expect blank disks, so they skip the first check, storage.filesystem. */
     bool formats = strcmp(file->verb, "create") == 0 || strcmp(file->verb, "adopt") == 0;
     (void)run_checks(file, source, formats ? told_only + 1 : told_only, &(bool){false});
+    const char *const access[] = {"storage.repository",
+                                  force || !archives(source->spec) ? NULL : "storage.backup-write",
+                                  NULL};
     if (!run_checks(file, source, refusing, ret_partly) &&
-        !(repository &&
-          run_checks(file, source, (const char *[]){"storage.repository", NULL}, &(bool){false})))
+        !(repository && run_checks(file, source, access, &(bool){false})))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);
     return HF_EXIT_REFUSED;
@@ -334,7 +345,7 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
     hf_progress_end(&progress);
     if (asked) {
         tell_missing(verb, &source);
-        code = judge(file, &source, new_repository(before, spec), ret_partly);
+        code = judge(file, &source, new_repository(before, spec), force, ret_partly);
         if (code == HF_EXIT_OK && new_addresses(before, spec))
             code = check_networks(file, &source, new_link(before, spec), force);
         if (code == HF_EXIT_OK)

@@ -14,6 +14,24 @@ static void check_mode(const char *path, json_t *facts)
         hf_ship_set_text(facts, "exposed", path);
 }
 
+/* storage.shipping reports a directory that is not mounted. */
+static void check_write(const json_t *order, json_t *facts)
+{
+    struct hf_error error = {""};
+    const char *folder = hf_access_folder();
+    const char *home = hf_json_text(order, "home");
+    bool remote = hf_ship_is_remote(folder);
+    json_t *archived = remote ? NULL : json_object_get(order, "archived");
+    if (!folder[0] || hf_ship_mounted(folder, &error) < 0)
+        return;
+    int r = hf_repo_check_write(NULL, remote || access(home, F_OK) == 0 ? home : folder, &error);
+    for (void *at = json_object_iter(archived); r == 0 && at;
+         at = json_object_iter_next(archived, at))
+        r = hf_repo_check_write(hf_json_text(json_object_iter_value(at), "user"),
+                                hf_ship_path("%s/%s", home, json_object_iter_key(at)).text, &error);
+    hf_ship_set_text(facts, "write_fault", r < 0 ? error.text : "");
+}
+
 /* Runs in a child, which is killed with its rclone at the deadline. */
 static int probe(void *user, int fd)
 {
@@ -25,6 +43,8 @@ static int probe(void *user, int fd)
     check_mode(hf_json_text(order, "key"), facts);
     if (hf_access_encrypts())
         (void)json_object_set_new(facts, "keys", hf_access_key_ids(&error));
+    if (hf_ship_is_remote(hf_access_folder()) && hf_repo_check_rclone() == -EREMOTEIO)
+        hf_error_set(&error, "%s", hf_repo_strerror(EREMOTEIO));
     if (!error.text[0] && hf_ship_is_remote(hf_access_folder())) {
         struct hf_ship_path path = hf_ship_path("%s/holdfast.drill", hf_json_text(order, "home"));
         json_auto_t *document = hf_repo_fetch(NULL, path.text);
@@ -33,6 +53,8 @@ static int probe(void *user, int fd)
     }
     if (error.text[0])
         hf_ship_set_text(facts, "fault", error.text);
+    else
+        check_write(order, facts);
     return json_dumpfd(facts, fd, JSON_COMPACT) < 0;
 }
 

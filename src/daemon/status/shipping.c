@@ -220,6 +220,23 @@ static void warn_backlog(const struct hf_status_input *input, json_t *list, uint
               "then remove that file.");
 }
 
+/* If the primary cannot archive either, its warning suffices. */
+static void warn_access(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    const char *name = state->spec.instances[i].name;
+    const char *fault = hf_json_text(told(input, "backlog", name), "access_fault");
+    uint16_t root = hf_copy_root(state, i);
+    const json_t *look = fault[0] ? told_of(input, "look", root) : NULL;
+    if (look && !hf_json_text(look, "fault")[0] && state->instances[i].phase == HF_ONLINE &&
+        i != hf_order_serving(state, root))
+        about(hf_warning(list, HF_WARNING_BACKUP_FAILS,
+                         "%s: this replica cannot use the backup repository: %s", name, fault),
+              "instance", name,
+              "Archiving would stop after its promotion. Check its node with `holdfast validate "
+              "--only storage`.");
+}
+
 void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
 {
     const struct hf_shipping_spec *spec = &input->state->spec.cluster.shipping;
@@ -228,6 +245,7 @@ void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
     for (uint16_t i = 0; i < input->state->instance_end; i++) {
         warn_instance(input, list, i);
         warn_backlog(input, list, i);
+        warn_access(input, list, i);
     }
     const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
     if (spec->mark_ms && hf_json_text(schedule, "fault")[0] && !restart_explains_mark(input))

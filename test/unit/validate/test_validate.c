@@ -530,7 +530,7 @@ static void every_check_has_a_planted_fault(void **state)
         "storage.local-data",
         /* test_validate_copies.c */
         "storage.copy-apart", "storage.copy-watches", "storage.shipping", "storage.repository",
-        "engine.copy-login"};
+        "storage.backup-write", "engine.copy-login"};
     size_t count = 0;
     const struct hf_check *checks = hf_checks(&count);
     (void)state;

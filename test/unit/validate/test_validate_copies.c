@@ -224,6 +224,11 @@ static void the_shipping_folder_is_mounted_everywhere(void **unused)
     expect("storage.repository", HF_RESULT_FAIL, "n1", "access denied");
     json_object_set_new(facts[0], "repository", json_pack("{s:[s]}", "keys", "bbbbbbbb"));
     expect("storage.repository", HF_RESULT_FAIL, "n1", "age1bbbbbbbb");
+    for (unsigned n = 0; n < NODES; n++)
+        json_object_set_new(facts[n], "repository", json_pack("{s:s}", "write_fault", ""));
+    expect("storage.backup-write", HF_RESULT_PASS, "n1", "writable");
+    json_object_set_new(facts[0], "repository", json_pack("{s:s}", "write_fault", "read-only"));
+    expect("storage.backup-write", HF_RESULT_FAIL, "n1", "read-only");
 }
 
 static void mariadb_replicas_need_the_backup_port(void **unused)
