@@ -449,6 +449,11 @@ foreach part : ['Settings', 'PostgresJobs', 'MariaDBJobs']
   test('backup_' + part.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
     args: [files('backup/test_jobs.py'), holdfast.full_path(), holdfast_ship.full_path(), part])
 endforeach
+foreach store : ['BucketPostgres', 'BucketMariaDB', 'WebDAV', 'Directory']
+  test('transfers_' + store.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_transfers.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
+    suite: store == 'Directory' ? [] : ['full'])
+endforeach
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
 

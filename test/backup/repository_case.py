@@ -47,18 +47,22 @@ class Case(unittest.TestCase):
         self.addCleanup(subprocess.run, ["rm", "-rf", ROOT, "/run/holdfast"], check=True)
         KEY.write_text(new_key())
         KEY.chmod(0o600)
-        shipping = {"folder": str(STORE), "encryption_key": str(KEY)}
-        if self.remote:
-            (ROOT / "rclone.conf").write_text("[far]\ntype = webdav\nurl = http://127.0.0.1:8080\n")
-            (ROOT / "rclone.conf").chmod(0o600)
-            shipping.update(folder="far:store", credentials=str(ROOT / "rclone.conf"))
-            self.serve()
+        shipping = {**self.repository(), "encryption_key": str(KEY)}
         self.db = self.engine(ROOT, self.holdfast, shipping)
         self.addCleanup(self.db.stop)
         self.sql, self.job = self.db.sql, self.db.job
         self.db.create(*["--wal-segsize=1"] * (self.engine is Postgres))
         self.db.start()
         self.sql("CREATE SCHEMA d", "CREATE TABLE d.t (s text)")
+
+    def repository(self):
+        """Starts the store, and returns its keys for cluster.yaml."""
+        if not self.remote:
+            return {"folder": str(STORE)}
+        (ROOT / "rclone.conf").write_text("[far]\ntype = webdav\nurl = http://127.0.0.1:8080\n")
+        (ROOT / "rclone.conf").chmod(0o600)
+        self.serve()
+        return {"folder": "far:store", "credentials": str(ROOT / "rclone.conf")}
 
     def serve(self):
         with open(ROOT / "store.log", "ab") as log:

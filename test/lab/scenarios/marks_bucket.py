@@ -9,7 +9,7 @@ from support import database
 from support.bucket import CREDENTIALS, KEY, RCLONE_CONFIG, Bucket
 from support.cluster import YAML
 from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle
-from support.marks import SERVED_S, SETTINGS, TABLE, Instance, Shipped, expect_consistent, mark, steps_of
+from support.marks import SERVED_S, SETTINGS, TABLE, Instance, Shipped, expect_consistent, mark, refused, steps_of
 from support.mysqld import bindir
 from support.replicated import DATA, TRUST, Replicated
 from support.world import expect, wait_until
@@ -233,6 +233,50 @@ def test_bucket_power_cut_and_retention_postgresql(world):
 
 def test_bucket_power_cut_and_retention_mariadb(world):
     _maintain(world, "mariadb")
+
+
+def test_bucket_restarts_during_a_backup(world):
+    with Bucket(world) as bucket:
+        life = _create(world, "postgresql")
+        _add_noise(life)
+        life.sql("CREATE TABLE more_noise AS TABLE noise UNION ALL TABLE noise")
+        life.wait_healthy()
+        node = life.replicas()[0]["owner"]
+        world.cluster.apply(_yaml(world, life.instance, "rate: 160Mbit/s"))
+
+        def uploaders():
+            return set(world.in_node(node, ["pgrep", "-f", "^rclone.*rcat.*age.001"], check=False).out.split())
+        with ThreadPoolExecutor() as pool:
+            backup = pool.submit(life.holdfast, "backup")
+            first = wait_until(uploaders, SERVED_S, "the second part is being uploaded")
+            bucket.stop()
+            try:
+                wait_until(lambda: uploaders() - first, SERVED_S, "the upload is repeated")
+            finally:
+                bucket.start()
+            expect(backup.result()["instances"][0].get("replica"), f"the replica completes it: {backup.result()}")
+        report = life.shipped.restore("latest", "--query", "SELECT count(*) FROM more_noise")
+        expect(report["instances"][0]["answers"][1]["rows"] == [["1200000"]], f"the backup is complete: {report}")
+
+
+def test_bucket_access_is_checked_on_every_node(world):
+    with Bucket(world) as bucket:
+        life = _create(world, "mariadb")
+        replica, = life.replicas()
+        world.in_node(replica["owner"], f"sed -i '/secret/s/$/x/' {CREDENTIALS}")
+        world.cluster.apply(_yaml(world, life.instance, "keep: 2d"))
+        wait_until(lambda: any(replica["name"] in text for text in life.shipped.warnings("backup-fails")), SERVED_S,
+                   "status names the replica")
+        bucket.distribute()
+        wait_until(lambda: not life.shipped.warnings("backup-fails"), SERVED_S, "the warning ends")
+
+        yaml = _yaml(world, life.instance).replace(Bucket.shipping(), "shipping: {folder: /run/readable}\n")
+        world.in_node("db2", "mkdir -p /run/readable; mount -t tmpfs -o ro tmpfs /run/readable")
+        try:
+            refused(world, "db2: user root cannot write", "apply", "-", "--yes", stdin=yaml)
+            world.cluster.run(NODE, "apply", "-", "--dry-run", "--force", stdin=yaml)
+        finally:
+            world.in_node("db2", "umount /run/readable")
 
 
 def test_bucket_hangs_during_a_mariadb_backup(world):
