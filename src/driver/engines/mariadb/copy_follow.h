@@ -1,0 +1,83 @@
+/* copy_follow.h - the state of a replica's stream, for the files copy_follow*.c only. */
+#ifndef HF_DRIVER_MARIADB_COPY_FOLLOW_H
+#define HF_DRIVER_MARIADB_COPY_FOLLOW_H
+
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy_applier.h"
+#include "driver/engines/mariadb/copy_receipt.h"
+
+#define LOOK_MS 250U
+#define TELL_MS 1000U
+#define AGAIN_MS 2000U
+#define BRIEF_S 1U
+#define BEHIND_MS 500U /* a replica that needs longer to receive a sample is behind */
+
+struct follow {
+    const struct hf_driver_request *request;
+    const struct hf_mariadb_dialect *dialect;
+    struct hf_mariadb own;
+    struct hf_driver_reply reply;
+    uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms, drift_ms;
+    const char *skipped; /* hf_drift_warning */
+    uint64_t began_ms;
+    uint64_t failed_ms;  /* since then an error has kept it from applying anything; 0 = none */
+    uint64_t lost_ms;    /* since then it is known to have lost relay log; 0 = it has not */
+    uint64_t lineage_ms; /* of the next comparison while it streams */
+    struct hf_mariadb_upkeep account;
+    struct hf_apply_timer timer;
+    struct hf_advance replay;
+    MYSQL *source;          /* NULL = not connected */
+    struct hf_gtids sample; /* the primary's position at sampled_ms */
+    uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
+    uint64_t asked_ms;      /* monotonic time of the latest sample; 0 = take the next one now */
+    unsigned misses;        /* polls at which the replica had not received that sample */
+    bool catches_up;        /* see copy_catchup.c */
+    uint64_t caught_up_ms;  /* when that mode last ended */
+    uint64_t informed_ms;   /* the replica last had a session on the primary, or did not stream */
+    struct hf_mariadb_receipt receipt;
+    struct hf_applier_vote vote;
+    bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
+    uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
+    bool unlogged;             /* MariaDB: hf_mariadb_is_incomparable */
+    char events[32];           /* checksum of the events and their status */
+};
+
+static inline uint64_t say(struct follow *f, uint64_t verdict, const char *text)
+{
+    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
+    return verdict;
+}
+
+/* A function that returns uint64_t returns a verdict: 0, or HF_SAID_* bits with the reply's text.
+ */
+
+/* ---- copy_follow_history.c ---- */
+
+/* Whether the primary will not send its log from the replica's position. */
+bool hf_follow_is_refused(const struct hf_replica *replica);
+uint64_t hf_follow_judge_refusal(struct follow *f, const char *text);
+uint64_t hf_follow_check_history(struct follow *f);
+uint64_t hf_follow_check_skipped_rows(struct follow *f, uint64_t verdict);
+
+/* ---- copy_follow_source.c ---- */
+
+/* Closes the previous session on the primary. `source` may be NULL. */
+void hf_follow_set_source(struct follow *f, MYSQL *source);
+/* Opens a new session, and compares the settings and events with the primary's. */
+uint64_t hf_follow_check_source(struct follow *f, uint64_t now_ms);
+bool hf_follow_events_changed(struct follow *f, uint64_t now_ms);
+/* Sets `admitted`. Returns the token of the primary's proof, or 0. */
+uint64_t hf_follow_read_signals(struct follow *f);
+/* Holds the lock "has" with that token, or with none for 0. */
+void hf_follow_confirm_proof(struct follow *f, uint64_t token);
+bool hf_follow_measure_lag(struct follow *f, const struct hf_replica *replica, uint64_t now_ms);
+
+/* ---- copy_follow_mode.c ---- */
+
+/* `level` is the result of hf_follow_measure_lag. */
+void hf_follow_choose_mode(struct follow *f, const struct hf_replica *replica, bool level,
+                           uint64_t now_ms);
+void hf_follow_end_catch_up(struct follow *f, const struct hf_replica *replica);
+void hf_follow_acknowledge(struct follow *f, const struct hf_replica *replica);
+
+#endif
