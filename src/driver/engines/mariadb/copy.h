@@ -207,6 +207,7 @@ struct hf_replica {
     bool receives, connects, applies;
     bool delayed, filtered; /* an administrator has set MASTER_DELAY, or a replication filter */
     bool reset;             /* MySQL: its GTIDs do not describe its data */
+    bool errant;            /* it has logged transactions of its own */
     bool has_ca, verifies_name;
     unsigned receive_error, apply_error, port;
     char receive_text[400], apply_text[200], source[48], login[48];
@@ -230,7 +231,7 @@ bool hf_mariadb_replica_log_in(struct hf_mariadb *own, const struct hf_driver_re
                                const char *word, bool acknowledges, struct hf_strbuf *statement);
 /* MariaDB's part of the dialect. */
 bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
-                              uint64_t *ret_said);
+                              MYSQL *donor, uint64_t *ret_said);
 bool hf_mariadb_replica_end(struct hf_mariadb *own, const struct hf_driver_request *request);
 bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
                                struct hf_relay *ret);
@@ -393,6 +394,8 @@ void hf_mariadb_backup_close(struct hf_mariadb_backup *backup);
 
 /* copy_purge.c. needed: somebody may still ask for older files. Returns the bytes of all. */
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed);
+/* On a replica: whether another one may need its older files. `source` may be NULL. */
+bool hf_mariadb_logs_are_needed(const struct hf_driver_request *request, MYSQL *source);
 /* Begins a new log if the newest was deleted, or else drops the oldest deleted ones from the index.
  */
 void hf_mariadb_repair_logs(const struct hf_driver_request *request);

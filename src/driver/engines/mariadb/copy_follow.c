@@ -106,7 +106,7 @@ static uint64_t restart(struct follow *f)
 {
     uint64_t verdict = 0;
     hf_follow_confirm_proof(f, 0);
-    bool begun = f->dialect->begin(&f->own, f->request, &verdict);
+    bool begun = f->dialect->begin(&f->own, f->request, NULL, &verdict);
     if (!begun && (verdict || !f->reply.copies.apply_fails))
         (void)say(f, 0, f->own.text);
     f->again_ms = hf_monotonic_ms() + (hf_gate_applies(&f->request->copy) ? LOOK_MS : AGAIN_MS);
@@ -159,6 +159,12 @@ static bool receives_as_requested(const struct follow *f, const struct hf_replic
            !hf_mariadb_tls_is_outdated(f->request, replica);
 }
 
+/* The refusal of a donor or of a former primary says nothing about this primary. */
+static bool is_refused(const struct follow *f, const struct hf_replica *replica)
+{
+    return hf_follow_is_refused(replica) && strcmp(replica->source, f->request->copy.source) == 0;
+}
+
 /* The previous stream may have ended between stopping and starting the receiver. */
 static bool resume(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
@@ -179,7 +185,7 @@ static uint64_t take_over(struct follow *f, const struct hf_replica *replica, bo
     bool stopped = !replica->receives && !replica->connects && !resume(f, replica, now_ms);
     if (f->barred && f->source)
         (void)hf_follow_read_signals(f);
-    if ((stopped || (f->barred && f->admitted)) && !hf_follow_is_refused(replica) && !f->unlogged &&
+    if ((stopped || (f->barred && f->admitted)) && !is_refused(f, replica) && !f->unlogged &&
         now_ms >= f->again_ms)
         return restart(f);
     if (runs && f->reply.copies.streams && f->catches_up)
@@ -242,7 +248,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (f->request->copy.switchover)
         return f->skipped ? say(f, HF_SAID_SKIPPED, f->skipped)
                           : take_over(f, &replica, runs, now_ms);
-    if (hf_follow_is_refused(&replica) || f->unlogged)
+    if (is_refused(f, &replica) || f->unlogged)
         return hf_follow_judge_refusal(f, replica.receive_text);
     if (copies->streams && streamed)
         hf_unmanaged_clear(f->request);
@@ -259,6 +265,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         verdict = hf_follow_check_history(f);
     if (verdict)
         return verdict;
+    if (replica.receives || f->skipped || replica.errant) /* otherwise the primary may be lost */
+        hf_follow_offer_log(f, runs && !f->skipped && !f->lost_ms && !replica.errant);
     if (f->barred && f->source && f->sampled_ms)
         (void)hf_follow_read_signals(f);
     bool level = hf_follow_measure_lag(f, &replica, now_ms);
@@ -273,10 +281,21 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         return verdict;
     if (copies->streams && now_ms >= f->purge_ms) {
         hf_mariadb_repair_logs(f->request);
-        (void)hf_mariadb_purge(f->request, false);
+        (void)hf_mariadb_purge(f->request, hf_mariadb_logs_are_needed(f->request, f->source));
         f->purge_ms = now_ms + PURGE_MS;
     }
     return judge_replay(f, now_ms);
+}
+
+static uint64_t confirm_verdict(struct follow *f, uint64_t verdict, hf_driver_reply_fn send,
+                                void *user)
+{
+    if (verdict)
+        hf_follow_offer_log(f, false);
+    if (verdict & (HF_SAID_LOG_GONE | HF_SAID_FORKED | HF_SAID_AHEAD) &&
+        verdict != HF_SAID_UNMANAGED)
+        verdict = hf_follow_check_skipped_rows(f, verdict);
+    return verdict == HF_SAID_LOG_GONE && hf_follow_use_donor(f, send, user) ? 0 : verdict;
 }
 
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
@@ -303,12 +322,8 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms(), applied = f.reply.copies.applied;
         uint64_t said = f.reply.copies.said;
-        if (!(said & ~(HF_SAID_SKIPPED | HF_SAID_DETACHED | HF_SAID_APPLYING))) {
-            uint64_t verdict = one_round(&f, now_ms);
-            bool ends = verdict & (HF_SAID_LOG_GONE | HF_SAID_FORKED | HF_SAID_AHEAD) &&
-                        verdict != HF_SAID_UNMANAGED;
-            f.reply.copies.said = ends ? hf_follow_check_skipped_rows(&f, verdict) : verdict;
-        }
+        if (!(said & ~(HF_SAID_SKIPPED | HF_SAID_DETACHED | HF_SAID_APPLYING)))
+            f.reply.copies.said = confirm_verdict(&f, one_round(&f, now_ms), send, user);
         if (now_ms >= told_ms + TELL_MS || said != f.reply.copies.said ||
             (switchover && applied != f.reply.copies.applied)) {
             heard = send(user, &f.reply) >= 0;

@@ -38,6 +38,7 @@ struct follow {
     struct hf_applier_vote vote;
     bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
     uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
+    bool donates;              /* it holds the lock "donor" */
     bool unlogged;             /* MariaDB: hf_mariadb_is_incomparable */
     char events[32];           /* checksum of the events and their status */
 };
@@ -79,5 +80,13 @@ void hf_follow_choose_mode(struct follow *f, const struct hf_replica *replica, b
                            uint64_t now_ms);
 void hf_follow_end_catch_up(struct follow *f, const struct hf_replica *replica);
 void hf_follow_acknowledge(struct follow *f, const struct hf_replica *replica);
+
+/* ---- copy_follow_donor.c ---- */
+
+/* Holds or releases the lock "donor". */
+void hf_follow_offer_log(struct follow *f, bool offers);
+/* Fetches the log that the primary has purged from another replica, and sends progress reports.
+ * Returns false if the replica needs a full copy. Otherwise the caller tries the primary again. */
+bool hf_follow_use_donor(struct follow *f, hf_driver_reply_fn send, void *user);
 
 #endif

@@ -17,6 +17,7 @@ void hf_follow_set_source(struct follow *f, MYSQL *source)
     mysql_close(f->source);
     f->source = source;
     f->confirmed = f->token = 0;
+    f->donates = false;
 }
 
 uint64_t hf_follow_check_source(struct follow *f, uint64_t now_ms)

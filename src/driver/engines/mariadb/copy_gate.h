@@ -10,6 +10,8 @@
  *   "admit"     held by the primary's stream: this member's login is unlocked
  *   "rule"      the same: the primary is promoted
  *   "proved"    the same: a commit has met the current rule; the holder's session id is the token
+ *   "near"      the same: every replica keeps up, so no member needs older binary logs
+ *   "donor"     held by a replica from whose binary log another one can catch up
  *   "has"       with that token, held by a replica that has synced all log up to then
  *   "progress"  held briefly by a replica that is receiving
  *   "level"     with the session id of "rule", held briefly by a MySQL replica that has everything
@@ -22,6 +24,7 @@
 #define HF_GATE_LOGIN "sync"
 #define HF_GATE_LOGINS "'holdfast\\_sync\\_%'" /* a pattern for LIKE */
 #define HF_GATE_RULE "'holdfast_rule'"
+#define HF_GATE_NEAR "'holdfast_near'"
 #define HF_GATE_PROVED "'holdfast_proved'"
 
 /* Member 0 is the group. */

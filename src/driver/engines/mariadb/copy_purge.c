@@ -1,7 +1,7 @@
 /*
  * copy_purge.c - binary logs of a member never fill its disk.
  *
- * Logs that exist only for the replica are removed once it has them, except for the last
+ * Logs that exist only for replication are removed once all members have them, except for the last
  * RECENT_BYTES, or after the server's expiry time if one is set. Any log is removed if it endangers
  * the disk; a replica that needed it is rebuilt. A primary that archives its logs removes only
  * archived ones, and its replicas keep theirs for a day in case they must supply them
@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy.h"
 
@@ -87,7 +87,7 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
     unsigned newest = hf_mariadb_file_number(logs->newest), stays = 0;
     bool ships = engine->ship[0] && request->copy.role == HF_COPY_PRIMARY;
     if (hf_copy_keeps_too_much(request, engine->data, logs->bytes))
-        stays = needed ? newest : (logs->first + newest) / 2;
+        stays = (logs->first + newest + needed) / 2;
     else if (!needed && is_for_the_copy(request, logs->newest, ships))
         stays = logs->expiry_s ? first_unexpired(engine->user, logs, newest)
                                : first_recent(logs, newest);
@@ -97,6 +97,13 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
         hf_ship_read(engine->user, hf_ship_path("%s/" HF_MARIADB_RECORD, engine->data).text);
     json_int_t next = hf_json_int(record, "next");
     return next < stays ? (unsigned)next : stays;
+}
+
+bool hf_mariadb_logs_are_needed(const struct hf_driver_request *request, MYSQL *source)
+{
+    static const char query[] = "SELECT IF(IS_USED_LOCK(" HF_GATE_NEAR "), '', 'needed')";
+    return hf_gate_applies(&request->copy) &&
+           !(source && hf_mariadb_source_check(source, query, &(struct hf_error){0}));
 }
 
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)

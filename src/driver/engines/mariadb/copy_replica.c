@@ -74,6 +74,9 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
                          !hf_gtids_add(p ? &ret->logged : &ret->applied, own->value)))
             return fail(own, "more than 8 GTID domains are not supported");
     }
+    for (unsigned k = 0; k < ret->logged.count; k++)
+        ret->errant |=
+            ret->logged.of[k].server == hf_mariadb_server_id(&request->copy, request->copy.edition);
     return answered;
 }
 
@@ -191,7 +194,7 @@ static bool is_comparable(struct hf_mariadb *own, const struct hf_driver_request
 }
 
 bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
-                              uint64_t *ret_said)
+                              MYSQL *donor, uint64_t *ret_said)
 {
     struct hf_relay relay;
     char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
@@ -205,11 +208,13 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
                          "number as a transaction from the primary");
     if (!apply(own, request, &relay))
         return false;
-    struct contact contact;
+    struct contact contact = {0};
     hf_strbuf_init(&contact.tls);
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
-    bool named = contact_source(own, request, &relay.last, &contact);
+    if (donor)
+        hf_mariadb_tls_replication(request, donor, &contact.tls);
+    bool named = donor || contact_source(own, request, &relay.last, &contact);
     if (named)
         hf_mariadb_unpin_relay(request);
     named = named && ask(own, request, statement) && name_source(own, request, &contact);

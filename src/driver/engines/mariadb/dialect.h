@@ -125,8 +125,9 @@ struct hf_mariadb_dialect {
     /* Sets *ret_lost if it finds that relay log was discarded. ret_lost may be NULL. */
     bool (*look)(struct hf_mariadb *own, const struct hf_driver_request *request,
                  struct hf_replica *ret, bool *ret_lost);
-    /* Follows the primary, with all that it has received. Sets *ret_said if it cannot. */
-    bool (*begin)(struct hf_mariadb *own, const struct hf_driver_request *request,
+    /* Follows the primary, with all that it has received. Sets *ret_said if it cannot. `donor` is
+     * NULL, or a session on the replica that the request names instead of the primary. */
+    bool (*begin)(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *donor,
                   uint64_t *ret_said);
     /* Once a second: 0, or the HF_SAID_* bits of a replica that must not go on. */
     uint64_t (*check)(struct hf_mariadb *own, const struct hf_driver_request *request,

@@ -16,6 +16,7 @@ driver_sources += files(
   'copy_events.c',
   'copy_evidence.c',
   'copy_follow.c',
+  'copy_follow_donor.c',
   'copy_follow_history.c',
   'copy_follow_mode.c',
   'copy_follow_source.c',

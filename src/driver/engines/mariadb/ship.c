@@ -20,6 +20,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/shipper.h"
 
 #define RECORD HF_MARIADB_RECORD
@@ -304,13 +305,18 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
 }
 
 /* Removes archived files after the server's expiry, or after a day if it has none. From 11.4 on, a
- * server does not apply its own expiry unless a replica is connected. */
+ * server does not apply its own expiry unless a replica is connected. While a replica needs older
+ * files, only copy_purge.c removes any. */
 static void purge(struct hf_ship *ship, unsigned next)
 {
     json_auto_t *rows = json_array();
     struct stat found;
     if (hf_theirs_stat(ship->user, path_of(next).text, &found) < 0 ||
-        hf_mariadb_ship_ask(ship, "SELECT" HF_SQL_EXPIRY_S, rows) < 0)
+        hf_mariadb_ship_ask(ship,
+                            "SELECT" HF_SQL_EXPIRY_S "FROM DUAL WHERE IS_FREE_LOCK(" HF_GATE_RULE
+                            ") OR IS_USED_LOCK(" HF_GATE_NEAR ")",
+                            rows) < 0 ||
+        !json_array_size(rows))
         return;
     uint64_t expiry_s = strtoull(hf_ship_cell(rows, 0, 0), NULL, 10);
     uint64_t before_s = hf_wall_ms() / 1000 - (expiry_s ? expiry_s : HF_MARIADB_KEEP_S);

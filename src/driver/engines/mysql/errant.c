@@ -19,41 +19,55 @@
 #include "driver/ship/ship.h"
 
 #define OWN_FILE "holdfast.gtids.own"
+#define HARMLESS_FILE "holdfast.gtids.harmless" /* the last errant GTID that was examined */
 #define PENDING_FILE "holdfast.gtids.pending"
 #define ASK_MS 30000U
 
-uint64_t hf_mysql_own_count(const struct hf_driver_request *request, const char *uuid)
+static uint64_t read_count(const struct hf_driver_request *request, const char *file,
+                           const char *uuid)
 {
     char text[80];
     size_t length = strlen(uuid);
-    if (hf_server_read_file(request->engine.user, request->engine.data, OWN_FILE, text,
-                            sizeof(text)) < 0 ||
+    if (hf_server_read_file(request->engine.user, request->engine.data, file, text, sizeof(text)) <
+            0 ||
         strncmp(text, uuid, length) != 0)
         return UINT64_MAX;
     return strtoull(text + length, NULL, 10);
 }
 
-bool hf_mysql_record_own(const struct hf_driver_request *request, const struct hf_mysql_sets *sets)
+static bool write_count(const struct hf_driver_request *request, const char *file,
+                        const struct hf_mysql_sets *sets)
 {
     struct hf_ship_path text =
         hf_ship_path("%s %" PRIu64 "\n", sets->uuid, hf_mysql_count(sets->executed, sets->uuid));
-    return hf_copy_data_write(request, OWN_FILE, text.text) == 0;
+    return hf_copy_data_write(request, file, text.text) == 0;
+}
+
+uint64_t hf_mysql_own_count(const struct hf_driver_request *request, const char *uuid)
+{
+    return read_count(request, OWN_FILE, uuid);
+}
+
+bool hf_mysql_record_own(const struct hf_driver_request *request, const struct hf_mysql_sets *sets)
+{
+    return write_count(request, OWN_FILE, sets);
 }
 
 void hf_mysql_forget_own(const struct hf_driver_request *request)
 {
+    (void)hf_copy_data_remove(request, HARMLESS_FILE);
     (void)hf_copy_data_remove(request, OWN_FILE);
 }
 
 struct tally {
     const struct hf_mysql_sets *sets;
-    uint64_t found, harmless;
+    uint64_t known, found, harmless;
 };
 
 static void count(void *argument, const struct hf_mysql_transaction *one)
 {
     struct tally *tally = argument;
-    if (one->gtid.number <= tally->sets->own || strcmp(one->gtid.uuid, tally->sets->uuid) != 0)
+    if (one->gtid.number <= tally->known || strcmp(one->gtid.uuid, tally->sets->uuid) != 0)
         return;
     tally->found++;
     tally->harmless += hf_mariadb_is_harmless(one->statement);
@@ -62,13 +76,32 @@ static void count(void *argument, const struct hf_mysql_transaction *one)
 bool hf_mysql_errant_is_harmless(const struct hf_driver_request *request,
                                  const struct hf_mysql_sets *sets)
 {
-    struct tally tally = {.sets = sets};
-    uint64_t errant = hf_mysql_count(sets->executed, sets->uuid) - sets->own;
+    struct tally tally = {.sets = sets, .known = read_count(request, HARMLESS_FILE, sets->uuid)};
+    uint64_t last = hf_mysql_count(sets->executed, sets->uuid);
+    if (tally.known > last || tally.known < sets->own)
+        tally.known = sets->own;
+    uint64_t errant = last - tally.known;
+    if (!errant)
+        return true;
     json_auto_t *logs = hf_mariadb_list_logs(request);
     for (size_t n = json_array_size(logs); n && tally.found < errant; n--)
         (void)hf_mysql_scan(request->engine.user, json_string_value(json_array_get(logs, n - 1)),
                             count, &tally);
-    return tally.found >= errant && tally.harmless == tally.found;
+    if (tally.found < errant || tally.harmless != tally.found)
+        return false;
+    (void)write_count(request, HARMLESS_FILE, sets);
+    return true;
+}
+
+bool hf_mysql_errant_is_logged(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
+    if (!hf_mariadb_do(own, request, "SELECT @@server_uuid", until_ms))
+        return false;
+    struct hf_ship_path query =
+        hf_ship_path("SELECT GTID_SUBSET('%.36s:%" PRIu64 "', @@global.gtid_purged)", own->value,
+                     hf_mysql_own_count(request, own->value) + 1);
+    return hf_mariadb_do(own, request, query.text, until_ms) && own->value[0] == '0';
 }
 
 bool hf_mysql_finish_drop(struct hf_mariadb *own, const struct hf_driver_request *request)
@@ -91,7 +124,8 @@ bool hf_mysql_finish_drop(struct hf_mariadb *own, const struct hf_driver_request
         !hf_mariadb_do(own, request, "FLUSH LOCAL ENGINE LOGS", until_ms))
         return false;
     hf_cut(own->text, sizeof(own->text), "the data directory is not writable");
-    return hf_copy_data_remove(request, PENDING_FILE) == 0;
+    return hf_copy_data_remove(request, HARMLESS_FILE) == 0 &&
+           hf_copy_data_remove(request, PENDING_FILE) == 0;
 }
 
 static bool record_pending(struct hf_mariadb *own, const struct hf_driver_request *request,

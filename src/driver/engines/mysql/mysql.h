@@ -109,6 +109,8 @@ void hf_mysql_forget_own(const struct hf_driver_request *request);
 /* Whether the binary log shows that no errant transaction has changed a row. */
 bool hf_mysql_errant_is_harmless(const struct hf_driver_request *request,
                                  const struct hf_mysql_sets *sets);
+/* Whether the binary log still has them all. */
+bool hf_mysql_errant_is_logged(struct hf_mariadb *own, const struct hf_driver_request *request);
 /* Removes their GTIDs, and leaves the applier stopped. The second finishes an interrupted call. */
 bool hf_mysql_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 bool hf_mysql_finish_drop(struct hf_mariadb *own, const struct hf_driver_request *request);
@@ -117,7 +119,7 @@ bool hf_mysql_finish_drop(struct hf_mariadb *own, const struct hf_driver_request
 
 bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *request,
                    struct hf_replica *ret, bool *ret_lost);
-bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
+bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *donor,
                     uint64_t *ret_said);
 uint64_t hf_mysql_check(struct hf_mariadb *own, const struct hf_driver_request *request,
                         MYSQL *source, struct hf_error *error);

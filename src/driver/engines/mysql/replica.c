@@ -95,6 +95,7 @@ bool hf_mysql_look(struct hf_mariadb *own, const struct hf_driver_request *reque
                 hf_mysql_watch_reset(request, sets.executed, hf_gtids_sum(&ret->applied)) &&
                 (!ret_lost || watch_relay(request, sets.retrieved, ret_lost))) ||
                fail(own, "the data directory is not writable");
+        ret->errant = hf_mysql_count(sets.executed, sets.uuid) > sets.own;
         ret->reset = hf_mysql_was_reset(request, sets.executed);
     }
     hf_strbuf_release(&sets.cells);
@@ -169,7 +170,8 @@ bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_reque
            ask(own, request, "RESET REPLICA ALL");
 }
 
-/* Removes harmless errant transactions, which leaves the applier stopped. */
+/* Removes harmless errant transactions, which leaves the applier stopped. That empties the binary
+ * log, so it waits while another member may need that log. */
 static bool judge(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *source,
                   struct hf_mysql_comparison *ret, struct hf_error *error)
 {
@@ -179,6 +181,10 @@ static bool judge(struct hf_mariadb *own, const struct hf_driver_request *reques
     if (!ret->harmless)
         return true;
     ret->history = HF_BINLOG_CONTAINED;
+    if (hf_mariadb_logs_are_needed(request, source) && hf_mysql_errant_is_logged(own, request)) {
+        ret->harmless = false;
+        return true;
+    }
     bool dropped = hf_mysql_drop_errant(own, request);
     hf_error_set(error, "%s", own->text);
     return dropped;
@@ -306,11 +312,13 @@ static bool apply_alone(struct hf_mariadb *own, const struct hf_driver_request *
     return fail(own, why);
 }
 
-bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
+bool hf_mysql_begin(struct hf_mariadb *own, const struct hf_driver_request *request, MYSQL *donor,
                     uint64_t *ret_said)
 {
     struct hf_error error;
     MYSQL *source = NULL;
+    if (donor)
+        return compare_and_follow(own, request, donor, ret_said);
     bool begun = hf_mariadb_source_reach(request, &source, &error) == HF_SOURCE_ADMITS
                      ? compare_and_follow(own, request, source, ret_said)
                      : apply_alone(own, request, error.text);

@@ -89,6 +89,16 @@ static void add_hold(struct hf_strbuf *sql, const char *name)
     hf_strbuf_addf(sql, ", IS_USED_LOCK(%s) <=> CONNECTION_ID() OR GET_LOCK(%s, 0)", name, name);
 }
 
+static bool all_are_near(const struct lead *lead)
+{
+    EACH_REPLICA(lead, k)
+    {
+        if (!(lead->reply.copies.said & HF_SAID_NEAR(k)))
+            return false;
+    }
+    return true;
+}
+
 /* Holds this side's locks, and reads those of the replicas. */
 static bool exchange_signals(struct lead *lead, uint64_t now_ms)
 {
@@ -107,6 +117,10 @@ static bool exchange_signals(struct lead *lead, uint64_t now_ms)
     }
     hf_strbuf_add(&sql, ")");
     add_hold(&sql, HF_GATE_RULE);
+    if (all_are_near(lead))
+        add_hold(&sql, HF_GATE_NEAR);
+    else
+        hf_strbuf_add(&sql, ", RELEASE_LOCK(" HF_GATE_NEAR ")");
     if (lead->gated && lead->proved)
         add_hold(&sql, HF_GATE_PROVED);
     EACH_REPLICA(lead, k)
