@@ -62,11 +62,12 @@ static void a_full_copy_leaves_commits_waiting(void **state)
     expect_commits(HF_ANSWER_YES);
 }
 
+/* A restart of both threads would also discard the relay log. */
 static void lose_acknowledgement(void)
 {
-    sql(&replica, "STOP SLAVE");
+    sql(&replica, "STOP SLAVE IO_THREAD");
     sql(&replica, "SET GLOBAL rpl_semi_sync_slave_enabled = 0");
-    sql(&replica, "START SLAVE");
+    sql(&replica, "START SLAVE IO_THREAD");
     begin_commits(1);
     wait_for(&replica, "SELECT @@gtid_slave_pos",
              hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos")).text);
@@ -128,7 +129,7 @@ static void rewind_former_primary(unsigned rows)
     fail_over();
     begin_commits(1);
     replica.copy.data = HF_DATA_COMPARE;
-    assert_int_equal(start_without_space(&replica).copies.said, HF_SAID_FORKED);
+    assert_int_equal(start_without_space(&replica).copies.said, HF_SAID_FORKED | HF_SAID_BLOCKED);
     assert_int_equal(hf_copy_data_look(&replica), HF_FOUND_OWN);
     start_replica(HF_DATA_REWIND);
     assert_true(hf_mariadb_has_file(&replica.engine, KEPT));
@@ -257,7 +258,7 @@ static void a_promotion_after_a_loss_preserves_the_former_primary(void **state)
     fail_over();
     replica.copy.data = HF_DATA_REWIND;
     struct hf_driver_reply reply = start_without_space(&replica);
-    assert_int_equal(reply.copies.said, HF_SAID_UNMANAGED);
+    assert_int_equal(reply.copies.said, HF_SAID_UNMANAGED | HF_SAID_BLOCKED);
     expect_part(reply.text, "lost relay log");
     expect_part(reply.text, "more free space");
     start_replica(HF_DATA_REWIND);
@@ -360,7 +361,8 @@ static void a_former_primary_with_an_unseen_reset_is_retained(void **state)
     sql(&primary, "RESET MASTER");
     fail_over();
     replica.copy.data = HF_DATA_REWIND;
-    assert_int_equal(start_without_space(&replica).copies.said, HF_SAID_UNMANAGED);
+    assert_int_equal(start_without_space(&replica).copies.said,
+                     HF_SAID_UNMANAGED | HF_SAID_BLOCKED);
     replica.copy.data = HF_DATA_ADOPT;
     replica.copy.edition++;
     expect_ok(start(&replica));

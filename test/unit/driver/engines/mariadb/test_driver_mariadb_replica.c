@@ -360,7 +360,7 @@ static void expect_refused(enum hf_copy_data data, uint64_t said)
     replica.copy.data = (uint8_t)data;
     replica.copy.edition++;
     struct hf_driver_reply reply = start_without_space(&replica);
-    assert_int_equal(reply.copies.said, said);
+    assert_int_equal(reply.copies.said, said | HF_SAID_BLOCKED);
     expect_part(reply.text, "up to GTID 0-");
 }
 
@@ -383,6 +383,12 @@ static void a_comparison_includes_the_relay_log(void **state)
     assert_string_equal(sql(&replica, "SHOW DATABASES LIKE 'relayed'"), "relayed");
 }
 
+static bool has_cleared_conflicts(const struct hf_driver_reply *reply)
+{
+    (void)reply;
+    return !sql(&primary, "SHOW TABLES FROM mysql LIKE 'holdfast_conflicts'")[0];
+}
+
 static void a_rewind_saves_options_and_discarded_transactions(void **state)
 {
     static const char only_discarded[] =
@@ -397,6 +403,9 @@ static void a_rewind_saves_options_and_discarded_transactions(void **state)
     expect_refused(HF_DATA_REWIND, HF_SAID_UNMANAGED);
     expect_refused(HF_DATA_SPARE, HF_SAID_UNMANAGED);
     assert_int_equal(hf_copy_data_promoted(&replica), 0); /* as if a primary had written them */
+    expect_refused(HF_DATA_COMPARE, HF_SAID_UNMANAGED);   /* the last promotion had a conflict */
+    assert_int_equal(hf_copy_data_remove(&primary, HF_MARIADB_CONFLICTS), 0);
+    (void)stream_until(&primary, has_cleared_conflicts);
     expect_refused(HF_DATA_COMPARE, HF_SAID_FORKED);
     rebuild(HF_DATA_REWIND);
     synchronize();
