@@ -185,17 +185,22 @@ bool hf_mariadb_rewind_backup(const struct hf_driver_request *request,
     return true;
 }
 
+int hf_mariadb_log_in_use(const char *user, const json_t *logs)
+{
+    const char *newest = json_string_value(json_array_get(logs, json_array_size(logs) - 1));
+    uint8_t flags = 0;
+    int fd = newest ? hf_theirs_open(user, newest, O_RDONLY, 0) : -1;
+    if (fd < 0)
+        return -1;
+    int in_use = pread(fd, &flags, 1, FLAGS_OFFSET) == 1 ? (flags & IN_USE) != 0 : -1;
+    (void)close(fd);
+    return in_use;
+}
+
 bool hf_mariadb_has_crashed(const struct hf_driver_request *request)
 {
     json_auto_t *logs = hf_mariadb_list_logs(request);
-    const char *newest = json_string_value(json_array_get(logs, json_array_size(logs) - 1));
-    uint8_t flags = 0;
-    int fd = newest ? hf_theirs_open(request->engine.user, newest, O_RDONLY, 0) : -1;
-    if (fd < 0)
-        return false;
-    bool in_use = pread(fd, &flags, 1, FLAGS_OFFSET) == 1 && flags & IN_USE;
-    (void)close(fd);
-    return in_use;
+    return hf_mariadb_log_in_use(request->engine.user, logs) == 1;
 }
 
 /* A login that an election interrupts can end with any other error, such as one from TLS. */

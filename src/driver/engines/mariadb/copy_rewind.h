@@ -47,4 +47,8 @@ bool hf_mariadb_has_crashed(const struct hf_driver_request *request);
 bool hf_mariadb_truncate_log(const char *user, struct hf_data_verdict verdict, const char *path,
                              off_t offset);
 
+/* Returns 0 if the server has closed the last of these logs, 1 if not, and -1 if it is unreadable.
+ */
+int hf_mariadb_log_in_use(const char *user, const json_t *logs);
+
 #endif

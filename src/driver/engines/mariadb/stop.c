@@ -6,19 +6,23 @@
  * time is over -> a quick stop, which leaves that to the recovery of the next start
  * (innodb_fast_shutdown=2). One that has never served hears no SIGTERM until its recovery is done:
  * it is killed soon, and the next start recovers as this one would have.
+ *
+ * A switchover continues as soon as the final position is certain, while the server shuts down.
  */
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "driver/engines/mariadb/copy_gate.h"
+#include "driver/engines/mariadb/copy_rewind.h"
+#include "driver/engines/mariadb/copy_senders.h"
 #include "driver/engines/mariadb/settle.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/process.h"
 
-#define LOOK_MS 50u
+#define LOOK_MS 10U
+#define LEAVE_MS 200U     /* for killed sessions to end */
 #define RETURN_MS 1000U   /* for an awaited replica that is reconnecting */
 #define SEND_MS 3000u     /* for the replicas to get the end of the log */
 #define STARTING_MS 2000u /* for the answer of a server that may be starting, and for its end */
@@ -93,6 +97,63 @@ static bool send_rest(struct hf_mariadb *own, const struct hf_driver_request *re
     return false;
 }
 
+/* If clients need this server again, an early report would get it killed. */
+static bool gives_way_early(const struct hf_driver_request *request)
+{
+    return request->copy.gives_way && !request->copy.needed_back &&
+           final_position != HF_POSITION_UNKNOWN;
+}
+
+/* MariaDB's block on commits ends during the shutdown, so only its closed log is final. */
+static void await_closed_log(struct hf_server_stop *stop)
+{
+    const struct hf_driver_request *request = stop->request;
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    uint64_t until_ms = hf_server_stop_eighths(stop, 5);
+    while (hf_mariadb_log_in_use(request->engine.user, logs) != 0) {
+        if (!hf_left_ms(until_ms) || hf_process_wait(stop->pidfd, hf_monotonic_ms() + LOOK_MS) == 0)
+            return;
+    }
+    json_auto_t *later = hf_mariadb_list_logs(request); /* a rotation closes a log too */
+    if (json_equal(logs, later) && hf_copy_data_touch(request, HF_MARIADB_STOPPED) == 0)
+        (void)hf_driver_advanced("shutting down", final_position);
+}
+
+/* MySQL's shutdown sleeps for 2 s if it finds a session, and for another second if that sends log.
+ * A replica that commits did not wait for may need that time. */
+static void end_mysql_sessions(const struct hf_driver_request *request)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    struct hf_mariadb own = {0};
+    uint64_t until_ms = hf_monotonic_ms() + LEAVE_MS;
+    bool all_have_log =
+        copy->role == HF_COPY_PRIMARY && !copy->slack && copy->awaited == hf_senders_expected(copy);
+    if ((copy->role != HF_COPY_NONE && !all_have_log) ||
+        !hf_mariadb_do(&own, request, "SET GLOBAL offline_mode = 1", until_ms))
+        return;
+    while (hf_mariadb_end_sessions(&own, request, "USER <> 'system user'", until_ms) &&
+           hf_mariadb_do(&own, request, "SELECT COUNT(*) > 1 FROM information_schema.PROCESSLIST",
+                         until_ms) &&
+           own.value[0] == '1' && hf_left_ms(until_ms))
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    hf_mariadb_close(&own);
+    hf_process_sleep(hf_monotonic_ms() + LOOK_MS); /* for the end of that session */
+}
+
+/* Returns whether the server has exited. */
+static bool shut_down(struct hf_server_stop *stop)
+{
+    const struct hf_driver_request *request = stop->request;
+    bool is_mysql = hf_dialect(request) == &hf_mysql_dialect;
+    if (is_mysql && !gives_way_early(request))
+        end_mysql_sessions(request);
+    if (hf_server_stop_signal(stop, SIGTERM, 0))
+        return true;
+    if (is_mysql && gives_way_early(request))
+        (void)hf_driver_advanced("shutting down", final_position);
+    return hf_server_stop_await(stop, hf_server_main_process(request->instance, 0), 7);
+}
+
 /* SIGTERM ends the wait of a commit, whose client may then be told that all is well. So no commit
  * is under way when it ends, and its copy gets the whole log. False: it must not end by itself. */
 static bool hands_over(struct hf_server_stop *stop)
@@ -116,8 +177,11 @@ static bool hands_over(struct hf_server_stop *stop)
         may = may && own.state == HF_MARIADB_IDLE && send_rest(&own, request, until_ms);
         /* MySQL's commits stay blocked without this session, so SIGTERM follows. */
         if (may && hf_dialect(request) == &hf_mariadb_dialect &&
-            hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
+            hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms)) {
+            if (gives_way_early(request))
+                await_closed_log(stop);
             (void)hf_server_stop_await(stop, hf_server_main_process(request->instance, 0), 7);
+        }
     }
     hf_mariadb_close(&own);
     return may;
@@ -142,8 +206,7 @@ static const char *rungs(struct hf_server_stop *stop)
             stop,
             "killed: a normal shutdown could have acknowledged commits that the replica has not "
             "received");
-    if (hf_server_stop_signal(stop, SIGTERM, 0) ||
-        hf_server_stop_await(stop, hf_server_main_process(stop->request->instance, 0), 7)) {
+    if (shut_down(stop)) {
         if (stop->request->copy.role == HF_COPY_PRIMARY &&
             hf_dialect(stop->request) == &hf_mariadb_dialect)
             (void)hf_copy_data_touch(stop->request, HF_MARIADB_STOPPED);

@@ -13,7 +13,7 @@
 #include "driver/engines/mysql/mysql.h"
 
 #define ASK_MS 2000U
-#define FINISH_MS 500U /* for running statements, before their sessions are ended */
+#define FINISH_MS 250U /* for running statements, before their sessions are ended */
 #define FREEZE_MS 20U
 
 /* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own. */

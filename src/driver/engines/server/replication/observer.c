@@ -403,7 +403,8 @@ static void *run_thread(void *argument)
     return NULL;
 }
 
-/* A replica's first reply must not suggest that contact was lost, so it awaits the first ping. */
+/* A replica's first reply must not suggest that contact was lost, so it awaits the first ping. In a
+ * switchover, the primary is stopping, and clients wait for that reply. */
 static void start_thread(struct observer *o)
 {
     (void)hf_process_find_user(o->contacts.request->engine.user, &o->contacts.owner);
@@ -411,7 +412,7 @@ static void start_thread(struct observer *o)
     if (!o->runs)
         return;
     pthread_cond_wait(&o->polled, &o->lock);
-    uint64_t until_ms = hf_monotonic_ms() + QUIET_MS;
+    uint64_t until_ms = hf_monotonic_ms() + (o->contacts.request->copy.switchover ? 0 : QUIET_MS);
     const struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
     while (o->attached && !(o->said & HF_SAID_PRIMARY_ANSWERS) && hf_monotonic_ms() < until_ms)
         (void)pthread_cond_clockwait(&o->polled, &o->lock, CLOCK_MONOTONIC, &until);
