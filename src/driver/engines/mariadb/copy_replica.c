@@ -16,13 +16,13 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drain.h"
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/server/copy.h"
-#include "driver/engines/server/watch.h"
 
 #define ASK_MS 5000u
 #define LOOK_MS 5u
@@ -103,12 +103,11 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
         return true;
     if (!start_applier(own, request, relay))
         return false;
-    struct hf_server_watch watch = {.request = request,
-                                    .what = "applying the relay log",
-                                    .pid = hf_server_main_process(request->instance, 0),
-                                    .counts = true};
+    struct hf_drain watch = hf_drain_begin(request);
     while (hf_mariadb_replica_look(own, request, &now)) {
-        (void)hf_server_watch(&watch, hf_gtids_sum(&now.applied), hf_gtids_sum(&relay->last));
+        if (!hf_drain_continues(&watch, own, hf_gtids_sum(&now.applied),
+                                hf_gtids_sum(&relay->last)))
+            return false;
         if (hf_gtids_cover(&now.applied, &relay->pending))
             return hf_mariadb_replica_stop(own, request, "");
         if (!now.applies) {

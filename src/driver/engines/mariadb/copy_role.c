@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "driver/engines/mariadb/copy_drain.h"
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
@@ -12,7 +13,7 @@
 #include "driver/ship/ship.h"
 
 #define ASK_MS 5000u
-#define STOP_MS 600000U /* the applier finishes its transactions */
+#define STOP_MS 600000U /* then a stream reports, and repeats the statement */
 #define CONNECT_MS 20U
 
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -115,17 +116,21 @@ bool hf_mariadb_replica_stop(struct hf_mariadb *own, const struct hf_driver_requ
     if (!hf_mariadb_replica_status(own, request, &now))
         return false;
     bool deposed = request->copy.detach || strcmp(now.source, request->copy.source) != 0;
-    if (!deposed || hf_process_find_user(request->engine.user, &user) < 0)
-        return hf_mariadb_do(own, request, statement.text, until_ms);
-    for (uint64_t end_ms = hf_monotonic_ms() + ASK_MS; hf_left_ms(end_ms);) {
+    bool aborts = deposed && hf_process_find_user(request->engine.user, &user) >= 0;
+    uint64_t abort_ms = aborts ? hf_monotonic_ms() + ASK_MS : 0;
+    struct hf_drain drain = hf_drain_begin(request);
+    while (hf_drain_continues(&drain, own, 0, 0)) {
+        if (request->copy.role != HF_COPY_PRIMARY && !hf_left_ms(abort_ms))
+            return hf_mariadb_do(own, request, statement.text, until_ms);
         enum hf_answer answer = hf_mariadb_ask(own, statement.text, hf_monotonic_ms() + CONNECT_MS);
         if (answer == HF_ANSWER_ERROR)
             hf_mariadb_close(own);
         if (answer != HF_ANSWER_NOT_YET)
             return answer == HF_ANSWER_YES;
-        hf_socket_abort_connect(user.uid, now.source, (uint16_t)now.port);
+        if (aborts && hf_left_ms(abort_ms))
+            hf_socket_abort_connect(user.uid, now.source, (uint16_t)now.port);
     }
-    return hf_mariadb_do(own, request, statement.text, until_ms);
+    return false;
 }
 
 bool hf_mariadb_replica_log_in(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -159,7 +164,7 @@ static bool promote(struct hf_mariadb *own, const struct hf_driver_request *requ
     if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
         return ask(own, request, "SELECT 1");
     hf_mariadb_end_readers(own, request);
-    if (!dialect->end(own, request) ||
+    if (own->hangs || !dialect->end(own, request) ||
         (hf_drift_is_uncleared(request) && !hf_drift_publish(own, request)) ||
         !ask(own, request, "SET GLOBAL" HF_SQL_ACKNOWLEDGES("") "= 0") ||
         !hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) ||

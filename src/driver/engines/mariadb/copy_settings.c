@@ -99,9 +99,10 @@ bool hf_mariadb_read(struct hf_mariadb *own, const struct hf_driver_request *req
     if (answer == HF_ANSWER_YES)
         answer = out ? hf_mariadb_ask_all(own, statement, until_ms, out)
                      : hf_mariadb_ask(own, statement, until_ms);
+    own->hangs = answer == HF_ANSWER_NOT_YET;
     if (answer == HF_ANSWER_YES)
         return true;
-    if (answer == HF_ANSWER_NOT_YET)
+    if (own->hangs)
         hf_cut(own->text, sizeof(own->text), "the server is not responding");
     hf_mariadb_close(own);
     return false;

@@ -176,6 +176,7 @@ struct hf_mariadb {
     int wants;            /* what the library waits for: MYSQL_WAIT_... */
     const char *database; /* NULL = none; of the caller */
     bool read_only;       /* for questions of others: their statements change nothing */
+    bool hangs;           /* the last hf_mariadb_do timed out, or the applier hangs */
     unsigned error;       /* number of the last error; 0 = it did not come from the server */
     char text[200];       /* of the last error, one line */
     char value[256];      /* first value of the last answer, "" = none */

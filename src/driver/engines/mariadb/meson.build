@@ -11,6 +11,7 @@ driver_sources += files(
   'copy_catchup.c',
   'copy_config.c',
   'copy_cut.c',
+  'copy_drain.c',
   'copy_drift.c',
   'copy_errant.c',
   'copy_events.c',

@@ -14,13 +14,13 @@
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_applier.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drain.h"
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/engines/server/copy.h"
-#include "driver/engines/server/watch.h"
 #include "driver/ship/ship.h"
 
 /* Has one GTID of the retrieved set, which shrinks only when the relay log is discarded. */
@@ -142,12 +142,11 @@ static bool drain(struct hf_mariadb *own, const struct hf_driver_request *reques
     if (!hf_mysql_look(own, request, &now, NULL) ||
         ((now.delayed || now.filtered) && !undo_delay_and_filters(own, request, &now)))
         return false;
-    struct hf_server_watch watch = {.request = request,
-                                    .what = "applying the relay log",
-                                    .pid = hf_server_main_process(request->instance, 0),
-                                    .counts = true};
+    struct hf_drain watch = hf_drain_begin(request);
     for (bool started = false; !has_applied_all(own, request, &now); started = true) {
-        (void)hf_server_watch(&watch, hf_gtids_sum(&now.applied), hf_gtids_sum(&now.received));
+        if (!hf_drain_continues(&watch, own, hf_gtids_sum(&now.applied),
+                                hf_gtids_sum(&now.received)))
+            return false;
         if (!started && !ask(own, request, "START REPLICA SQL_THREAD"))
             return false;
         if (started && !now.applies) {

@@ -8,6 +8,7 @@
 #include "base/size.h"
 
 #define POLL_MS 1000U
+#define CHECK_MS (HF_STALL_MS / 10)
 #define CURRENT_MS 200U
 #define IO_BYTES (UINT64_C(64) << 10)  /* more than a hung server writes to its log */
 #define DISK_BYTES (UINT64_C(2) << 20) /* more than the heartbeat and the disk check write */
@@ -67,6 +68,21 @@ uint64_t hf_server_watch(struct hf_server_watch *watch, uint64_t done, uint64_t 
     uint64_t passed_ms = now_ms - watch->moved_ms;
     watch->moved_ms = now_ms;
     return passed_ms;
+}
+
+bool hf_server_hangs(struct hf_hang_check *check, uint64_t (*measure)(void *user), void *user)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    if (!check->checked_ms)
+        check->checked_ms = now_ms; /* most promotions end before the first check */
+    if (now_ms < check->checked_ms + CHECK_MS)
+        return false;
+    uint64_t work = measure(user);
+    if (!work || work != check->work)
+        check->worked_ms = now_ms;
+    check->work = work;
+    check->checked_ms = now_ms;
+    return now_ms >= check->worked_ms + HF_STALL_MS;
 }
 
 void hf_server_catch_up(bool (*has_applied)(void *user, bool first, uint64_t until_ms), void *user)

@@ -23,6 +23,17 @@ struct hf_server_watch {
  * the previous advance, by which the caller extends its own deadline. Otherwise it returns 0. */
 uint64_t hf_server_watch(struct hf_server_watch *watch, uint64_t done, uint64_t total);
 
+/* Starts zeroed. Times are monotonic. */
+struct hf_hang_check {
+    uint64_t work; /* the last result of `measure` */
+    uint64_t worked_ms, checked_ms;
+};
+
+/* Call at every poll of a promotion. Returns whether it has done nothing for HF_STALL_MS. The
+ * result of `measure` changes with any work. It is 0 if the server is working now, or cannot be
+ * measured. */
+bool hf_server_hangs(struct hf_hang_check *check, uint64_t (*measure)(void *user), void *user);
+
 /* Waits until a replica applies new log without delay. After HF_STALL_MS, its reported backlog
  * tells the core whether a switchover can begin. has_applied returns whether the replica has
  * applied the log that it had when `first` was last set, or whether waiting is useless. */

@@ -10,14 +10,10 @@
 
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/family.h"
 #include "driver/engines/postgresql/copy.h"
 
-#define CHECK_MS (HF_STALL_MS / 10)
-
 /* Returns 0 if the recovery is working at this moment, or cannot be measured. */
-static uint64_t measure(const char *instance)
+static uint64_t measure(void *instance)
 {
     pid_t pids[HF_SERVER_WORK_MAX];
     uint64_t ran_us = 0, io_bytes = 0;
@@ -43,17 +39,7 @@ static uint64_t measure(const char *instance)
 
 bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *check)
 {
-    uint64_t now_ms = hf_monotonic_ms();
-    if (!check->checked_ms)
-        check->checked_ms = now_ms; /* most promotions end before the first check */
-    if (now_ms < check->checked_ms + CHECK_MS)
-        return false;
-    uint64_t work = measure(instance);
-    if (!work || work != check->work)
-        check->worked_ms = now_ms;
-    check->work = work;
-    check->checked_ms = now_ms;
-    return now_ms >= check->worked_ms + HF_STALL_MS;
+    return hf_server_hangs(check, measure, (void *)instance);
 }
 
 bool hf_postgresql_recovery_is_stopped(const char *instance)

@@ -2,16 +2,9 @@
 #ifndef HF_DRIVER_POSTGRESQL_REPLICATION_HANG_H
 #define HF_DRIVER_POSTGRESQL_REPLICATION_HANG_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "driver/engines/server/watch.h"
 
 #define HF_HANG_TEXT "the server's startup process hangs"
-
-/* Starts zeroed. Times are monotonic. */
-struct hf_hang_check {
-    uint64_t work; /* changes whenever the recovery does anything */
-    uint64_t worked_ms, checked_ms;
-};
 
 /* Call at every poll. Returns whether the recovery has done nothing for HF_STALL_MS. */
 bool hf_postgresql_recovery_hangs(const char *instance, struct hf_hang_check *check);
