@@ -185,3 +185,48 @@ def test_mysql_is_adopted_with_its_replicas(world):
     successor = orders.power_cycle("db1")
     expect(orders.values(successor) == ["adopted", "last"], "a replica has all rows")
     expect(orders.admin(successor, "SELECT @@max_connections") == "77", "it has the primary's settings")
+
+
+def _shutdown_is_not_awaited(orders):
+    primary, target = orders.wait_healthy(), orders.replicas()[0]
+    pid = orders.world.in_node(primary, f"cat /run/holdfast/orders@{primary}/mysql.pid").out.strip()
+    freeze = (f"until tail -n 9 /var/log/holdfast/orders*mysql.log | grep -q 'Received SHUTDOWN'; do sleep 0.05; done; "
+              f"kill -STOP {pid}")
+    with ThreadPoolExecutor(1) as pool:
+        frozen = pool.submit(orders.world.in_node, primary, freeze, timeout=DEADLINE_S)
+        orders.run("move", "orders", target, "--no-wait")
+        frozen.result()
+    wait_until(lambda: orders.insert(target, "moved"), DEADLINE_S, "the new primary commits")
+    resumed = orders.world.in_node(primary, f"kill -CONT {pid}", check=False)
+    expect(resumed.rc == 0, "the former primary is still shutting down")
+
+
+def _replica_resumes_with_space(orders):
+    primary, replica = orders.wait_healthy(), orders.replicas()[0]
+    sleepers = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for disk space'"
+    with faults.disk_full(orders.lab, replica, "mysql", DATA):
+        wait_until(lambda: orders.insert(primary, "x" * 9000) and orders.admin(replica, sleepers), DEADLINE_S,
+                   "a replication thread waits for space")
+        thread = orders.admin(replica, sleepers).split()[0]
+    orders.wait_equal()
+    expect(not orders.admin(replica, f"SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = {thread}"),
+           "the thread was restarted instead of sleeping for a minute")
+
+
+def _former_primary_waits_for_space(orders):
+    primary = orders.wait_healthy()
+    orders.mark_data(primary)
+    with faults.disk_full(orders.lab, primary, "mysql", DATA):
+        orders.insert(primary, "x" * 60000)
+        orders.wait_healthy(1, but=primary)
+        wait_until(lambda: "waiting for free space" in str(orders.cluster.status()), DEADLINE_S, "status has the cause")
+    orders.wait_healthy()
+    orders.wait_equal()
+    expect(orders.has_marked_data(primary), "the former primary rejoins with its data")
+
+
+def test_mysql_slow_shutdown_and_full_disks(world):
+    orders = Mysqld(world, MYSQL).begin()
+    _shutdown_is_not_awaited(orders)
+    _replica_resumes_with_space(orders)
+    _former_primary_waits_for_space(orders)

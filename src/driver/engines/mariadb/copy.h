@@ -330,6 +330,8 @@ bool hf_mariadb_is_incomparable(const struct hf_driver_request *request);
 /* copy_member.c */
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);
 bool hf_mariadb_has_database(const struct hf_driver_engine *engine); /* sets errno */
+/* Whether a server would lack the space to start, or to continue its logs. */
+bool hf_mariadb_disk_is_full(const struct hf_driver_engine *engine);
 bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error);
 uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_error *error);
 /* The process that has locked a file in the data directory: 0 = none, -1 = not a local one. */

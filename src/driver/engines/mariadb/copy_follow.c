@@ -112,6 +112,7 @@ static uint64_t restart(struct follow *f)
     f->again_ms = hf_monotonic_ms() + (hf_gate_applies(&f->request->copy) ? LOOK_MS : AGAIN_MS);
     f->sampled_ms = 0;
     f->admitted = false;
+    f->logins_left = 0;
     return verdict;
 }
 
@@ -227,6 +228,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     struct hf_replica replica;
     bool streamed = copies->streams, lost = false;
     copies->streams = copies->source_serves = false;
+    hf_follow_end_disk_wait(f, now_ms);
     bool answered = f->dialect->look(&f->own, f->request, &replica, &lost);
     hf_observer_note_poll(answered, now_ms);
     if (!answered)
@@ -272,6 +274,8 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     bool level = hf_follow_measure_lag(f, &replica, now_ms);
     if (f->source || !streamed)
         f->informed_ms = now_ms;
+    if (runs)
+        hf_follow_reconnect(f, &replica);
     if (runs && copies->streams) {
         hf_follow_choose_mode(f, &replica, level, now_ms);
         hf_follow_acknowledge(f, &replica);

@@ -17,6 +17,7 @@ static bool set_catch_up(struct follow *f, bool on)
 {
     hf_follow_confirm_proof(f, 0);
     bool done = hf_mariadb_set_catch_up(&f->own, f->request, f->source, on);
+    f->logins_left = 0;
     f->caught_up_ms = hf_monotonic_ms();
     f->catches_up = on || !done;
     if (!done)

@@ -17,6 +17,8 @@
 #define PRIVILEGES (1U | 1U << 22U | 1U << 27U | 1U << 26U | 1U << 20U | REPLICATION_SLAVE)
 #define PROCESS (1U << 8U) /* for replication/observer.c */
 
+#define START_BYTES (16U << 20U) /* mostly for the temporary tablespace */
+
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name)
 {
     return hf_theirs_access(engine->user, hf_ship_path("%s/%s", engine->data, name).text, F_OK) ==
@@ -26,6 +28,13 @@ bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name
 bool hf_mariadb_has_database(const struct hf_driver_engine *engine)
 {
     return hf_mariadb_has_file(engine, hf_dialect_named(engine->type)->system_file);
+}
+
+bool hf_mariadb_disk_is_full(const struct hf_driver_engine *engine)
+{
+    struct hf_file_room room;
+    return hf_theirs_room(engine->user, engine->data, &room) == 0 &&
+           (room.free < START_BYTES || !room.inode);
 }
 
 pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *name)

@@ -163,6 +163,27 @@ static bool ask_about_skips(struct hf_mariadb_start *start)
     return answers;
 }
 
+/* A comparison or a rewind starts a server, whose failure would count against the data. */
+static bool await_space(struct hf_mariadb_start *start)
+{
+    const struct hf_driver_engine *engine = &start->request->engine;
+    struct hf_driver_reply waiting = {
+        .status = HF_DRV_RECOVERS, .more = true, .finding = HF_FINDING_START_BLOCKED};
+    hf_cut(waiting.text, sizeof(waiting.text), "the disk is full; waiting for free space in %s",
+           engine->data);
+    while (hf_mariadb_disk_is_full(engine)) {
+        if (start->send(start->user, &waiting) < 0)
+            return hf_start_fail(start, 0, "the start was cancelled");
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return true;
+}
+
+static bool compare_with_space(struct hf_mariadb_start *start)
+{
+    return await_space(start) && hf_dialect(start->request)->compare(start);
+}
+
 static bool compare(struct hf_mariadb_start *start)
 {
     static const enum hf_data_relation relations[] = {
@@ -171,7 +192,7 @@ static bool compare(struct hf_mariadb_start *start)
         [HF_BINLOG_UNMANAGED] = HF_RELATION_DIVERGED,
         [HF_BINLOG_UNKNOWN] = HF_RELATION_INCOMPARABLE,
         [HF_BINLOG_UNRELATED] = HF_RELATION_UNRELATED};
-    if (!hf_start_wait(start, hf_dialect(start->request)->compare))
+    if (!hf_start_wait(start, compare_with_space))
         return false;
     start->data.relation = relations[start->history];
     start->data.unmanaged |= start->history == HF_BINLOG_UNMANAGED;

@@ -21,6 +21,7 @@ driver_sources += files(
   'copy_follow_history.c',
   'copy_follow_mode.c',
   'copy_follow_source.c',
+  'copy_follow_wake.c',
   'copy_gate.c',
   'copy_history.c',
   'copy_lineage.c',

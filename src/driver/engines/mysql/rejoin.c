@@ -213,7 +213,7 @@ bool hf_mysql_compare(struct hf_mariadb_start *start)
     if (!hf_mysql_start_briefly(start, &request, "comparing the data with the primary")) {
         start->history =
             hf_mariadb_is_owner(&request) == 1 ? HF_BINLOG_UNKNOWN : HF_BINLOG_UNRELATED;
-        return true;
+        return !hf_mariadb_disk_is_full(&request.engine);
     }
     bool compared = compare_running(start, &found);
     request.stop_mode = HF_STOP_PLANNED;
