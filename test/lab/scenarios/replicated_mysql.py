@@ -1,5 +1,6 @@
 """What is specific to MySQL on replicated storage: errant transactions, SET PERSIST, and adopted replicas."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support import faults, manual, set_aside
@@ -12,6 +13,7 @@ from .replicated_members import MYSQL, _cut_replication
 
 CLUSTER = "replicated"
 NODES = ("db1", "db2", "db3")
+OUTAGE_S = 70       # longer than the server's net_write_timeout
 
 
 def _expect_set_aside(orders, node, value):
@@ -203,14 +205,13 @@ def _shutdown_is_not_awaited(orders):
 
 def _replica_resumes_with_space(orders):
     primary, replica = orders.wait_healthy(), orders.replicas()[0]
-    sleepers = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for disk space'"
+
+    def sleepers():
+        return [row for row in orders.admin(replica, "SHOW PROCESSLIST").splitlines() if "for disk space" in row]
     with faults.disk_full(orders.lab, replica, "mysql", DATA):
-        wait_until(lambda: orders.insert(primary, "x" * 9000) and orders.admin(replica, sleepers), DEADLINE_S,
-                   "a replication thread waits for space")
-        thread = orders.admin(replica, sleepers).split()[0]
+        wait_until(lambda: orders.insert(primary, "x" * 9000) and sleepers(), DEADLINE_S, "a thread waits for space")
+    wait_until(lambda: not sleepers(), 45, "the thread does not sleep for the server's full minute")
     orders.wait_equal()
-    expect(not orders.admin(replica, f"SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = {thread}"),
-           "the thread was restarted instead of sleeping for a minute")
 
 
 def _former_primary_waits_for_space(orders):
@@ -230,3 +231,17 @@ def test_mysql_slow_shutdown_and_full_disks(world):
     _shutdown_is_not_awaited(orders)
     _replica_resumes_with_space(orders)
     _former_primary_waits_for_space(orders)
+
+
+def test_mysql_clone_survives_an_outage(world):
+    orders = Mysqld(world, MYSQL).begin()
+    replica = orders.replicas()[0]
+    starts = "grep -c 'starting as process' /var/log/holdfast/orders*mysql.log"
+    with faults.throttled(world.lab, replica, 3306):
+        orders.run("recopy", f"orders@{replica}", "--yes", "--no-wait")
+        wait_until(lambda: "MiB of " in str(orders.members()[replica]), DEADLINE_S, "status shows the clone's progress")
+        before = int(world.in_node(replica, starts).out)
+        with _cut_replication(orders, replica):
+            time.sleep(OUTAGE_S)
+    orders.wait_healthy(deadline_s=2 * DEADLINE_S)
+    expect(int(world.in_node(replica, starts).out) == before + 1, "the clone did not begin again")

@@ -373,11 +373,13 @@ void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
  * negative errno. */
 int hf_mariadb_backup_receive(const struct hf_driver_request *request, struct hf_child *ret);
 
-/* copy_backup.c. The caller sets send, user, waiting, held and state, and zeroes the rest. */
+/* copy_backup.c. The caller sets send, user, waiting, bytes, held and state, and zeroes the rest.
+ */
 struct hf_mariadb_backup {
     hf_driver_reply_fn send;
     void *user;
     struct hf_driver_reply waiting; /* sent every second until data arrives */
+    uint64_t bytes;                 /* an estimate of the size; 0 = none */
     struct hf_child receiver;
     int input;
     bool held; /* commits wait for the replica, so the backup needs hf_mariadb_rewind_backup */

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/shipper.h"
@@ -17,6 +18,7 @@
 
 #define TELL_MS 1000
 #define EXIT_MS 5000u
+#define CONNECT_S 3U
 #define ASK_S 20u
 
 /* A held backup is consistent only for InnoDB. A replica does not
@@ -142,10 +144,25 @@ bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *sour
     return false;
 }
 
+static bool await_source(const struct hf_driver_request *request,
+                         const struct hf_mariadb_backup *backup, MYSQL **ret,
+                         struct hf_error *error)
+{
+    uint64_t until_ms = hf_monotonic_ms() + HF_MARIADB_OUTAGE_MS;
+    while (hf_mariadb_source_open(request, CONNECT_S, ASK_S, ret, error) != HF_SOURCE_ADMITS) {
+        if (!hf_left_ms(until_ms) || hf_copy_tell(backup->send, backup->user,
+                                                  "waiting for the primary: %s", error->text) < 0)
+            return false;
+        mysql_close(*ret);
+        hf_process_sleep(hf_monotonic_ms() + TELL_MS);
+    }
+    return true;
+}
+
 /* The backup records gtid_current_pos, which omits transactions logged under an earlier server_id.
  * The primary therefore translates the file and offset. */
 static bool find_position(const struct hf_driver_request *request, const char *directory,
-                          char ret[HF_GTID_TEXT], struct hf_error *error)
+                          struct hf_mariadb_backup *backup, struct hf_error *error)
 {
     struct hf_gtids gtids = {0};
     unsigned number = 0;
@@ -154,7 +171,7 @@ static bool find_position(const struct hf_driver_request *request, const char *d
     json_auto_t *answer = NULL;
     hf_error_set(error, "cannot find the backup's position in the primary's binary log");
     if (hf_mariadb_backup_position(request->engine.user, directory, &number, &offset) &&
-        hf_mariadb_source_open(request, ASK_S, ASK_S, &source, error) == HF_SOURCE_ADMITS)
+        await_source(request, backup, &source, error))
         answer = hf_mariadb_source_pairs(
             source, hf_ship_path("SELECT 'gtids', BINLOG_GTID_POS(CONCAT(SUBSTRING_INDEX("
                                  "@@log_bin_basename, '/', -1), '.%06u'), %llu)",
@@ -164,7 +181,7 @@ static bool find_position(const struct hf_driver_request *request, const char *d
     const char *text = json_string_value(json_object_get(answer, "gtids"));
     if (!text || !hf_gtids_add(&gtids, text))
         return false;
-    hf_gtids_text(&gtids, ret);
+    hf_gtids_text(&gtids, backup->position);
     return true;
 }
 
@@ -182,9 +199,11 @@ bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
     (void)hf_server_add(&prepare, "--target-dir=%s", directory.text);
     (void)hf_theirs_mkdir(request->engine.user, directory.text, 0700);
     hf_error_set(error, "the backup transfer was interrupted");
-    bool extracted = hf_mariadb_transfer(request, NULL, backup->input, &extract, backup->send,
-                                         backup->user, error);
+    hf_backup_raise_file_limit();
+    bool extracted = hf_mariadb_transfer(request, NULL, backup->input, &extract, backup, error);
+    (void)hf_server_add(&prepare, "%s",
+                        hf_backup_memory_option(request->engine.user, directory.text).text);
     return end_transfer(request, backup, error) && extracted &&
-           (backup->held || find_position(request, directory.text, backup->position, error)) &&
+           (backup->held || find_position(request, directory.text, backup, error)) &&
            hf_copy_data_pipe(request, NULL, 0, &prepare, backup->send, backup->user, error) == 0;
 }

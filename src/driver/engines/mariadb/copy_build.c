@@ -57,6 +57,7 @@ static bool write_login(struct hf_mariadb_start *start, const struct hf_credenti
 static bool choose_method(struct hf_mariadb_start *start, MYSQL *source)
 {
     struct hf_error dump;
+    start->backup.bytes = hf_mariadb_estimate_size(source);
     start->physical =
         !start->backup_failed && hf_mariadb_backup_open(start->request, source, &start->backup,
                                                         start->config, &start->backup_error);
@@ -227,7 +228,7 @@ static bool play_dump(struct hf_mariadb_start *start, const char *const *argumen
     (void)hf_server_add(&play, "--user=%s", request->engine.user);
     (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
                                "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400");
-    return hf_mariadb_transfer(request, &dump, 0, &play, start->send, start->user, &start->error);
+    return hf_mariadb_transfer(request, &dump, 0, &play, &start->backup, &start->error);
 }
 
 /* A transaction can be prepared between the first check and the dump's snapshot. If it has ended by

@@ -10,7 +10,7 @@
 #include "driver/engines/server/copy_previous.h"
 
 #define QUIET_MS 3000U
-#define LOST_MS 15000U
+#define REST_FACTOR 20U /* limits the time for measuring a directory with many files */
 #define ANSWER_S 3U
 
 bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *const *names,
@@ -63,9 +63,7 @@ bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
                                 error);
 }
 
-/* The estimate is a lower bound, so that it prevents no copy that would fit. */
-enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request, MYSQL *source,
-                                         struct hf_error *error)
+uint64_t hf_mariadb_estimate_size(MYSQL *source)
 {
     static const char query[] = HF_SQL(
         "SET STATEMENT lock_wait_timeout = 1, max_statement_time = 10 FOR",
@@ -73,26 +71,32 @@ enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request
             "engine IN ('InnoDB', 'MyISAM', 'Aria') AND create_options NOT LIKE "
             "'%page_compressed%' "
             "AND " HF_MARIADB_OF_USERS;
+    json_auto_t *answer = hf_mariadb_source_pairs(source, query);
+    return strtoull(hf_json_text(answer, "bytes"), NULL, 10);
+}
+
+/* The estimate is a lower bound, so that it prevents no copy that would fit. */
+enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request, MYSQL *source,
+                                         struct hf_error *error)
+{
     const struct hf_driver_engine *engine = &request->engine;
     if (!hf_mariadb_has_database(engine))
         return HF_SPACE_INSTEAD;
-    json_auto_t *answer = hf_mariadb_source_pairs(source, query);
-    const struct hf_copy_share share = {engine->data,
-                                        strtoull(hf_json_text(answer, "bytes"), NULL, 10),
+    const struct hf_copy_share share = {engine->data, hf_mariadb_estimate_size(source),
                                         (uint64_t)hf_copy_data_bytes(engine, "")};
     return hf_previous_space(request, &share, 1, error);
 }
 
 struct transfer {
     const struct hf_driver_request *request;
-    hf_driver_reply_fn send;
-    void *user;
-    char progress[HF_DRIVER_TEXT_MAX];
-    uint64_t began_ms, alive_ms;
+    const struct hf_mariadb_backup *backup;
+    struct hf_advance advance;
+    int64_t first_bytes;
+    uint64_t began_ms, alive_ms, measure_ms;
 };
 
 /* After a reboot the primary answers again, but the transfer's connection stays silent. */
-static bool source_is_alive(const struct transfer *transfer)
+static bool source_is_lost(struct transfer *transfer)
 {
     struct hf_error error;
     MYSQL *source;
@@ -103,30 +107,51 @@ static bool source_is_alive(const struct transfer *transfer)
     if (said == HF_SOURCE_ADMITS)
         status = hf_mariadb_source_pairs(source, "SHOW GLOBAL STATUS LIKE 'Uptime'");
     mysql_close(source);
-    return said == HF_SOURCE_REFUSES ||
-           strtoull(hf_json_text(status, "Uptime"), NULL, 10) >= elapsed_s;
+    if (said != HF_SOURCE_SILENT)
+        transfer->alive_ms = hf_monotonic_ms();
+    return status ? strtoull(hf_json_text(status, "Uptime"), NULL, 10) < elapsed_s
+                  : !hf_left_ms(transfer->alive_ms + HF_MARIADB_OUTAGE_MS);
+}
+
+static void measure(struct transfer *transfer)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    if (now_ms < transfer->measure_ms)
+        return;
+    int64_t grown = hf_copy_data_bytes(&transfer->request->engine, "") - transfer->first_bytes;
+    uint64_t done = grown > 0 ? (uint64_t)grown : 0;
+    uint64_t total = transfer->backup->bytes;
+    hf_advance_note(&transfer->advance, done, done < total ? total : 0, now_ms);
+    transfer->measure_ms = now_ms + REST_FACTOR * (hf_monotonic_ms() - now_ms);
+    if (transfer->advance.moved_ms == now_ms)
+        transfer->alive_ms = now_ms;
 }
 
 static int watch(void *user, const struct hf_driver_reply *reply)
 {
     struct transfer *transfer = user;
-    if (strcmp(reply->text, transfer->progress) != 0 ||
-        (!hf_left_ms(transfer->alive_ms + QUIET_MS) && source_is_alive(transfer)))
-        transfer->alive_ms = hf_monotonic_ms();
-    memcpy(transfer->progress, reply->text, sizeof(transfer->progress));
-    return hf_left_ms(transfer->alive_ms + LOST_MS) ? transfer->send(transfer->user, reply)
-                                                    : -EHOSTDOWN;
+    char amount[96];
+    (void)reply;
+    measure(transfer);
+    if (!hf_left_ms(transfer->alive_ms + QUIET_MS) && source_is_lost(transfer))
+        return -EHOSTDOWN;
+    hf_advance_text(&transfer->advance, amount, sizeof(amount));
+    return hf_copy_tell(
+        transfer->backup->send, transfer->backup->user, "building the replica: %s%s", amount,
+        hf_left_ms(transfer->alive_ms + QUIET_MS) ? "" : "; the primary is not responding");
 }
 
 bool hf_mariadb_transfer(const struct hf_driver_request *request,
                          const struct hf_server_command *writer, int input,
-                         const struct hf_server_command *reader, hf_driver_reply_fn send,
-                         void *user, struct hf_error *error)
+                         const struct hf_server_command *reader,
+                         const struct hf_mariadb_backup *backup, struct hf_error *error)
 {
-    struct transfer transfer = {
-        .request = request, .send = send, .user = user, .began_ms = hf_monotonic_ms()};
+    struct transfer transfer = {.request = request,
+                                .backup = backup,
+                                .first_bytes = hf_copy_data_bytes(&request->engine, ""),
+                                .began_ms = hf_monotonic_ms()};
     int r = hf_copy_data_pipe(request, writer, input, reader, watch, &transfer, error);
     if (r == -EHOSTDOWN)
-        hf_error_set(error, "the primary stopped responding during the copy");
+        hf_error_set(error, "the primary restarted or stopped responding during the copy");
     return r == 0;
 }

@@ -7,6 +7,9 @@
 
 #define HF_MARIADB_RELEASE "commits are waiting for this replica (take it offline, then online)"
 
+/* A copy outlasts a network interruption of this length. After a failover, the core cancels it. */
+#define HF_MARIADB_OUTAGE_MS 300000U
+
 /* Whether the programs are installed. `names` ends with NULL. */
 bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *const *names,
                           struct hf_error *error);
@@ -15,15 +18,19 @@ bool hf_mariadb_has_tools(const struct hf_driver_engine *engine, const char *con
 bool hf_mariadb_can_dump(const struct hf_driver_engine *engine, MYSQL *source,
                          struct hf_error *error);
 
+/* A lower bound for the bytes of the primary's tables, or 0. */
+uint64_t hf_mariadb_estimate_size(MYSQL *source);
+
 /* Where a copy fits. See hf_previous_space for the error. */
 enum hf_data_space hf_mariadb_copy_space(const struct hf_driver_request *request, MYSQL *source,
                                          struct hf_error *error);
 
-/* Like hf_copy_data_pipe, but also fails if the transfer stalls and the primary is gone. */
+/* Like hf_copy_data_pipe, but reports an estimate, and also fails if the primary has restarted or
+ * stays silent. */
 bool hf_mariadb_transfer(const struct hf_driver_request *request,
                          const struct hf_server_command *writer, int input,
-                         const struct hf_server_command *reader, hf_driver_reply_fn send,
-                         void *user, struct hf_error *error);
+                         const struct hf_server_command *reader,
+                         const struct hf_mariadb_backup *backup, struct hf_error *error);
 
 /* Whether the primary has no prepared XA transaction. Otherwise sets the error. */
 bool hf_mariadb_has_no_prepared(MYSQL *source, struct hf_error *error);

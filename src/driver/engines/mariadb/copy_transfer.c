@@ -11,6 +11,8 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +26,8 @@
 #include "base/file.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
-#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/backup_tool.h"
+#include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_member.h"
@@ -42,6 +45,15 @@
 static bool derive_key(const char *address)
 {
     return hf_transfer_key(hf_ship_path("holdfast mariadb-backup %s", address).text);
+}
+
+/* Neither mariadb-backup nor TLS can resume, so TCP has to keep the connection. After an outage,
+ * its next retransmission can take two more minutes. */
+static void outlast_outages(gnutls_session_t session)
+{
+    const unsigned limit_ms = 2 * HF_MARIADB_OUTAGE_MS;
+    (void)setsockopt(gnutls_transport_get_int(session), IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms,
+                     sizeof(limit_ms));
 }
 
 /* ---- Primary ---- */
@@ -74,6 +86,8 @@ struct sender {
     struct hf_mariadb own; /* holds the lock of a held backup */
     gnutls_session_t session;
     int server, log;
+    bool has_freed_port;
+    struct hf_child program;
 };
 
 static bool cancel(const struct sender *sender, const char *reason)
@@ -123,6 +137,26 @@ static bool may_continue(struct sender *sender, bool stalled)
                           "information_schema.PROCESSLIST WHERE INFO LIKE 'BACKUP %'"));
 }
 
+/* The replica may be gone, so a stalled transfer gives way to a new request. */
+static bool await_replica(struct sender *sender)
+{
+    static const char requested[] =
+        "SELECT 'the transfer has stalled, and a new backup is requested' FROM DUAL WHERE "
+        "COALESCE(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK
+        "), IS_USED_LOCK(" HF_MARIADB_HELD_BACKUP_LOCK
+        "), IS_USED_LOCK(" HF_MARIADB_UNHELD_BACKUP_LOCK "))";
+    int fd = gnutls_transport_get_int(sender->session);
+    uint64_t began_ms = hf_monotonic_ms();
+    while (hf_file_wait(fd, POLLOUT, hf_monotonic_ms() + CHECK_MS) <= 0) {
+        bool stalled = !hf_left_ms(began_ms + LISTEN_MS);
+        if (stalled && !sender->has_freed_port)
+            sender->has_freed_port = close(HF_CHILD_FD) == 0;
+        if (!may_continue(sender, false) || (stalled && !check(sender, requested)))
+            return false;
+    }
+    return true;
+}
+
 /* mariadb-backup opens every table before its first output, so only a later silence is a stall. */
 static bool send_output(struct sender *sender, int output)
 {
@@ -134,7 +168,8 @@ static bool send_output(struct sender *sender, int output)
     while (poll(fds, 3, CHECK_MS) >= 0 && !fds[1].revents && !fds[2].revents) {
         if (fds[0].revents) {
             ssize_t length = read(output, bytes, sizeof(bytes));
-            if (length <= 0 || !hf_transfer_send(sender->session, bytes, length))
+            if (length <= 0 || !await_replica(sender) ||
+                !hf_transfer_send(sender->session, bytes, length))
                 return length == 0;
             stall_ms = hf_monotonic_ms() + HF_TRANSFER_SEND_S * 1000ull;
         }
@@ -149,17 +184,50 @@ static bool send_output(struct sender *sender, int output)
     return false;
 }
 
+static int run_relay(void *user, int fd)
+{
+    const struct sender *sender = user;
+    char directory[HF_DRIVER_PATH_MAX];
+    (void)hf_server_directory(sender->request->instance, directory, sizeof(directory));
+    int r = hf_backup_relay(sender->request->engine.user, directory, STDIN_FILENO, fd);
+    if (r < 0) {
+        (void)dprintf(STDERR_FILENO,
+                      "holdfast: cannot buffer the backup in " HF_BACKUP_SPOOL ": %s\n",
+                      strerror(-r));
+        hf_child_kill(&sender->program); /* sessions are waiting for its lock */
+    }
+    return r < 0;
+}
+
+/* While commits wait, the server writes little redo log, and DDL waits in any case. */
+static bool send_relayed(struct sender *sender, int output)
+{
+    struct hf_child relay;
+    const struct hf_child_spec spec = {.run = run_relay,
+                                       .user = sender,
+                                       .name = SENDER_NAME,
+                                       .in = output,
+                                       .err = sender->log,
+                                       .fd = HF_CHILD_PIPE,
+                                       .flags = HF_CHILD_TIED};
+    if (sender->held)
+        return send_output(sender, output);
+    return hf_child_spawn(&spec, &relay) == 0 && send_output(sender, relay.fd) &&
+           hf_child_wait(&relay, HF_CHILD_FOREVER) == 0;
+}
+
 static bool send_program(struct sender *sender, const char *const *argv)
 {
-    struct hf_child child;
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0)
         return false;
     int r = hf_command_begin(
-        &(struct hf_command){.argv = argv, .output = sender->log, .writes = ends[1]}, &child);
+        &(struct hf_command){.argv = argv, .output = sender->log, .writes = ends[1]},
+        &sender->program);
     (void)close(ends[1]);
-    bool sent = r == 0 && send_output(sender, ends[0]) &&
-                hf_child_wait(&child, hf_monotonic_ms() + HF_TRANSFER_SEND_S * 1000ull) == 0;
+    bool sent =
+        r == 0 && send_relayed(sender, ends[0]) &&
+        hf_child_wait(&sender->program, hf_monotonic_ms() + HF_TRANSFER_SEND_S * 1000ull) == 0;
     (void)close(ends[0]);
     return sent;
 }
@@ -204,6 +272,7 @@ static void serve(struct sender *sender)
     sender->session = accept_replica(sender->server);
     if (!sender->session || ftruncate(sender->log, 0) < 0)
         return;
+    outlast_outages(sender->session);
     const json_t *first = json_array_get(logs, hf_mariadb_checkpoint_log(ship.user, logs));
     if (sender->held && !(check(sender, "BACKUP STAGE START") &&
                           check(sender, "BACKUP STAGE BLOCK_DDL") && only_innodb_waits(sender)))
@@ -214,10 +283,13 @@ static void serve(struct sender *sender)
         return;
     }
     struct hf_program program = hf_mariadb_tool(&request->engine, "mariadb-backup");
-    const char *const argv[] = {
-        "/usr/bin/env",      "--chdir",  directory,           program.path,
-        options.text,        "--backup", "--stream=xbstream", sender->held ? "--no-lock" : NULL,
-        "--binlog-info=off", NULL};
+    hf_backup_raise_file_limit();
+    const char *const argv[] = {"/usr/bin/env",      "--chdir",
+                                directory,           program.path,
+                                options.text,        "--backup",
+
+                                "--stream=xbstream", sender->held ? "--no-lock" : NULL,
+                                "--binlog-info=off", NULL};
     if (send_program(sender, argv) &&
         (!sender->held ||
          (only_innodb_waits(sender) && send_logs(sender, json_string_value(first)))))
@@ -292,6 +364,7 @@ static enum hf_transfer_result receive(const char *address)
     gnutls_session_t session = hf_transfer_open(fd);
     if (!session)
         return HF_TRANSFER_DENIED;
+    outlast_outages(session);
     return hf_transfer_receive(session, HF_CHILD_FD) ? HF_TRANSFER_COMPLETE
                                                      : HF_TRANSFER_INCOMPLETE;
 }

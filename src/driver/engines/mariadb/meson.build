@@ -2,6 +2,7 @@ mariadb = dependency('libmariadb')
 engine_dependencies += mariadb
 driver_sources += files(
   'account.c',
+  'backup_tool.c',
   'command.c',
   'connection.c',
   'copy_applier.c',

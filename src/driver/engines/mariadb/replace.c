@@ -164,7 +164,8 @@ int hf_mariadb_keep_settings(struct hf_ship *ship)
                             json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination",
                                       file.text, "data"));
     }
-    return r;
+    json_auto_t *options = read_options(ship, hf_ship_path("%s/data", ship->into).text);
+    return r < 0 ? r : hf_mariadb_apply_format(ship, options);
 }
 
 /* The caller has checked what is in the data directory. */

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
+#include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/apparmor.h"
@@ -344,6 +345,7 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
 {
     struct span span;
     struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
     bool closed = true;
     int r = find_span(ship, cut, &span);
     (void)hf_theirs_mkdir(ship->user, folder.text, 0700);
@@ -359,13 +361,17 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
     if (r == 0)
         r = hf_mariadb_restore_settings(ship, cut);
     const char *preparer = hf_ship_dialect(ship)->preparer;
+    hf_backup_raise_file_limit();
     if (r == 0 && preparer && !json_object_get(ship->order, "staged_base"))
         r = hf_ship_run(ship, ship->into,
-                        json_pack("[s, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
+                        json_pack("[s, s, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
                                   "--no-defaults", "--prepare",
-                                  json_sprintf("--target-dir=%s/data", ship->into)));
+                                  hf_backup_memory_option(ship->user, data.text).text,
+                                  json_sprintf("--target-dir=%s", data.text)));
     if (r == 0)
         r = start_and_replay(ship, cut, &span);
+    if (r == 0)
+        r = hf_mariadb_record_format(ship);
     if (r == 0)
         (void)hf_mariadb_restore_login(ship->connection, ship->into);
     if (r == 0 && hf_json_bool(ship->order, "stages"))

@@ -1,14 +1,10 @@
 /*
  * ship_base.c - takes a base backup with mariadb-backup.
  *
- * mariadb-backup blocks writes while it copies the last files. A slow repository or a rate limit
- * must not prolong that, so once a session waits for the lock, the rest goes to a temporary file.
- *
  * A replica's backup has a position in the replica's own binary log. The GTIDs there lead to the
  * position in the primary's log, which is the archived one.
  */
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,18 +12,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
+#include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/ship/stream.h"
 
-#define BLOCK (1U << 17)
-#define CHECK_MS 100U
 #define FIRST_EVENT 4
 #define TAIL_BYTES 16384
-#define TEMPORARY "/var/tmp"
 #define IDENTITY "mysql/transaction_registry.frm"
 #define BAD_PAGE " retries. File "
 #define POSITION "binlog position: filename '"
@@ -49,26 +42,6 @@ struct hf_ship_path hf_mariadb_identify(const json_t *manifest)
 
 /* ---- Streaming ---- */
 
-struct relay {
-    struct hf_ship *ship;
-    int from, to;
-    int spool; /* -1 until a session has waited */
-    uint64_t check_ms;
-};
-
-static bool blocks_sessions(struct relay *relay)
-{
-    json_auto_t *rows = json_array();
-    if (hf_left_ms(relay->check_ms))
-        return false;
-    relay->check_ms = hf_monotonic_ms() + CHECK_MS;
-    (void)hf_mariadb_ship_ask(relay->ship,
-                              "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting "
-                              "for backup lock' AND info NOT LIKE 'BACKUP STAGE%' LIMIT 1",
-                              rows);
-    return json_array_size(rows) > 0;
-}
-
 static int copy_all(int from, int to)
 {
     const struct hf_stream stream = {
@@ -76,45 +49,14 @@ static int copy_all(int from, int to)
     return hf_stream_encode(&stream, 0, NULL);
 }
 
-/* relay->to does not block. */
-static int pass_on(struct relay *relay, const char *data, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t n = write(relay->to, data + done, size - done);
-        if (n < 0 && errno != EAGAIN)
-            return -errno;
-        done += n > 0 ? (size_t)n : 0;
-        if (n < 0 && blocks_sessions(relay)) {
-            relay->spool = hf_theirs_open(relay->ship->user, TEMPORARY, O_TMPFILE | O_RDWR, 0600);
-            return relay->spool < 0 ? -errno
-                                    : hf_stream_write_fd(&relay->spool, data + done, size - done);
-        }
-        if (n < 0)
-            (void)hf_file_wait(relay->to, POLLOUT, hf_monotonic_ms() + CHECK_MS);
-    }
-    return 0;
-}
-
 static int relay_stream(struct hf_ship *ship, int from, int to)
 {
-    static char block[BLOCK];
-    struct relay relay = {ship, from, to, -1, 0};
-    int r = fcntl(to, F_SETFL, O_NONBLOCK);
-    for (ssize_t n = 1; r == 0 && n > 0 && relay.spool < 0;) {
-        n = hf_stream_read_fd(&from, block, sizeof(block));
-        r = n < 0 ? (int)n : pass_on(&relay, block, (size_t)n);
-    }
-    if (r == 0 && relay.spool >= 0)
-        r = copy_all(from, relay.spool);
-    if (r == 0 && relay.spool >= 0)
-        r = lseek(relay.spool, 0, SEEK_SET) < 0 || fcntl(to, F_SETFL, 0) < 0
-                ? -errno
-                : copy_all(relay.spool, to);
-    hf_ship_close(&relay.spool);
-    return r < 0
-               ? hf_ship_fail(ship, "cannot write the base backup or its end in " TEMPORARY ": %s",
-                              strerror(-r))
-               : 0;
+    int r = hf_backup_relay(ship->user, hf_mariadb_ship_directory(ship).text, from, to);
+    return r < 0 ? hf_ship_fail(ship,
+                                "cannot write the base backup or its buffer in " HF_BACKUP_SPOOL
+                                ": %s",
+                                strerror(-r))
+                 : 0;
 }
 
 /* Returns NULL with an error in `ship`. */
@@ -124,6 +66,7 @@ static json_t *command(struct hf_ship *ship, const char *target)
     if (hf_mariadb_client_options(ship->user, hf_mariadb_ship_directory(ship).text, &options,
                                   &ship->error) < 0)
         return NULL;
+    hf_backup_raise_file_limit();
     return json_pack("[s, s, s, o]", hf_mariadb_ship_tool(ship, "mariadb-backup").path,
                      options.text, "--backup", json_sprintf("--target-dir=%s", target));
 }

@@ -49,6 +49,11 @@ bool hf_mariadb_log_was_replaced(const struct hf_ship *ship, const json_t *recor
 int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut);
 int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut);
 
+/* Records the options without which no server can open the restored files. The second function
+ * adds those to into/data/my.cnf in which the member's `options` differ. */
+int hf_mariadb_record_format(struct hf_ship *ship);
+int hf_mariadb_apply_format(struct hf_ship *ship, const json_t *options);
+
 int hf_mariadb_config_files(struct hf_ship *ship, json_t *ret);
 
 /* Splits very large statements between two offsets of a file. Moves *to by the bytes inserted. */

@@ -94,8 +94,14 @@ static bool record_old_series(struct hf_mariadb_start *start, struct hf_server_v
     return r == 0;
 }
 
+/* The check of the tables is one phase, with a line for each table. */
 static bool find_phase(const char *line, char *ret, size_t size)
 {
+    const char *last = strrchr(line, ' ');
+    if (last && strcmp(last, " OK") == 0) {
+        hf_cut(ret, size, "checked %.*s", (int)strcspn(line, " "), line);
+        return true;
+    }
     if (strncmp(line, "Phase ", strlen("Phase ")) != 0)
         return false;
     hf_cut(ret, size, "%s", line);

@@ -5,7 +5,8 @@
  * server then clones the primary into HF_COPY_MAKING, and is deleted. The replica's first start
  * recovers the files. A named lock tells the primary that the clone runs (primary.c). Failure
  * modes: the primary has something that a clone would omit -> the start waits, and says what. The
- * primary is lost -> the start fails, and the next one begins again.
+ * network is interrupted -> the plugin resumes. The primary restarts -> the start fails, and the
+ * next one begins again.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include "driver/engines/mariadb/tls.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/pace.h"
 #include "driver/ship/ship.h"
 
 #define HELPER "holdfast.helper"
@@ -26,7 +28,6 @@
 #define DONOR_IS_BUSY ": 3634 :"
 #define ASK_MS 30000U
 #define TELL_MS 1000U
-#define LOST_MS 15000U
 #define CONNECT_S 3U
 #define ANSWER_S 20U
 #define ANY_PATCH 80037UL /* from this version on, only the series must be equal */
@@ -241,52 +242,107 @@ static void remove_directory(const struct hf_driver_engine *engine, const char *
                                 sizeof(text));
 }
 
-/* The plugin would wait for a lost primary for minutes. */
-static bool watch(struct hf_mariadb_start *start, struct hf_mariadb *own, const char *statement,
-                  MYSQL *source)
+struct clone {
+    struct hf_mariadb_start *start;
+    struct hf_mariadb other; /* reads the progress */
+    MYSQL *source;           /* holds the lock */
+    struct hf_advance advance;
+    uint64_t began_ms, alive_ms;
+};
+
+/* The timeout frees the lock if this node fails. */
+static bool open_source(struct clone *clone, struct hf_error *error)
 {
-    static const char progress[] =
-        "SELECT IFNULL(SUM(data), 0) DIV 1048576 FROM performance_schema.clone_progress";
-    struct hf_mariadb other = {0};
+    mysql_close(clone->source);
+    return hf_mariadb_source_open(clone->start->request, CONNECT_S, HF_STALL_MS / 1000,
+                                  &clone->source, error) == HF_SOURCE_ADMITS &&
+           (mysql_query(clone->source, "SET wait_timeout = 60") == 0 ||
+            hf_start_fail(clone->start, 0, mysql_error(clone->source)));
+}
+
+/* Takes the lock again after an interruption. The plugin would wait for a restarted primary. */
+static bool has_source(struct clone *clone)
+{
+    static const char query[] =
+        "SELECT 'uptime', variable_value FROM performance_schema.global_status WHERE variable_name "
+        "= 'Uptime' "
+        "UNION ALL SELECT 'lock', IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK
+        "), GET_LOCK(" HF_MARIADB_BACKUP_LOCK ", 0))";
+    uint64_t elapsed_s = (hf_monotonic_ms() - clone->began_ms) / 1000;
+    bool open =
+        (clone->source && !mysql_errno(clone->source)) || open_source(clone, &(struct hf_error){0});
+    json_auto_t *answer = open ? hf_mariadb_source_pairs(clone->source, query) : NULL;
+    if (!answer)
+        return hf_left_ms(clone->alive_ms + HF_MARIADB_OUTAGE_MS);
+    clone->alive_ms = hf_monotonic_ms();
+    return strtoull(hf_json_text(answer, "uptime"), NULL, 10) >= elapsed_s;
+}
+
+static bool report(struct clone *clone)
+{
+    static const char query[] =
+        "SELECT CONCAT_WS(' ', SUM(data), SUM(estimate)) FROM performance_schema.clone_progress";
+    struct hf_mariadb_start *start = clone->start;
+    uint64_t bytes[2];
+    char amount[96];
+    if (hf_mariadb_do(&clone->other, start->request, query, hf_monotonic_ms() + TELL_MS) &&
+        hf_pace_numbers(clone->other.value, bytes, 2))
+        hf_advance_note(&clone->advance, bytes[0], bytes[1], hf_monotonic_ms());
+    if (clone->advance.moved_ms > clone->alive_ms)
+        clone->alive_ms = clone->advance.moved_ms;
+    hf_advance_text(&clone->advance, amount, sizeof(amount));
+    return hf_copy_tell(start->send, start->user, "cloning the primary: %s%s", amount,
+                        hf_left_ms(clone->alive_ms + HF_STALL_MS)
+                            ? ""
+                            : "; the primary is not responding") >= 0;
+}
+
+static bool watch(struct clone *clone, struct hf_mariadb *own, const char *statement)
+{
+    struct hf_mariadb_start *start = clone->start;
     enum hf_answer answer = HF_ANSWER_NOT_YET;
-    uint64_t alive_ms = hf_monotonic_ms();
-    unsigned long done_mib = 0;
-    hf_error_set(&start->error, "the primary stopped responding during the clone");
-    while (answer == HF_ANSWER_NOT_YET && hf_left_ms(alive_ms + LOST_MS) &&
-           hf_copy_tell(start->send, start->user, "cloning the primary: %lu MiB", done_mib) >= 0) {
-        bool answers = mysql_ping(source) == 0;
+    clone->began_ms = clone->alive_ms = hf_monotonic_ms();
+    while (answer == HF_ANSWER_NOT_YET && has_source(clone) && report(clone)) {
         answer = hf_mariadb_ask(own, statement, hf_monotonic_ms() + TELL_MS);
         if (answer == HF_ANSWER_ERROR && strstr(own->text, DONOR_IS_BUSY)) { /* with a backup */
             remove_directory(&start->request->engine, HF_COPY_MAKING);
             hf_process_sleep(hf_monotonic_ms() + TELL_MS);
             answer = HF_ANSWER_NOT_YET;
         }
-        unsigned long before_mib = done_mib;
-        if (hf_mariadb_do(&other, start->request, progress, hf_monotonic_ms() + TELL_MS))
-            done_mib = strtoul(other.value, NULL, 10);
-        alive_ms = answers || done_mib != before_mib ? hf_monotonic_ms() : alive_ms;
     }
-    hf_mariadb_close(&other);
     if (answer == HF_ANSWER_ERROR)
         hf_error_set(&start->error, "cannot clone the primary: %s", own->text);
+    else if (answer == HF_ANSWER_NOT_YET)
+        hf_error_set(&start->error, "the primary restarted or stopped responding during the clone");
     return answer == HF_ANSWER_YES;
 }
 
-/* A table can change its engine during the clone, so the primary is checked again. */
+/* A table can change its engine during the clone. Returns false if the primary does not answer. */
+static bool check_again(struct hf_mariadb_start *start)
+{
+    MYSQL *source = NULL;
+    bool admits = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
+                                         &start->error) == HF_SOURCE_ADMITS;
+    start->backup_failed = !admits || !hf_mariadb_source_check(source, obstacles, &start->error) ||
+                           !fetch_options(start, source);
+    bool answered = admits && !mysql_errno(source);
+    mysql_close(source);
+    return answered;
+}
+
 static bool run_clone(struct hf_mariadb_start *start)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP statement;
     struct hf_mariadb own = {0};
-    MYSQL *source = NULL;
+    struct clone clone = {.start = start};
     hf_strbuf_init(&statement);
-    bool cloned = hf_mariadb_source_open(start->request, CONNECT_S, LOST_MS / 1000, &source,
-                                         &start->error) == HF_SOURCE_ADMITS &&
-                  wait_for_turn(start, source) && add_statement(start, &own, &statement) &&
-                  watch(start, &own, statement.data, source);
+    bool cloned = open_source(&clone, &start->error) && wait_for_turn(start, clone.source) &&
+                  add_statement(start, &own, &statement) && watch(&clone, &own, statement.data);
     explicit_bzero(statement.data, statement.length);
     hf_mariadb_close(&own);
-    mysql_close(source);
-    return cloned && source_answers(start);
+    hf_mariadb_close(&clone.other);
+    mysql_close(clone.source);
+    return cloned && hf_start_wait(start, check_again) && !start->backup_failed;
 }
 
 bool hf_mysql_build(struct hf_mariadb_start *start)

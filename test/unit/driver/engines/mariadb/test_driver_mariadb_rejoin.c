@@ -8,47 +8,6 @@
 #include "driver/engines/server/copy_unmanaged.h"
 #include "test_driver_mariadb_rejoin.h"
 
-static int set_up(void **state)
-{
-    (void)state;
-    /* The tests have their own mount namespace. */
-    assert_int_equal(mount("tmpfs", "/etc/corosync", "tmpfs", 0, "mode=700"), 0);
-    mariadb_write("/etc/corosync/authkey", "the key of this test");
-    primary = mariadb_request();
-    mariadb_settings(
-        &primary,
-        "innodb_log_file_size = 8M\nskip_name_resolve = ON\nsql_mode = STRICT_ALL_TABLES");
-    primary.engine.copied = true;
-    primary.interval_ms = 50;
-    primary.copy = (struct hf_driver_copy){
-        .role = HF_COPY_PRIMARY, .count = 2, .members = {"a", "b"}, .source = "127.0.0.3"};
-    replica = primary;
-    replica.copy.role = HF_COPY_FOLLOWS;
-    replica.copy.self = 1;
-    replica.instance[strlen(replica.instance) - 1] = 'b';
-    (void)snprintf(replica.address, sizeof(replica.address), "127.0.0.3");
-    (void)snprintf(replica.copy.source, sizeof(replica.copy.source), "127.0.0.2");
-    (void)snprintf(replica.engine.data, sizeof(replica.engine.data), "%s/b", servers_folder());
-    expect_ok(start(&primary));
-    sql(&primary, "GRANT " HF_MARIADB_PRIVILEGES " ON *.* TO " SERVER_USER);
-    sql(&primary, "GRANT ALL ON *.* TO " SERVER_USER "@localhost IDENTIFIED VIA unix_socket");
-    sql(&primary, "CREATE DATABASE d");
-    sql(&primary, "CREATE TABLE d.t (n INT PRIMARY KEY, f FLOAT) SELECT 0 AS n, 1.2345678 AS f");
-    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 1");
-    primary.copy.awaited = 1U << replica.copy.self;
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    (void)mariadb_stop(&replica, HF_STOP_KILL);
-    (void)mariadb_stop(&primary, HF_STOP_KILL);
-    for (unsigned w = 0; w < WRITERS; w++)
-        hf_mariadb_close(&writers[w]);
-    return 0;
-}
-
 /* The copy contains two of the commits, so the replica never receives or acknowledges them. */
 static void a_full_copy_leaves_commits_waiting(void **state)
 {
@@ -496,27 +455,6 @@ static void a_dump_carries_the_record_of_a_reset(void **state)
     synchronize();
 }
 
-static void a_transfer_ends_when_the_primary_hangs(void **state)
-{
-    struct watch watch = {.until_ms = hf_monotonic_ms() + DEADLINE_MS};
-    struct hf_server_command extract = {0};
-    struct hf_error error;
-    int ends[2];
-    pid_t server = hf_server_main_process(primary.instance, 0);
-    (void)state;
-    assert_true(server > 0);
-    assert_int_equal(pipe(ends), 0);
-    (void)hf_server_add(&extract, "%s", hf_mariadb_tool(&replica.engine, "mbstream").path);
-    (void)hf_server_add(&extract, "--extract");
-    (void)hf_server_add(&extract, "--directory=%s", replica.engine.data);
-    assert_int_equal(kill(server, SIGSTOP), 0);
-    assert_false(
-        hf_mariadb_transfer(&replica, NULL, ends[0], &extract, take_reply, &watch, &error));
-    expect_part(error.text, "stopped responding");
-    (void)close(ends[0]);
-    (void)close(ends[1]);
-}
-
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -541,7 +479,6 @@ static int all(void)
         cmocka_unit_test(a_copy_that_cannot_fit_erases_nothing),
         cmocka_unit_test(a_dump_is_refused_if_it_would_skip_a_commit),
         cmocka_unit_test(a_dump_carries_the_record_of_a_reset),
-        cmocka_unit_test(a_transfer_ends_when_the_primary_hangs),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,6 +1,8 @@
-/* Runs waiting commits, failovers and rejoins on the pair of test_driver_mariadb_rejoin.c. */
+/* Runs waiting commits, failovers and rejoins on a primary and its replica. */
 #ifndef HF_TEST_DRIVER_MARIADB_REJOIN_H
 #define HF_TEST_DRIVER_MARIADB_REJOIN_H
+
+#include <sys/mount.h>
 
 #include "test_driver_mariadb_pair.h"
 
@@ -104,6 +106,47 @@ static inline void fail_over(void)
     hf_mariadb_promote(&primary, &reply);
     expect_ok(reply);
     assert_int_equal(hf_copy_data_touch(&replica, KEPT), 0);
+}
+
+static inline int set_up(void **state)
+{
+    (void)state;
+    /* The tests have their own mount namespace. */
+    assert_int_equal(mount("tmpfs", "/etc/corosync", "tmpfs", 0, "mode=700"), 0);
+    mariadb_write("/etc/corosync/authkey", "the key of this test");
+    primary = mariadb_request();
+    mariadb_settings(
+        &primary,
+        "innodb_log_file_size = 8M\nskip_name_resolve = ON\nsql_mode = STRICT_ALL_TABLES");
+    primary.engine.copied = true;
+    primary.interval_ms = 50;
+    primary.copy = (struct hf_driver_copy){
+        .role = HF_COPY_PRIMARY, .count = 2, .members = {"a", "b"}, .source = "127.0.0.3"};
+    replica = primary;
+    replica.copy.role = HF_COPY_FOLLOWS;
+    replica.copy.self = 1;
+    replica.instance[strlen(replica.instance) - 1] = 'b';
+    (void)snprintf(replica.address, sizeof(replica.address), "127.0.0.3");
+    (void)snprintf(replica.copy.source, sizeof(replica.copy.source), "127.0.0.2");
+    (void)snprintf(replica.engine.data, sizeof(replica.engine.data), "%s/b", servers_folder());
+    expect_ok(start(&primary));
+    sql(&primary, "GRANT " HF_MARIADB_PRIVILEGES " ON *.* TO " SERVER_USER);
+    sql(&primary, "GRANT ALL ON *.* TO " SERVER_USER "@localhost IDENTIFIED VIA unix_socket");
+    sql(&primary, "CREATE DATABASE d");
+    sql(&primary, "CREATE TABLE d.t (n INT PRIMARY KEY, f FLOAT) SELECT 0 AS n, 1.2345678 AS f");
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 1");
+    primary.copy.awaited = 1U << replica.copy.self;
+    return 0;
+}
+
+static inline int tear_down(void **state)
+{
+    (void)state;
+    (void)mariadb_stop(&replica, HF_STOP_KILL);
+    (void)mariadb_stop(&primary, HF_STOP_KILL);
+    for (unsigned w = 0; w < WRITERS; w++)
+        hf_mariadb_close(&writers[w]);
+    return 0;
 }
 
 #endif

@@ -11,8 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "daemon/words/orders.h"
+#include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "test_driver_mariadb_server.h"
 
@@ -324,6 +326,51 @@ static void damaged_pages_are_detected(void **state)
     assert_non_null(limit);
 }
 
+static int restore_in_place(struct hf_ship *ship, json_t *data)
+{
+    if (restore(ship, data) < 0)
+        return -1;
+    hf_ship_set_text(data, "into", ship->into);
+    return shipper->keep_settings(ship);
+}
+
+/* Neither my.cnf nor the settings of the restore have these values. */
+static void a_backup_carries_its_file_format(void **state)
+{
+    static const char install[] =
+        "rm -r $0/* $1/* && TMPDIR=$1 mariadb-install-db --no-defaults --datadir=$0 "
+        "--user=" SERVER_USER " $(echo \"$2\" | sed 's/ //g; s/^/--/') > /dev/null 2>&1";
+    (void)state;
+    (void)mariadb_stop(&source, HF_STOP_KILL);
+    mariadb_settings(&source, "innodb_page_size = 8k\ninnodb_undo_tablespaces = 2\n"
+                              "innodb_data_file_path = one:8M;two:8M:autoextend\n"
+                              "lower_case_table_names = 1\ninnodb_log_file_size = 16M");
+    run(HF_ARGV("sh", "-c", install, source.engine.data, home.text, source.engine.settings));
+    mariadb_write(hf_ship_path("%s/my.cnf", source.engine.data).text,
+                  "[mysqld]\nmax_connections = 40");
+    (void)mariadb_must_start(&source);
+    sql("CREATE DATABASE D");
+    json_decref(job(back_up, json_object()));
+    sql("CREATE TABLE D.Mixed SELECT 7 AS n");
+    json_auto_t *data =
+        job(restore_in_place, json_pack("{s:o, s:s, s:[]}", "cut", job(mark, json_object()),
+                                        "query", "SELECT n FROM D.MIXED", "rows"));
+    (void)mariadb_stop(&source, HF_STOP_KILL);
+    (void)snprintf(source.engine.data, sizeof(source.engine.data), "%s/data",
+                   hf_json_text(data, "into"));
+    mariadb_settings(&source, "innodb_log_file_size = 16M");
+    assert_int_equal(mariadb_start(&source, 0).last.status, HF_DRV_OK);
+    assert_string_equal(sql("SELECT n + @@max_connections FROM D.MIXED"), "47");
+}
+
+static void a_large_redo_log_gets_more_memory(void **state)
+{
+    (void)state;
+    assert_string_equal(hf_backup_memory_option(SERVER_USER, home.text).text, "--use-memory=96M");
+    run(HF_ARGV("truncate", "-s", "8M", at_home("ib_logfile0").text));
+    assert_string_equal(hf_backup_memory_option(SERVER_USER, home.text).text, "--use-memory=128M");
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +383,8 @@ static int all(void)
         cmocka_unit_test(statements_that_end_after_the_target_are_left_out),
         cmocka_unit_test(damaged_logs_are_detected),
         cmocka_unit_test(damaged_pages_are_detected),
+        cmocka_unit_test(a_backup_carries_its_file_format),
+        cmocka_unit_test(a_large_redo_log_gets_more_memory),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
