@@ -24,7 +24,7 @@
 #define RETRY_MS 10000u
 #define STALLED_MS (2 * MINUTE_MS)
 #define LOOK_STALL_MS (30 * MINUTE_MS)
-#define LONG_STALL_MS (48 * 60 * MINUTE_MS) /* a job cannot see how far MySQL's clone is */
+#define LONG_STALL_MS (48 * 60 * MINUTE_MS)
 #define FORKS_MS 200u /* for starting jobs in one tick; the others wait for the next */
 #define LISTS 4u
 

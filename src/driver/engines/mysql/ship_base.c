@@ -15,6 +15,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mysql/mysql.h"
+#include "driver/ship/progress.h"
 
 #define FIRST_EVENT 4
 
@@ -112,6 +113,7 @@ static int clone_and_stream(struct hf_ship *ship, const char *clone, const char 
         return -EIO;
     hf_ship_set_text(manifest, "identifier",
                      hf_mysql_first(hf_json_text(manifest, "gtids"), HF_MYSQL_IDENTITY).uuid);
+    hf_ship_stage("copying the data", hf_ship_size(clone), NULL);
     int r = hf_base_open(ship, directory, HF_MYSQL_STREAM, &stream);
     if (r == 0)
         r = run_tar(ship, clone, stream.fd);
@@ -127,9 +129,11 @@ int hf_mysql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
         return -EIO;
     hf_ship_set_number(manifest, "start_file", hf_mariadb_file_number(hf_ship_cell(log, 0, 0)));
     hf_ship_set_number(manifest, "start_position", FIRST_EVENT);
-    struct hf_ship_path scratch = make_scratch(ship, strtoull(hf_ship_cell(size, 0, 0), NULL, 10));
+    uint64_t bytes = strtoull(hf_ship_cell(size, 0, 0), NULL, 10);
+    struct hf_ship_path scratch = make_scratch(ship, bytes);
     if (!scratch.text[0])
         return -ENOSPC;
+    hf_ship_stage("cloning the data", bytes, scratch.text);
     int r = clone_and_stream(ship, hf_ship_path("%s/data", scratch.text).text, directory, manifest);
     (void)hf_ship_remove(scratch.text);
     return r < 0 ? r : hf_mariadb_back_up_settings(ship, directory, manifest);
