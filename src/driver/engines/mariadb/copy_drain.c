@@ -19,13 +19,14 @@
 #define IDLE_NS 50000000U     /* more than waiting threads use in HF_STALL_MS */
 #define IDLE_BYTES (1U << 20) /* the same for the I/O of an idle server */
 
+/* In a stored function, the applier's user is the definer. */
 static const char threads[] = "SELECT" HF_SQL(
-    "TID FROM information_schema.PROCESSLIST WHERE USER = 'system user'",
+    "TID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Slave%'",
     "thread_os_id FROM performance_schema.threads WHERE name LIKE 'thread/sql/replica%'");
 
 /* A session that has connected since the promotion began can hold a lock too. */
-static const char readers[] =
-    "USER NOT IN ('system user', 'event_scheduler', '" HF_MARIADB_ACCOUNT "')";
+static const char readers[] = "COMMAND NOT LIKE 'Slave%' AND USER NOT IN ('system user', "
+                              "'event_scheduler', '" HF_MARIADB_ACCOUNT "')";
 
 static uint64_t sum_cpu_ns(pid_t server, char *ids)
 {

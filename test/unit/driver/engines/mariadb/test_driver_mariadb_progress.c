@@ -97,13 +97,13 @@ static void a_copy_has_more_tables_than_the_soft_file_limit(void **state)
     struct rlimit files;
     (void)state;
     sql(&primary, "DROP TABLE d.big");
-    sql(&primary, "CREATE TABLE d.parts (n INT) PARTITION BY HASH (n) PARTITIONS 1100");
-    sql(&primary, "INSERT INTO d.parts SELECT seq FROM d.seq_1_to_1100");
+    sql(&primary, "CREATE TABLE d.parts (n INT) PARTITION BY HASH (n) PARTITIONS 300");
+    sql(&primary, "INSERT INTO d.parts SELECT seq FROM d.seq_1_to_300");
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){1024, files.rlim_max}), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){256, files.rlim_max}), 0);
     expect_ok(rebuild(expect_no_retry));
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
-    assert_string_equal(sql(&replica, "SELECT COUNT(*) FROM d.parts"), "1100");
+    assert_string_equal(sql(&replica, "SELECT COUNT(*) FROM d.parts"), "300");
 }
 
 static uint64_t restart_ms;
