@@ -6,6 +6,9 @@
 
 #define HF_BACKUP_SPOOL "/var/tmp"
 
+/* The first option of --prepare. With --no-defaults, it would ignore the backup's page size. */
+#define HF_BACKUP_DEFAULTS "--defaults-file=%s/backup-my.cnf"
+
 /* Raises the limit of this process and its children. --backup and --prepare open every table. */
 void hf_backup_raise_file_limit(void);
 

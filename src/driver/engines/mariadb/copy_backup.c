@@ -194,7 +194,7 @@ bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
     (void)hf_server_add(&extract, "--extract");
     (void)hf_server_add(&extract, "--directory=%s", directory.text);
     (void)hf_server_add(&prepare, "%s", hf_mariadb_tool(&request->engine, "mariadb-backup").path);
-    (void)hf_server_add(&prepare, "--no-defaults");
+    (void)hf_server_add(&prepare, HF_BACKUP_DEFAULTS, directory.text);
     (void)hf_server_add(&prepare, "--prepare");
     (void)hf_server_add(&prepare, "--target-dir=%s", directory.text);
     (void)hf_theirs_mkdir(request->engine.user, directory.text, 0700);

@@ -364,8 +364,8 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
     hf_backup_raise_file_limit();
     if (r == 0 && preparer && !json_object_get(ship->order, "staged_base"))
         r = hf_ship_run(ship, ship->into,
-                        json_pack("[s, s, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
-                                  "--no-defaults", "--prepare",
+                        json_pack("[s, o, s, s, o]", hf_mariadb_ship_tool(ship, preparer).path,
+                                  json_sprintf(HF_BACKUP_DEFAULTS, data.text), "--prepare",
                                   hf_backup_memory_option(ship->user, data.text).text,
                                   json_sprintf("--target-dir=%s", data.text)));
     if (r == 0)

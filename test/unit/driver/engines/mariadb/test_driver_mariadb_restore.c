@@ -345,6 +345,11 @@ static void a_backup_carries_its_file_format(void **state)
     mariadb_settings(&source, "innodb_page_size = 8k\ninnodb_undo_tablespaces = 2\n"
                               "innodb_data_file_path = one:8M;two:8M:autoextend\n"
                               "lower_case_table_names = 1\ninnodb_log_file_size = 16M");
+    struct hf_ship_path undo = hf_ship_path("%s/undo", servers_folder());
+    mariadb_settings(
+        &source,
+        hf_ship_path("%s\ninnodb_undo_directory = %s", source.engine.settings, undo.text).text);
+    run(HF_ARGV("install", "-d", "-o", SERVER_USER, undo.text));
     run(HF_ARGV("sh", "-c", install, source.engine.data, home.text, source.engine.settings));
     mariadb_write(hf_ship_path("%s/my.cnf", source.engine.data).text,
                   "[mysqld]\nmax_connections = 40");
@@ -352,6 +357,7 @@ static void a_backup_carries_its_file_format(void **state)
     sql("CREATE DATABASE D");
     json_decref(job(back_up, json_object()));
     sql("CREATE TABLE D.Mixed SELECT 7 AS n");
+    run(HF_ARGV("chmod", "0", undo.text)); /* the restore must not use the source's files */
     json_auto_t *data =
         job(restore_in_place, json_pack("{s:o, s:s, s:[]}", "cut", job(mark, json_object()),
                                         "query", "SELECT n FROM D.MIXED", "rows"));
