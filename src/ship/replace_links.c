@@ -15,9 +15,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "driver/disk/stamp.h"
 #include "ship/replace.h"
 
+#define FILE_TIME_MS 1100U /* some file systems record whole seconds */
 #define CHUNK_BYTES (1U << 30)
 
 struct hf_ship_path hf_links_staged(const struct hf_location *at)
@@ -116,7 +118,7 @@ int hf_links_note_staged(struct hf_replacement *job)
         if (note_tree(job, &job->locations[n]) < 0)
             return hf_ship_fail(job->ship, "cannot write to %s: %s", job->work.text,
                                 strerror(errno));
-    (void)sleep(2); /* a later write must get another time, also where times are whole seconds */
+    hf_process_sleep(hf_monotonic_ms() + FILE_TIME_MS); /* a later write must get another time */
     return 0;
 }
 

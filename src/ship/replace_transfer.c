@@ -15,6 +15,7 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/durable_file.h"
 #include "driver/disk/stamp.h"
 #include "driver/engines/server/transfer.h"
 #include "ship/replace.h"
@@ -253,7 +254,7 @@ static int set_staged_aside(struct hf_replacement *job)
         if (access(hf_links_staged(at).text, F_OK) == 0)
             (void)hf_ship_remove(files.text);
         else
-            (void)rename(files.text, hf_links_staged(at).text);
+            (void)hf_durable_file_rename(files.text, hf_links_staged(at).text);
         if (mkdir(files.text, 0700) < 0)
             return hf_ship_fail(job->ship, "cannot create %s: %s", files.text, strerror(errno));
     }
