@@ -12,11 +12,14 @@
 #include "driver/engines/postgresql/copy_catch_up.h"
 
 #include <errno.h>
+#include <sys/mman.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
+#include "driver/engines/server/helper.h"
 
+#define NAME "hf:catch-up"
 #define POLL_MS 1000U
 #define RETRY_MS 5000U
 #define GIVE_UP_MS 300000U
@@ -72,17 +75,16 @@ static bool has_receiver(const struct hf_driver_request *request)
     return hf_postgresql_find_title(request->instance, ": walreceiver streaming", title) != 0;
 }
 
-static int run(void *user, int fd)
+static int run(const struct hf_driver_request *request, unsigned option)
 {
-    const struct hf_catch_up *catch_up = user;
-    const struct hf_driver_request *request = catch_up->request;
-    struct hf_fetch fetch = {.request = request, .state = catch_up->state, .advances_slot = true};
+    struct hf_fetch fetch = {
+        .request = request, .state = hf_fetch_state_new(HF_CHILD_FD), .advances_slot = true};
     struct hf_source source;
     uint64_t began = 0;
-    (void)fd;
+    (void)option;
     hf_strbuf_init(&fetch.history);
     hf_process_sleep(hf_monotonic_ms() + POLL_MS); /* most replicas stream by then */
-    while (!has_receiver(request)) {
+    while (fetch.state && !has_receiver(request)) {
         hf_source_init(&source, request, request->copy.source);
         int r = hf_source_look(&source, UINT64_MAX) == HF_ANSWER_YES ? 0 : -EAGAIN;
         if (r == 0 && (source.timeline != fetch.timeline || source.system != fetch.system ||
@@ -99,18 +101,20 @@ static int run(void *user, int fd)
     return 0;
 }
 
+HF_HELPER(NAME, run)
+
 void hf_catch_up_begin(struct hf_catch_up *catch_up, const struct hf_driver_request *request)
 {
-    const struct hf_child_spec spec = {.run = run,
-                                       .user = catch_up,
-                                       .name = "hf:catch-up",
-                                       .flags = HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
     if (catch_up->state)
         return;
+    struct hf_child_spec spec = {.name = NAME,
+                                 .fd = memfd_create(NAME, MFD_CLOEXEC),
+                                 .flags = HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
     catch_up->request = request;
-    catch_up->state = hf_fetch_state_new();
-    if (catch_up->state && hf_child_spawn(&spec, &catch_up->child) < 0)
+    catch_up->state = spec.fd < 0 ? NULL : hf_fetch_state_new(spec.fd);
+    if (catch_up->state && hf_helper_spawn(spec, request, 0, &catch_up->child) < 0)
         hf_catch_up_end(catch_up);
+    hf_ship_close(&spec.fd);
 }
 
 bool hf_catch_up_poll(struct hf_catch_up *catch_up, uint64_t replayed)

@@ -24,10 +24,12 @@
 #define SILENT_MS 20000U
 #define DATA_HEADER 25 /* of an XLogData message */
 
-struct hf_fetch_state *hf_fetch_state_new(void)
+struct hf_fetch_state *hf_fetch_state_new(int fd)
 {
+    if (fd >= 0 && ftruncate(fd, sizeof(struct hf_fetch_state)) < 0)
+        return NULL;
     void *state = mmap(NULL, sizeof(struct hf_fetch_state), PROT_READ | PROT_WRITE,
-                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+                       MAP_SHARED | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
     return state == MAP_FAILED ? NULL : state;
 }
 

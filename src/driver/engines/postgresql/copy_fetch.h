@@ -44,8 +44,8 @@ struct hf_fetch {
 
 /* ---- copy_fetch.c ---- */
 
-/* Returns NULL without memory. */
-struct hf_fetch_state *hf_fetch_state_new(void);
+/* Maps the file, or with -1 anonymous memory. Returns NULL on failure. */
+struct hf_fetch_state *hf_fetch_state_new(int fd);
 void hf_fetch_state_free(struct hf_fetch_state *state);
 
 /* Learns the source's timelines, and stores their history files. The connection must be open, and

@@ -280,7 +280,7 @@ static int copy_changes(struct rewind *r, struct hf_source *source)
     if (result < 0)
         return result;
     hf_strbuf_init(&r->fetch.history);
-    r->fetch.state = hf_fetch_state_new();
+    r->fetch.state = hf_fetch_state_new(-1);
     result = r->fetch.state ? fetch_wal(r, source) : -EAGAIN;
     hf_fetch_state_free(r->fetch.state);
     hf_strbuf_release(&r->fetch.history);

@@ -8,6 +8,7 @@ driver_sources += files(
   'copy_unmanaged.c',
   'credentials.c',
   'examine.c',
+  'helper.c',
   'home.c',
   'locations.c',
   'login.c',
