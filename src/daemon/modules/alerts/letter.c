@@ -379,7 +379,7 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
 static bool is_of_service(const json_t *head)
 {
     static const char *const codes[] = {HF_SIGN_NOT_SERVED, HF_SIGN_FAILOVER, HF_SIGN_RESTARTED,
-                                        "cold-start"};
+                                        "cold-start", HF_SIGN_QUORUM_BACK};
     for (size_t c = 0; c < sizeof(codes) / sizeof(codes[0]); c++)
         if (hf_json_is(head, "code", codes[c]))
             return true;
@@ -428,6 +428,7 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
         {HF_SIGN_FAILOVER, "available again"},
         {HF_SIGN_PROMOTED, "available again"},
         {"cold-start", "available again"},
+        {HF_SIGN_QUORUM_BACK, "available again"},
         {HF_SIGN_RESTARTED, "running without further restarts"},
         {HF_SIGN_RESTARTED ":often", "running without further restarts"},
         {HF_SIGN_WANDERS, "running without further failovers"},

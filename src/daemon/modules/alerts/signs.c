@@ -52,7 +52,8 @@ static const struct row {
     {HF_SIGN_PROMOTED, NULL, HF_SIGN_EVENT | HF_SIGN_ALWAYS},
     {HF_SIGN_PAST_OUTAGE, NULL, HF_SIGN_EVENT | HF_SIGN_GRAVE},
     {HF_SIGN_WANDERS, NULL, HF_SIGN_WORSE},
-    {"cold-start", NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
+    {"cold-start", NULL, HF_SIGN_EVENT},
+    {HF_SIGN_QUORUM_BACK, NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
 };
 
 static struct row row_of(const char *code)
@@ -404,7 +405,10 @@ static void add_event(struct hf_sight *sight, const struct hf_state *state, uint
     if (now->copy.role == HF_COPY_FOLLOWS || now->copy.role == HF_COPY_KEPT)
         return; /* nobody's commits waited for its start, or status has told so */
     hf_subjects_add(added, i);
-    add_takeover(sight, state, i, is_after_stop(cause->code) ? "cold-start" : HF_SIGN_FAILOVER,
+    add_takeover(sight, state, i,
+                 cause->code == HF_REASON_COLD_START    ? "cold-start"
+                 : cause->code == HF_REASON_QUORUM_LOST ? HF_SIGN_QUORUM_BACK
+                                                        : HF_SIGN_FAILOVER,
                  cause, noticed_ms && noticed_ms < decided_ms ? noticed_ms : decided_ms);
     sight->scene.busy |= is_starting(now);
 }

@@ -12,6 +12,7 @@
 #define HF_SIGN_PAST_OUTAGE HF_SIGN_NOT_SERVED ":past" /* see outages.h */
 #define HF_SIGN_RESTARTED "restarted"
 #define HF_SIGN_WANDERS HF_SIGN_RESTARTED ":" HF_SIGN_FAILOVER /* it fails wherever it runs */
+#define HF_SIGN_QUORUM_BACK "cold-start:quorum" /* a start after a stop for lack of quorum */
 #define HF_SIGN_DRAINED "node-drained"
 
 struct hf_sight {

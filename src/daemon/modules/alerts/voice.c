@@ -15,7 +15,7 @@
 #define STALE_MS 5000u /* a node that stood still so long has not heard what was said meanwhile */
 #define STUCK_MS (HF_VOICE_CARRY_MS + 10000u)
 #define KEEP_AGAIN_MS 30000u
-#define HUSH_MS 120000u /* after the end of a loss of quorum */
+#define HUSH_MS 120000u /* after the end of a loss of quorum, unless there is another */
 
 /* ---- Who is there ---- */
 
@@ -224,7 +224,8 @@ static void judge(struct hf_voice *voice, enum hf_book_kind kind, const struct h
     const struct hf_book *quorum = voice->books[HF_BOOK_QUORUM];
     struct hf_mood mood = {
         .shaken = now_ms < voice->called_ms + HF_VOICE_SHAKEN_MS,
-        .hushed = quorum->trouble_count || scene->wall_ms < quorum->last + HUSH_MS,
+        .hushed = quorum->trouble_count ||
+                  (scene->wall_ms < quorum->last + HUSH_MS && voice->lone_after != quorum->last),
     };
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         mood.steady |= (uint64_t)(voice->words[n] && voice->words[n]->steady) << n;
@@ -240,6 +241,8 @@ static void judge_quorum(struct hf_voice *voice, uint64_t now_ms)
     bool lone = !has_quorum(voice);
     if (!lone)
         voice->lone_from_ms = now_ms + HF_VOICE_LONE_MS;
+    else
+        voice->lone_after = voice->books[HF_BOOK_QUORUM]->last;
     scene.count = 0;
     scene.unsure = (struct hf_subjects){{0}};
     scene.busy = false;

@@ -17,6 +17,7 @@ struct hf_errand {
 };
 
 struct hf_voice {
+    uint64_t lone_after; /* the newest message about quorum when this node last lacked it */
     uint8_t self;
     struct hf_hands hands;
     struct hf_standing standing; /* the newest, without its scene */

@@ -57,6 +57,10 @@ static void failovers_in_quick_succession_are_all_named(void **unused)
 static void a_start_after_a_full_stop_is_told_without_a_time(void **unused)
 {
     (void)unused;
+    mood.hushed = true; /* an alert about quorum explains only a stop for lack of quorum */
+    take_over(MAIN, HF_REASON_QUORUM_LOST);
+    pass(30);
+    assert_int_equal(book->letter_count, 0);
     take_over(MAIN, HF_REASON_COLD_START);
     pass(8);
     assert_true(says(0, "code", "cold-start") && says(0, "done", "on db3 and is available\""));
