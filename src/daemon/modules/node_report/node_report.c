@@ -115,8 +115,9 @@ bool hf_report_may_have(struct hf_host *host, unsigned node, const char *section
 /* Corosync needs a timeout to find that the other nodes have gone on without a paused one. */
 static bool is_outdated(const struct reports *reports)
 {
-    return reports->outdated ||
-           (reports->ticked_ms && hf_host_now_ms(reports->host) >= reports->ticked_ms + PAUSE_MS);
+    uint64_t least_ms = hf_spec_detection_ms(&hf_core_state(reports->host->core)->spec.cluster);
+    uint64_t gap_ms = reports->ticked_ms ? hf_host_now_ms(reports->host) - reports->ticked_ms : 0;
+    return reports->outdated || (gap_ms >= PAUSE_MS && gap_ms >= least_ms);
 }
 
 static void on_tick(struct hf_host *host)
