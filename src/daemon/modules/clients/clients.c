@@ -48,6 +48,8 @@ static void watch(struct hf_host *host, uint16_t i)
                                            ++watches->last_id << 16 | i};
     struct hf_driver_request request;
     hf_host_request(host, &action, &request);
+    if (!request.address[0]) /* a former primary during an election */
+        return;
     request.op = HF_OP_CLIENTS;
     watches->clients[i] = action.id;
     /* Released nodes would take every list for that of the first address. */
