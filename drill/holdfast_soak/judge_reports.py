@@ -57,6 +57,12 @@ def _falsely_unavailable(history: History, commits: Sequence[Commit], sample: Sa
     members = set(history.layout.members)
     if sample.available is None and sample.node not in members and members <= harmed(history.harms, Harm.CLUSTER):
         return False
+    # Nor has a node that has just resumed, if the others had the time to drop it. Its clock ticks once a second.
+    membership_s = history.timings.membership_s
+    if sample.available is None and abs(sample.at - history.repaired) < membership_s and any(
+            step.name == "freeze" and sample.node in step.victims and sample.at - step.began > membership_s - 1
+            for step in history.steps):
+        return False
     steady_s, ahead_s = (1, 1) if isolated and sample.awaited else (STEADY_S, 2)
     # A failover can take less than a second.
     servers = {commit.timeline for commit in commits if -2 < commit.acknowledged - sample.at < ahead_s}

@@ -308,6 +308,13 @@ class Status(Case):
         self.rejects(saying(played("udp-blocked/db1", layout=PAIR), 130, 131, available=None, node="db3"),
                      "wrong-status")
 
+    def test_a_node_that_has_just_resumed(self):
+        history = played("freeze/db3")
+        self.accepts(saying(history, REPAIRED, REPAIRED + 1, available=None))
+        self.rejects(saying(history, REPAIRED, REPAIRED + 1, available=False), "wrong-status")
+        self.rejects(saying(history, REPAIRED, REPAIRED + 3, available=None), "wrong-status")
+        self.rejects(saying(history, REPAIRED, REPAIRED + 1, available=None, node="db2"), "wrong-status")
+
     def test_unavailable_while_clients_commit(self):
         self.accepts(saying(played("none/db1"), 120, 121, available=False, code="connections-full"))
         for available in (False, None):
