@@ -8,7 +8,7 @@ foreach directory, names : {
   'daemon/modules/key_renewal': ['command.c', 'key_renewal.c', 'rules.c', 'seal.c'],
   'daemon/modules/poolers': ['commands.c', 'monitor.c', 'pause.c', 'poolers.c', 'record.c', 'run.c'],
   'daemon/modules/premove_check': ['stopped.c'],
-  'daemon/modules/shutdown': ['shutdown.c', 'systemd_jobs.c', 'undo.c'],
+  'daemon/modules/shutdown': ['drainer.c', 'shutdown.c', 'systemd_jobs.c', 'undo.c'],
   'daemon/poolers': ['task.c'],
   'daemon/status': ['warning.c'],
   'daemon/words': ['group.c', 'json.c', 'orders.c', 'reply.c'],

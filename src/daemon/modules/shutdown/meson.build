@@ -1,4 +1,5 @@
 module_sources += files(
+  'drainer.c',
   'shutdown.c',
   'systemd_jobs.c',
   'undo.c',

@@ -21,6 +21,7 @@
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/requests/requests.h"
 #include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/modules/shutdown/drainer.h"
 #include "daemon/modules/shutdown/systemd_jobs.h"
 #include "daemon/modules/shutdown/undo.h"
 #include "daemon/modules/watchdog/watchdog.h"
@@ -388,60 +389,6 @@ static void hand_over(struct shutdown *shutdown)
         exit_after_alerts(shutdown);
 }
 
-/* Returns who asked for a decision, or "" if that is unknown. */
-static const char *requester(struct hf_host *host, const struct hf_history_record *record)
-{
-    struct hf_status_input input;
-    hf_modules_describe(host, &input);
-    for (size_t r = 0; r < json_array_size(input.said); r++) {
-        const json_t *row = json_array_get(input.said, r);
-        if (hf_json_uint(row, "index") == record->index &&
-            hf_json_uint(row, "time_ms") == record->wall_ms &&
-            hf_json_is(row, "code", hf_reason_word(record->reason.code)))
-            return hf_json_text(row, "by");
-    }
-    return "";
-}
-
-enum drainer { SOMEONE_ELSE, THIS_SHUTDOWN, PROBABLY_THIS_SHUTDOWN };
-
-static const struct hf_history_record *drain_at(const struct hf_state *state, uint64_t age)
-{
-    const struct hf_history_record *record =
-        &state->history[(state->history_count - age) % HF_HISTORY_MAX];
-    return record->type == HF_CHANGE_NODE_FLAGS && record->reason.code == HF_REASON_DRAINED ? record
-                                                                                            : NULL;
-}
-
-/*
- * The undo file shows only an intention: an administrator might have drained the node first, or
- * again. The audit record settles that, and also covers a host that lost its file. It is ambiguous
- * if one decision drained several nodes, unless it ends with this node's name.
- */
-static enum drainer who_drained(const struct shutdown *shutdown)
-{
-    const struct hf_state *state = state_of(shutdown);
-    const struct hf_history_record *last = NULL;
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    bool intended = shutdown->undo.drained, ambiguous = false;
-    for (uint64_t age = 1; age <= kept && !last; age++)
-        if (drain_at(state, age) && drain_at(state, age)->node == self_of(shutdown))
-            last = drain_at(state, age);
-    for (uint64_t age = 1; age <= kept && last; age++) {
-        const struct hf_history_record *record = drain_at(state, age);
-        if (record && record->index == last->index)
-            ambiguous |= record->node != last->node;
-        else if (record && record->node == last->node && record->index > shutdown->undo.after)
-            intended = false;
-    }
-    const char *by = last ? requester(shutdown->host, last) : "", *named = strrchr(by, ' ');
-    if (ambiguous && !(named && strcmp(named + 1, shutdown->host->node.name) == 0))
-        return intended ? THIS_SHUTDOWN : SOMEONE_ELSE;
-    if (hf_audit_stopped(shutdown->host, self_of(shutdown)) || HF_PLANTED(ANY_DRAIN_UNDONE))
-        return THIS_SHUTDOWN;
-    return intended && !by[0] ? PROBABLY_THIS_SHUTDOWN : SOMEONE_ELSE;
-}
-
 static void undo_shutdown(struct shutdown *shutdown)
 {
     const struct hf_state *state = state_of(shutdown);
@@ -450,10 +397,11 @@ static void undo_shutdown(struct shutdown *shutdown)
         return;
     /* A quarantined node stays drained, because resuming would also end the quarantine. */
     const struct hf_node_state *node = &state->nodes[self_of(shutdown)];
-    enum drainer drainer =
-        node->drained && !node->quarantined ? who_drained(shutdown) : SOMEONE_ELSE;
-    if (drainer != SOMEONE_ELSE) {
-        if (drainer == THIS_SHUTDOWN || shutdown->member_s >= AUDIT_S)
+    enum hf_drainer drainer = node->drained && !node->quarantined
+                                  ? hf_shutdown_drainer(shutdown->host, undo)
+                                  : HF_DRAINER_OTHER;
+    if (drainer != HF_DRAINER_OTHER) {
+        if (drainer == HF_DRAINER_SHUTDOWN || shutdown->member_s >= AUDIT_S)
             submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
         return;
     }
