@@ -16,7 +16,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -31,6 +30,7 @@
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/engines/server/helper.h"
 #include "driver/engines/server/transfer.h"
 #include "driver/ship/ship.h"
 
@@ -303,50 +303,27 @@ static const char *sender_address(const struct hf_driver_request *request)
     return request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
 }
 
-/* The sender's standard input. */
-struct offer {
-    struct hf_driver_request request;
-    bool held;
-    char key_path[PATH_MAX];
-};
-
-/* The primary's stream has threads, whose locks would stay held in a copy of that process. The
- * sender is therefore a new execution of the same program, which continues here instead of in main.
- */
-__attribute__((constructor)) static void run_sender(int argc, char **argv)
+static int run_sender(const struct hf_driver_request *request, unsigned held)
 {
-    static struct offer offer;
-    if (argc != 1 || strcmp(argv[0], SENDER_NAME) != 0)
-        return;
-    if (pread(STDIN_FILENO, &offer, sizeof(offer), 0) != (ssize_t)sizeof(offer))
-        _exit(HF_CHILD_NOT_RUN);
-    struct sender sender = {.request = &offer.request, .held = offer.held};
-    hf_cluster_key_path = offer.key_path;
-    (void)prctl(PR_SET_NAME, SENDER_NAME);
-    (void)fcntl(HF_CHILD_FD, F_SETFD, FD_CLOEXEC);
+    struct sender sender = {.request = request, .held = held};
     hf_process_be_ordinary(0);
-    if (derive_key(sender_address(sender.request)))
+    if (derive_key(sender_address(request)))
         serve(&sender);
     hf_mariadb_close(&sender.own);
-    _exit(0);
+    return 0;
 }
+
+HF_HELPER(SENDER_NAME, run_sender)
 
 void hf_mariadb_backup_offer(const struct hf_driver_request *request, bool held)
 {
-    static struct offer offer;
     const struct hf_child_spec spec = {
-        .program = "/proc/self/exe",
-        .argv = HF_ARGV(SENDER_NAME),
-        .input = (const char *)&offer,
-        .input_length = sizeof(offer),
+        .name = SENDER_NAME,
         .fd = hf_transfer_socket(sender_address(request), HF_TRANSFER_LISTENS),
         .flags = HF_CHILD_DETACH};
     if (spec.fd < 0)
         return; /* a sender is already running */
-    offer.request = *request;
-    offer.held = held;
-    hf_cut(offer.key_path, sizeof(offer.key_path), "%s", hf_cluster_key_path);
-    (void)hf_child_spawn(&spec, &(struct hf_child){0});
+    (void)hf_helper_spawn(spec, request, held, &(struct hf_child){0});
     (void)close(spec.fd);
 }
 
