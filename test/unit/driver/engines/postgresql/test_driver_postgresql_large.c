@@ -205,6 +205,7 @@ static void members_keep_wal_for_an_absent_one(void **unused)
     start_members(3);
     UNTIL(sql(B, slot));
     crash(C);
+    uint64_t left_at = sql(A, "SELECT pg_current_wal_lsn() - '0/0'");
     write_segments(A, 8);
     sql(A, "CHECKPOINT; SELECT pg_replication_slot_advance('holdfast_7_orders', "
            "pg_current_wal_lsn())");
@@ -212,6 +213,7 @@ static void members_keep_wal_for_an_absent_one(void **unused)
     expect_sum(B, 10);
     sql(A, "SELECT pg_create_physical_replication_slot('polled')");
     UNTIL(server_has(&members[B], "pg_replslot/polled"));
+    assert_true(sql(B, slot) <= left_at);
     sql(B, "CHECKPOINT");
     crash(A);
     detach(B);
@@ -285,10 +287,14 @@ static void expect_rewound(unsigned primary)
     assert_int_equal(sql(A, "TABLE only1"), 1);
 }
 
+/* A server extends tables in advance. No WAL record would replace B's rows in such empty pages. */
 static void continue_with_third(void)
 {
+    char file[64];
     promote(C, 0);
     change(C);
+    server_query(&members[C], "SELECT pg_relation_filepath('wide')", file, sizeof(file));
+    SHELL("truncate -s +1M %s/%s", data(C), file);
     start(A, HF_DATA_COMPARE);
     expect_rewound(C);
 }
