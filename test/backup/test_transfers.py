@@ -187,12 +187,15 @@ class BucketMariaDB(Outages, Bucket):
 
 class WebDAV(Case):
     def test_backup_outlasts_a_restart_of_the_store(self):
+        def uploaders():
+            return set(subprocess.run(["pgrep", "-f", "^rclone.* rcat "], capture_output=True).stdout.split())
         self.insert()
         with ThreadPoolExecutor() as pool:
             backup = pool.submit(self.db.back_up, rate_mbit=40)
-            wait_until(self.bases, "the upload begins")
+            first = wait_until(uploaders, "the upload begins")
             self.store.kill()
             self.store.wait()
+            wait_until(lambda: uploaders() - first or backup.done(), "the upload is repeated")
             self.serve()
             backup.result()
         self.expect("latest", 1)
