@@ -11,8 +11,8 @@
 
 #define PART_MIN_BYTES (UINT64_C(32) << 20)
 #define PART_MAX_BYTES (UINT64_C(256) << 20)
-#define SHARE 4U /* a part has at most this fraction of the stream so far, and of the free space   \
-                  */
+/* A part has at most this fraction of the stream so far, and of the free space. */
+#define SHARE 4U
 
 static uint64_t usable_bytes(void)
 {
