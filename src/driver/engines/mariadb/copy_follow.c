@@ -228,7 +228,6 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     struct hf_replica replica;
     bool streamed = copies->streams, lost = false;
     copies->streams = copies->source_serves = false;
-    hf_follow_end_disk_wait(f, now_ms);
     bool answered = f->dialect->look(&f->own, f->request, &replica, &lost);
     hf_observer_note_poll(answered, now_ms);
     if (!answered)

@@ -39,8 +39,6 @@ struct follow {
     bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
     uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
     unsigned logins_left;      /* for hf_follow_reconnect, in this outage */
-    uint64_t disk_ms;          /* of the next check for free space */
-    bool disk_checked;         /* no thread has waited for space since the disk was last full */
     bool donates;              /* it holds the lock "donor" */
     bool unlogged;             /* MariaDB: hf_mariadb_is_incomparable */
     char events[32];           /* checksum of the events and their status */
@@ -86,9 +84,8 @@ void hf_follow_acknowledge(struct follow *f, const struct hf_replica *replica);
 
 /* ---- copy_follow_wake.c ---- */
 
-/* Call the first at every poll while replication is set up correctly, and the second before it. */
+/* Call at every poll while replication is set up correctly. */
 void hf_follow_reconnect(struct follow *f, const struct hf_replica *replica);
-void hf_follow_end_disk_wait(struct follow *f, uint64_t now_ms);
 
 /* ---- copy_follow_donor.c ---- */
 

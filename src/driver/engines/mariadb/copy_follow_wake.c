@@ -1,13 +1,10 @@
 /*
- * copy_follow_wake.c - ends the fixed sleeps of replication threads once their cause is gone.
+ * copy_follow_wake.c - reconnects a replica as soon as a network outage has ended.
  *
- * After a network outage, the receiver sleeps for a second between its attempts. A MariaDB primary
- * then sleeps for another second if it finds the replica's old sender. After a write to a full
- * disk, a MySQL thread sleeps for a minute. Commits can be waiting during all of these.
+ * The receiver would sleep for a second between its attempts. A MariaDB primary then sleeps for
+ * another second if it finds the replica's old sender. Commits can be waiting during both.
  */
 #include <poll.h>
-#include <signal.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,7 +15,6 @@
 #include "driver/engines/server/replication/socket.h"
 
 #define PORT_MS 200U
-#define SLEEP_STEPS 60U
 #define LOGINS_MAX 3U /* an abandoned handshake counts towards max_connect_errors */
 
 /* A login would notice the end of the outage only when TCP repeats its SYN, after a second. */
@@ -54,35 +50,4 @@ void hf_follow_reconnect(struct follow *f, const struct hf_replica *replica)
         (void)hf_mariadb_set_catch_up(&f->own, f->request, source, f->catches_up);
     }
     mysql_close(source);
-}
-
-/* MySQL sleeps in steps of a second, each of which ends at SIGALRM, the signal with which the
- * server wakes its own threads. KILL would leave a partial event in the relay log. Returns whether
- * no thread sleeps any more. */
-static bool wake_writers(struct follow *f)
-{
-    static const char sleeper[] = "SELECT thread_os_id FROM performance_schema.threads WHERE "
-                                  "processlist_state = 'Waiting for disk space'";
-    for (unsigned step = 0; step < SLEEP_STEPS; step++) {
-        if (!hf_mariadb_do(&f->own, f->request, sleeper, hf_monotonic_ms() + TELL_MS))
-            return false;
-        pid_t thread = (pid_t)strtol(f->own.value, NULL, 10);
-        if (thread <= 0 ||
-            tgkill(hf_server_main_process(f->request->instance, 0), thread, SIGALRM) < 0)
-            return true;
-    }
-    return false;
-}
-
-/* The disk may have been full only between two checks, so a replica that is behind is checked too.
- */
-void hf_follow_end_disk_wait(struct follow *f, uint64_t now_ms)
-{
-    if (now_ms < f->disk_ms || f->dialect != &hf_mysql_dialect)
-        return;
-    f->disk_ms = now_ms + TELL_MS;
-    if (hf_mariadb_disk_is_full(&f->request->engine))
-        f->disk_checked = false;
-    else if (!f->disk_checked || f->sampled_ms || f->reply.copies.apply_lag_ms >= TELL_MS)
-        f->disk_checked = wake_writers(f);
 }

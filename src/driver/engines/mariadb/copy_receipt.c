@@ -163,14 +163,32 @@ static MYSQL *connect_source(const struct hf_driver_request *request)
     return NULL;
 }
 
+struct space {
+    uint64_t due_ms;
+    bool awake; /* no thread has waited for space since the disk was last full */
+};
+
+/* The stream cannot do this, because its statements can wait for the sleeping thread. */
+static void watch_space(const struct hf_driver_request *request, struct space *space)
+{
+    const struct hf_mariadb_dialect *dialect = hf_dialect(request);
+    if (!dialect->wake_writers || hf_left_ms(space->due_ms))
+        return;
+    space->awake = !hf_mariadb_disk_is_full(&request->engine) &&
+                   (space->awake || dialect->wake_writers(request));
+    space->due_ms = hf_monotonic_ms() + CHECK_MS / 2;
+}
+
 static int report(void *request, int fd)
 {
     struct relay relay = {.index = -1, .log = -1};
+    struct space space = {.awake = !hf_mariadb_has_logged(request, "Disk is full")};
     MYSQL *source = NULL;
     (void)fd;
     hf_theirs_glance(true);
     for (uint64_t idle_ms = 0, next_ms = 0;; hf_process_sleep(next_ms)) {
         next_ms = hf_monotonic_ms() + PROGRESS_MS;
+        watch_space(request, &space);
         /* MySQL replaces the index, which changes the link count of the open one. */
         if (relay.index < 0 || has_changed(relay.index, &relay.index_status))
             open_newest(request, &relay);

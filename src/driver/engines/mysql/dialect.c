@@ -42,6 +42,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .check = hf_mysql_check,
     .detach = hf_mysql_detach,
     .end = hf_mysql_end,
+    .wake_writers = hf_mysql_wake_writers,
     .donate = hf_mysql_donate,
     .block_commits = hf_mysql_block_commits,
     .base = hf_mysql_base,

@@ -5,6 +5,7 @@ driver_sources += files(
   'dialect.c',
   'errant.c',
   'events.c',
+  'full_disk.c',
   'gtid.c',
   'history.c',
   'logins.c',

@@ -129,6 +129,10 @@ bool hf_mysql_end(struct hf_mariadb *own, const struct hf_driver_request *reques
 /* Discards the relay log and the primary's name. */
 bool hf_mysql_reset_replica(struct hf_mariadb *own, const struct hf_driver_request *request);
 
+/* ---- full_disk.c ---- */
+
+bool hf_mysql_wake_writers(const struct hf_driver_request *request);
+
 /* ---- primary.c ---- */
 
 /* Ends the wait of all logged commits, and uses up `needed` sessions for that. The condition
