@@ -189,6 +189,25 @@ static void primary_pauses_during_a_rebuild(struct sim_world *world, unsigned va
     pass(world, 30000);
 }
 
+/* The node that is being built is cut off for three minutes, or a switch reboots. */
+static void network_fails_during_a_build(struct sim_world *world, unsigned variant)
+{
+    world->family->member[3].start_us = 220 * SIM_S;
+    world->family->member[3].log_gone = true;
+    (void)serves_after(world, 10000);
+    uint32_t generation = member(world, 3)->generation;
+    world->family->member[3].start_us = 0;
+    for (unsigned cut = 2; cut-- > 0; pass(world, cut == variant % 2 ? 180000 : 5000)) {
+        if (variant % 2)
+            split(world, 4, cut);
+        else
+            isolate_all(world, cut);
+    }
+    (void)serves_after(world, 40000);
+    if (member(world, 3)->generation != generation || !member(world, 3)->copy.made)
+        sim_violation(world, "I20: a network outage ends a copy");
+}
+
 static void hang_disk(struct sim_world *world, uint16_t i, bool hangs)
 {
     world->family->member[i].hung = hangs;
@@ -239,5 +258,6 @@ const struct sim_story sim_outage_stories[] = {
      primary_pauses_during_a_rebuild,
      {TRIO, .quorum = true}},
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
+    {"the network fails during a build", network_fails_during_a_build, {TRIO, .quorum = true}},
     {0},
 };

@@ -13,6 +13,7 @@
 
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/assess/assess.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/maintenance.h"
@@ -229,6 +230,7 @@ static bool is_queued(const struct hf_replication *g, uint16_t i)
     bool others = false;
     for (unsigned k = 0; k < g->count; k++)
         others |= is_rebuilding(&instances[g->members[k]]) &&
+                  !hf_member_is_down(&g->core->state, g->members[k]) &&
                   !(hf_replica_observed(g, g->members[k]) & HF_SAID_BLOCKED);
     return others && hf_member_runs(g->core, i) && instances[i].copy.stand == HF_STAND_OUT &&
            !HF_PLANTED(REBUILDS_TOGETHER);

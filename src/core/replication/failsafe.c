@@ -15,6 +15,7 @@
 
 #define GRACE_MS (4 * HF_SILENT_MS) /* for a spared member to regain contact */
 #define JOIN_MS HF_SILENT_MS        /* a restarted daemon normally has quorum by then */
+#define BUILD_MS 480000U            /* the connection of a copy outlasts an outage of this length */
 #define PASSIVE UINT64_MAX          /* the subject of a stream that only observes */
 
 /* Tracks when a condition last held: UINT64_MAX while it holds, and 0 if it never has. */
@@ -32,6 +33,16 @@ static bool is_eligible(const struct hf_state *state, uint16_t i)
            one->wanted && one->goal == HF_GOAL_RUN && one->copy.turn == HF_TURN_NONE &&
            !hf_copy_is_vacant(state, i) && !hf_copy_is_standby(state, i) &&
            !HF_PLANTED(NO_FAILSAFE);
+}
+
+/* Such a member serves nobody, and the copy tools cannot resume after a stop (I20). */
+static bool is_being_built(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *one = &state->instances[i];
+    return is_eligible(state, i) && hf_failsafe_wait_ms(state) && one->phase == HF_RECOVERING &&
+           one->copy.role == HF_COPY_FOLLOWS && !one->copy.made &&
+           !hf_stand_votes(one->copy.stand) && !state->nodes[one->owner].drained &&
+           !hf_is_held(state, i);
 }
 
 /* ---- On the node without quorum ---- */
@@ -157,9 +168,21 @@ static bool may_wait(const struct hf_core *core, uint16_t i)
            HF_PLANTED(COMMITTING_PRIMARY_WAITS);
 }
 
+static bool builds_here(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    const struct hf_instance_state *one = &core->state.instances[i];
+    return local->phase == HF_RECOVERING && !core->shutting_down &&
+           one->owner == core->config.node && local->generation == one->generation &&
+           local->main.id && local->main.step == HF_STEP_ENGINE_START &&
+           is_being_built(&core->state, i);
+}
+
 uint64_t hf_failsafe_duty_since(struct hf_core *core, uint16_t i)
 {
     observe_passively(core, i);
+    if (builds_here(core, i))
+        return core->quorum_lost_ms + BUILD_MS;
     uint64_t since_ms = unproved_since(core, i);
     uint64_t waited_ms = held_until(core, &core->local[i].copy.waits_ms, may_wait(core, i));
     uint64_t limit_ms = core->quorum_lost_ms + hf_failsafe_wait_ms(&core->state);
@@ -305,11 +328,16 @@ static bool replica_is_in_contact(const struct hf_replication *g, uint16_t i)
 bool hf_failsafe_spares(struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_state *one = &core->state.instances[i];
+    uint64_t lost_ms = core->away[one->owner].since_ms;
+    if (is_being_built(&core->state, i) && core->away[one->owner].down &&
+        !core->state.nodes[one->owner].fenced && core->now_ms < lost_ms + BUILD_MS) {
+        hf_wake_at(core, lost_ms + BUILD_MS);
+        return true;
+    }
     if (!is_eligible(&core->state, i) || one->phase != HF_ONLINE ||
         core->state.nodes[one->owner].fenced)
         return false;
     struct hf_replication g = hf_replication_of(core, i, NULL);
-    uint64_t lost_ms = core->away[one->owner].since_ms;
     uint64_t until_ms =
         held_until(core, &core->gave_way[i].contact_ms,
                    i == g.leader ? primary_is_in_contact(&g) : replica_is_in_contact(&g, i));

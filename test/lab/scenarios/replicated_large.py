@@ -161,7 +161,7 @@ def test_replicated_large_copy_outlasts_an_outage(world):
         orders.run("recopy", "orders@db3", "--yes", "--no-wait")
         wait_until(lambda: " left" in _condition(orders, "orders@db3"), DEADLINE_S, "why shows an estimate")
         label = orders.sql("SELECT redo_lsn FROM pg_control_checkpoint()")
-        with faults.filtered(world.lab, "db3", "tcp sport 5432 drop"):
+        with faults.unplugged(world.lab, "db3"):
             time.sleep(OUTAGE_S)
     orders.wait_healthy()
     expect(label in world.lab["db3"].run(f"cat {DATA}/backup_label.old").out, "the copy did not begin again")
