@@ -318,7 +318,9 @@ static void assess_waits(struct hf_assessment *a)
     /* Under quorum commit, commits can block although no single replica is required. */
     bool lacks_quorum = hf_rule_slack(rule) && !hf_rule_is_met(rule, responding) &&
                         rule.needed <= state->spec.instances[a->members[0]].copies.required;
-    unsigned required = a->remote | (lacks_quorum ? rule.members : 0U), held = 0;
+    unsigned required = a->remote | (lacks_quorum ? rule.members : 0U);
+    /* Every change of the rule has to be recorded first. */
+    unsigned held = a->evidence.unrecorded && !hf_rule_is_met(rule, responding) ? rule.members : 0U;
     for (unsigned k = 0; k < a->count; k++) {
         required |= (unsigned)hf_member_is_needed(state, a->members[k]) << k;
         held |= (unsigned)is_held(a, k) << k;
