@@ -162,6 +162,16 @@ def test_replicated_stall_mariadb_disk(world):
     _mariadb(world, lambda node: faults.disk_hung(world.lab, node))
 
 
+def test_replicated_stall_mariadb_full_disk(world):
+    """No commit waits for the log, as when every statement fails because its table cannot grow."""
+    orders = replicated_mariadb.begin(world)
+    primary, before = orders.wait_healthy(), _stalls(orders, "db3")
+    with faults.disk_full(world.lab, primary, "mysql", DATA):
+        orders.wait_healthy(0, but=primary)
+        expect(_stalls(orders, "db3") > before, "the reason is primary-stalled")
+    orders.wait_healthy()
+
+
 def test_replicated_stall_mariadb_server(world):
     """The restarted daemon resumes a stopped server, which would end the fault at about the time of the failover."""
     _mariadb(world, lambda node: faults.together(faults.hung(world.lab, node, "holdfastd"),

@@ -49,7 +49,7 @@ static _Thread_local bool needs_tls;
 #define RUN_MS HF_SQL("TIME_MS", "TIME * 1000")
 #define SLOW                                                                                       \
     "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND" RUN_MS "> 200 AND ID <> CONNECTION_ID()"
-#define CLOSED "ID = IS_USED_LOCK(" HF_MARIADB_CLOSED_LOCK ") AND USER = '" HF_MARIADB_ACCOUNT "'"
+#define HELD(lock) "SUM(ID = IS_USED_LOCK(" lock ") AND USER = '" HF_MARIADB_ACCOUNT "')"
 #define STATUS(mariadb, mysql)                                                                     \
     "MAX(IF(VARIABLE_NAME IN ('" mariadb "', '" mysql "'), VARIABLE_VALUE, NULL))"
 
@@ -57,8 +57,9 @@ static _Thread_local bool needs_tls;
 static const char *const questions[] = {
     [SETUP] = "SET SESSION sql_mode = '', autocommit = 1, time_zone = 'SYSTEM', wait_timeout = 10, "
               HF_SQL_TIME_LIMIT "= 0",
-    [ANY_SLOW] = "SELECT IF(SUM(" CLOSED "), 'closed', COUNT(IF(" SLOW ", 1, NULL))) "
-                 "FROM information_schema.PROCESSLIST",
+    [ANY_SLOW] = "SELECT CASE WHEN " HELD(HF_MARIADB_CLOSED_LOCK) " THEN 'closed' "
+                 "WHEN " HELD(HF_MARIADB_FULL_LOCK) " THEN 'full' "
+                 "ELSE COUNT(IF(" SLOW ", 1, NULL)) END FROM information_schema.PROCESSLIST",
     [DETAILS] =
         "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), IFNULL(ROUND(MAX(CASE "
         "WHEN trx_id IS NULL THEN" RUN_MS "WHEN trx_rows_modified >= 20 THEN "
@@ -177,6 +178,8 @@ static enum hf_contact sample(struct hf_channel *channel, struct hf_log_sample *
             return hf_mariadb_shows_life(connection) ? HF_CONTACT_REJECTED : HF_CONTACT_FAILED;
         if (session->step == ANY_SLOW && strcmp(connection->value, "closed") == 0)
             ret->reported = HF_STALL_REFUSES;
+        if (session->step == ANY_SLOW && strcmp(connection->value, "full") == 0)
+            ret->reported = HF_STALL_FULL;
         if (session->step == DETAILS || connection->value[0] == '0' || ret->reported)
             break;
     }

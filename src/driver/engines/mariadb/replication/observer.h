@@ -9,7 +9,9 @@ extern const struct hf_observer_kind hf_mariadb_observer;
 /* Whether the server's account lacks a permission for its data directory. */
 bool hf_mariadb_directory_is_closed(const struct hf_driver_engine *engine);
 
-/* The primary's watcher holds this lock while that is so. */
+/* The primary's watcher holds the first lock while that is so, and the second while the directory's
+ * disk is full. */
 #define HF_MARIADB_CLOSED_LOCK "'holdfast_closed'"
+#define HF_MARIADB_FULL_LOCK "'holdfast_full'"
 
 #endif

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/copy_lineage.h"
 #include "driver/engines/mariadb/replication/observer.h"
 #include "driver/engines/server/copy_unmanaged.h"
@@ -26,6 +27,7 @@
 #define ASK_MS 2000u
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
+#define FULL_BYTES (1U << 20)
 #define TELL_MS 1000u
 #define LOWER_MS 10000U /* for the remaining replicas to receive the waiting commits */
 #define PURGE_MS 10000u
@@ -328,16 +330,28 @@ static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
         lead->reply.copies.of[k].kept = far >> k & 1 ? bytes : 0;
 }
 
-/* The server keeps its open files, but fails every statement that needs another. */
-static void report_closed_directory(struct lead *lead)
+static void hold_while(struct lead *lead, const char *lock, bool *held, bool wanted)
 {
-    bool closed = hf_mariadb_directory_is_closed(&lead->request->engine);
-    if (closed)
-        (void)ask(lead, "DO IFNULL(IS_USED_LOCK(" HF_MARIADB_CLOSED_LOCK
-                        "), GET_LOCK(" HF_MARIADB_CLOSED_LOCK ", 0))");
-    else if (lead->closed && !ask(lead, "DO RELEASE_LOCK(" HF_MARIADB_CLOSED_LOCK ")"))
-        return;
-    lead->closed = closed;
+    char statement[128];
+    if (wanted)
+        hf_cut(statement, sizeof(statement), "DO IFNULL(IS_USED_LOCK(%s), GET_LOCK(%s, 0))", lock,
+               lock);
+    else
+        hf_cut(statement, sizeof(statement), "DO RELEASE_LOCK(%s)", lock);
+    if ((wanted || *held) && ask(lead, statement))
+        *held = wanted;
+}
+
+/* The server keeps running, but fails every statement that needs another file or more space. */
+static void report_directory(struct lead *lead)
+{
+    const struct hf_driver_engine *engine = &lead->request->engine;
+    struct hf_file_room room;
+    hf_theirs_glance(true);
+    bool full = hf_theirs_room(engine->user, engine->data, &room) == 0 && room.free < FULL_BYTES;
+    hf_theirs_glance(false);
+    hold_while(lead, HF_MARIADB_FULL_LOCK, &lead->full, full);
+    hold_while(lead, HF_MARIADB_CLOSED_LOCK, &lead->closed, hf_mariadb_directory_is_closed(engine));
 }
 
 static void check_schema(struct lead *lead)
@@ -391,7 +405,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     if (why == skipped_text)
         said |= HF_SAID_IN_FORCE;
     if (all) {
-        report_closed_directory(lead);
+        report_directory(lead);
         tend(lead, said, now_ms);
     }
     check_schema(lead);

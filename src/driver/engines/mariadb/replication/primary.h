@@ -53,7 +53,7 @@ struct lead {
     uint64_t facts[FACTS];
     struct hf_senders senders;
     struct replica of[HF_MEMBERS_MAX];
-    bool closed;                   /* it holds HF_MARIADB_CLOSED_LOCK */
+    bool closed, full;             /* it holds HF_MARIADB_CLOSED_LOCK; HF_MARIADB_FULL_LOCK */
     uint8_t replicas;              /* a set of members */
     uint8_t admitted;              /* those of them that may acknowledge */
     unsigned needed;               /* acknowledgements */
