@@ -53,6 +53,18 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret);
 /* Restores the only instance of the order into an existing directory, as the engine's user. */
 int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
 
+/* ---- restore_base.c ---- */
+
+struct hf_verifier;
+
+/* Fails if replaying the log from the base backup to the cut would write to a production directory.
+ * Raises the cut's limits to those that this log needs. */
+int hf_restore_scan(struct hf_ship *ship, const json_t *base, json_t *cut);
+
+/* The newest base backup for the cut, or NULL. An older one that reaches the cut is preferred if it
+ * avoids corrupt pages, or if it is already unpacked ("staged_base"). */
+const json_t *hf_restore_base(struct hf_verifier *verifier, const json_t *bases, json_t *cut);
+
 /* ---- restore_progress.c ---- */
 
 void hf_restore_say(const struct hf_ship *ship, const char *text);

@@ -27,6 +27,7 @@ ship_lib_sources = files(
   'replace_transfer.c',
   'replace_work.c',
   'restore.c',
+  'restore_base.c',
   'restore_progress.c',
   'retention.c',
   'series.c',

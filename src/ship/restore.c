@@ -71,42 +71,6 @@ static void free_tasks(json_t **tasks)
     json_decref(*tasks);
 }
 
-/* An in-place restore can see the production directories. `locate` refuses a log whose replay would
- * write to them, and has already run if the target is a time. */
-static int scan_log(struct hf_ship *ship, const json_t *base, const json_t *cut)
-{
-    json_auto_t *point = json_deep_copy(cut);
-    if (json_object_get(ship->order, "target_ms"))
-        return 0;
-    (void)json_object_set(point, "first", json_object_get(base, "first"));
-    (void)json_object_set(point, "position", json_object_get(base, "position"));
-    return hf_store_shipper(ship)->locate(ship, HF_SHIP_LATEST, point);
-}
-
-/* A backup with corrupt pages is used only if no intact one reaches the cut. */
-static const json_t *choose_base(struct hf_verifier *verifier, const json_t *bases,
-                                 const json_t *cut)
-{
-    const char *named = hf_json_text(verifier->ship->order, "from_base");
-    json_auto_t *allowed = json_array();
-    json_auto_t *intact = json_array();
-    for (size_t b = 0; b < json_array_size(bases); b++) {
-        json_t *base = json_array_get(bases, b);
-        if (named[0] && strcmp(named, basename(hf_json_text(base, "path"))) != 0)
-            continue;
-        (void)json_array_append(allowed, base);
-        if (!json_object_get(base, "corrupt"))
-            (void)json_array_append(intact, base);
-    }
-    const json_t *newest = hf_verify_base_for(verifier, allowed, cut);
-    const json_t *older =
-        json_object_get(newest, "corrupt") ? hf_verify_base_for(verifier, intact, cut) : NULL;
-    return older && !json_object_get(older, "damaged") &&
-                   hf_verify_log(verifier, older, cut) == HF_LOG_COMPLETE
-               ? older
-               : newest;
-}
-
 static void warn_corrupt(json_t *task, const json_t *base)
 {
     json_t *warnings = json_array();
@@ -121,7 +85,7 @@ static void warn_corrupt(json_t *task, const json_t *base)
 
 static int plan_one(struct hf_ship *ship, json_t *task)
 {
-    const json_t *cut = json_object_get(task, "cut");
+    json_t *cut = json_object_get(task, "cut");
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     struct hf_process_user user;
     if (!shipper)
@@ -144,7 +108,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         lock_backups(ship, task);
     hf_restore_say(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
-    const json_t *base = choose_base(&verifier, bases, cut);
+    const json_t *base = hf_restore_base(&verifier, bases, cut);
     if (!base)
         return bases ? hf_ship_fail(ship, "%s/base has no base backup for this restore point",
                                     ship->home)
@@ -159,7 +123,9 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         return -EIO;
     if (remote && !again)
         mark_restore(ship, base == json_array_get(bases, json_array_size(bases) - 1), task);
-    if (hf_json_bool(ship->order, "scan_log") && scan_log(ship, base, cut) < 0)
+    /* An in-place restore can see the production directories. A time has been scanned for. */
+    if (hf_json_bool(ship->order, "scan_log") && !json_object_get(ship->order, "target_ms") &&
+        hf_restore_scan(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
     warn_corrupt(task, base);

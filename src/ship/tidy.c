@@ -120,20 +120,17 @@ static int pin_others(struct hf_ship *ship, json_t *bases)
     return 0;
 }
 
-/* While the database has corrupt pages, the last backup without them may have the only good copy.
- */
-static void pin_intact(json_t *bases)
+/* If the retention period begins with corrupt pages, an older backup has their only good copy. */
+static void pin_intact(json_t *bases, uint64_t since_ms)
 {
-    bool corrupt = false;
     for (size_t b = json_array_size(bases); b-- > 0;) {
         json_t *base = json_array_get(bases, b);
-        if (json_object_get(base, "corrupt")) {
-            corrupt = true;
-        } else if (!json_object_get(base, "damaged")) {
-            if (corrupt && !json_object_get(base, "pinned"))
-                hf_ship_set_text(base, "pinned", ""); /* with all later log */
-            return;
-        }
+        if (json_object_get(base, "corrupt") || json_object_get(base, "damaged") ||
+            hf_json_uint(base, "time_ms") > since_ms)
+            continue;
+        if (!json_object_get(base, "pinned"))
+            hf_ship_set_text(base, "pinned", ""); /* with all later log */
+        return;
     }
 }
 
@@ -150,8 +147,8 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
     }
     if (pin_others(ship, bases) < 0)
         return -EIO;
-    pin_intact(bases);
     hf_retention_correct_dates(bases, hf_wall_ms());
+    pin_intact(bases, since_ms);
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     hf_base_backup_remove_unfinished(ship, bases);
     for (size_t b = 0; b < json_array_size(bases); b++)

@@ -11,12 +11,13 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
-from repository_case import COUNT, HOME, ROOT, Case  # noqa: E402
+from repository_case import COUNT, HOME, KEY, ROOT, Case, new_key  # noqa: E402
 from support.standalone import DEADLINE_S, SHIP, SOCKETS, MariaDB, Postgres, isolate, wait_until  # noqa: E402
 
 
@@ -33,19 +34,25 @@ class Jobs(Case):
     def listed(self):
         return json.loads(self.db.cli("backup", "--list", "--json").stdout)["instances"][0]
 
-    def corrupt(self, file, offset):
-        """Damages the table d.bad, which is newer than the only base backup."""
+    def damage(self, file, offset=0):
         with open(self.db.data / file, "r+b") as table:
             table.seek(offset + 4000)
             table.write(b"damage")
-        for _ in range(2):
-            self.db.back_up()
-        self.assertEqual(self.listed()["corrupt"], file)
-        done = self.db.restore("latest", f"--query={COUNT}", "a", "--base", self.bases()[-1].parent.name)
+        self.db.back_up()
+
+    def expect_corrupt(self, *more):
+        done = self.db.restore("latest", f"--query={COUNT}", *more)
         self.assertEqual(done.returncode, 0, done)
         report, = json.loads(done.stdout)["instances"]
         self.assertEqual((report["answers"][0]["rows"], [one["code"] for one in report["warnings"]]),
                          ([["1"]], ["base-corrupt"]))
+
+    def corrupt(self, file, offset):
+        """Damages the table d.bad, which is newer than the only base backup."""
+        self.damage(file, offset)
+        self.db.back_up()
+        self.assertEqual(self.listed()["corrupt"], file)
+        self.expect_corrupt("a", "--base", self.bases()[-1].parent.name)
         result = self.job("tidy", keep_ms=1)
         self.assertEqual((result["corrupt"], result["bases"], result["damaged"]), (file, 2, []))
         self.expect("latest", 1, "SELECT * FROM d.bad")
@@ -81,10 +88,45 @@ class Settings(Jobs):
                     max_connections="3", superuser_reserved_connections="0", max_wal_senders="4")
         self.expect("latest", "t", "SELECT current_setting('max_wal_senders')::int <= 4")
 
+    def create_victim(self, **settings):
+        self.create("--wal-segsize=1", "--data-checksums", **settings)
+        return self.sql("CREATE TABLE d.bad AS SELECT 1", "CHECKPOINT", "SELECT pg_relation_filepath('d.bad')")
+
     def test_corrupt_page(self):
-        self.create("--wal-segsize=1", "--data-checksums")
-        self.sql("CREATE TABLE d.bad AS SELECT 1", "CHECKPOINT")
-        self.corrupt(self.sql("SELECT pg_relation_filepath('d.bad')"), 0)
+        self.corrupt(self.create_victim(), 0)
+
+    def test_intact_backup_without_its_key(self):
+        file = self.create_victim()
+        KEY.write_text(new_key())
+        self.job("look")
+        self.damage(file)
+        self.expect_corrupt()
+
+    def test_intact_backup_before_a_dropped_tablespace(self):
+        file, space = self.create_victim(), self.db.data.parent / "space"
+        self.db.run("mkdir", space)
+        self.sql(f"CREATE TABLESPACE s LOCATION '{space}'", "DROP TABLESPACE s")
+        space.rmdir()
+        self.damage(file)
+        self.expect_corrupt()
+
+    def test_intact_backup_with_higher_limits(self):
+        file = self.create_victim(max_prepared_transactions="2")
+        self.sql("BEGIN; UPDATE d.t SET s = ''; PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'", "CHECKPOINT")
+        self.db.stop()
+        self.db.start()
+        self.damage(file)
+        self.expect("latest", 1, "SELECT * FROM d.bad")
+
+    def test_intact_backup_stays_for_the_retention_period(self):
+        self.damage(self.create_victim())
+        began = time.time()
+        wait_until(lambda: time.time() > began + 5, "the retention period can begin after the corrupt backup")
+        target = self.now()
+        self.sql("DROP TABLE d.bad")
+        self.db.back_up()
+        self.job("tidy", keep_ms=int((time.time() - began) * 1000))
+        self.expect(target, 1, "SELECT * FROM d.bad")
 
 
 class Common:

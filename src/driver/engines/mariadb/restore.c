@@ -75,6 +75,8 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const jso
                     dialect->unpacker);
     else if (base)
         hf_ship_add(lines, "cp -a %s DATA", quoted.data);
+    if (json_object_get(base, "corrupt"))
+        hf_ship_add(lines, "rm -f DATA/innodb_corrupted_pages");
     if (dialect->preparer)
         hf_ship_add(lines, "%s --prepare --target-dir=DATA", dialect->preparer);
     else

@@ -275,6 +275,11 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
                                .context = &scan};
     if (!scan.wal.file_bytes)
         return hf_ship_fail(ship, "the base backup does not record its WAL segment size");
+    const json_t *earlier = json_object_get(point, "base_settings");
+    for (const char *const *name =
+             HF_ARGV("max_connections", "max_prepared_transactions", "max_locks_per_transaction");
+         *name; name++)
+        raise_limit(point, *name, (uint32_t)strtoul(hf_json_text(earlier, *name), NULL, 10));
     scan.origin = scan.wal.next - scan.wal.next % scan.wal.file_bytes;
     hf_postgresql_needs(point, segment_name(point, scan.origin).text, names);
     hf_postgresql_stored_names(ship, point, names);
