@@ -521,7 +521,8 @@ static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
     (void)json_object_del(cut, "chain");
     uint64_t to_ms = end_ms(archive, (size_t)b);
     hf_ship_set_number(cut, "to_ms", to_ms);
-    if (target_ms != HF_SHIP_LATEST) /* `latest` must fail at a gap, not stop there */
+    /* `latest` must fail at a gap, except in a first pass: running uploads finish in any order. */
+    if (target_ms != HF_SHIP_LATEST || hf_json_bool(ship->order, "stages"))
         hf_ship_set_text(cut, "file", hf_json_text(cut, "last"));
     if (!to_ms || archive->shipper->locate(ship, target_ms, cut) < 0)
         return -EIO;

@@ -3,10 +3,11 @@
  *
  * A replica opens one connection for each thing that it asks for: "record", or a role, whose files
  * come as a tar archive. Before a conversion there are no files yet, so the record only tests the
- * connection and the layout.
+ * connection and the layout. ROLE.files is the list of the files that a second pass has changed.
  */
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -71,17 +72,17 @@ static json_t *archiver(const struct hf_replacement *job, const struct hf_locati
     return argv;
 }
 
-static bool send_files(struct hf_replacement *job, const struct hf_location *at,
-                       gnutls_session_t session)
+/* Consumes argv. */
+static bool send_output(struct hf_replacement *job, json_t *argv, gnutls_session_t session)
 {
     char bytes[HF_TRANSFER_RECORD_BYTES];
     int ends[2];
     ssize_t length = 0;
     if (pipe2(ends, O_CLOEXEC) < 0)
         return false;
-    pid_t pid = hf_ship_start(job->ship, &(struct hf_ship_program){.argv = archiver(job, at),
-                                                                   .out = ends[1],
-                                                                   .errors = STDERR_FILENO});
+    pid_t pid = hf_ship_start(
+        job->ship,
+        &(struct hf_ship_program){.argv = argv, .out = ends[1], .errors = STDERR_FILENO});
     (void)close(ends[1]);
     while ((length = read(ends[0], bytes, sizeof(bytes))) > 0 &&
            hf_transfer_send(session, bytes, length))
@@ -102,7 +103,11 @@ static int answer(void *argument, int fd)
     free(record);
     for (size_t n = 0; n < job->count; n++)
         if (strcmp(wanted, job->locations[n].role) == 0)
-            sent = send_files(job, &job->locations[n], session);
+            sent = send_output(job, archiver(job, &job->locations[n]), session);
+        else if (strcmp(wanted, hf_ship_path("%s.files", job->locations[n].role).text) == 0)
+            sent = send_output(
+                job, json_pack("[s, o]", "cat", json_sprintf("%s/%s", job->work.text, wanted)),
+                session);
     return !sent || gnutls_bye(session, GNUTLS_SHUT_WR) < 0;
 }
 
@@ -246,6 +251,23 @@ static int check_caught_up(struct hf_replacement *job)
                : hf_ship_fail(job->ship, "the replica has not replayed the primary's last record");
 }
 
+/* Makes space for the new versions of the staged files. */
+static int remove_changed(struct hf_replacement *job, const struct hf_location *at)
+{
+    char *name = NULL;
+    size_t size = 0;
+    FILE *list = fdopen(memfd_create("files", MFD_CLOEXEC), "r");
+    if (!list)
+        return hf_ship_fail(job->ship, "cannot create a temporary file: %s", strerror(errno));
+    int r = fetch(job, hf_ship_path("%s.files", at->role).text, fileno(list));
+    bool readable = r == 0 && lseek(fileno(list), 0, SEEK_SET) == 0;
+    while (readable && getdelim(&name, &size, '\0', list) > 0)
+        (void)unlink(hf_ship_path("%s/%s", hf_links_staged(at).text, name).text);
+    free(name);
+    (void)fclose(list);
+    return r;
+}
+
 /* An interrupted attempt may have moved them already. */
 static int set_staged_aside(struct hf_replacement *job)
 {
@@ -257,6 +279,8 @@ static int set_staged_aside(struct hf_replacement *job)
             (void)hf_durable_file_rename(files.text, hf_links_staged(at).text);
         if (mkdir(files.text, 0700) < 0)
             return hf_ship_fail(job->ship, "cannot create %s: %s", files.text, strerror(errno));
+        if (!hf_json_bool(at->about, "abandoned") && remove_changed(job, at) < 0)
+            return -EIO;
     }
     return 0;
 }
