@@ -39,7 +39,7 @@ static json_t *await_output(json_int_t id, const char *node, int fd, struct hf_e
 {
     uint64_t began_ms = hf_monotonic_ms();
     uint64_t heard_ms = began_ms;
-    struct hf_error told = {""};
+    uint64_t advanced_ms = 0; /* on the replica's clock */
     for (uint64_t now_ms = began_ms; now_ms < heard_ms + SILENT_MS; now_ms = hf_monotonic_ms()) {
         uint64_t pause_ms = POLL_MS + (now_ms - began_ms) / 100;
         if (hf_file_wait(fd, POLLIN, now_ms + (pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS)))
@@ -48,9 +48,11 @@ static json_t *await_output(json_int_t id, const char *node, int fd, struct hf_e
         json_t *output = json_object_get(outputs, node);
         if (hf_json_bool(output, "done"))
             return json_incref(output);
-        if (json_object_get(output, "progress") && !hf_json_is(output, "progress", told.text)) {
-            hf_error_set(&told, "%s", hf_json_text(output, "progress"));
-            hf_ship_stage(hf_ship_path("%s (on %s)", told.text, node).text, 0, NULL);
+        if (json_object_get(output, "progress") &&
+            hf_json_uint(output, "advanced_ms") != advanced_ms) {
+            advanced_ms = hf_json_uint(output, "advanced_ms");
+            hf_ship_stage(hf_ship_path("%s (on %s)", hf_json_text(output, "progress"), node).text,
+                          0, NULL);
         }
         heard_ms = output ? hf_monotonic_ms() : heard_ms;
     }

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "cli/exits.h"
 #include "driver/process/process.h"
 #include "ship/jobs.h"
@@ -45,7 +46,8 @@ static int put(const char *folder, const char *home, const char *file)
 static void report(void *user, const char *text)
 {
     json_auto_t *line =
-        json_pack("{s:b, s:o*}", "advances", true, "progress", text ? hf_ship_string(text) : NULL);
+        json_pack("{s:b, s:I, s:o*}", "advances", true, "advanced_ms",
+                  (json_int_t)hf_monotonic_ms(), "progress", text ? hf_ship_string(text) : NULL);
     (void)user;
     hf_job_say(line);
 }

@@ -14,11 +14,13 @@
 
 #include "base/clock.h"
 #include "driver/engines/server/server.h"
+#include "driver/process/process.h"
 #include "ship/jobs.h"
 
 #define NEXT_MS 300000u
 #define REMOTE_NEXT_MS 900000U /* each run lists the whole archive */
 #define AGAIN_MS 10000u
+#define LOCK_POLL_MS 100U
 #define DAY_MS UINT64_C(86400000)
 #define FULL_PASS_MAX_MS (7 * DAY_MS)
 #define REPORTED_FILES 10u
@@ -418,8 +420,10 @@ int hf_job_tidy(struct hf_ship *ship, json_t *ret)
     /* A requested backup and the scheduled job take turns. */
     int lock = open(hf_ship_path(HF_SERVER_RUN "/%s.backup", ship->name).text,
                     O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (lock >= 0)
-        (void)flock(lock, LOCK_EX);
+    while (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
+        hf_ship_stage_add(1); /* waiting for the other job is not a stall */
+        hf_process_sleep(hf_monotonic_ms() + LOCK_POLL_MS);
+    }
     int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, &delegate, ret, &next_ms) : 0;
     hf_delegate_end(&delegate);
     if (lock >= 0)

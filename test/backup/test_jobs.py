@@ -166,11 +166,18 @@ class PostgresJobs(Common, Jobs):
         self.assertEqual(tested(), {(True, False)})
 
     def test_stalled_job_is_killed(self):
-        with open("/run/holdfast/a.backup", "wb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            done = subprocess.run([SHIP, "tidy"], input=json.dumps(self.db.order(stall_ms=1000)) + "\n", text=True,
-                                  capture_output=True, timeout=DEADLINE_S, check=False, start_new_session=True)
+        self.db.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.db.process.send_signal, signal.SIGCONT)
+        done = subprocess.run([SHIP, "tidy"], input=json.dumps(self.db.order(stall_ms=1000)) + "\n", text=True,
+                              capture_output=True, timeout=DEADLINE_S, check=False, start_new_session=True)
         self.assertEqual(done.returncode, -signal.SIGKILL)
+
+    def test_scheduled_job_waits_for_a_requested_backup(self):
+        with ThreadPoolExecutor() as pool, open("/run/holdfast/a.backup", "wb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            job = pool.submit(self.lines, "tidy", stall_ms=5000)
+            self.assertRaises(TimeoutError, job.result, 9)
+        self.assertEqual(job.result()[-1]["bases"], 1)
 
     def test_flush_waits_for_a_slow_archiver(self):
         self.db.back_up()

@@ -24,7 +24,8 @@
 #define RETRY_MS 10000u
 #define STALLED_MS (2 * MINUTE_MS)
 #define LOOK_STALL_MS (30 * MINUTE_MS)
-#define LONG_STALL_MS (48 * 60 * MINUTE_MS)
+#define LONG_STALL_MS (60 * MINUTE_MS)
+#define MIXED_STALL_MS (48 * 60 * MINUTE_MS) /* a replica of version 0.3.0 reports no progress */
 #define FORKS_MS 200u /* for starting jobs in one tick; the others wait for the next */
 #define LISTS 4u
 
@@ -264,7 +265,8 @@ static void run_archiver(struct hf_host *host, uint16_t i, struct archiver *arch
     if (is_due(&archiver->tidy)) {
         archiver->outdated = false;
         archiver->tidied_shipped_ms = hf_json_uint(archiver->look.result, "shipped_ms");
-        begin(&archiver->tidy, hf_backups_input(host, i), LONG_STALL_MS);
+        begin(&archiver->tidy, hf_backups_input(host, i),
+              hf_core_state(host->core)->format < HF_FORMAT_FIFTH ? MIXED_STALL_MS : LONG_STALL_MS);
     }
     if (is_due(&archiver->look))
         begin(&archiver->look, hf_backups_input(host, i), LOOK_STALL_MS);
