@@ -50,6 +50,8 @@ static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
         access(hf_ship_path("%s/log", ship->home).text, F_OK) < 0)
         return 0;
     r = shipper->push(ship);
+    if (r > 0)
+        hf_ship_set_number(ret, "next_ms", 0);
     return r < 0 ? r : shipper->look(ship, ret);
 }
 
@@ -61,6 +63,7 @@ int hf_job_look(struct hf_ship *ship, json_t *ret)
     /* With an external archive, the tidy job reports the faults of the backup directory. */
     if (r == 0 && hf_config_files_archive(ship, 0) < 0 && !ship->by_commands)
         r = -EIO;
-    hf_ship_set_number(ret, "next_ms", NEXT_MS);
+    if (!json_object_get(ret, "next_ms"))
+        hf_ship_set_number(ret, "next_ms", NEXT_MS);
     return r;
 }

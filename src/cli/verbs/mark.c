@@ -4,13 +4,17 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/advance.h"
+#include "base/clock.h"
 #include "base/json.h"
+#include "base/size.h"
 #include "cli/answer.h"
 #include "cli/backup/backup.h"
 #include "cli/control_client.h"
 #include "cli/options.h"
 #include "cli/show/marks.h"
 #include "cli/spec_text.h"
+#include "cli/status_poll.h"
 #include "cli/verbs.h"
 #include "cli/verbs/preview.h"
 #include "daemon/words/orders.h"
@@ -18,6 +22,7 @@
 #include "ship/jobs.h"
 
 #define MARK_WAIT_MS 180000
+#define STALL_MS 60000U
 #define LISTED 20
 
 static int check_name(const char *verb, const char *name)
@@ -31,6 +36,73 @@ static int print_json(json_t *data)
 {
     json_auto_t *reply = hf_control_ok(json_incref(data));
     return hf_answer_print_json(reply);
+}
+
+struct wait {
+    json_t *mark;
+    const char *instance;
+    uint64_t began_ms, shipped_ms;
+    struct hf_advance files;
+};
+
+/* "shipped" is null for an external archive, which cannot be checked. Once the primary has archived
+ * the restore point's file, it will not supply an earlier one. */
+static bool is_pending(const struct wait *wait, const char *last_archived)
+{
+    const json_t *one = hf_json_named(json_object_get(wait->mark, "instances"), wait->instance);
+    return json_is_false(json_object_get(one, "shipped")) && !hf_json_text(one, "damaged")[0] &&
+           strcmp(last_archived, hf_json_text(one, "file")) < 0;
+}
+
+static void read_again(json_t *mark)
+{
+    struct hf_error error;
+    json_auto_t *reply = NULL;
+    json_auto_t *request = json_pack("{s:s, s:s, s:i}", "verb", "marks", "mark",
+                                     hf_json_text(mark, "name"), "count", 1);
+    if (hf_control_stream(request, MARK_WAIT_MS, NULL, NULL, &reply, &error) != 0)
+        return;
+    const json_t *marks = json_object_get(json_object_get(reply, "data"), "marks");
+    (void)json_object_update_existing(mark, json_array_get(marks, 0));
+}
+
+/* Archiving advances only while files from before the wait remain. */
+static int check_archived(void *user, const json_t *status, struct hf_error *now)
+{
+    struct wait *wait = user;
+    const json_t *archiver = hf_json_named(
+        json_object_get(json_object_get(status, "shipping"), "instances"), wait->instance);
+    if (hf_json_uint(archiver, "shipped_ms") != wait->shipped_ms) {
+        wait->shipped_ms = hf_json_uint(archiver, "shipped_ms");
+        if (wait->began_ms + hf_json_uint(archiver, "lag_ms") >= hf_monotonic_ms())
+            hf_advance_note(&wait->files, wait->files.done + 1, 0, hf_monotonic_ms());
+        read_again(wait->mark);
+    }
+    hf_error_set(now, "%s: archiving the log: %s left", wait->instance,
+                 hf_size((double)hf_json_uint(archiver, "waiting_bytes")).text);
+    return is_pending(wait, hf_json_text(archiver, "last")) && !hf_json_text(archiver, "fault")[0]
+               ? HF_NOT_YET
+               : HF_EXIT_OK;
+}
+
+/* Updates the restore point until its log is archived, or archiving fails or stalls. */
+static void await_archived(json_t *mark)
+{
+    struct hf_error now;
+    json_auto_t *list = json_incref(json_object_get(mark, "instances"));
+    uint64_t began_ms = hf_monotonic_ms();
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        struct wait wait = {.mark = mark,
+                            .instance = hf_json_text(json_array_get(list, i), "name"),
+                            .began_ms = began_ms};
+        hf_advance_note(&wait.files, 0, 0, hf_monotonic_ms());
+        while (is_pending(&wait, "")) {
+            uint64_t until_ms = hf_advance_due_ms(&wait.files, STALL_MS);
+            if (!hf_left_ms(until_ms) ||
+                hf_status_poll(check_archived, &wait, until_ms, &now) != HF_EXIT_TIMED_OUT)
+                break;
+        }
+    }
 }
 
 int verb_mark(int argc, char **argv)
@@ -54,6 +126,7 @@ int verb_mark(int argc, char **argv)
         return hf_answer_failed(r, &error);
     if (!hf_json_bool(reply, "ok"))
         return hf_answer_refused(reply);
+    await_archived(json_object_get(reply, "data"));
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     const json_t *mark = json_object_get(reply, "data"), *list = json_object_get(mark, "instances");
     hf_strbuf_init(&out);

@@ -90,7 +90,8 @@ struct hf_shipper {
     /* Adds "waiting_bytes", "lag_ms" (of the oldest finished file that waits), "last" (file),
      * "shipped_ms"; and "fault" where the server ships by itself and cannot. Asks no store. */
     int (*look)(struct hf_ship *ship, json_t *ret);
-    /* Ships what is finished. NULL: the server does. */
+    /* Archives finished files for some seconds. Returns 1 if more wait. NULL: the server archives.
+     */
     int (*push)(struct hf_ship *ship);
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
     /* Writes the streams of a base backup (base.h), also on a replica. */

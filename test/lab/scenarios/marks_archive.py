@@ -1,9 +1,12 @@
 """The WAL archive stays continuous across restarts, switchovers and pg_upgrade."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from scenarios import marks, marks_copies as replicas
 from support import database
 from support.answers import wait_no_warning
-from support.marks import LEFT, NOT_ARCHIVED, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark, steps_of
+from support.marks import (LEFT, NOT_ARCHIVED, ORDERS, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark,
+                           steps_of)
 from support.world import expect, wait_until
 
 CLUSTER = "native"
@@ -33,6 +36,30 @@ def test_marks_archive_after_a_start(world):
     world.cluster.run("db1", "move", "left", "db3", timeout=SERVED_S)
     segment = _sql(world, "INSERT INTO steps VALUES (0, 1)", "SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
     wait_until(lambda: shipped.log_file("left", segment), 90, "the commit is archived")
+
+
+def test_marks_wait_for_busy_archivers(world):
+    """The restore point is recorded despite a backlog, and the command succeeds once the log is archived."""
+    shipped = Shipped(world, LEFT, ORDERS)
+    shipped.mount()
+    shipped.start(marks.SHIPPING)
+    shipped.wait_based()
+    socket = "/run/holdfast/orders/mariadb.sock"
+    archiver = _sql(world, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'")
+    holder = world.in_node("db2", f"exec 9<{socket}.ship; flock 9; setsid sleep 600 </dev/null >/dev/null 2>&1 & "
+                                  "echo $!").out.strip()
+    with ThreadPoolExecutor() as pool:
+        try:
+            world.in_node("db1", f"kill -STOP {archiver}")
+            world.in_node("db2", f"mariadb --no-defaults -S {socket} -e 'FLUSH BINARY LOGS'")
+            command = pool.submit(world.cluster.run, "db3", "mark", "busy", timeout=2 * SERVED_S)
+            wait_until(lambda: list(shipped.home.glob("*/busy.json")) or command.done(), SERVED_S,
+                       "the restore point is recorded")
+        finally:
+            world.in_node("db1", f"kill -CONT {archiver}")
+            world.in_node("db2", f"kill {holder}")
+        command.result()
+    shipped.restore("busy")
 
 
 def test_marks_replaced_archive_command(world):

@@ -26,6 +26,7 @@
 #define RECORD HF_MARIADB_RECORD
 /* A new line begins with files of this age, because no base backup needs older ones. */
 #define RECENT_S 600
+#define PUSH_MS 10000U /* after which a push reports how far it is */
 #define OPEN_MS 60000u
 #define SETUP "SET NAMES utf8mb4, wait_timeout = 31536000," HF_SQL_TIME_LIMIT "= 0"
 #define EMPTY 4u /* bytes before a file's first event */
@@ -381,7 +382,8 @@ static int push_all(struct hf_ship *ship)
     r = switch_file(ship, record, &changed);
     if (r == 0 && changed)
         r = write_record(ship, record);
-    for (; r == 0 && next < log_now.number; next++) {
+    uint64_t until_ms = hf_monotonic_ms() + PUSH_MS;
+    for (; r == 0 && next < log_now.number && hf_left_ms(until_ms); next++) {
         if (hf_theirs_access(ship->user, path_of(next).text, F_OK) < 0 && errno == ENOENT)
             hf_ship_set_text(record, "gap", shipped_name(next).text);
         else if ((r = push_one(ship, next)) < 0)
@@ -393,6 +395,8 @@ static int push_all(struct hf_ship *ship)
     }
     if (r == 0 && next > first)
         purge(ship, next);
+    if (r == 0)
+        return next < log_now.number;
     return r == -EEXIST ? start_new_line(ship) : r;
 }
 
@@ -416,9 +420,12 @@ static int push(struct hf_ship *ship)
     return locked(ship, push_all);
 }
 
+/* A base backup or a restore point must not be on a line that the archiver is about to leave. The
+ * lock is taken only in that case, because a slow archive command can hold it for a long time. */
 static int aim(struct hf_ship *ship)
 {
-    return locked(ship, check_line);
+    int r = find_log(ship);
+    return r == 0 && number_is_reused(ship) ? locked(ship, check_line) : r;
 }
 
 static void tell_point(const struct hf_ship *ship, json_t *ret)
@@ -431,13 +438,9 @@ static void tell_point(const struct hf_ship *ship, json_t *ret)
     hf_ship_set_layout(ship, "", hf_json_text(record, "gap"), ret);
 }
 
-/* A base backup must not begin on a line that the archiver is about to leave. The lock is taken
- * only in that case, because a slow archive command can hold it for a long time. */
 static int point(struct hf_ship *ship, json_t *ret)
 {
-    int r = find_log(ship);
-    if (r == 0 && number_is_reused(ship))
-        r = locked(ship, check_line);
+    int r = aim(ship);
     if (r == 0)
         tell_point(ship, ret);
     return r;
@@ -491,15 +494,26 @@ static int seal(struct hf_ship *ship, json_t *ret)
                                                  "prepared", prepared));
 }
 
+static unsigned next_to_push(const struct hf_ship *ship)
+{
+    json_auto_t *record = read_record(ship);
+    return (unsigned)hf_json_int(record, "next");
+}
+
+/* A restore point has to be recorded promptly, so it leaves a backlog to the look job. */
 static bool is_shipped(struct hf_ship *ship, const json_t *at)
 {
-    if (push(ship) < 0)
-        return false;
-    json_auto_t *record = read_record(ship);
     unsigned number = hf_mariadb_file_number(hf_json_text(at, "file"));
+    int r = aim(ship);
+    if (r == 0 && (!json_object_get(at, "frozen_ms") || next_to_push(ship) == number))
+        r = push(ship);
+    while (r > 0 && next_to_push(ship) <= number)
+        r = push(ship);
+    if (r < 0)
+        return false;
     json_auto_t *now = json_object();
     tell_point(ship, now);
-    return hf_json_int(record, "next") > number && hf_json_int(at, "line") == log_now.line &&
+    return next_to_push(ship) > number && hf_json_int(at, "line") == log_now.line &&
            hf_json_is(now, "layout", hf_json_text(at, "layout"));
 }
 
