@@ -235,8 +235,12 @@ def test_operations_restore_is_exact(world):
 
 
 def _restore_latest(life):
-    """The backup is unpacked and sent while clients commit. After the stop, only changed files are written."""
+    """The backup is unpacked and sent while clients commit. After the stop, only changed files are written.
+
+    A newer base backup does not make the restore start again."""
     world = life.world
+    yaml = _yaml(world, life.instance, "    copies: {required: 1}\n")
+    world.cluster.apply(yaml.replace("shipping: {", "shipping: {base_every: 10s, "))
     life.sql("CREATE TABLE still AS SELECT * FROM bulk")
     file = life.sql("SELECT pg_relation_filepath('still')") if life.instance.kind == "postgresql" else "hf/still.frm"
     life.holdfast("backup")
@@ -245,10 +249,12 @@ def _restore_latest(life):
     try:
         _launch(world, NODE, "restore", "orders", "--in-place", "--yes", "--to", "latest")
         _await_step(world, "pre-send")
+        bases = set(life.shipped.home.glob("orders/base/2*"))
         life.sql("UPDATE bulk SET pad = concat(pad, 'late') WHERE n % 7 = 0")
         checksum = life.sql(CHECKSUM)
         wait_until(lambda: not world.in_node("db2", f"ln {DATA}.holdfast-new/data/{file} {DATA}.still", check=False).rc,
                    COMMAND_S, "a replica has received the file")
+        wait_until(lambda: set(life.shipped.home.glob("orders/base/2*")) - bases, COMMAND_S, "a base backup finishes")
     finally:
         world.in_node("db3", "ip rule del dport 5413 prohibit")
     result = _await_end(world)
