@@ -277,7 +277,9 @@ int hf_listing_range(const char *user, const char *from, const char *to, struct 
     int r = root ? 0 : -EINVAL;
     if (r == 0 && strcmp(from, to) < 0 && !has_range(root, from, to))
         r = load(user, root, from, to);
-    *ret = r < 0 ? (struct hf_listing){0} : slice(root, from, to);
+    *ret = (struct hf_listing){0};
+    if (r >= 0)
+        *ret = slice(root, from, to);
     return r;
 }
 
