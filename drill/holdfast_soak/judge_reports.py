@@ -47,6 +47,10 @@ def _falsely_unavailable(history: History, commits: Sequence[Commit], sample: Sa
         return False
     commits = between(commits, sample.at - STEADY_S, sample.at + 2)
     before = between(commits, 0, sample.at)
+    # So do they on a server that admits no new one.
+    if before and any(step.name == "unreadable-files" and before[-1].node in step.victims
+                      and step.began < sample.at < history.repaired for step in history.steps):
+        return False
     # On shared disks, no other node sees whether an isolated owner still serves. It must stop soon.
     isolated = [step.began for step in history.steps if history.layout.shared and step.kind.harm & Harm.CLUSTER
                 and before and before[-1].node in step.victims and step.began < sample.at]

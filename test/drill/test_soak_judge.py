@@ -315,6 +315,11 @@ class Status(Case):
         self.rejects(saying(history, REPAIRED, REPAIRED + 3, available=None), "wrong-status")
         self.rejects(saying(history, REPAIRED, REPAIRED + 1, available=None, node="db2"), "wrong-status")
 
+    def test_a_primary_that_admits_nobody(self):
+        self.accepts(saying(played("unreadable-files/db1"), FAULT + 5, FAULT + 8, available=False))
+        self.rejects(saying(played("unreadable-files/db1"), REPAIRED + 5, REPAIRED + 8, available=False),
+                     "wrong-status")
+
     def test_unavailable_while_clients_commit(self):
         self.accepts(saying(played("none/db1"), 120, 121, available=False, code="connections-full"))
         for available in (False, None):
