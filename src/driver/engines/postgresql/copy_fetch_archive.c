@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy_fetch.h"
+#include "driver/engines/postgresql/shipper.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define ASK_MS 3000U
@@ -73,6 +75,21 @@ static int install(struct hf_ship *ship, const struct hf_fetch *fetch, const cha
     return r;
 }
 
+/* Two members can take the same timeline number, and the archive keeps the files of the first. The
+ * server would replay them. Each timeline is checked once, which *checked records. */
+static int check_timeline(struct hf_ship *ship, const struct hf_fetch *fetch, const char *segment,
+                          uint32_t *checked)
+{
+    uint32_t timeline = (uint32_t)strtoul(hf_ship_path("%.8s", segment).text, NULL, 16);
+    if (timeline == *checked)
+        return 0;
+    *checked = timeline;
+    int r = hf_archive_expect(ship,
+                              hf_ship_path("%08X.history.%" PRIu64, timeline, fetch->system).text);
+    r = r < 0 ? r : hf_postgresql_archive_conflicts(ship, timeline, fetch->system);
+    return r < 0 ? -EIO : r ? -ENOENT : 0;
+}
+
 static int fetch_batch(struct hf_ship *ship, const struct hf_fetch *fetch, uint64_t until)
 {
     json_auto_t *names = json_array();
@@ -87,8 +104,12 @@ static int fetch_batch(struct hf_ship *ship, const struct hf_fetch *fetch, uint6
             return -EIO;
         hf_ship_add(names, "%s", hf_archive_has(ship, own.text) ? own.text : name.text);
     }
+    uint32_t checked = 1; /* the first timeline has no history */
     for (size_t n = 0; r >= 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
+        r = check_timeline(ship, fetch, name, &checked);
+        if (r < 0)
+            break;
         hf_archive_prefetch(ship, names, n);
         r = hf_archive_has(ship, name) ? install(ship, fetch, name) : -ENOENT;
     }

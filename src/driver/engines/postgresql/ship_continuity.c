@@ -173,9 +173,7 @@ static bool has_history(const struct hf_ship *ship, uint32_t timeline, uint64_t 
            has_timeline(ship, hf_ship_path("%s/log", ship->home).text, ret_stored->text, system);
 }
 
-/* Returns 1 if another server has archived that timeline, 0 if not, or a negative errno. Two
- * restores to the same point have equal history files, but the second one is still queued. */
-static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
+int hf_postgresql_archive_conflicts(struct hf_ship *ship, uint32_t timeline, uint64_t system)
 {
     static char local[1U << 18];
     static char archived[sizeof(local)];
@@ -183,11 +181,6 @@ static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
     struct hf_ship_path wal = hf_ship_path("%s/pg_wal", ship->data);
     if (!has_history(ship, timeline, system, &stored))
         return 0;
-    if (hf_theirs_access(
-            ship->user,
-            hf_ship_path("%s/archive_status/%08X.history.ready", wal.text, timeline).text,
-            F_OK) == 0)
-        return 1;
     if (hf_theirs_text(ship->user, hf_ship_path("%s/%08X.history", wal.text, timeline).text, local,
                        sizeof(local)) < 0)
         return 0;
@@ -198,6 +191,18 @@ static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
         return hf_ship_fail(ship, "cannot read %s in %s/log", stored.text, ship->home);
     archived[length] = '\0';
     return hf_postgresql_histories_conflict(local, archived);
+}
+
+/* Returns 1 if another server has archived that timeline, 0 if not, or a negative errno. Two
+ * restores to the same point have equal history files, but the second one is still queued. */
+static int is_taken(struct hf_ship *ship, uint32_t timeline, uint64_t system)
+{
+    struct hf_ship_path stored;
+    struct hf_ship_path ready =
+        hf_ship_path("%s/pg_wal/archive_status/%08X.history.ready", ship->data, timeline);
+    return hf_theirs_access(ship->user, ready.text, F_OK) == 0
+               ? has_history(ship, timeline, system, &stored)
+               : hf_postgresql_archive_conflicts(ship, timeline, system);
 }
 
 /* A promotion takes the next timeline number without asking the archive. */

@@ -113,6 +113,9 @@ struct hf_postgresql_control;
 void hf_postgresql_ship_engine(const struct hf_ship *ship, struct hf_driver_engine *ret);
 int hf_postgresql_ship_control(const struct hf_ship *ship, struct hf_postgresql_control *ret);
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
+/* Returns 1 if the archive and pg_wal have different histories of a timeline, 0 if not, or a
+ * negative errno. */
+int hf_postgresql_archive_conflicts(struct hf_ship *ship, uint32_t timeline, uint64_t system);
 int hf_postgresql_check_continuation(struct hf_ship *ship, const json_t *names);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
