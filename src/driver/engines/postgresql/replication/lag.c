@@ -50,8 +50,12 @@ static void track(struct primary *primary, unsigned k, uint64_t now_ms)
     uint64_t flushed = facts[FLUSHED] ? facts[FLUSHED] : facts[SLOT];
     primary->reply.copies.of[k].streams = facts[STREAMS];
     primary->reply.copies.of[k].behind = flushed && flushed < position ? position - flushed : 0;
-    hf_copy_progress_note(&replica->received, position, flushed,
-                          written_by(replica, facts, flushed, now_ms) + flushed, now_ms);
+    /* A copy or a fetch advances the slot too, but releases no commit. */
+    if (facts[SENDER] || !replica->flushed || flushed >= position)
+        replica->flushed = flushed;
+    hf_copy_progress_note(&replica->received, position, replica->flushed,
+                          written_by(replica, facts, replica->flushed, now_ms) + replica->flushed,
+                          now_ms);
     if (primary->facts[WAITS] == FOR_REPLAY && facts[SENDER])
         hf_copy_progress_note(&replica->confirmed,
                               primary->request->copy.awaited >> k & 1 ? replayable(primary)

@@ -16,6 +16,7 @@ struct replica {
     struct hf_copy_progress confirmed; /* the position that commits wait for */
     struct hf_copy_slowness slowness;
     uint64_t sender, sender_ms; /* its WAL sender, and when that was first seen */
+    uint64_t flushed;           /* the last position that counts as an acknowledgement */
     uint64_t steady_ms;         /* it keeps up since; 0 = it does not */
 };
 
