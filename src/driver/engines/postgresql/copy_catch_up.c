@@ -2,10 +2,13 @@
  * copy_catch_up.c - fetches WAL in the background for a replica that is not streaming.
  *
  * PostgreSQL starts a WAL receiver only after it has replayed all local WAL. After a copy, or with
- * a delay, that can take longer than the source keeps WAL.
+ * a delay, that can take longer than the source keeps WAL. Every fetched segment postpones
+ * the receiver, and with it the replica's acknowledgements, so WAL that is safe stays on the
+ * source.
  *
- * Normal sequence: a child process checks that the source has all local WAL, and then fetches each
- * complete segment (copy_fetch.c). It frees the slot in between, so that streaming can resume.
+ * Normal sequence: a child process checks that the source has all local WAL, and then fetches the
+ * complete segments that the source has removed or may soon remove (copy_fetch.c). It frees the
+ * slot in between, so that streaming can resume.
  * Failure modes: a segment is gone everywhere -> the caller rebuilds the replica; the archive
  * cannot be read -> the same after GIVE_UP_MS, unless the copy would come from another site.
  */
@@ -16,11 +19,13 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/size.h"
 #include "base/theirs.h"
 #include "driver/engines/server/helper.h"
 
 #define NAME "hf:catch-up"
 #define POLL_MS 1000U
+#define ASK_MS 3000U
 #define RETRY_MS 5000U
 #define GIVE_UP_MS 300000U
 #define SPARE_SEGMENTS 3U
@@ -48,21 +53,55 @@ static int find_start(struct hf_fetch *fetch, struct hf_source *source)
     return hf_fetch_prepare(fetch, source);
 }
 
+/* Whether the slot, which trails by up to two segments, has reached half of a limit. The local disk
+ * stands for the source's. */
+static bool slot_is_at_risk(const struct hf_fetch *fetch, struct hf_source *source, const char *wal)
+{
+    struct hf_connection *connection = &source->connection;
+    uint64_t kept = fetch->state->goal - fetch->state->next + 2 * fetch->segment_bytes;
+    if (hf_copy_keeps_too_much(fetch->request, wal, 2 * kept) ||
+        !hf_postgresql_own_ask(connection, "SHOW max_slot_wal_keep_size",
+                               hf_monotonic_ms() + ASK_MS))
+        return true;
+    return connection->value[0] != '-' &&
+           (double)kept >= hf_size_parse(connection->value, 1 << 20) / 2;
+}
+
+/* The last segments that the source was found to have, and to lack. */
+struct probe {
+    uint64_t present, missing;
+};
+
+/* If the source removes the segment later, hf_catch_up_has_failed begins a new catch-up. */
+static int probe_source(const struct hf_fetch *fetch, struct hf_source *source, struct probe *probe)
+{
+    uint64_t next = fetch->state->next;
+    int r = probe->present == next ? 0 : hf_fetch_probe(fetch, source);
+    if (r == -EAGAIN)
+        return r;
+    *(r == 0 ? &probe->present : &probe->missing) = next;
+    return r == 0 ? IDLE : 0;
+}
+
 /* WAL is safe in the archive, so at most two batches of it wait in pg_wal. */
-static int fetch_batch(struct hf_fetch *fetch, struct hf_source *source)
+static int fetch_batch(struct hf_fetch *fetch, struct hf_source *source, struct probe *probe)
 {
     const struct hf_driver_engine *engine = &fetch->request->engine;
     struct hf_fetch_state *state = fetch->state;
     struct hf_file_room room = {0};
     uint64_t size = fetch->segment_bytes;
     uint64_t batch = size > HF_FETCH_BATCH_BYTES ? size : HF_FETCH_BATCH_BYTES;
-    (void)hf_theirs_room(engine->user, hf_ship_path("%s/pg_wal", engine->data).text, &room);
+    struct hf_ship_path wal = hf_ship_path("%s/pg_wal", engine->data);
+    (void)hf_theirs_room(engine->user, wal.text, &room);
     bool tight = room.free < room.size / 10 + batch;
     batch = tight ? size : batch;
     state->goal = source->position - source->position % size;
     if (state->next >= state->goal || room.free < SPARE_SEGMENTS * size ||
         (state->next > state->replayed + batch && (tight || state->origin == HF_FETCH_ARCHIVE)))
         return IDLE;
+    if (state->origin == HF_FETCH_SOURCE && probe->missing != state->next &&
+        !slot_is_at_risk(fetch, source, wal.text))
+        return probe_source(fetch, source, probe);
     if (state->status == IDLE)
         state->status = 0;
     uint64_t most = state->next + batch;
@@ -80,6 +119,7 @@ static int run(const struct hf_driver_request *request, unsigned option)
     struct hf_fetch fetch = {
         .request = request, .state = hf_fetch_state_new(HF_CHILD_FD), .advances_slot = true};
     struct hf_source source;
+    struct probe probe = {0};
     uint64_t began = 0;
     (void)option;
     hf_strbuf_init(&fetch.history);
@@ -92,7 +132,7 @@ static int run(const struct hf_driver_request *request, unsigned option)
             began = source.began;
             r = find_start(&fetch, &source);
         }
-        fetch.state->status = r = r < 0 ? r : fetch_batch(&fetch, &source);
+        fetch.state->status = r = r < 0 ? r : fetch_batch(&fetch, &source, &probe);
         hf_source_close(&source);
         if (r != 0)
             hf_process_sleep(hf_monotonic_ms() + (r == IDLE || r == -EAGAIN ? POLL_MS : RETRY_MS));

@@ -296,6 +296,14 @@ static int from_member(const struct hf_fetch *fetch, unsigned k, uint64_t until)
     return r == -EIO ? r : -ENOENT;
 }
 
+/* Any first byte shows that the segment exists. */
+int hf_fetch_probe(const struct hf_fetch *fetch, struct hf_source *source)
+{
+    uint64_t next = fetch->state->next;
+    int r = hf_source_has_wal(source, next, timeline_of(fetch, next), "", 1);
+    return r == -ERANGE ? 0 : r;
+}
+
 int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t until)
 {
     const struct hf_driver_copy *copy = &fetch->request->copy;

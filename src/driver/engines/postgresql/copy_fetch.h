@@ -51,6 +51,8 @@ void hf_fetch_state_free(struct hf_fetch_state *state);
 /* Learns the source's timelines, and stores their history files. The connection must be open, and
  * the source must have all local WAL. */
 int hf_fetch_prepare(struct hf_fetch *fetch, struct hf_source *source);
+/* Checks that the source has the segment at state->next. Closes the connection. */
+int hf_fetch_probe(const struct hf_fetch *fetch, struct hf_source *source);
 /* Advances state->next towards `until`, from the first place that has the WAL. Closes the
  * connection. `until` may lie inside a segment only while the server is stopped. */
 int hf_fetch_some(struct hf_fetch *fetch, struct hf_source *source, uint64_t until);
