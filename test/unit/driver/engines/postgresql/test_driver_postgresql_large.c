@@ -3,6 +3,8 @@
 
 #include <sys/wait.h>
 
+#include "base/cut.h"
+
 #define SMALL_WAL "min_wal_size = 2MB\nmax_wal_size = 1GB\n"
 #define LIMITED "max_slot_wal_keep_size = 6MB\n"
 #define DIGEST "SELECT abs(sum(hashtext(wide::text))) FROM wide"
@@ -173,6 +175,46 @@ static void fetched_wal_counts_in_an_election(void **unused)
     assert_true(sql(C, "SELECT sum(n) FROM t") >= 14);
 }
 
+static bool streams_after_a_write(unsigned primary, unsigned replica)
+{
+    write_segments(primary, 1);
+    (void)usleep(500000);
+    return sql(replica, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'");
+}
+
+/* A server that is supplied with WAL faster than it replays never starts its WAL receiver. */
+static void slow_replay_returns_to_streaming(void **unused)
+{
+    (void)unused;
+    configure("");
+    members[C].copy.delay_ms = 15000;
+    start_members(3);
+    uint64_t end = sql(A, "INSERT INTO t VALUES (1) RETURNING pg_current_wal_insert_lsn() - '0/0'");
+    UNTIL(sql(C, "SELECT pg_last_wal_receive_lsn() - '0/0'") > end);
+    sql(A,
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name ~ '_7_'");
+    UNTIL(!sql(C, "SELECT count(*) FROM pg_stat_wal_receiver"));
+    UNTIL(streams_after_a_write(A, C));
+}
+
+/* A fetch advances the slot, but acknowledges no commit. */
+static void fetching_replica_stays_silent(void **unused)
+{
+    (void)unused;
+    configure("");
+    start_members(2);
+    crash(B);
+    write_segments(A, 8);
+    expect_said(A, HF_SAID_SILENT(B));
+    for (int n = 0; n < 5; n++) {
+        uint64_t before = last.copies.of[B].behind;
+        sql(A, "SELECT pg_replication_slot_advance(slot_name, restart_lsn + 1e6) FROM "
+               "pg_replication_slots WHERE slot_name ~ '_5_'");
+        UNTIL((last = server_probe_next(&streams[A]), last.copies.of[B].behind != before));
+        assert_true(last.copies.said & HF_SAID_SILENT(B));
+    }
+}
+
 static void remove_wal(unsigned m)
 {
     sql(m, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active");
@@ -193,6 +235,47 @@ static void missing_wal_comes_from_another_member(void **unused)
     remove_wal(A);
     start(C, HF_DATA_SPARE);
     expect_sum(C, 10);
+}
+
+/* B takes over from A, and archives its timeline. C knows nothing of that. */
+static void archive_second_timeline(void)
+{
+    configure("");
+    start_members(3);
+    unwatch(A);
+    server_must_stop(&members[A]);
+    detach(C);
+    promote(B, 0);
+    write_segments(B, 8);
+    SHELL("cd %s; install -d -o postgres a.store/log; cp -p %s/pg_wal/*.history $(ls "
+          "%s/pg_wal/000000020* | head -8) a.store/log",
+          servers_folder(), data(B), data(B));
+    hf_cut(members[A].engine.backups, sizeof(members[A].engine.backups),
+           "{\"folder\": \"%s\", \"home\": \"%s/a.store\"}", servers_folder(), servers_folder());
+}
+
+static void missing_wal_comes_from_the_archive(void **unused)
+{
+    (void)unused;
+    archive_second_timeline();
+    remove_wal(B);
+    start(A, HF_DATA_COMPARE);
+    expect_sum(A, 9);
+    assert_false(was_copied(A));
+}
+
+static void archive_of_another_history_is_not_used(void **unused)
+{
+    (void)unused;
+    archive_second_timeline();
+    crash(B);
+    promote(C, 0);
+    write_segments(C, 8);
+    remove_wal(C);
+    start(A, HF_DATA_COMPARE);
+    UNTIL((last = server_probe_next(&streams[A]),
+           last.copies.said & HF_SAID_LOG_GONE || sql(A, "SELECT sum(n) FROM t") > 1));
+    assert_int_equal(sql(A, "SELECT sum(n) FROM t"), 1);
 }
 
 /* The new slot stands for that of a primary which was rebuilt while C was away. */
@@ -387,6 +470,24 @@ static void primary_changes_before_the_replay(void **unused)
     continue_with_third();
 }
 
+static void nothing(void)
+{
+}
+
+static void second_rewind_is_interrupted_too(void **unused)
+{
+    (void)unused;
+    diverge_widely();
+    rewind_without_start();
+    crash(B);
+    promote(C, 0);
+    change(C);
+    start_with(A, HF_DATA_COMPARE,
+               (struct event){.text = "fetching WAL", .run = nothing, .cancels = true});
+    start(A, HF_DATA_COMPARE);
+    expect_rewound(C);
+}
+
 /* pg_rewind would not look at the blocks that it has already replaced with B's. */
 static void later_fork_needs_a_full_copy(void **unused)
 {
@@ -430,6 +531,10 @@ static int tests(void)
         TEST(wal_arrives_during_replay),
         TEST(fetched_wal_counts_in_an_election),
         TEST(missing_wal_comes_from_another_member),
+        TEST(slow_replay_returns_to_streaming),
+        TEST(fetching_replica_stays_silent),
+        TEST(missing_wal_comes_from_the_archive),
+        TEST(archive_of_another_history_is_not_used),
         TEST(members_keep_wal_for_an_absent_one),
         TEST(rewind_copies_no_old_wal_and_no_logs),
         TEST(rewind_survives_a_closed_connection),
@@ -437,6 +542,7 @@ static int tests(void)
         TEST(primary_changes_during_crash_recovery),
         TEST(primary_changes_before_the_wal_arrives),
         TEST(primary_changes_before_the_replay),
+        TEST(second_rewind_is_interrupted_too),
         TEST(later_fork_needs_a_full_copy),
         TEST(rewind_that_never_starts_becomes_a_full_copy),
     };
