@@ -119,6 +119,15 @@ static void await_closed_log(struct hf_server_stop *stop)
         (void)hf_driver_advanced("shutting down", final_position);
 }
 
+/* MariaDB closes the binary log before InnoDB has flushed the last commits. After a kill in
+ * between, it would find them prepared, and refuse to start. */
+static bool flush_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          uint64_t until_ms)
+{
+    return hf_dialect(request) != &hf_mariadb_dialect ||
+           hf_mariadb_do(own, request, "FLUSH LOCAL ENGINE LOGS", until_ms);
+}
+
 /* MySQL's shutdown sleeps for 2 s if it finds a session, and for another second if that sends log.
  * A replica that commits did not wait for may need that time. */
 static void end_mysql_sessions(const struct hf_driver_request *request)
@@ -174,7 +183,8 @@ static bool hands_over(struct hf_server_stop *stop)
               hf_mariadb_end_sessions(&own, request, end_clients, until_ms);
         if (may && hf_mariadb_position(&own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
-        may = may && own.state == HF_MARIADB_IDLE && send_rest(&own, request, until_ms);
+        may = may && own.state == HF_MARIADB_IDLE && flush_commits(&own, request, until_ms) &&
+              send_rest(&own, request, until_ms);
         /* MySQL's commits stay blocked without this session, so SIGTERM follows. */
         if (may && hf_dialect(request) == &hf_mariadb_dialect &&
             hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms)) {

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 
 #include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/copy_rewind.h"
 #include "test_driver_mariadb_rejoin.h"
 
 #define OUTAGE_MS 25000U /* longer than the keepalive probes of a transfer */
@@ -184,6 +185,39 @@ static void prepare_backlog(void)
     sql(&primary, "SET STATEMENT binlog_format = STATEMENT FOR UPDATE d.t SET f = d.busy()");
 }
 
+/* Commits until the stop ends the session. The window lasts milliseconds, so this never sleeps. */
+static int write_and_kill(void *logs, int fd)
+{
+    struct hf_mariadb own = {0};
+    pid_t server = hf_server_main_process(primary.instance, 0);
+    (void)fd;
+    mariadb_query(&primary, "SELECT 1", NULL, 0, &own);
+    while (hf_mariadb_ask(&own, "UPDATE d.t SET f = f + 1", hf_monotonic_ms() + DEADLINE_MS) ==
+           HF_ANSWER_YES)
+        continue;
+    while (hf_mariadb_log_in_use("root", logs) == 1)
+        continue;
+    return server <= 0 || kill(server, SIGKILL) < 0;
+}
+
+static void a_primary_survives_a_kill_after_closing_its_log(void **state)
+{
+    struct hf_child writer;
+    (void)state;
+    start_replica(HF_DATA_SPARE);
+    synchronize();
+    json_auto_t *logs = hf_mariadb_list_logs(&primary);
+    const struct hf_child_spec spec = {.run = write_and_kill, .user = logs, .flags = HF_CHILD_TIED};
+    sql(&primary, "SET GLOBAL innodb_flush_log_at_timeout = 2700");
+    assert_int_equal(hf_child_spawn(&spec, &writer), 0);
+    wait_for(&primary, "SELECT f > 3 FROM d.t", "1");
+    (void)mariadb_stop(&primary, HF_STOP_PLANNED);
+    (void)hf_child_stop(&writer);
+    expect_ok(start(&primary));
+    wait_for(&replica, ROWS, hf_ship_path("%s", sql(&primary, ROWS)).text);
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+}
+
 static uint64_t early_position;
 
 /* The server cannot exit before somebody reads its list of cached pages. */
@@ -242,6 +276,7 @@ static void a_busy_promotion_continues(void **state)
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_primary_survives_a_kill_after_closing_its_log),
         cmocka_unit_test(a_copy_survives_an_outage_under_writes),
         cmocka_unit_test(a_new_request_replaces_a_stalled_transfer),
         cmocka_unit_test(a_copy_has_more_tables_than_the_soft_file_limit),
@@ -254,8 +289,10 @@ static int all(void)
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         return 77;
     return servers_supervise(all);
