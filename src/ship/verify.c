@@ -209,14 +209,19 @@ static bool postdates(const json_t *base, const json_t *point)
 }
 
 /* The file itself is intact, and later restore points may use it. */
-static bool is_replaced(struct hf_verifier *v, const json_t *base, const json_t *point)
+static bool is_replaced(struct hf_verifier *v, const json_t *base, const json_t *point,
+                        const json_t *names)
 {
     const char *expected = hf_json_text(point, "fingerprint");
     struct hf_ship_path found =
         expected[0] ? hf_verify_fingerprint(v->ship, point) : (struct hf_ship_path){""};
     if (!postdates(base, point) && (!found.text[0] || strcmp(found.text, expected) == 0))
         return false;
-    v->file = path_of(v, hf_ship_path("log/%s", hf_json_text(point, "file")).text);
+    const char *last = json_string_value(json_array_get(names, json_array_size(names) - 1));
+    struct hf_stored stored;
+    (void)hf_archive_find(v->ship, HF_ARCHIVE_LOG, last ? last : hf_json_text(point, "file"),
+                          &stored);
+    v->file = path_of(v, hf_ship_path("log/%s", stored.file).text);
     v->problem = REPLACED;
     return true;
 }
@@ -256,7 +261,8 @@ static int check_chain(void *argument)
             gap = true;
     }
     if (!absent)
-        return is_replaced(v, chain->base, chain->point) ? HF_LOG_DAMAGED : HF_LOG_COMPLETE;
+        return is_replaced(v, chain->base, chain->point, chain->names) ? HF_LOG_DAMAGED
+                                                                       : HF_LOG_COMPLETE;
     if (gap)
         (void)report(v, hf_ship_path("log/%s", absent).text, MISSING);
     return gap ? HF_LOG_DAMAGED : HF_LOG_PENDING;
