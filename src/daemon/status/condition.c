@@ -109,6 +109,16 @@ static void add_health(const struct hf_status_input *input, uint16_t instance, j
     }
 }
 
+static bool drain_awaits_replica(const struct hf_status_input *input, uint16_t instance)
+{
+    const struct hf_instance_state *now = &input->state->instances[instance];
+    if (!input->core || now->phase != HF_ONLINE || now->owner == HF_NODE_NONE ||
+        !input->state->nodes[now->owner].drained)
+        return false;
+    uint32_t waits_ms = hf_core_stop_waits_ms(input->core, instance);
+    return waits_ms && waits_ms != HF_STOP_NOT_COMING;
+}
+
 const char *hf_status_progress(const struct hf_status_input *input, uint16_t instance)
 {
     const struct hf_instance_state *now = &input->state->instances[instance];
@@ -116,7 +126,10 @@ const char *hf_status_progress(const struct hf_status_input *input, uint16_t ins
         json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
                         input->state->spec.instances[instance].name);
     bool starts = hf_json_bool(one, "starts") && now->phase == HF_RECOVERING;
-    return hf_json_text(one, starts ? "text" : "progress");
+    const char *text = hf_json_text(one, starts ? "text" : "progress");
+    return !text[0] && drain_awaits_replica(input, instance)
+               ? "waiting for a replica to apply its backlog"
+               : text;
 }
 
 void hf_status_add_condition(const struct hf_status_input *input, uint16_t instance, json_t *json)

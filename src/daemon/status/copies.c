@@ -77,6 +77,13 @@ bool hf_copies_catching_up(const struct hf_status_input *input, uint16_t i)
     return false;
 }
 
+bool hf_copies_applies_first(const struct hf_status_input *input, uint16_t i)
+{
+    uint64_t said = hf_json_uint(hf_copies_now(input, i), "said");
+    return input->state->instances[i].copy.role == HF_COPY_FOLLOWS &&
+           (said & (HF_SAID_APPLYING | HF_SAID_DETACHED)) == HF_SAID_APPLYING;
+}
+
 bool hf_copies_just_started(const struct hf_status_input *input, uint16_t i)
 {
     return input->wall_ms < input->state->instances[i].since_ms + STARTED_MS;

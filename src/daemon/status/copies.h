@@ -29,6 +29,8 @@ bool hf_copies_streaming(const struct hf_status_input *input, uint16_t instance)
 
 /* Whether a replica receives old log after connecting. It confirms no commit until it streams. */
 bool hf_copies_catching_up(const struct hf_status_input *input, uint16_t instance);
+/* The replica advances through its relay log, and connects to the primary afterwards. */
+bool hf_copies_applies_first(const struct hf_status_input *input, uint16_t instance);
 
 /* Whether the server has come online so recently that the statistics might not show it yet. */
 bool hf_copies_just_started(const struct hf_status_input *input, uint16_t instance);

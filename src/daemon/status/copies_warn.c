@@ -146,6 +146,8 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site, js
         hf_warning_hint(warning,
                         "The replica's disk is full. Enlarge it, or reduce transaction log "
                         "retention in engine.settings.");
+    } else if (hf_copies_applies_first(of->input, of->i)) {
+        hf_warning_hint(warning, "Wait: the replica connects when it has applied its relay log.");
     } else if (hf_json_bool(own, "apply_fails")) {
         hf_warning_hint(warning, HF_REMEDY_APPLY);
         hf_remedy_offer_rebuild(of->input, of->i, warning);

@@ -47,7 +47,7 @@ static struct hf_member_evidence describe(const struct hf_status_input *input, u
     own.advances = start.text[0] && !own.blocked && start.code != HF_FINDING_CONNECTING;
     own.measured = now != NULL;
     own.streams = hf_copies_streaming(input, i);
-    own.catches_up = hf_copies_catching_up(input, i);
+    own.catches_up = hf_copies_catching_up(input, i) || hf_copies_applies_first(input, i);
     own.unanswered = hf_json_uint(now, "unanswered_ms") != 0;
     own.unpromotable = hf_remedy_obstacle(input, i) != NULL;
     own.locked_out = hf_health_is_locked_out(input, i);

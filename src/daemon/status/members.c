@@ -56,7 +56,7 @@ static const char *replica_state(const struct hf_status_input *input, uint16_t m
     const struct hf_assessment a = hf_status_assess(input, member);
     const struct hf_member_evidence *own = hf_assessed_member(&a, member);
     if (own->streams || own->catches_up)
-        return own->rejoins ? "starting" : "streaming";
+        return own->rejoins || hf_copies_applies_first(input, member) ? "starting" : "streaming";
     bool connects = hf_copies_just_started(input, member) || hf_copies_just_started(input, leader);
     return connects || !hf_copies_now(input, member) ? "starting" : "disconnected";
 }

@@ -19,11 +19,11 @@ def _sql(world, node, statement, check=True):
                                 "-e", statement], check=check, timeout=DEADLINE_S)
 
 
-def _prepare(world):
+def _prepare(world, more=MORE):
     for node in world.lab.nodes:
         node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
         node.run(f"install -d -o mysql -g mysql {DATA}")
-    orders = Replicated(world, more=MORE)
+    orders = Replicated(world, more=more)
     return orders, orders.yaml().replace("type: postgresql", f"type: {ENGINE}")
 
 
@@ -107,3 +107,37 @@ def test_replicated_mariadb_member_settings(world):
     _sql(world, "db2", "SET GLOBAL max_connections = 77")
     wait_until(lambda: (orders.members()["db2"]["copy"]["text"] or "").endswith(": max_connections"), DEADLINE_S,
                "status reports only max_connections")
+
+
+def test_replicated_mariadb_backlog_is_reported(world):
+    """A drain, and the commits after a failover, wait for a replica's backlog. The reports name that cause."""
+    orders, yaml = _prepare(world, more="")
+    world.cluster.apply(yaml, "db1", "--no-wait")
+    primary = orders.wait_healthy()
+    slow, fast = (node for node in orders.members() if node != primary)
+    _sql(world, primary, "CREATE DATABASE d; CREATE TABLE d.t (n INT)")
+
+    def delay(node, count):
+        _sql(world, node, f"SET GLOBAL binlog_commit_wait_usec = 500000, GLOBAL binlog_commit_wait_count = {count}")
+
+    def warnings():
+        return str((world.cluster.status(fast) or {}).get("warnings"))
+    for node in (slow, fast):
+        delay(node, 100)
+    _sql(world, primary, "INSERT INTO d.t VALUES (1);" * 600)
+    wait_until(lambda: all("copy-apply-lag" in world.cluster.attempt(fast, "move", "orders", node, "--dry-run",
+                                                                     "--json").out for node in (slow, fast)),
+               DEADLINE_S, "both replicas have a backlog")
+    orders.run("drain", primary, "--no-wait")
+    wait_until(lambda: "apply its backlog" in orders.run("why", "orders"), DEADLINE_S, "why explains the drain's wait")
+    orders.run("resume", primary)
+    delay(fast, 0)
+    wait_until(lambda: _sql(world, fast, "SELECT COUNT(*) FROM d.t").out == "600\n", DEADLINE_S, "one has caught up")
+    world.lab.power_off(primary)
+    expect(orders.wait_healthy(0, but=primary) == fast, "the replica without a backlog is promoted")
+    wait_until(lambda: all(text in warnings() for text in ("before it connects", " left", "is catching up")),
+               DEADLINE_S, "status shows the other replica's progress")
+    delay(slow, 0)
+    orders.wait_healthy(1, but=primary)
+    _sql(world, fast, "INSERT INTO d.t VALUES (2)")
+    wait_until(lambda: _sql(world, slow, "SELECT COUNT(*) FROM d.t").out == "601\n", DEADLINE_S, "it has every row")

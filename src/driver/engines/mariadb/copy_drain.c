@@ -28,6 +28,17 @@ static const char threads[] = "SELECT" HF_SQL(
 static const char readers[] = "COMMAND NOT LIKE 'Slave%' AND USER NOT IN ('system user', "
                               "'event_scheduler', '" HF_MARIADB_ACCOUNT "')";
 
+static _Thread_local struct {
+    hf_drain_listener call;
+    void *user;
+} listening;
+
+void hf_drain_listen(hf_drain_listener listener, void *user)
+{
+    listening.call = listener;
+    listening.user = user;
+}
+
 static uint64_t sum_cpu_ns(pid_t server, char *ids)
 {
     uint64_t ran_ns = 0;
@@ -86,7 +97,11 @@ struct hf_drain hf_drain_begin(const struct hf_driver_request *request)
 bool hf_drain_continues(struct hf_drain *drain, struct hf_mariadb *own, uint64_t done,
                         uint64_t total)
 {
+    const struct hf_advance *advance = &drain->watch.advance;
+    uint64_t sampled_ms = advance->sampled_ms;
     (void)hf_server_watch(&drain->watch, done, total);
+    if (listening.call && advance->total && advance->sampled_ms != sampled_ms)
+        listening.call(listening.user, advance);
     drain->done = done;
     if (drain->watch.request->copy.role != HF_COPY_PRIMARY ||
         !hf_server_hangs(&drain->hang, measure, drain))

@@ -21,4 +21,9 @@ struct hf_drain hf_drain_begin(const struct hf_driver_request *request);
 bool hf_drain_continues(struct hf_drain *drain, struct hf_mariadb *own, uint64_t done,
                         uint64_t total);
 
+/* A replica's stream has no operation to report to, and gets each new sample here. NULL ends that.
+ */
+typedef void (*hf_drain_listener)(void *user, const struct hf_advance *advance);
+void hf_drain_listen(hf_drain_listener listener, void *user);
+
 #endif

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy_catchup.h"
+#include "driver/engines/mariadb/copy_drain.h"
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
@@ -301,6 +302,28 @@ static uint64_t confirm_verdict(struct follow *f, uint64_t verdict, hf_driver_re
     return verdict == HF_SAID_LOG_GONE && hf_follow_use_donor(f, send, user) ? 0 : verdict;
 }
 
+struct reporter {
+    const struct hf_driver_reply *last;
+    hf_driver_reply_fn send;
+    void *user;
+};
+
+/* A new connection discards the relay log, so `restart` blocks until the replica has applied it. */
+static void report_drain(void *user, const struct hf_advance *advance)
+{
+    const struct reporter *to = user;
+    struct hf_driver_reply reply = *to->last;
+    char amount[96];
+    if (reply.copies.apply_fails && !advance->done)
+        return;
+    hf_advance_share_text(advance, amount, sizeof(amount));
+    hf_cut(reply.text, sizeof(reply.text), "applying the relay log before it connects: %s", amount);
+    reply.copies.streams = reply.copies.source_serves = false;
+    if (hf_left_ms(hf_advance_due_ms(advance, HF_STALL_MS)))
+        reply.copies.said |= HF_SAID_APPLYING;
+    (void)to->send(to->user, &reply);
+}
+
 void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct follow f = {.request = request,
@@ -313,8 +336,11 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     bool switchover = request->copy.switchover;
     enum hf_copy_found found = hf_copy_data_look(request);
     struct hf_child progress = {0};
-    if (!request->copy.detach)
+    struct reporter reporter = {&f.reply, send, user};
+    if (!request->copy.detach) {
         hf_mariadb_report_progress(request, &progress);
+        hf_drain_listen(report_drain, &reporter);
+    }
     hf_mariadb_init(&f.own);
     /* The start that made it was cut short, and its server went on. */
     if (found == HF_FOUND_HALF)
@@ -339,6 +365,7 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
             look_ms = now_ms < f.began_ms + TELL_MS ? HF_APPLIER_LOOK_MS : CATCH_UP_LOOK_MS;
         hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : look_ms));
     }
+    hf_drain_listen(NULL, NULL);
     (void)hf_child_stop(&progress);
     mysql_close(f.source);
     hf_mariadb_close(&f.own);
