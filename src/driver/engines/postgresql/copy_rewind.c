@@ -294,6 +294,8 @@ static int copy_changes(struct rewind *r, struct hf_source *source)
 static int inspect(struct rewind *r, uint64_t *ret_end)
 {
     const struct hf_driver_engine *engine = &r->request->engine;
+    if (hf_rewind_was_disturbed(engine, r->state.phase))
+        return refuse(r->error, "a server was started outside Holdfast during the rewind");
     int result = r->state.phase == HF_REWIND_COPYING ? hf_rewind_reset(r->request) : 0;
     if (result < 0)
         return cannot_record(r, result);

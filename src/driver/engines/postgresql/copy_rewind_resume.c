@@ -10,7 +10,8 @@
  * - It shortens and deletes relation files. A second run copies what is missing.
  * - It replaces all other files. So does a second run.
  *
- * Failure modes: the record is missing, or belongs to other data -> the caller makes a full copy.
+ * Failure modes: the record is missing, or belongs to other data; a server that was started by hand
+ * has changed other blocks -> the caller makes a full copy.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -44,6 +45,29 @@ static int write_json(const struct hf_driver_request *request, const char *name,
                  : -ENOMEM;
     free(text);
     return r;
+}
+
+static bool read_control(const char *user, const char *path, char ret[CONTROL_BYTES])
+{
+    int fd = hf_theirs_open(user, path, O_RDONLY, 0);
+    bool ok = fd >= 0 && read(fd, ret, CONTROL_BYTES) == CONTROL_BYTES;
+    hf_ship_close(&fd);
+    return ok;
+}
+
+/* pg_rewind writes backup_label before pg_control. A server changes pg_control and renames the
+ * label before it changes any block. */
+bool hf_rewind_was_disturbed(const struct hf_driver_engine *engine, enum hf_rewind_phase phase)
+{
+    char live[CONTROL_BYTES], saved[CONTROL_BYTES];
+    if (phase < HF_REWIND_COPYING || hf_postgresql_has_file(engine, "backup_label"))
+        return false;
+    if (phase == HF_REWIND_REPLAYING)
+        return !hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL);
+    return !read_control(engine->user, hf_ship_path("%s/global/" CONTROL, engine->data).text,
+                         live) ||
+           !read_control(engine->user, hf_rewind_path(engine, CONTROL).text, saved) ||
+           memcmp(live, saved, CONTROL_BYTES) != 0;
 }
 
 struct hf_rewind_state hf_rewind_load(const struct hf_driver_request *request)
@@ -252,8 +276,8 @@ int hf_rewind_reset(const struct hf_driver_request *request)
                                 {.run = copy_control, .resets = true},
                                 {.each = remove_original},
                                 {.each = restore_original}};
-    int r = sizes ? hf_copy_data_remove(request, "backup_label") : -ENOENT;
+    int r = sizes ? 0 : -ENOENT;
     for (size_t n = 0; r == 0 && n < sizeof(steps) / sizeof(steps[0]); n++)
         r = as_user(request, steps[n]);
-    return r;
+    return r < 0 ? r : hf_copy_data_remove(request, "backup_label");
 }

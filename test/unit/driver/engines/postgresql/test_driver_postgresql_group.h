@@ -175,6 +175,16 @@ static inline PGconn *blocked_commit(unsigned m, const char *statement)
     return client;
 }
 
+static inline void commit_by_hand(unsigned m, const char *table)
+{
+    struct hf_program pg_ctl =
+        hf_postgresql_program(&members[m].engine, members[m].engine.version, "pg_ctl");
+    SHELL("cd %s; rm -f postmaster.pid; as='runuser -u postgres --'; "
+          "$as %s -s -D . -l /dev/null -o \"-h '' -k $PWD --wal_log_hints=on\" start; "
+          "trap '$as %s -s -D . stop' EXIT; $as psql -qh $PWD -c 'INSERT INTO %s VALUES (100)'",
+          data(m), pg_ctl.path, pg_ctl.path, table);
+}
+
 /* A second link to a file shows whether it was kept or replaced by a full copy. */
 static void link_file(unsigned m)
 {

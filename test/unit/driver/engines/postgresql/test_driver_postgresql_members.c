@@ -243,16 +243,6 @@ static void expect_refused(unsigned m, enum hf_copy_data how, uint64_t said, con
     SHELL("cd %s; rm large; %s | cmp - ../sums", data(m), sums);
 }
 
-static void commit_by_hand(unsigned m)
-{
-    struct hf_program pg_ctl =
-        hf_postgresql_program(&members[m].engine, members[m].engine.version, "pg_ctl");
-    SHELL("cd %s; rm -f postmaster.pid; as='runuser -u postgres --'; "
-          "$as %s -s -D . -l /dev/null -o \"-h '' -k $PWD --wal_log_hints=on\" start; "
-          "trap '$as %s -s -D . stop' EXIT; $as psql -qh $PWD -c 'INSERT INTO t VALUES (100)'",
-          data(m), pg_ctl.path, pg_ctl.path);
-}
-
 static void a_comparison_follows_or_changes_nothing(void **unused)
 {
     (void)unused;
@@ -286,7 +276,7 @@ static void divergence_on_one_timeline_is_detected(void **unused)
     start_members(2);
     crash(B);
     SHELL("rm %s/" HF_STANDBY_SIGNAL, data(B));
-    commit_by_hand(B);
+    commit_by_hand(B, "t");
     sql(A, LOCAL "INSERT INTO t SELECT generate_series(1, 9000)");
     expect_refused(B, HF_DATA_REWIND, HF_SAID_UNMANAGED, "differs from the primary's");
 
@@ -309,7 +299,7 @@ static void unmanaged_commits_are_not_rewound(void **unused)
     crash(C);
     diverge();
     expect_refused(C, HF_DATA_REWIND, HF_SAID_UNMANAGED, "promoted outside Holdfast");
-    commit_by_hand(A);
+    commit_by_hand(A, "t");
     start(A, HF_DATA_ADOPT); /* overwrites postmaster.opts */
     expect_said(A, HF_SAID_FORKED);
     crash(A);

@@ -333,6 +333,55 @@ static void a_rewind_leaves_nothing_of_an_abandoned_timeline(void **unused)
     assert_int_equal(hf_postgresql_timelines(&members[B].engine).written, 1);
 }
 
+static int lose_source_before_pg_rewind(void *lost, const struct hf_driver_reply *reply)
+{
+    if (!*(bool *)lost && strstr(reply->text, "recovering before")) {
+        *(bool *)lost = true;
+        crash(B);
+    }
+    return *(bool *)lost && strstr(reply->text, "connecting") ? -1 : 0;
+}
+
+/* The diverged WAL does not name the blocks of table u. */
+static void diverge_with_second_table(void)
+{
+    start_members(2);
+    sql(A, "CREATE TABLE u AS TABLE t");
+    sql(A, "CHECKPOINT; INSERT INTO t VALUES (0)");
+    diverge();
+    members[A].copy.data = HF_DATA_REWIND;
+    members[A].copy.made = false;
+}
+
+static void expect_same_second_table(void)
+{
+    sql(B, "INSERT INTO t SELECT 0 FROM generate_series(1, 50000)");
+    start(A, HF_DATA_REWIND);
+    assert_int_equal(sql(A, "SELECT sum(n) FROM u"), 1);
+    expect_sum(A, 3);
+}
+
+static void a_manual_start_during_a_rewind_leaves_no_rows(void **unused)
+{
+    (void)unused;
+    diverge_with_second_table();
+    hf_postgresql_start(&members[A], lose_source_before_pg_rewind, &(bool){false});
+    commit_by_hand(A, "u");
+    start(B, HF_DATA_SPARE);
+    expect_same_second_table();
+}
+
+static void a_manual_start_after_a_rewind_leaves_no_rows(void **unused)
+{
+    (void)unused;
+    diverge_with_second_table();
+    assert_true(hf_postgresql_copy_prepare(&members[A], keep_last, NULL, &(bool){false}, &last));
+    hf_postgresql_copy_started();
+    server_remove(&members[A], HF_STANDBY_SIGNAL);
+    commit_by_hand(A, "u");
+    expect_same_second_table();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -350,6 +399,8 @@ static int tests(void)
         TEST(a_rewind_needs_the_first_segment_of_the_new_timeline),
         TEST(a_rewind_keeps_the_unarchived_wal_that_it_replays),
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
+        TEST(a_manual_start_during_a_rewind_leaves_no_rows),
+        TEST(a_manual_start_after_a_rewind_leaves_no_rows),
         TEST(data_that_knows_a_later_branch_can_be_promoted),
         TEST(a_standby_is_not_rewound_on_an_old_order),
         TEST(a_standby_repeats_the_proof_for_another_timeline),
