@@ -238,7 +238,7 @@ struct hf_source {
     const struct hf_driver_request *request;
     struct hf_site_address address; /* at the other site; "" = a server in this cluster */
     struct hf_connection connection;
-    char conninfo[HF_CONNINFO_MAX + 128];
+    char conninfo[HF_CONNINFO_MAX + 256];
     unsigned asked;    /* questions of the look under way that are answered */
     uint64_t until_ms; /* that look is given up then; 0 = there is none */
     bool watches;      /* it is one of several, and only its statement is of interest */

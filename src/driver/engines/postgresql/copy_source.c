@@ -29,7 +29,7 @@ static const char *const questions[QUESTIONS] = {"SHOW in_hot_standby", "IDENTIF
                                                  "SHOW holdfast.standby"};
 
 static void init(struct hf_source *source, const struct hf_driver_request *request,
-                 const char *address, struct hf_site_address one)
+                 const char *address, struct hf_site_address one, bool idles)
 {
     struct hf_error error;
     char conninfo[HF_CONNINFO_MAX];
@@ -43,22 +43,24 @@ static void init(struct hf_source *source, const struct hf_driver_request *reque
     else
         (void)snprintf(source->conninfo, sizeof(source->conninfo),
                        "%s replication=true application_name=holdfast keepalives_idle=5 "
-                       "keepalives_interval=2 tcp_user_timeout=23000",
-                       conninfo);
+                       "keepalives_interval=2 tcp_user_timeout=23000%s",
+                       conninfo, idles ? " options=-cidle_session_timeout=0" : "");
 }
 
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address)
 {
     bool site = hf_site_is(&request->copy, address);
-    init(source, request, address,
-         site ? hf_site_candidate(request) : (struct hf_site_address){""});
+    /* The connection stays idle for as long as a replica reads its own WAL. */
+    bool idles = request->copy.role == HF_COPY_FOLLOWS && hf_postgresql_data_version(request) >= 14;
+    init(source, request, address, site ? hf_site_candidate(request) : (struct hf_site_address){""},
+         idles);
 }
 
 void hf_source_init_watch(struct hf_source *source, const struct hf_driver_request *request,
                           struct hf_site_address address)
 {
-    init(source, request, request->copy.site, address);
+    init(source, request, request->copy.site, address, false);
     source->watches = true;
 }
 

@@ -382,6 +382,28 @@ static void a_manual_start_after_a_rewind_leaves_no_rows(void **unused)
     expect_same_second_table();
 }
 
+/* The pause stands for the time that it takes to read much WAL. */
+static int pause_each_attempt(void *attempts, const struct hf_driver_reply *reply)
+{
+    if (strstr(reply->text, "waiting for a checkpoint")) {
+        if (++*(unsigned *)attempts > 2)
+            return -1;
+        (void)sleep(4);
+    }
+    return *(unsigned *)attempts > 2 ? -1 : keep_last(NULL, reply);
+}
+
+static void a_rewind_outlasts_the_idle_timeout(void **unused)
+{
+    unsigned attempts = 0;
+    (void)unused;
+    server_write(&members[A], "postgresql.conf", SETTINGS "idle_session_timeout = 3s\n");
+    diverge_with_second_table();
+    hf_postgresql_start(&members[A], pause_each_attempt, &attempts);
+    assert_int_equal(attempts, 1);
+    assert_non_null(strstr(last.text, "rewound"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static int tests(void)
@@ -401,6 +423,7 @@ static int tests(void)
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
         TEST(a_manual_start_during_a_rewind_leaves_no_rows),
         TEST(a_manual_start_after_a_rewind_leaves_no_rows),
+        TEST(a_rewind_outlasts_the_idle_timeout),
         TEST(data_that_knows_a_later_branch_can_be_promoted),
         TEST(a_standby_is_not_rewound_on_an_old_order),
         TEST(a_standby_repeats_the_proof_for_another_timeline),
