@@ -320,7 +320,8 @@ static int run(void *argument, int listener)
     else
         (void)fail(relay, relay->source.sqlstate, relay->source.text);
     hf_connection_close(&relay->source);
-    return (int)relay->end;
+    /* libpq gives no SQLSTATE when it has no password to send. */
+    return !open && relay->source.unauthenticated ? HF_RELAY_DONE : (int)relay->end;
 }
 
 static struct sockaddr_un socket_address(const struct hf_driver_request *request)

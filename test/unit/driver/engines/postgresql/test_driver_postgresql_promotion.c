@@ -281,9 +281,8 @@ static void unarchived_wal_is_saved_before_a_standby_starts(void **unused)
     assert_true(server_has(&primary, saved.text));
 }
 
-static void the_former_primary_is_rewound(void **unused)
+static void diverge(void)
 {
-    (void)unused;
     start(&replica);
     insert_rows();
     replica.copy.role = HF_COPY_PRIMARY;
@@ -294,9 +293,36 @@ static void the_former_primary_is_rewound(void **unused)
     primary.copy.data = HF_DATA_REWIND;
     primary.copy.leads = false;
     memcpy(primary.copy.source, replica.address, sizeof(primary.copy.source));
+}
+
+static void the_former_primary_is_rewound(void **unused)
+{
+    (void)unused;
+    diverge();
     start(&primary);
     assert_int_equal(number(&primary, "count(*) FROM t"), 20);
     assert_true(number(&primary, "strpos(pg_read_file('backup_label.old'), 'pg_rewind')"));
+}
+
+static int limit_attempts(void *attempts, const struct hf_driver_reply *reply)
+{
+    last = *reply;
+    *(unsigned *)attempts += strstr(reply->text, "connecting") != NULL;
+    return *(unsigned *)attempts > 5 ? -1 : 0;
+}
+
+/* pg_rewind needs an ordinary session. Without a password, libpq fails with no SQLSTATE. */
+static void a_refused_rewind_becomes_a_full_copy(void **unused)
+{
+    (void)unused;
+    diverge();
+    server_write(&replica, "pg_hba.conf",
+                 "local all all peer\nhost replication all samehost trust\n"
+                 "host all all samehost password\n");
+    sql(&replica, "SELECT pg_reload_conf()");
+    hf_postgresql_start(&primary, limit_attempts, &(unsigned){0});
+    assert_non_null(strstr(last.text, "made a full copy"));
+    assert_int_equal(number(&primary, "count(*) FROM t"), 20);
 }
 
 static int tests(void)
@@ -312,6 +338,7 @@ static int tests(void)
         TEST(a_partial_last_record_allows_a_start_as_primary),
         TEST(an_aborted_record_and_a_new_timeline_are_not_damage),
         TEST(the_former_primary_is_rewound),
+        TEST(a_refused_rewind_becomes_a_full_copy),
         TEST(stalled_replay_is_reported),
         TEST(a_hung_promotion_fails),
         TEST(a_hang_with_unapplied_wal_is_no_damage),
