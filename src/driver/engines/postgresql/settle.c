@@ -28,28 +28,11 @@ static const char long_transactions[] =
     "AND xact_start < pg_catalog.clock_timestamp() - '1 s'::pg_catalog.interval "
     "ORDER BY xact_start LIMIT 14) AS oldest";
 
-/* Peer authentication needs the engine's user. */
-static bool connect_to(const struct hf_driver_request *request, struct hf_connection *own,
-                       uint64_t until_ms)
-{
-    char directory[HF_DRIVER_PATH_MAX];
-    struct hf_process_user user;
-    hf_connection_init(own);
-    own->reserved = true;
-    if (hf_process_find_user(request->engine.user, &user) < 0 ||
-        hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
-        hf_process_borrow(&user) < 0)
-        return false;
-    enum hf_answer answer =
-        hf_connection_open(own, directory, request->engine.port, request->engine.user, until_ms);
-    hf_process_give_back();
-    return answer == HF_ANSWER_YES;
-}
-
 bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t until_ms)
 {
     struct hf_connection own;
-    bool done = connect_to(request, &own, until_ms) &&
+    hf_connection_init(&own);
+    bool done = hf_postgresql_own_session(request, &own, until_ms) &&
                 hf_connection_ask(&own, "CHECKPOINT", until_ms) == HF_ANSWER_YES;
     hf_connection_close(&own);
     return done;
@@ -146,7 +129,8 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
         return;
     }
     hf_postgresql_sync_wait(request);
-    bool open = connect_to(request, &own, next_deadline(request));
+    hf_connection_init(&own);
+    bool open = hf_postgresql_own_session(request, &own, next_deadline(request));
     if (open && request->copy.needed_back && !request->engine.ship[0])
         await_archiver(request, &own);
     if (!open || own.state != HF_CONNECTION_IDLE || !write_checkpoints(request, &own))

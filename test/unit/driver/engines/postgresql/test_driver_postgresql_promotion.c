@@ -325,6 +325,22 @@ static void a_refused_rewind_becomes_a_full_copy(void **unused)
     assert_int_equal(number(&primary, "count(*) FROM t"), 20);
 }
 
+/* PostgreSQL 17 added transaction_timeout, which also ends a CHECKPOINT. */
+static void a_checkpoint_outlasts_the_servers_timeouts(void **unused)
+{
+    (void)unused;
+    sql(&primary, "ALTER ROLE postgres SET %s_timeout = '2s'",
+        hf_postgresql_data_version(&primary) >= 17 ? "transaction" : "statement");
+    pid_t checkpointer =
+        (pid_t)number(&primary, "pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+    assert_int_equal(kill(checkpointer, SIGSTOP), 0);
+    run((const char *const[]){"sh", "-c",
+                              hf_ship_path("(sleep 6; kill -CONT %d) &", checkpointer).text, NULL});
+    last = (struct hf_driver_reply){0};
+    hf_postgresql_settle(&primary, &last);
+    assert_string_equal(last.text, "");
+}
+
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
@@ -339,6 +355,7 @@ static int tests(void)
         TEST(an_aborted_record_and_a_new_timeline_are_not_damage),
         TEST(the_former_primary_is_rewound),
         TEST(a_refused_rewind_becomes_a_full_copy),
+        TEST(a_checkpoint_outlasts_the_servers_timeouts),
         TEST(stalled_replay_is_reported),
         TEST(a_hung_promotion_fails),
         TEST(a_hang_with_unapplied_wal_is_no_damage),
