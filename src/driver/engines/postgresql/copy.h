@@ -183,6 +183,8 @@ void hf_postgresql_note_damage(const struct hf_driver_request *request);
  * Returns how many, or a negative errno with an error. ret->next is 0 if nothing could be read. */
 int hf_postgresql_read_ahead(const struct hf_driver_request *request, struct hf_wal *ret,
                              struct hf_error *error);
+/* During a start, that function reports its progress to `send`. NULL ends this. */
+void hf_postgresql_report_reading(hf_driver_reply_fn send, void *user);
 /* Reads the WAL from a record boundary to its end. Returns 0 or a negative errno. */
 int hf_postgresql_read_from(const struct hf_driver_engine *engine, uint64_t position,
                             struct hf_wal *ret);

@@ -101,9 +101,12 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
         return false;
     }
     /* An election has already done this for a member. */
-    if (!request->copy.replicated && hf_postgresql_has_file(&request->engine, HF_FETCH_MARKER))
+    if (!request->copy.replicated && hf_postgresql_has_file(&request->engine, HF_FETCH_MARKER)) {
+        uint64_t began_ms = hf_monotonic_ms();
         hf_postgresql_note_received(request, hf_postgresql_timelines(&request->engine).written,
                                     hf_postgresql_wal_end(request, &(uint64_t){0}));
+        until_ms += hf_monotonic_ms() - began_ms;
+    }
     hf_postgresql_config_undo(request);
     if (!hf_postgresql_disinherit_running(request, own))
         return false;

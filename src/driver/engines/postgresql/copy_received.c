@@ -8,10 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
+#include "base/size.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
+
+#define QUICK_BYTES (UINT64_C(64) << 20)
+#define TELL_MS 1000U
 
 static uint64_t load(const struct hf_driver_engine *engine, uint64_t *ret_timeline)
 {
@@ -80,9 +85,41 @@ int hf_postgresql_read_from(const struct hf_driver_engine *engine, uint64_t posi
     return hf_wal_advance(ret);
 }
 
-static void add_location(void *locations, const char *location)
+struct reading {
+    json_t *locations;
+    uint64_t first, tell_ms;
+};
+
+static _Thread_local struct {
+    hf_driver_reply_fn send;
+    void *user;
+} listener;
+
+void hf_postgresql_report_reading(hf_driver_reply_fn send, void *user)
 {
-    (void)json_array_append_new(locations, json_string_nocheck(location));
+    listener.send = send;
+    listener.user = user;
+}
+
+static void add_location(void *context, const char *location)
+{
+    const struct reading *reading = context;
+    (void)json_array_append_new(reading->locations, json_string_nocheck(location));
+}
+
+/* A backlog can take longer to read than the deadline of a start or a promotion. */
+static void tell_progress(void *context, uint64_t position)
+{
+    struct reading *reading = context;
+    if (position < reading->first + QUICK_BYTES || hf_monotonic_ms() < reading->tell_ms)
+        return;
+    reading->tell_ms = hf_monotonic_ms() + TELL_MS;
+    struct hf_ship_path text = hf_ship_path("reading the WAL: %s so far",
+                                            hf_size((double)(position - reading->first)).text);
+    if (listener.send)
+        (void)hf_copy_tell(listener.send, listener.user, "%s", text.text);
+    else
+        (void)hf_driver_advanced(text.text, 0);
 }
 
 int hf_postgresql_read_ahead(const struct hf_driver_request *request, struct hf_wal *ret,
@@ -98,12 +135,16 @@ int hf_postgresql_read_ahead(const struct hf_driver_request *request, struct hf_
     ret->timeline = control.timeline;
     ret->next = control.redo;
     ret->on_tablespace = add_location;
-    ret->context = locations;
+    ret->on_segment = tell_progress;
+    struct reading reading = {.locations = locations, .first = control.redo};
+    ret->context = &reading;
     (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_wal", engine->data).text,
                                    inspect_segment, ret);
     if (hf_wal_advance(ret) < 0 || ret->next == control.redo)
         ret->next = 0;
     ret->on_tablespace = NULL;
+    ret->on_segment = NULL;
+    ret->context = NULL;
     for (size_t n = 0; n < json_array_size(locations); n++) {
         int r = hf_postgresql_redirect_tablespace(
             request, json_string_value(json_array_get(locations, n)), error);

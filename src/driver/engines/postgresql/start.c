@@ -383,9 +383,11 @@ void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_repl
                                                .reason = reason};
     struct hf_driver_reply refused = {0};
     struct control control = {.prepared = refused.text};
+    hf_postgresql_report_reading(send, user);
     if (hf_postgresql_copy_prepare(request, send, user, &control.promote, &refused))
         hf_server_start(request, &kind, &control, send, user);
     else
         (void)send(user, &refused);
+    hf_postgresql_report_reading(NULL, NULL);
     hf_postgresql_copy_started();
 }

@@ -76,6 +76,8 @@ static bool read_from(struct reader *reader, uint32_t timeline, uint64_t page)
         hf_wal_name(timeline, file, wal->file_bytes, name);
         if (reader->fd >= 0)
             (void)close(reader->fd);
+        if (wal->on_segment)
+            wal->on_segment(wal->context, file);
         reader->fd =
             wal->open_segment
                 ? wal->open_segment(wal->context, file)

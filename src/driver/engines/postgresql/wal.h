@@ -35,6 +35,8 @@ struct hf_wal {
     void (*on_tablespace)(void *context, const char *location);
     /* Opens a segment that is not in pg_wal, like open(2); may be NULL. */
     int (*open_segment)(void *context, uint64_t position);
+    /* Called before each segment is opened; may be NULL. */
+    void (*on_segment)(void *context, uint64_t position);
     /* Called for the record at `next`. Returning false stops before the record. May be NULL. */
     bool (*on_record)(void *context, const struct hf_wal_record *record);
     void *context;

@@ -325,6 +325,30 @@ static void a_refused_rewind_becomes_a_full_copy(void **unused)
     assert_int_equal(number(&primary, "count(*) FROM t"), 20);
 }
 
+static int keep_first(void *first, const struct hf_driver_reply *reply)
+{
+    if (!((struct hf_driver_reply *)first)->more)
+        *(struct hf_driver_reply *)first = *reply;
+    return 0;
+}
+
+/* The daemon ends a start that has sent no reply within start_timeout. */
+static void reading_a_backlog_counts_as_progress(void **unused)
+{
+    struct hf_driver_reply first = {0};
+    (void)unused;
+    start_paused();
+    for (int n = 0; n < 6; n++)
+        sql(&primary, "INSERT INTO t VALUES (1); SELECT pg_switch_wal()");
+    wait_received();
+    kill_both();
+    replica.copy.role = HF_COPY_PRIMARY;
+    hf_postgresql_start(&replica, keep_first, &first);
+    assert_int_equal(first.status, HF_DRV_RECOVERS);
+    assert_non_null(strstr(first.text, "reading the WAL"));
+    assert_int_equal(number(&replica, "count(*) FROM t"), 6);
+}
+
 /* PostgreSQL 17 added transaction_timeout, which also ends a CHECKPOINT. */
 static void a_checkpoint_outlasts_the_servers_timeouts(void **unused)
 {
@@ -355,6 +379,7 @@ static int tests(void)
         TEST(an_aborted_record_and_a_new_timeline_are_not_damage),
         TEST(the_former_primary_is_rewound),
         TEST(a_refused_rewind_becomes_a_full_copy),
+        TEST(reading_a_backlog_counts_as_progress),
         TEST(a_checkpoint_outlasts_the_servers_timeouts),
         TEST(stalled_replay_is_reported),
         TEST(a_hung_promotion_fails),
