@@ -382,6 +382,44 @@ static void a_manual_start_after_a_rewind_leaves_no_rows(void **unused)
     expect_same_second_table();
 }
 
+static int cancel_before_the_wal(void *seen, const struct hf_driver_reply *reply)
+{
+    *(bool *)seen |= strstr(reply->text, "fetching WAL") != NULL;
+    return *(bool *)seen ? -1 : 0;
+}
+
+/* The members share a host, so each gets its own directories after the copy. */
+static void a_rewind_resumes_with_linked_directories_and_large_segments(void **unused)
+{
+    bool interrupted = false;
+    (void)unused;
+    SHELL("cd /; runuser -u postgres -- %s --wal-segsize=64 %s >/dev/null",
+          hf_postgresql_program(&members[A].engine, members[A].engine.version, "pg_resetwal").path,
+          data(A));
+    server_write(&members[A], "postgresql.conf",
+                 SETTINGS "min_wal_size = 128MB\nallow_in_place_tablespaces = on\n");
+    start_members(2);
+    sql(A, "CREATE TABLESPACE space LOCATION ''");
+    sql(A, "ALTER TABLE t SET TABLESPACE space");
+    sql(A, "CHECKPOINT; INSERT INTO t VALUES (4)");
+    expect_sum(B, 5);
+    diverge();
+    sql(B, "INSERT INTO t SELECT 0 FROM generate_series(1, 5000)");
+    crash(B);
+    SHELL("for d in %s %s; do for e in $d/pg_wal $d/pg_tblspc/*; do mv $e $d.${e##*/}; "
+          "ln -s $d.${e##*/} $e; done; done",
+          data(A), data(B));
+    start(B, HF_DATA_SPARE);
+    members[A].copy.data = HF_DATA_REWIND;
+    members[A].copy.made = false;
+    hf_postgresql_start(&members[A], cancel_before_the_wal, &interrupted);
+    assert_true(interrupted);
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 7);
+    assert_int_equal(sql(A, "SELECT count(*) FROM t"), 5003);
+    assert_false(was_copied(A));
+}
+
 /* The pause stands for the time that it takes to read much WAL. */
 static int pause_each_attempt(void *attempts, const struct hf_driver_reply *reply)
 {
@@ -423,6 +461,7 @@ static int tests(void)
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
         TEST(a_manual_start_during_a_rewind_leaves_no_rows),
         TEST(a_manual_start_after_a_rewind_leaves_no_rows),
+        TEST(a_rewind_resumes_with_linked_directories_and_large_segments),
         TEST(a_rewind_outlasts_the_idle_timeout),
         TEST(data_that_knows_a_later_branch_can_be_promoted),
         TEST(a_standby_is_not_rewound_on_an_old_order),
