@@ -17,7 +17,8 @@
 
 static char *heap_start;
 
-__attribute__((constructor)) static void find_heap(void)
+/* The priority puts this before other constructors, which may start children and never return. */
+__attribute__((constructor(101))) static void find_heap(void)
 {
     heap_start = sbrk(0);
 }

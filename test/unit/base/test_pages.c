@@ -112,12 +112,29 @@ static void too_many_are_refused(void **unused)
     assert_null(hf_pages_new(SIZE_MAX / 2));
 }
 
+/* A driver's helper runs in a constructor. Zeroed variables must not get their initial values back.
+ */
+static volatile uint8_t variables[3 << 16] = {[0] = 1, [3 << 15] = 1};
+
+__attribute__((constructor)) static void trim_before_main(void)
+{
+    variables[3 << 15] = 0;
+    hf_pages_trim_process();
+}
+
+static void trimming_before_main_keeps_variables(void **state)
+{
+    (void)state;
+    assert_int_equal(variables[3 << 15], 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(are_zero_and_ones_own),
         cmocka_unit_test(take_memory_only_for_what_they_hold),
         cmocka_unit_test(trimming_the_process_keeps_its_data),
+        cmocka_unit_test(trimming_before_main_keeps_variables),
         cmocka_unit_test(are_not_there_in_a_child),
         cmocka_unit_test(of_the_heap_are_zero_each_time),
         cmocka_unit_test(too_many_are_refused),
