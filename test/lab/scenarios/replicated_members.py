@@ -1,6 +1,7 @@
 """MySQL and MariaDB with three members: elections, the commit rule and rejoining."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 from support import faults
 from support.mysqld import Mysqld
@@ -153,3 +154,23 @@ def test_members_mariadb_rebuild_under_load(world):
         orders.admin(orders.power_cycle(primary), "XA COMMIT 'k'")
     orders.wait_equal("hf.t, hf.hf_rows")
     expect(orders.values(first) == ["prepared"], "the prepared transaction survives the rebuilds and a failover")
+
+
+def test_members_mariadb_same_source_port(world):
+    """The primary identifies a replica outside the commit rule by the port from which it connects."""
+    orders = Mysqld(world, "mariadb").begin()
+    primary, (first, second) = orders.wait_healthy(), orders.replicas()
+    orders.run("offline", f"orders@{second}", "--yes")
+    orders.wait_healthy(1)
+    ports, listener = range(20000, 20500), (world.lab[primary].address(), 19999)
+    hold = "import socket, time; held = {}; time.sleep(600)"
+    world.in_node(second, f"echo {ports[0]} {ports[-1]} > /proc/sys/net/ipv4/ip_local_port_range")
+    listen = f"socket.create_server({listener}, backlog=999)"
+    with closing(world.lab[primary].start(["python3", "-c", hold.format(listen)])):
+        wait_until(lambda: world.in_node(primary, "ss -Htln sport 19999").out, DEADLINE_S, "the listener is ready")
+        connect = f"[socket.create_connection({listener}, source_address=('', p)) for p in {ports}]"
+        with closing(world.lab[first].start(["python3", "-c", hold.format(connect)])):
+            wait_until(lambda: len(world.in_node(primary, "ss -Htn sport 19999").out.splitlines()) == len(ports),
+                       DEADLINE_S, f"{first} uses all the ports that {second} can use")
+            orders.run("online", f"orders@{second}", "--yes", "--no-wait")
+            orders.wait_healthy()

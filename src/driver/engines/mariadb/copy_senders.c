@@ -47,6 +47,7 @@ static unsigned find_by_login(const struct hf_driver_copy *copy, const char *log
     return HF_MEMBERS_MAX;
 }
 
+/* Two nodes can use the same source port, so a member without a sender comes first. */
 static unsigned find_by_peer(const struct listing *listing, const uint64_t *row)
 {
     const struct hf_driver_copy *copy = &listing->request->copy;
@@ -54,11 +55,15 @@ static unsigned find_by_peer(const struct listing *listing, const uint64_t *row)
         if (listing->before->of[k].id == row[ID])
             return k;
     }
+    unsigned found = HF_MEMBERS_MAX;
     for (unsigned k = 1; row[PORT] && k < copy->count; k++) {
-        if (hf_socket_find(0, copy->nodes[k], (uint16_t)row[PORT]).family)
+        if (!hf_socket_find(0, copy->nodes[k], (uint16_t)row[PORT]).family)
+            continue;
+        if (!listing->before->of[k].id && !listing->now->of[k].id)
             return k;
+        found = k;
     }
-    return HF_MEMBERS_MAX;
+    return found;
 }
 
 /* The only replica can still be connected with an earlier login. */
