@@ -21,7 +21,7 @@ EVIDENCE = {
     "corosync-qdevice.log": "cat /var/log/corosync-qdevice.log; corosync-qdevice-tool -sv",
     "postgresql.log": "tail -n 200 /var/log/holdfast/* /var/log/patroni.log",
     "processes": "ps axo pid,ppid,stat,wchan:20,cgroup:40,comm,args",
-    "system": "date +%s.%N; dmesg | tail -n 200; cat /proc/mounts; ip -br addr; "
+    "system": "date +%s.%N; dmesg | tail -n 200; cat /proc/mounts; ip -br addr; ss -tn; "
               "ls -la /dev/disk/by-id; free -m",
     "reservations": "for d in /dev/disk/by-id/*0001 /dev/disk/by-id/*0002; do "
                     "timeout 5 sg_persist -k $d; timeout 5 sg_persist -r $d; done",
