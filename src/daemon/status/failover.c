@@ -32,7 +32,8 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct failove
     const struct hf_state *state = input->state;
     const struct hf_cluster_spec *cluster = &state->spec.cluster;
     const struct hf_takeover *takeover = &state->instances[i].takeover;
-    uint64_t outage_ms = hf_takeover_outage(state, i).ms;
+    struct hf_outage outage = hf_takeover_outage(state, i);
+    uint64_t outage_ms = outage.blocked ? 0 : outage.ms;
     *ret = (struct failover){.whole = takeover->cause.code == HF_REASON_HEARTBEAT_STOPPED};
     if ((!ret->whole && takeover->cause.code != HF_REASON_NODE_LOST) || !takeover->online_ms ||
         !outage_ms || takeover->decided_ms < takeover->noticed_ms)

@@ -440,9 +440,9 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
         what_json(input, named), "because", because_json(state, instance), "owner",
         hf_json_node(&state->spec, now->owner), "generation", (json_int_t)now->generation,
         "since_ms", (json_int_t)now->since_ms, "timeline", timeline_json(state, instance),
-        "planned", hf_outage_was_planned(state, instance), "outage_ms", (json_int_t)outage.ms,
-        "fenced", fenced_json(state, instance), "detail",
-        hf_control_text(now->detail[0] ? now->detail : NULL), "nodes",
+        "planned", hf_outage_was_planned(state, instance), "outage_ms",
+        (json_int_t)(outage.blocked ? 0 : outage.ms), "fenced", fenced_json(state, instance),
+        "detail", hf_control_text(now->detail[0] ? now->detail : NULL), "nodes",
         current ? candidates_json(input, instance) : json_array(), "retry_ms",
         (json_int_t)now->retry_ms, "hint", hint_json(input, now->wanted ? instance : named));
     if (json && size)

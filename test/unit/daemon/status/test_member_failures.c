@@ -307,6 +307,8 @@ static void the_outage_lasts_until_the_required_replica_has_caught_up(void **unu
     assert_string_equal(advice("commits-wait", "command"), "");
     assert_non_null(strstr(advice("commits-wait", "hint"), "Wait: orders@db3 is catching up"));
     assert_int_equal(hf_json_int(last(), "outage_ms"), 0);
+    json_auto_t *why = hf_why_json(&input, ORDERS);
+    assert_int_equal(hf_json_int(why, "outage_ms"), 0);
     decide(DB3, HF_COPY_STAND, HF_REASON_COPY_SAFE, HF_STAND_SAFE);
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 12300);
     int64_t recorded_ms = hf_json_int(last(), "outage_ms");
