@@ -152,6 +152,7 @@ struct hf_driver_copies {
     uint64_t unapplied;    /* replica: bytes received and not yet applied */
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
     uint32_t backlog_ms;   /* replica: how long a promotion would need to apply that log */
+    bool lacks_log;        /* replica without a byte position: it is slow to receive the log */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
     bool apply_fails;      /* replica: it cannot apply a transaction, and might not reconnect */
     bool apply_stuck;      /* replica: a promotion could not override that error */

@@ -206,9 +206,10 @@ static json_t *behind_json(const struct hf_status_input *input, uint16_t i, cons
     const json_t *primary = leader != i ? hf_copies_now(input, leader) : NULL;
     for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
         const json_t *of = json_array_get(json_object_get(primary, "of"), k);
-        /* A MariaDB primary knows that its replica lags, but not by how much. */
-        if (members[k] == i && hf_json_uint(primary, "said") & HF_SAID_LAGS(k) &&
-            !hf_json_uint(of, "behind"))
+        /* With MariaDB, either side may know that the replica lags, but not by how much. */
+        bool lags =
+            hf_json_uint(primary, "said") & HF_SAID_LAGS(k) || hf_json_bool(own, "lacks_log");
+        if (members[k] == i && lags && !hf_json_uint(of, "behind"))
             break;
         if (members[k] == i && (hf_json_bool(of, "streams") || hf_json_uint(of, "behind")))
             return json_integer((json_int_t)hf_json_uint(of, "behind"));

@@ -101,6 +101,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         (void)json_object_set_new(json, "login_error", hf_control_text(sample->login_error));
     if (sample->prepared_ms)
         put(json, "prepared_ms", sample->prepared_ms);
+    if (sample->lacks_log)
+        (void)json_object_set_new(json, "lacks_log", json_true());
     if (sample->apply_fails)
         (void)json_object_set_new(json, "apply_fails", json_true());
     if (sample->apply_stuck)

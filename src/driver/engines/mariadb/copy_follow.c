@@ -272,6 +272,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     if (f->barred && f->source && f->sampled_ms)
         (void)hf_follow_read_signals(f);
     bool level = hf_follow_measure_lag(f, &replica, now_ms);
+    copies->lacks_log = f->sampled_ms && now_ms >= f->asked_ms + TELL_MS;
     if (f->source || !streamed)
         f->informed_ms = now_ms;
     if (runs)

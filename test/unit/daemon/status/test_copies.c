@@ -16,6 +16,10 @@ static void a_family_at_rest(void **unused)
     tell(MSGBOX, (struct hf_driver_copies){.said = HF_SAID_LAGS(1), .of[1].streams = true}, "");
     copy = json_object_get(instance("standby"), "copy");
     assert_true(json_is_null(json_object_get(json_object_get(copy, "lag"), "bytes")));
+    tell(MSGBOX, (struct hf_driver_copies){.of[1].streams = true}, "");
+    tell(COPY, (struct hf_driver_copies){.streams = true, .lacks_log = true}, "");
+    copy = json_object_get(instance("standby"), "copy");
+    assert_true(json_is_null(json_object_get(json_object_get(copy, "lag"), "bytes")));
 }
 
 static void figures_are_told_when_they_change_or_age(void **unused)
