@@ -437,7 +437,7 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
 {
     static struct follow f;
     struct hf_idle idle = hf_postgresql_idle(request);
-    uint64_t told_ms = 0;
+    uint64_t told_ms = 0, commits = 0;
     bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
     hf_connection_init(&f.main);
@@ -448,12 +448,14 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     for (bool heard = true; heard && (!f.moved || attach(&f, send, user));) {
         uint64_t now_ms = hf_monotonic_ms();
         uint64_t rested_ms = f.reply.copies.rested_ms, applied = f.reply.copies.applied;
+        uint64_t xid = f.facts[XID];
         bool streamed = f.reply.copies.streams;
         if (!f.verdict && look(&f, now_ms) && !switchover)
             ask_source(&f, now_ms);
         /* Other WAL is no evidence of commits, but only replay can tell the difference. */
-        hf_observer_note_replica(f.facts[RECEIVER] && f.main.pg && !f.verdict,
-                                 f.facts[f.reply.copies.unapplied ? RECEIVED : XID]);
+        if (f.reply.copies.unapplied || f.facts[XID] != xid)
+            commits = f.facts[RECEIVED];
+        hf_observer_note_replica(f.facts[RECEIVER] && f.main.pg && !f.verdict, commits);
         if (!f.verdict)
             compare_with_primary(&f);
         bool no_claim =
