@@ -34,7 +34,8 @@ pid_t hf_postgresql_find_title(const char *instance, const char *part,
                                char ret[HF_POSTGRESQL_TITLE_MAX]);
 
 /* settle.c */
-bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t until_ms);
+/* The progress of a planned stop moves the deadline forward. */
+bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t *until_ms);
 
 /* copy_settings.c. The value of synchronous_standby_names; "" = it waits for none. */
 void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX]);

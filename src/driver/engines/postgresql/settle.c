@@ -28,46 +28,48 @@ static const char long_transactions[] =
     "AND xact_start < pg_catalog.clock_timestamp() - '1 s'::pg_catalog.interval "
     "ORDER BY xact_start LIMIT 14) AS oldest";
 
-bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t until_ms)
-{
-    struct hf_connection own;
-    hf_connection_init(&own);
-    bool done = hf_postgresql_own_session(request, &own, until_ms) &&
-                hf_connection_ask(&own, "CHECKPOINT", until_ms) == HF_ANSWER_YES;
-    hf_connection_close(&own);
-    return done;
-}
-
 static uint64_t next_deadline(const struct hf_driver_request *request)
 {
     return hf_driver_eighths(request, hf_monotonic_ms(), 7);
 }
 
-static bool watch_checkpoint(const struct hf_driver_request *request, struct hf_connection *own)
+/* Progress moves the deadline forward. */
+static bool watch_checkpoint(const struct hf_driver_request *request, struct hf_connection *own,
+                             uint64_t *until_ms)
 {
     char title[HF_POSTGRESQL_TITLE_MAX];
     struct hf_server_watch watch = {.request = request, .what = "writing a checkpoint"};
     enum hf_answer answer = HF_ANSWER_NOT_YET;
-    for (uint64_t until_ms = next_deadline(request); hf_left_ms(until_ms);) {
+    while (hf_left_ms(*until_ms)) {
         answer = hf_connection_ask(own, "CHECKPOINT", hf_monotonic_ms() + POLL_MS);
         if (answer != HF_ANSWER_NOT_YET)
             break;
         if (!watch.pid)
             watch.pid = hf_postgresql_find_title(request->instance, ": checkpointer", title);
-        until_ms += hf_server_watch(&watch, 0, 0);
+        *until_ms += hf_server_watch(&watch, 0, 0);
     }
     return answer == HF_ANSWER_YES;
+}
+
+bool hf_postgresql_checkpoint(const struct hf_driver_request *request, uint64_t *until_ms)
+{
+    struct hf_connection own;
+    hf_connection_init(&own);
+    bool done = hf_postgresql_own_session(request, &own, *until_ms) &&
+                watch_checkpoint(request, &own, until_ms);
+    hf_connection_close(&own);
+    return done;
 }
 
 /* Clients change further pages during each checkpoint. */
 static bool write_checkpoints(const struct hf_driver_request *request, struct hf_connection *own)
 {
     for (uint64_t before_ms = UINT64_MAX;;) {
-        uint64_t began_ms = hf_monotonic_ms();
-        if (!watch_checkpoint(request, own))
+        uint64_t began_ms = hf_monotonic_ms(), until_ms = next_deadline(request);
+        if (!watch_checkpoint(request, own, &until_ms))
             return false;
         uint64_t took_ms = hf_monotonic_ms() - began_ms;
-        if (took_ms < SHORT_MS || took_ms > before_ms / 4 * 3)
+        if (took_ms < SHORT_MS || took_ms > before_ms / 10 * 9)
             return true;
         before_ms = took_ms;
     }

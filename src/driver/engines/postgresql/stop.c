@@ -3,7 +3,7 @@
  *
  * Normal sequence: a CHECKPOINT while clients are still served, which is short after settle.c; then
  * SIGINT, which ends the sessions and shuts down.
- * Failure modes: no connection or a slow checkpoint -> SIGINT; the shutdown makes no progress ->
+ * Failure modes: no connection or a stalled checkpoint -> SIGINT; the shutdown makes no progress ->
  * SIGQUIT, with a recovery at the next start.
  *
  * Clients are refused during the shutdown, so they never wait long for the archiver or for a WAL
@@ -215,8 +215,10 @@ static const char *rungs(struct hf_server_stop *stop)
 {
     static char how[HF_DRIVER_TEXT_MAX];
     hf_postgresql_sync_wait(stop->request);
-    bool checkpointed = stop->request->settled ||
-                        hf_postgresql_checkpoint(stop->request, hf_server_stop_eighths(stop, 3));
+    uint64_t until_ms = hf_server_stop_eighths(stop, 3);
+    bool checkpointed =
+        stop->request->settled || hf_postgresql_checkpoint(stop->request, &until_ms);
+    stop->began_ms += until_ms - hf_server_stop_eighths(stop, 3);
     (void)snprintf(how, sizeof(how), "fast stop %s a checkpoint",
                    checkpointed ? "after" : "without");
     if (stop_fast(stop, how))
