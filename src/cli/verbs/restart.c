@@ -241,19 +241,44 @@ static int check_restarted(void *user, const json_t *status, struct hf_error *pr
     return is_online(now) && has_recovered(restart) ? HF_EXIT_OK : HF_NOT_YET;
 }
 
+static bool show_preparation(void *user, const json_t *line)
+{
+    const struct restart *restart = user;
+    const char *text = hf_json_text(line, "text");
+    if (!hf_json_is(line, "event", "progress") || !text[0])
+        return true;
+    if (hf_operation_is_job())
+        hf_operation_say(json_pack("{s:s}", "progress", text));
+    else if (!restart->options.json)
+        (void)printf("  %s\n", text);
+    (void)fflush(stdout);
+    return true;
+}
+
+/* The daemon of an earlier release rejects `follow`. */
+static bool drop_follow(json_t *request, json_t **reply)
+{
+    if (!hf_json_is(json_object_get(*reply, "error"), "code", "bad-request") ||
+        json_object_del(request, "follow") != 0)
+        return false;
+    json_decref(*reply);
+    *reply = NULL;
+    return true;
+}
+
 /* The answer comes after a checkpoint, which the daemon ends if it makes no progress. */
-static int request_restart(const struct restart *restart)
+static int request_restart(struct restart *restart)
 {
     json_auto_t *reply = NULL;
-    json_auto_t *request =
-        json_pack("{s:s, s:s, s:b, s:b}", "verb", "restart", "instance", restart->name, "force",
-                  restart->options.force, "anyway", restart->options.anyway);
+    json_auto_t *request = json_pack("{s:s, s:s, s:b, s:b, s:b}", "verb", "restart", "instance",
+                                     restart->name, "force", restart->options.force, "anyway",
+                                     restart->options.anyway, "follow", true);
     struct hf_error error = {0};
     unsigned tries = 0;
     int r = 0;
     do
-        r = hf_control_stream(request, -1, NULL, NULL, &reply, &error);
-    while (r == 0 && hf_answer_again(&reply, &tries));
+        r = hf_control_stream(request, -1, show_preparation, restart, &reply, &error);
+    while (r == 0 && (hf_answer_again(&reply, &tries) || drop_follow(request, &reply)));
     if (r != 0)
         return hf_answer_failed(r, &error);
     return hf_json_bool(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);

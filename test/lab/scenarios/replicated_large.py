@@ -101,6 +101,19 @@ def test_replicated_large_checkpoint_precedes_stop(world):
     _expect_clean(orders)
 
 
+def test_replicated_large_restart_awaits_its_preparation(world):
+    """The checkpoint takes longer than a command without `follow` waits."""
+    orders = _begin(world)
+    primary = orders.wait_healthy()
+    started = orders.sql("SELECT pg_postmaster_start_time()")
+    orders.sql(LOAD)
+    with faults.slowed(world.lab, primary, "postgres: .*checkpointer", "pwrite64", 16):
+        shown = world.cluster.run("db1", "restart", f"orders@{primary}", timeout=DEADLINE_S)
+        expect(orders.sql("SELECT pg_postmaster_start_time()") != started, "the server has restarted")
+    expect("writing a checkpoint" in shown, "the command shows the progress")
+    _expect_clean(orders)
+
+
 def test_replicated_large_archive_backlog(world):
     """The administrator's archive_command is behind. It neither delays the promotion nor misses a segment."""
     for node in world.lab.nodes:

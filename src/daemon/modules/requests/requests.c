@@ -156,6 +156,13 @@ static json_t *refusal(struct hf_host *host, const struct hf_command *command,
     return json;
 }
 
+/* The answer to `restart` means that the restart has begun, so it comes neither sooner nor later.
+ */
+static bool answers_at_start(const struct hf_command *command)
+{
+    return command->follow.verb == HF_CONTROL_RESTART;
+}
+
 /* The core's answer to a command. */
 static void on_action(struct hf_host *host, const struct hf_action *action)
 {
@@ -182,7 +189,8 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
     bool vacant = command->follows && command->follow.verb == HF_CONTROL_ONLINE &&
                   hf_is_group(hf_core_state(host->core), command->follow.instance) &&
                   hf_copy_is_vacant(hf_core_state(host->core), command->follow.instance);
-    if (action->ok && command->follows && (action->reason.code != HF_REASON_UNCHANGED || vacant)) {
+    if (action->ok && command->follows && !answers_at_start(command) &&
+        (action->reason.code != HF_REASON_UNCHANGED || vacant)) {
         command->accepted = true; /* hf_requests_poll sends the final answer */
         send_progress(host, command->connection, "accepted");
         return;
@@ -295,7 +303,7 @@ static void on_tick(struct hf_host *host)
             continue;
         if (command->follows && due) {
             send_long_steps(host, command);
-        } else if (!command->follows && is_held(host, command)) {
+        } else if (!command->follows && !answers_at_start(command) && is_held(host, command)) {
             end_command(command);
             hf_host_answer(host, connection,
                            hf_control_ok(json_pack(

@@ -283,6 +283,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
         return;
     command->result = json_pack("{s:b, s:o}", "changed", true, "text",
                                 json_sprintf("%s is restarting", state->spec.instances[i].name));
+    command->follows = request->follow;
+    command->follow.verb = HF_CONTROL_RESTART;
     command->follow.instance = i;
     command->follow.node = HF_NODE_NONE;
     hf_poolers_submit(
