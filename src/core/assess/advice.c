@@ -286,7 +286,9 @@ static bool may_be_primarys_fault(const struct hf_assessment *a, uint64_t heard_
     }
     if (a->evidence.futile)
         return false;
-    if (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED)
+    /* A primary that cannot reach the replicas either has no sign of a fault in its own port. */
+    if (said & HF_SAID_PRIMARY_STALLED && said & HF_SAID_UNREACHED &&
+        !(a->evidence.of[a->lead].said & HF_SAID_REACHES_NONE))
         return true;
     if (!hf_copy_is_replicated(a->state, a->leader) || !is_cut_off(a))
         return false;

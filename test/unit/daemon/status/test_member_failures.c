@@ -158,6 +158,12 @@ static void a_stall_is_not_blamed_on_the_replicas(void **unused)
                         json_integer(HF_COPY_PRIMARY));
     assert_true(warns("commits-wait"));
     assert_string_equal(advice("commits-wait", "command"), "");
+    json_t *primary = json_object_get(figures, "orders@db1");
+    json_int_t said = hf_json_int(primary, "said");
+    json_object_set_new(primary, "said", json_integer(said | (json_int_t)HF_SAID_REACHES_NONE));
+    assert_string_equal(advice("commits-wait", "command"),
+                        "holdfast offline orders@db3 --yes --no-wait");
+    json_object_set_new(primary, "said", json_integer(said));
     state->instances[slot(DB3)].copy.stand = HF_STAND_OUT;
     assert_false(warns("commits-blocked"));
     report_figure(figures, DB3, "said", HF_SAID_PRIMARY_STALLED | HF_SAID_PRIMARY_ANSWERS);
