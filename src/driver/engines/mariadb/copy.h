@@ -23,6 +23,8 @@
 #define HF_MARIADB_FOR_EVER "100000000000000" /* milliseconds */
 #define HF_MYSQL_FOR_EVER "4294967295"
 #define HF_MYSQL_COMMITTING "@@global.gtid_owned RLIKE CONCAT('#', ID, '([^0-9]|$)')"
+#define HF_MARIADB_CLIENTS                                                                         \
+    "COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND <> 'Daemon' AND USER <> 'system user'"
 #define HF_SQL_FOR_EVER HF_SQL(HF_MARIADB_FOR_EVER, HF_MYSQL_FOR_EVER)
 /* MariaDB. Around a condition on PROCESSLIST: ends those sessions. 1094: one has already gone. */
 #define HF_MARIADB_END_WHERE                                                                       \
@@ -86,6 +88,12 @@ bool hf_mariadb_position(struct hf_mariadb *own, const struct hf_driver_request 
 /* Ends the other sessions that meet a condition on PROCESSLIST. */
 bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
                              const char *condition, uint64_t until_ms);
+/* The same while commits may be waiting. It spares the sessions of replicas and of the server. */
+bool hf_mariadb_end_clients(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            const char *condition, uint64_t until_ms);
+/* Runs a statement on an open session, and disconnects the clients if it has to wait. */
+bool hf_mariadb_take_lock(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const char *statement, uint64_t until_ms);
 /* Makes commits wait as the request's commit rule says. */
 bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *request,
                       uint64_t until_ms);

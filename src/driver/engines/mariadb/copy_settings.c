@@ -5,11 +5,13 @@
 
 #include <mysqld_error.h>
 
+#include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/server/copy_member.h"
 
 #define COUNT "rpl_semi_sync_source_wait_for_replica_count"
+#define FINISH_MS 250U /* for running statements, before their sessions are ended */
 
 static const char *const of_all[] = {"sync-binlog=1", "innodb-flush-log-at-trx-commit=1", NULL};
 
@@ -123,17 +125,17 @@ bool hf_mariadb_position(struct hf_mariadb *own, const struct hf_driver_request 
            hf_gtids_add(ret, text.data);
 }
 
-bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
-                             const char *condition, uint64_t until_ms)
+static bool kill_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const char *mode, const char *condition, uint64_t until_ms)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP query;
     struct hf_strbuf HF_STRBUF_CLEANUP kills;
     hf_strbuf_init(&query);
     hf_strbuf_init(&kills);
     hf_strbuf_addf(&query,
-                   "SELECT CONCAT('KILL CONNECTION ', ID) FROM information_schema.PROCESSLIST "
+                   "SELECT CONCAT('KILL %s CONNECTION ', ID) FROM information_schema.PROCESSLIST "
                    "WHERE ID <> CONNECTION_ID() AND %s",
-                   condition);
+                   mode, condition);
     bool done = hf_strbuf_ok(&query) && hf_mariadb_read(own, request, query.data, until_ms, &kills);
     for (char *rest = kills.data; done && rest && rest[0];) {
         enum hf_answer answer = hf_mariadb_ask(own, strsep(&rest, "\n"), until_ms);
@@ -143,6 +145,44 @@ bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_requ
     if (!done)
         hf_mariadb_close(own);
     return done;
+}
+
+bool hf_mariadb_end_sessions(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             const char *condition, uint64_t until_ms)
+{
+    return kill_sessions(own, request, "", condition, until_ms);
+}
+
+/* Without SOFT, MariaDB would release a whole group of waiting commits. */
+bool hf_mariadb_end_clients(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            const char *condition, uint64_t until_ms)
+{
+    struct hf_credentials login;
+    struct hf_strbuf HF_STRBUF_CLEANUP clients;
+    hf_strbuf_init(&clients);
+    (void)hf_mariadb_copy_login(request, &login, &(struct hf_error){0});
+    hf_strbuf_addf(&clients, "%s AND %s AND USER NOT LIKE %s AND USER <> ", condition,
+                   HF_MARIADB_CLIENTS, HF_GATE_LOGINS);
+    hf_mariadb_quote(request->engine.copied ? login.login : "", &clients);
+    explicit_bzero(&login, sizeof(login));
+    const char *mode = hf_dialect(request) == &hf_mariadb_dialect ? "SOFT" : "";
+    return hf_strbuf_ok(&clients) && kill_sessions(own, request, mode, clients.data, until_ms);
+}
+
+bool hf_mariadb_take_lock(struct hf_mariadb *own, const struct hf_driver_request *request,
+                          const char *statement, uint64_t until_ms)
+{
+    struct hf_mariadb other = {0};
+    char others[32];
+    enum hf_answer answer = HF_ANSWER_NOT_YET;
+    hf_cut(others, sizeof(others), "ID <> %lu", mysql_thread_id(own->client));
+    while (answer == HF_ANSWER_NOT_YET && hf_left_ms(until_ms)) {
+        answer = hf_mariadb_ask(own, statement, hf_monotonic_ms() + FINISH_MS);
+        if (answer == HF_ANSWER_NOT_YET)
+            (void)hf_mariadb_end_clients(&other, request, others, until_ms);
+    }
+    hf_mariadb_close(&other);
+    return answer == HF_ANSWER_YES;
 }
 
 /* The number is not lowered if the SQL condition `keeps` holds. */

@@ -62,10 +62,12 @@ static bool donate(struct hf_mariadb *session, const struct hf_driver_request *r
     return false;
 }
 
+/* A backup, a schema change or a table lock would delay the first two stages until it ends. */
 static bool block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
                           uint64_t until_ms)
 {
-    return hf_mariadb_do(own, request, "BACKUP STAGE START", until_ms) &&
+    return hf_mariadb_take_lock(own, request, "BACKUP STAGE START", until_ms) &&
+           hf_mariadb_take_lock(own, request, "BACKUP STAGE BLOCK_DDL", until_ms) &&
            hf_mariadb_do(own, request, "BACKUP STAGE BLOCK_COMMIT", until_ms);
 }
 

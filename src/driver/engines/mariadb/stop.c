@@ -29,11 +29,6 @@
 
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
-/* A shutdown ends sessions one by one. If the session that blocks commits goes first, an older one
- * can still commit after the final position. */
-static const char end_clients[] =
-    "COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND <> 'Daemon' AND USER <> 'system user'";
-
 #define BEHIND "COMMAND LIKE 'Binlog Dump%' AND STATE NOT LIKE '%has sent all binlog%'"
 
 /* The position after the last commit. The rungs have no access to the reply. */
@@ -178,9 +173,10 @@ static bool hands_over(struct hf_server_stop *stop)
             &own, request, HF_MYSQL_APPLIER " AND STATE LIKE '%has read all relay log%'", until_ms);
     if (waits) {
         struct hf_gtids last = {0};
-        /* A failure closes the session, which unblocks commits. */
+        /* A shutdown ends sessions one by one, and could end this one before an older client.
+         * A failure closes the session, which unblocks commits. */
         may = hf_dialect(request)->block_commits(&own, request, until_ms) &&
-              hf_mariadb_end_sessions(&own, request, end_clients, until_ms);
+              hf_mariadb_end_sessions(&own, request, HF_MARIADB_CLIENTS, until_ms);
         if (may && hf_mariadb_position(&own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
         may = may && own.state == HF_MARIADB_IDLE && flush_commits(&own, request, until_ms) &&

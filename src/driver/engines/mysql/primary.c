@@ -13,7 +13,6 @@
 #include "driver/engines/mysql/mysql.h"
 
 #define ASK_MS 2000U
-#define FINISH_MS 250U /* for running statements, before their sessions are ended */
 #define FREEZE_MS 20U
 
 /* Holdfast's own sessions can hold the locks, and the statement that waits for them is its own. */
@@ -26,16 +25,7 @@ static const char busy_clients[] =
 bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
                             uint64_t until_ms)
 {
-    struct hf_mariadb other = {0};
-    enum hf_answer answer = HF_ANSWER_NOT_YET;
-    while (answer == HF_ANSWER_NOT_YET && hf_left_ms(until_ms)) {
-        answer =
-            hf_mariadb_ask(own, "SET GLOBAL super_read_only = 1", hf_monotonic_ms() + FINISH_MS);
-        if (answer == HF_ANSWER_NOT_YET)
-            (void)hf_mariadb_end_sessions(&other, request, busy_clients, until_ms);
-    }
-    hf_mariadb_close(&other);
-    return answer == HF_ANSWER_YES;
+    return hf_mariadb_take_lock(own, request, "SET GLOBAL super_read_only = 1", until_ms);
 }
 
 /* Only commits up to the position are released, and their clients are disconnected first. The
