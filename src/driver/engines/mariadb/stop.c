@@ -1,11 +1,11 @@
 /*
  * stop.c - the rungs of the stopping ladder (engines/server/stop.h) of a MariaDB server.
  *
- * What has changed in memory is written while clients are still served, so that little is left for
- * the stop itself; SIGTERM ends the sessions and shuts down. Too much is still unwritten when its
- * time is over -> a quick stop, which leaves that to the recovery of the next start
- * (innodb_fast_shutdown=2). One that has never served hears no SIGTERM until its recovery is done:
- * it is killed soon, and the next start recovers as this one would have.
+ * Large transactions are rolled back and dirty pages are written while clients are still served, so
+ * that little is left for the stop itself; SIGTERM ends the sessions and shuts down. Too much is
+ * still unwritten when its time is over -> a quick stop, which leaves that to the recovery of the
+ * next start (innodb_fast_shutdown=2). One that has never served hears no SIGTERM until its
+ * recovery is done: it is killed soon, and the next start recovers as this one would have.
  *
  * A switchover continues as soon as the final position is certain, while the server shuts down.
  */
@@ -19,13 +19,16 @@
 #include "driver/engines/mariadb/settle.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/stop.h"
+#include "driver/engines/server/watch.h"
 #include "driver/process/process.h"
 
 #define LOOK_MS 10U
-#define LEAVE_MS 200U     /* for killed sessions to end */
-#define RETURN_MS 1000U   /* for an awaited replica that is reconnecting */
-#define SEND_MS 3000u     /* for the replicas to get the end of the log */
-#define STARTING_MS 2000u /* for the answer of a server that may be starting, and for its end */
+#define LEAVE_MS 200U      /* for killed sessions to end */
+#define RETURN_MS 1000U    /* for an awaited replica that is reconnecting */
+#define SEND_MS 3000u      /* for the replicas to get the end of the log */
+#define STARTING_MS 2000u  /* for the answer of a server that may be starting, and for its end */
+#define REFRESH_MS 150U    /* innodb_trx does not change unless nobody has read it for 100 ms */
+#define LARGE_ROWS "50000" /* fewer are rolled back within a second */
 
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
@@ -33,6 +36,37 @@ static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
+
+/* A shutdown waits for every rollback, and so does MySQL's block on commits. */
+static void roll_back_large(struct hf_server_stop *stop, unsigned eighths)
+{
+    static const char large[] =
+        "ID IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE "
+        "trx_rows_modified > " LARGE_ROWS ") AND IFNULL(STATE, '') NOT RLIKE "
+        "'commit|binlog|semi-sync'";
+    /* MySQL's process list omits a killed session. */
+    static const char left[] =
+        "SELECT SUM(trx_rows_modified) FROM information_schema.innodb_trx WHERE trx_rows_modified "
+        "> 1000 AND trx_mysql_thread_id AND trx_mysql_thread_id NOT IN (SELECT ID FROM "
+        "information_schema.PROCESSLIST WHERE COMMAND <> 'Killed')";
+    const struct hf_driver_request *request = stop->request;
+    struct hf_server_watch watch = {
+        .request = request, .what = "rolling back large transactions", .counts = true};
+    struct hf_mariadb own = {0};
+    uint64_t most = 0;
+    bool ended =
+        hf_mariadb_end_clients(&own, request, large, hf_server_stop_eighths(stop, eighths));
+    while (ended && hf_left_ms(hf_server_stop_eighths(stop, eighths)) &&
+           hf_mariadb_do(&own, request, left, hf_server_stop_eighths(stop, eighths))) {
+        uint64_t rows = strtoull(own.value, NULL, 10);
+        if (!rows)
+            break;
+        most = rows > most ? rows : most;
+        stop->began_ms += hf_server_watch(&watch, most - rows, most);
+        hf_process_sleep(hf_monotonic_ms() + REFRESH_MS);
+    }
+    hf_mariadb_close(&own);
+}
 
 /* What to say of the stop that follows. Whatever fails here, the next rung does. */
 static const char *prepare(struct hf_server_stop *stop)
@@ -206,7 +240,9 @@ static const char *rungs(struct hf_server_stop *stop)
         return ended ? "stopped during startup"
                      : hf_server_stop_forced(stop, "killed during startup");
     }
+    roll_back_large(stop, 1);
     const char *how = prepare(stop);
+    roll_back_large(stop, 4); /* a batch job may have begun again during the flush */
     if (stop->request->engine.copied && !hands_over(stop))
         return hf_server_stop_forced(
             stop,
