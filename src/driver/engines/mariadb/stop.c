@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "driver/engines/mariadb/copy_rewind.h"
@@ -21,6 +22,7 @@
 #include "driver/engines/server/stop.h"
 #include "driver/engines/server/watch.h"
 #include "driver/process/process.h"
+#include "driver/ship/ship.h"
 
 #define LOOK_MS 10U
 #define LEAVE_MS 200U      /* for killed sessions to end */
@@ -133,6 +135,32 @@ static bool gives_way_early(const struct hf_driver_request *request)
            final_position != HF_POSITION_UNKNOWN;
 }
 
+/* Commits that waited for the block can reach the log during MariaDB's shutdown. The server saves
+ * its GTID state before it closes that log, with the newest GTID of each domain last. */
+static void add_late_commits(const struct hf_driver_request *request)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP state;
+    struct hf_gtids closed = {0};
+    json_auto_t *logs = hf_mariadb_list_logs(request);
+    const char *log = json_string_value(json_array_get(logs, 0));
+    const char *dot = log ? strrchr(log, '.') : NULL;
+    hf_strbuf_init(&state);
+    if (!dot || final_position == HF_POSITION_UNKNOWN ||
+        hf_copy_data_read(request, hf_ship_path("%.*s.state", (int)(dot - log), log).text, &state) <
+            0)
+        return;
+    for (char *rest = state.data; rest && rest[0];) {
+        const char *gtid = strsep(&rest, "\n");
+        for (unsigned k = 0; k < closed.count; k++) {
+            if (closed.of[k].domain == strtoul(gtid, NULL, 10))
+                closed.of[k].number = 0;
+        }
+        (void)hf_gtids_add(&closed, gtid);
+    }
+    if (hf_gtids_position(&closed) > final_position)
+        final_position = hf_gtids_position(&closed);
+}
+
 /* MariaDB's block on commits ends during the shutdown, so only its closed log is final. */
 static void await_closed_log(struct hf_server_stop *stop)
 {
@@ -144,6 +172,7 @@ static void await_closed_log(struct hf_server_stop *stop)
             return;
     }
     json_auto_t *later = hf_mariadb_list_logs(request); /* a rotation closes a log too */
+    add_late_commits(request);
     if (json_equal(logs, later) && hf_copy_data_touch(request, HF_MARIADB_STOPPED) == 0)
         (void)hf_driver_advanced("shutting down", final_position);
 }
@@ -250,8 +279,10 @@ static const char *rungs(struct hf_server_stop *stop)
             "received");
     if (shut_down(stop)) {
         if (stop->request->copy.role == HF_COPY_PRIMARY &&
-            hf_dialect(stop->request) == &hf_mariadb_dialect)
+            hf_dialect(stop->request) == &hf_mariadb_dialect) {
+            add_late_commits(stop->request);
             (void)hf_copy_data_touch(stop->request, HF_MARIADB_STOPPED);
+        }
         return how;
     }
     final_position = HF_POSITION_UNKNOWN;
