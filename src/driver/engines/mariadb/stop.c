@@ -39,6 +39,9 @@ static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
 
+/* Blocks commits, and stays open until the server has exited. */
+static struct hf_mariadb blocker;
+
 /* A shutdown waits for every rollback, and so does MySQL's block on commits. */
 static void roll_back_large(struct hf_server_stop *stop, unsigned eighths)
 {
@@ -223,36 +226,35 @@ static bool shut_down(struct hf_server_stop *stop)
 
 /* SIGTERM ends the wait of a commit, whose client may then be told that all is well. So no commit
  * is under way when it ends, and its copy gets the whole log. False: it must not end by itself. */
-static bool hands_over(struct hf_server_stop *stop)
+static bool hands_over(struct hf_server_stop *stop, struct hf_mariadb *own)
 {
     const struct hf_driver_request *request = stop->request;
-    struct hf_mariadb own;
     uint64_t until_ms = hf_server_stop_eighths(stop, 5);
-    hf_mariadb_init(&own);
-    bool may = hf_mariadb_do(&own, request, "SELECT" HF_SQL_WAITS, until_ms);
-    bool waits = may && own.value[0] == '1';
+    bool may = hf_mariadb_do(own, request, "SELECT" HF_SQL_WAITS, until_ms);
+    bool waits = may && own->value[0] == '1';
     if (may && !waits && hf_dialect(request) == &hf_mysql_dialect)
         (void)hf_mariadb_end_sessions(
-            &own, request, HF_MYSQL_APPLIER " AND STATE LIKE '%has read all relay log%'", until_ms);
+            own, request, HF_MYSQL_APPLIER " AND STATE LIKE '%has read all relay log%'", until_ms);
     if (waits) {
         struct hf_gtids last = {0};
         /* A shutdown ends sessions one by one, and could end this one before an older client.
          * A failure closes the session, which unblocks commits. */
-        may = hf_dialect(request)->block_commits(&own, request, until_ms) &&
-              hf_mariadb_end_sessions(&own, request, HF_MARIADB_CLIENTS, until_ms);
-        if (may && hf_mariadb_position(&own, request, &last, until_ms))
+        may = hf_dialect(request)->block_commits(own, request, until_ms) &&
+              hf_mariadb_end_sessions(own, request, HF_MARIADB_CLIENTS, until_ms);
+        if (may && hf_mariadb_position(own, request, &last, until_ms))
             final_position = hf_gtids_position(&last);
-        may = may && own.state == HF_MARIADB_IDLE && flush_commits(&own, request, until_ms) &&
-              send_rest(&own, request, until_ms);
-        /* MySQL's commits stay blocked without this session, so SIGTERM follows. */
+        may = may && own->state == HF_MARIADB_IDLE && flush_commits(own, request, until_ms) &&
+              send_rest(own, request, until_ms);
+        /* MySQL gets SIGTERM next, while this session still blocks commits. */
         if (may && hf_dialect(request) == &hf_mariadb_dialect &&
-            hf_mariadb_do(&own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms)) {
+            hf_mariadb_do(own, request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms)) {
             if (gives_way_early(request))
                 await_closed_log(stop);
             (void)hf_server_stop_await(stop, hf_server_main_process(request->instance, 0), 7);
         }
     }
-    hf_mariadb_close(&own);
+    if (!waits)
+        hf_mariadb_close(own);
     return may;
 }
 
@@ -272,7 +274,7 @@ static const char *rungs(struct hf_server_stop *stop)
     roll_back_large(stop, 1);
     const char *how = prepare(stop);
     roll_back_large(stop, 4); /* a batch job may have begun again during the flush */
-    if (stop->request->engine.copied && !hands_over(stop))
+    if (stop->request->engine.copied && !hands_over(stop, &blocker))
         return hf_server_stop_forced(
             stop,
             "killed: a normal shutdown could have acknowledged commits that the replica has not "
@@ -293,6 +295,7 @@ void hf_mariadb_stop(const struct hf_driver_request *request, struct hf_driver_r
 {
     final_position = HF_POSITION_UNKNOWN;
     hf_server_stop(request, hf_server_main_process(request->instance, 0), rungs, reply);
+    hf_mariadb_close(&blocker);
     if (request->copy.role == HF_COPY_PRIMARY)
         reply->copies.applied = final_position;
 }

@@ -22,10 +22,14 @@ static const char busy_clients[] =
     "('FLUSH TABLES WITH READ LOCK', 'SET GLOBAL super_read_only = 1') AND "
     "ID NOT IN (SELECT IFNULL(IS_USED_LOCK(" HF_MARIADB_BACKUP_LOCK "), 0))";
 
+/* super_read_only allows the commit of a prepared XA transaction. */
 bool hf_mysql_block_commits(struct hf_mariadb *own, const struct hf_driver_request *request,
                             uint64_t until_ms)
 {
-    return hf_mariadb_take_lock(own, request, "SET GLOBAL super_read_only = 1", until_ms);
+    return hf_mariadb_take_lock(own, request, "SET GLOBAL super_read_only = 1", until_ms) &&
+           hf_mariadb_do(own, request, "XA RECOVER", until_ms) &&
+           (!own->value[0] ||
+            hf_mariadb_take_lock(own, request, "FLUSH TABLES WITH READ LOCK", until_ms));
 }
 
 /* Only commits up to the position are released, and their clients are disconnected first. The
