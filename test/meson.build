@@ -143,6 +143,7 @@ unit_tests = {
   'driver/engines/mariadb/test_driver_mariadb_rejoin': [driver],
   'driver/engines/mariadb/test_driver_mariadb_replica': [driver],
   'driver/engines/mariadb/test_driver_mariadb_restore': [driver, control],
+  'driver/engines/mariadb/test_driver_mariadb_stop': [driver],
   'driver/engines/mysql/test_driver_mysql': [driver],
   'driver/engines/ocf/test_driver_ocf': [driver],
   'driver/engines/postgresql/test_driver_places': [driver],
@@ -252,6 +253,7 @@ helpers = {
   'test_driver_mariadb_rejoin': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_replica': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_restore': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_mariadb_stop': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_pace': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_places': files('unit/driver/engines/test_driver_places_disk.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -293,6 +295,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 slow = ['test_driver_mariadb_access', 'test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
   'test_driver_mariadb_progress',
   'test_driver_mariadb_rejoin',
+  'test_driver_mariadb_stop',
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']
 slow += 'test_driver_postgresql_promotion'
 slow += 'test_driver_postgresql_members'

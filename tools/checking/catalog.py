@@ -91,6 +91,11 @@ def engine_versions() -> Iterator[Job]:
                           name=f"engine-versions/{server}{'' if shared else '/replicated'}")
             if engine == "postgresql" and shared:
                 yield from without_cluster(server)
+            if engine == "mysql" and shared:
+                program = "test/test_driver_mariadb_stop"
+                yield Job(f"engine-versions/{server}/{Path(program).name}", [str(BUILD / program)],
+                          {"HF_MYSQL_BINDIR": f"/var/cache/holdfast-engines/{server}/bin"}, needs="host",
+                          targets={BUILD: [program]}, prepare=install(server))
 
 
 def end_to_end(full: bool) -> Iterator[Job]:
