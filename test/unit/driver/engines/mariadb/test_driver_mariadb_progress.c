@@ -71,8 +71,10 @@ static void a_copy_survives_an_outage_under_writes(void **state)
     mariadb_settings(&primary, "innodb_log_file_size = 32M\nskip_name_resolve = ON");
     expect_ok(start(&primary));
     sql(&primary, "CREATE TABLE d.big (n SERIAL, v LONGTEXT)");
-    sql(&primary, "SET STATEMENT sql_log_bin = 0 FOR INSERT INTO d.big (v) SELECT REPEAT('x', 1 << "
-                  "20) FROM d.seq_1_to_150");
+    for (unsigned n = 0; n < 15; n++)
+        sql(&primary,
+            "SET STATEMENT sql_log_bin = 0 FOR INSERT INTO d.big (v) SELECT REPEAT('x', 1 << "
+            "20) FROM d.seq_1_to_10");
     sql(&primary, "ANALYZE TABLE d.big");
     drop_packets("tcp sport 5413 quota over 50 mbytes");
     expect_ok(rebuild(write_during_outage));
