@@ -8,6 +8,7 @@
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
 
+#include "driver/ship/progress.h"
 #include "driver/ship/ship.h"
 
 #define DIGEST_BYTES 32u
@@ -51,6 +52,7 @@ static json_t *checksum_of(int fd)
     ssize_t n = -1;
     for (; hash && (n = read(fd, block, sizeof(block))) > 0; bytes += n) {
         hf_ship_hash_add(hash, block, (size_t)n);
+        hf_ship_note_work((uint64_t)n);
         (void)posix_fadvise(fd, bytes, n, POSIX_FADV_DONTNEED); /* spare the database's cache */
     }
     struct hf_ship_digest digest = hf_ship_hash_end(hash);

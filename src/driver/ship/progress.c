@@ -19,7 +19,7 @@
 #define WALK_SHARE 20U  /* measuring a directory takes at most a twentieth of the time */
 
 struct hf_ship_stage {
-    _Atomic uint64_t number, done, total;
+    _Atomic uint64_t number, done, total, work;
     _Atomic pid_t reader;
     char what[HF_ERROR_TEXT_MAX], directory[PATH_MAX];
 };
@@ -64,6 +64,12 @@ void hf_ship_stage_reader(pid_t pid)
         stage->reader = pid;
 }
 
+void hf_ship_note_work(uint64_t bytes)
+{
+    if (stage)
+        stage->work += bytes;
+}
+
 static uint64_t io_of(pid_t pid, const char *key)
 {
     char text[512] = "";
@@ -98,7 +104,7 @@ static uint64_t measure(struct samples *samples)
 
 static bool has_advanced(struct samples *samples)
 {
-    uint64_t io_bytes = io_of_group();
+    uint64_t io_bytes = io_of_group() + stage->work;
     bool advanced = io_bytes >= samples->io_bytes + IO_BYTES;
     if (samples->number != stage->number) {
         *samples = (struct samples){.number = stage->number};
@@ -129,6 +135,8 @@ static int run_monitor(void *user, int fd)
     while (hf_child_poll(fd, hf_monotonic_ms() + POLL_MS) == -ETIMEDOUT &&
            getppid() == monitor->job) {
         if (has_advanced(&samples)) {
+            if (monitor->outer)
+                monitor->outer->work += IO_BYTES;
             report(monitor, &samples);
             moved_ms = hf_monotonic_ms();
         } else if (monitor->stall_ms && !hf_left_ms(moved_ms + monitor->stall_ms)) {

@@ -20,7 +20,7 @@ struct hf_ship_monitor {
     struct hf_ship_stage *outer;
 };
 
-/* Monitors can be nested. Stages go to the innermost one. */
+/* Monitors can be nested. Stages go to the innermost one, and its progress counts for all. */
 void hf_ship_monitor_start(struct hf_ship_monitor *monitor);
 void hf_ship_monitor_stop(struct hf_ship_monitor *monitor);
 
@@ -32,5 +32,8 @@ void hf_ship_stage(const char *what, uint64_t total_bytes, const char *directory
 void hf_ship_stage_add(uint64_t bytes);
 void hf_ship_stage_left(uint64_t bytes);
 void hf_ship_stage_reader(pid_t pid); /* what that process has read is done */
+
+/* For reads that the kernel may not count, such as those from a FUSE file system. */
+void hf_ship_note_work(uint64_t bytes);
 
 #endif

@@ -10,12 +10,19 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
+#include "driver/process/process.h"
 #include "driver/ship/archive.h"
 #include "driver/ship/catalog.h"
+#include "driver/ship/progress.h"
 #include "driver/ship/rclone.h"
 #include "driver/ship/stream.h"
 #include "ship/jobs.h"
 #include "unit/skip.h"
+
+#define STALL_MS 5000U
+#define WORK_MS 9000U
+#define STEP_MS 100U
 
 /* JSON with single quotes, or NULL. */
 static json_t *parse(const char *text)
@@ -329,6 +336,60 @@ static void a_fetch_lists_only_for_an_unknown_log(void **state)
     assert_int_equal(unlink(hf_scratch_path(log.text, "catalog").text), 0);
 }
 
+static void ignore_report(void *user, const char *text)
+{
+    (void)user, (void)text;
+}
+
+/* The kernel does not count these reads, like those from FUSE. */
+static int verify_from_memory(void *user, int fd)
+{
+    struct hf_ship_monitor monitor = {.report = ignore_report, .stall_ms = STALL_MS};
+    struct hf_ship_path path = hf_ship_path("/proc/self/fd/%d", fd);
+    (void)user;
+    if (ftruncate(fd, 1 << 20) < 0)
+        return 1;
+    hf_ship_monitor_start(&monitor);
+    for (uint64_t until_ms = hf_monotonic_ms() + WORK_MS; hf_left_ms(until_ms);) {
+        json_decref(hf_ship_checksum(path.text));
+        hf_process_sleep(hf_monotonic_ms() + STEP_MS);
+    }
+    hf_ship_monitor_stop(&monitor);
+    return 0;
+}
+
+/* In a restore test, PostgreSQL replays and runs backup.fetch outside the job's process group. */
+static int replay_in_a_restore(void *user, int fd)
+{
+    struct hf_ship_monitor job = {.report = ignore_report, .stall_ms = STALL_MS};
+    struct hf_ship_monitor restore = {.report = ignore_report};
+    (void)user, (void)fd;
+    hf_ship_monitor_start(&job);
+    hf_ship_monitor_start(&restore);
+    for (uint64_t until_ms = hf_monotonic_ms() + WORK_MS; hf_left_ms(until_ms);) {
+        hf_ship_stage_add(1);
+        hf_process_sleep(hf_monotonic_ms() + STEP_MS);
+    }
+    hf_ship_monitor_stop(&restore);
+    hf_ship_monitor_stop(&job);
+    return 0;
+}
+
+static void work_without_disk_io_is_no_stall(void **state)
+{
+    struct hf_child verification = {0};
+    struct hf_child replay = {0};
+    struct hf_child_spec spec = {
+        .run = verify_from_memory, .fd = HF_CHILD_MEMORY, .flags = HF_CHILD_SESSION};
+    (void)state;
+    assert_int_equal(hf_child_spawn(&spec, &verification), 0);
+    spec.run = replay_in_a_restore;
+    assert_int_equal(hf_child_spawn(&spec, &replay), 0);
+    int statuses[] = {hf_child_finish(&verification, HF_CHILD_FOREVER, NULL),
+                      hf_child_finish(&replay, HF_CHILD_FOREVER, NULL)};
+    assert_memory_equal(statuses, ((int[]){0, 0}), sizeof(statuses));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -342,6 +403,7 @@ int main(void)
         cmocka_unit_test(errors_keep_their_cause_in_each_rclone_version),
         cmocka_unit_test(every_range_of_a_saved_listing_is_found),
         cmocka_unit_test(a_fetch_lists_only_for_an_unknown_log),
+        cmocka_unit_test(work_without_disk_io_is_no_stall),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
