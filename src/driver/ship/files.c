@@ -20,6 +20,7 @@
 #include "base/match.h"
 #include "base/theirs.h"
 #include "driver/ship/access.h"
+#include "driver/ship/rclone.h"
 #include "driver/ship/repository.h"
 
 #define BLOCK 65536u
@@ -75,7 +76,7 @@ int hf_ship_check_unused(const char *order, struct hf_error *error)
     hf_access_load(json);
     hf_repo_refresh();
     json_auto_t *bases = hf_repo_names(NULL, hf_ship_path("%s/base", home).text);
-    if (!bases && errno != ENOENT && errno != EREMOTEIO) {
+    if (!bases && errno != ENOENT && !hf_rclone_is_outage(errno)) {
         r = -errno;
         hf_error_set(error, "cannot check %s for existing backups: %s", home, hf_repo_strerror(-r));
     } else if (json_array_size(bases)) {

@@ -176,9 +176,14 @@ static void keep_message(int errors, int status)
     permanent = hf_rclone_explain(text, &last_error);
 }
 
+bool hf_rclone_is_outage(int error)
+{
+    return error == EREMOTEIO && !permanent;
+}
+
 bool hf_rclone_retry(int r, struct hf_advance *advance, uint64_t done)
 {
-    if (r != -EREMOTEIO || permanent)
+    if (!hf_rclone_is_outage(-r))
         return false;
     hf_advance_note(advance, done, 0, hf_monotonic_ms());
     if (!hf_left_ms(hf_advance_due_ms(advance, HF_REPO_OUTAGE_MS)))

@@ -21,6 +21,9 @@ int hf_rclone_run(const char *const *arguments, const json_t *names, struct hf_s
 
 const char *hf_rclone_error(void);
 
+/* Whether the last failure, which had this errno, may pass without an administrator. */
+bool hf_rclone_is_outage(int error);
+
 /* If r is a failure that may pass, pauses and returns true, until `done` has not changed for
  * HF_REPO_OUTAGE_MS. */
 bool hf_rclone_retry(int r, struct hf_advance *advance, uint64_t done);

@@ -336,6 +336,17 @@ static void a_fetch_lists_only_for_an_unknown_log(void **state)
     assert_int_equal(unlink(hf_scratch_path(log.text, "catalog").text), 0);
 }
 
+static void wrong_credentials_allow_no_empty_database(void **state)
+{
+    static const char order[] =
+        "{\"folder\": \"s3://store\", \"home\": \"s3://store/demo/a\", \"endpoint\": "
+        "\"http://127.0.0.1:1\", \"credentials\": \"/nonexistent\"}";
+    struct hf_error error = {""};
+    (void)state;
+    assert_int_equal(hf_ship_check_unused(order, &error), -EREMOTEIO);
+    assert_non_null(strstr(error.text, "backup.credentials"));
+}
+
 static void ignore_report(void *user, const char *text)
 {
     (void)user, (void)text;
@@ -403,6 +414,7 @@ int main(void)
         cmocka_unit_test(errors_keep_their_cause_in_each_rclone_version),
         cmocka_unit_test(every_range_of_a_saved_listing_is_found),
         cmocka_unit_test(a_fetch_lists_only_for_an_unknown_log),
+        cmocka_unit_test(wrong_credentials_allow_no_empty_database),
         cmocka_unit_test(work_without_disk_io_is_no_stall),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
