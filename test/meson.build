@@ -460,6 +460,11 @@ foreach store : ['BucketPostgres', 'BucketMariaDB', 'WebDAV', 'Directory']
     args: [files('backup/test_transfers.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
     suite: store == 'Directory' ? [] : ['full'])
 endforeach
+foreach engine : ['PostgresPasses', 'MariaDBPasses']
+  test('restore_' + engine.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_passes.py'), holdfast.full_path(), holdfast_ship.full_path(), engine],
+    suite: ['full'])
+endforeach
 test('postgresql_restore', python, depends: [holdfast, holdfast_ship], timeout: 600,
   args: [files('postgresql/test_restore.py'), holdfast.full_path(), holdfast_ship.full_path(), '/usr/lib/postgresql/15/bin'])
 

@@ -35,7 +35,10 @@ static int resume(struct hf_replacement *job, json_t *order, const char *base)
     (void)json_object_set(own, "quick", json_true());
     (void)unlink(hf_ship_path("%s/log", job->ship->into).text);
     hf_repo_refresh();
-    if (run_restore(job, own) == 0)
+    bool waited = hf_repo_wait_for_store(true); /* a failure discards the staged data */
+    int r = run_restore(job, own);
+    (void)hf_repo_wait_for_store(waited);
+    if (r == 0)
         return 0;
     json_auto_t *line =
         json_pack("{s:o}", "text",
@@ -69,6 +72,15 @@ int hf_stage_build(struct hf_replacement *job, json_t *order)
     return hf_links_note_staged(job) < 0 ? -EIO : hf_replace_save(job, "staged");
 }
 
+/* The sizes are those in the newest base backup, which may be later than the first pass. */
+static json_t *without_sizes(const json_t *locations)
+{
+    json_t *copy = json_deep_copy(locations);
+    for (void *at = json_object_iter(copy); at; at = json_object_iter_next(copy, at))
+        (void)json_object_del(json_object_iter_value(at), "bytes");
+    return copy;
+}
+
 /* The record goes first, because a job that is repeated must not replay the same log twice. */
 int hf_stage_finish(struct hf_replacement *job, json_t *order)
 {
@@ -78,7 +90,9 @@ int hf_stage_finish(struct hf_replacement *job, json_t *order)
         staged ? hf_durable_file_rename(path.text, hf_ship_path("%s.staged", path.text).text) : 0;
     if (r < 0)
         return hf_ship_fail(job->ship, "cannot rename %s: %s", path.text, strerror(-r));
-    if (json_equal(json_object_get(staged, "locations"), job->described) &&
+    json_auto_t *before = without_sizes(json_object_get(staged, "locations"));
+    json_auto_t *now = without_sizes(job->described);
+    if (json_equal(before, now) &&
         resume(job, order, hf_json_text(json_object_get(staged, "result"), "base")) == 0)
         return json_object_set(job->record, "resumed", json_true());
     return start_over(job, order);
