@@ -148,6 +148,10 @@ class BucketPostgres(Outages, LargeArchive, Bucket):
             saved.unlink()
         self.put("000000010000000A00000001.00000028.backup")
         self.assertLess(self.store.listed, 300)
+        (HOME / "scanned.json").unlink(missing_ok=True)     # An ordinary log is never scanned.
+        self.store.listed = 0
+        self.assertEqual(self.db.restore("latest", "--dry-run").returncode, 0)
+        self.assertLess(self.store.listed, 300)
 
     def test_rclone_lists_if_the_store_refuses_a_range(self):
         self.db.back_up()

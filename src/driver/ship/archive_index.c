@@ -137,6 +137,9 @@ bool hf_archive_has(const struct hf_ship *ship, const char *name)
     struct hf_ship_path path = hf_ship_path("%s/" HF_ARCHIVE_LOG "/%s", ship->home, name);
     struct hf_stored stored;
     struct hf_listing listing;
+    errno = ENOENT;
+    if (!name[0]) /* as a prefix, it would list the whole archive */
+        return false;
     if (hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored))
         return true;
     int r = hf_listing_prefix(ship->user, path.text, &listing);
