@@ -30,7 +30,8 @@ FIXED = {
         "hung-server/replica+hung-disk/primary+long", "replication-blocked/others"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
-        "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary"),
+        "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary",
+        "drift/others+power-cut/primary"),
     "postgresql/replicated/default-limits": (
         "power-cut/primary+hurried", "port-blocked/primary+hurried",
         "slow-rebuild/replica+power-cut/third+at-once+required-1+hurried"),

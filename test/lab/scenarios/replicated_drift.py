@@ -28,9 +28,9 @@ def _drift(orders, replicas, value):
         _unlogged(orders, node, f"DELETE FROM hf.t WHERE v = '{value}'")
 
 
-def _update(orders, primary, value):
+def _update(orders, primary, value, then=""):
     """Every replica receives the change."""
-    orders.admin(primary, f"UPDATE hf.t SET v = 'updated-{value}' WHERE v = '{value}'")
+    orders.admin(primary, f"UPDATE hf.t SET v = 'updated-{value}' WHERE v = '{value}'; {then}")
     sent = "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE '%has sent all binlog%'"
     wait_until(lambda: orders.admin(primary, sent) == "2", DEADLINE_S, "both replicas have the change")
 
@@ -85,9 +85,12 @@ def _former_primary_wins(orders):
 def _skipped_change_stays_on_disk(orders):
     primary, replicas = orders.wait_healthy(), orders.replicas()
     _drift(orders, replicas, "skipped")
-    _update(orders, primary, "skipped")
+    # MySQL applies these in parallel, and their workers fail with another error than the conflict.
+    _update(orders, primary, "skipped", "".join(f"INSERT INTO hf.busy VALUES ({n});" for n in range(10, 18)))
     orders.lab.power_off(primary)
     successor = orders.wait_healthy(1, but=primary, deadline_s=2 * DEADLINE_S)
+    expect("cannot promote" not in orders.world.in_node(successor, "cat /var/log/holdfastd.log").out,
+           "the first attempt of the promotion succeeds")
     expect("might lack acknowledged changes" in _why(orders, successor), "why does not claim every commit")
     expect(orders.members()[successor]["reason"]["code"] == "promoted-with-conflicts", "neither does status")
     _warning(orders, successor, "copy-amiss", "holdfast.conflicts")

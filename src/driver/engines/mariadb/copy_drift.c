@@ -128,7 +128,8 @@ bool hf_drift_drain(struct hf_mariadb *own, const struct hf_driver_request *requ
         return true;
     if (own->hangs)
         return false;
-    if (!hf_mariadb_replica_status(own, request, &now) || !hf_applier_is_conflict(now.apply_error))
+    if (!hf_dialect(request)->look(own, request, &now, NULL) ||
+        !hf_applier_is_conflict(now.apply_error))
         return drain(own, request);
     bool drained = record_conflicts(own, request) && hf_mariadb_replica_stop(own, request, "") &&
                    ask(own, request, "SET GLOBAL" EXEC_MODE("") "= IDEMPOTENT") &&
