@@ -3,6 +3,7 @@
 import re
 import time
 from contextlib import contextmanager
+from datetime import datetime
 
 from support import faults
 from support.answers import wait_warning
@@ -22,8 +23,13 @@ def _log(world, node, name):
     return world.in_node(node, ["cat", f"/var/log/{name}.log"]).out
 
 
-def _reloads(world, node):
-    return _log(world, node, "corosync").count("Config reload requested")
+def _reloads_since_removal(world, removed):
+    """The previous removal can cause a last reload until just before this one."""
+    line = next(line for line in _log(world, "db1", "holdfastd").splitlines() if f"{removed} left the cluster" in line)
+    decided = datetime.fromisoformat(line[:23])
+    times = re.findall(r"^(\w+ \d+ \S+) .*Config reload requested", _log(world, "db1", "corosync"), re.MULTILINE)
+    expect(times, "the log has the earlier reloads")
+    return [at for at in times if datetime.strptime(f"{decided.year} {at}", "%Y %b %d %H:%M:%S.%f") >= decided]
 
 
 def _wait_reloads_since_join(world, each, change):
@@ -58,13 +64,12 @@ def _disk_hung(world, node):
 def _remove(world, removed, remaining, fault, seconds):
     """The fault holds up the last of the remaining nodes."""
     before = {node: _log(world, node, "corosync") for node in remaining}
-    reloads = _reloads(world, "db1")
     with fault:
         world.cluster.run("db1", "node", "remove", removed, "--yes")
         wait_until(lambda: phrases.EXIT_AFTER_REMOVAL.replace("db3", removed) in _log(world, removed, "holdfastd"),
                    DEADLINE_S, f"{removed} knows that it was removed")
         time.sleep(seconds)         # the duration of the fault
-        expect(_reloads(world, "db1") == reloads, f"Corosync does not reload while a member still lists {removed}")
+        expect(not _reloads_since_removal(world, removed), f"Corosync does not reload while a member lists {removed}")
         expect(world.cluster.status("db1")["cluster"]["quorate"], "db1 keeps its quorum")
         wait_warning(world, "db1", "removal-waits", remaining[-1])
     votes = (len(remaining),) * 2
