@@ -310,7 +310,9 @@ int hf_listing_prefix(const char *user, const char *prefix, struct hf_listing *r
         struct hf_ship_path wide = widen(root, prefix);
         r = load(user, root, wide.text, hf_ship_path("%s" HF_CATALOG_END, wide.text).text);
     }
-    *ret = r < 0 ? (struct hf_listing){0} : slice(root, prefix, to.text);
+    *ret = (struct hf_listing){0};
+    if (r >= 0)
+        *ret = slice(root, prefix, to.text);
     return r;
 }
 
