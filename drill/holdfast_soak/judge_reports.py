@@ -162,7 +162,8 @@ def _of_change(change: Change) -> Incident:
     if last.node == first.node:     # Within ten minutes, only the first and the third restart cause a message.
         return Incident(f"the restart on {first.node}", last.sent, first.acknowledged,
                         partial(_tells_outage, first.node),
-                        lambda alert: alert["code"] in ("restarted", "failover", "no-quorum"))
+                        lambda alert: alert["code"] in ("restarted", "failover")
+                        or (alert["code"] == "no-quorum" and first.node in alert["nodes"]))
     return Incident(f"the failover from {last.node} to {first.node}", last.sent, first.acknowledged,
                     lambda alert: (alert["code"] in ("failover", "cold-start") or PROMOTION.search(_text(alert)))
                     and first.node in _text(alert))

@@ -411,8 +411,9 @@ class Alerts(Case):
         history = played("kill-server/db1", 1, "db1'", SHARED)
         self.accepts(history)
         self.accepts(replace(history, alerts=[alert("restarted", at=50)]))
-        earlier = alert("no-quorum", at=50, severity="critical")
+        earlier = alert("no-quorum", at=50, severity="critical", nodes=["db1"])
         self.accepts(replace(history, alerts=[earlier]))
+        self.rejects(replace(history, alerts=[earlier | {"nodes": ["db2"]}]), "no-alert")
         self.rejects(replace(history, alerts=[earlier, earlier | {"kind": "over", "time_ms": 60000}]), "no-alert")
         self.rejects(replace(history, alerts=[]), "no-alert")
 
