@@ -161,6 +161,17 @@ static void outage_precedes_forced_failover(struct sim_world *world, unsigned va
     stall(world, primary, true, false);
 }
 
+/* The server tries a crash recovery, and exits when that fails. */
+static void outage_precedes_exit(struct sim_world *world, unsigned variant)
+{
+    sim_sick_set(world, 0, 1, SIM_SICK_SLOW);
+    pass(world,
+         sim_state_of(world)->spec.instances[1].health.timeout_ms / 3 + 2000 + 100 * variant);
+    sim_engine_exit(world, 0, 1);
+    expect_outage(world, 1, 2000);
+    sim_sick_set(world, 0, 1, SIM_SICK_NOT);
+}
+
 static void outage_precedes_failed_restart(struct sim_world *world, unsigned variant)
 {
     struct sim_member *primary = &world->family->member[1];
@@ -430,6 +441,7 @@ const struct sim_story sim_partial_stories[] = {
     {"replicas cannot replay", replicas_cannot_replay, {QUORUM}},
     {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
+    {"an outage precedes the exit", outage_precedes_exit, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},

@@ -248,7 +248,7 @@ void hf_local_watch(struct hf_core *core, uint16_t i)
     if (!local->probe_id) {
         local->probe_id = hf_emit_step(core, HF_STEP_PROBE, i, 0, spec->health.timeout_ms / 3);
         local->probe_ok_ms = core->now_ms;
-        local->slow_since_ms = 0;
+        local->slow_since_ms = local->unanswered_ms = 0;
         memset(&local->engine_sick, 0, sizeof(local->engine_sick));
     }
     if (!local->disk_id && hf_spec_has_data(spec) && counts(core, i, HF_STEP_DISK_IO)) {
@@ -302,10 +302,12 @@ void hf_local_probed(struct hf_core *core, uint16_t i, const struct hf_event_ste
         hf_local_fail(core, i, step->status, step->text);
     if (step->status == HF_STEP_NO_ANSWER && !local->engine_sick.status)
         hf_keep_text(local->engine_sick.text, step->text); /* for when it has lasted long enough */
-    if (step->status != HF_STEP_OK && !sick)
+    if (step->status != HF_STEP_OK && !sick) {
+        local->unanswered_ms = local->unanswered_ms ? local->unanswered_ms : core->now_ms;
         return;
+    }
     local->probe_ok_ms = core->now_ms;
-    local->slow_since_ms = 0;
+    local->slow_since_ms = local->unanswered_ms = 0;
     if (sick && counts(core, i, step->status))
         note(core, &local->engine_sick, step);
     else

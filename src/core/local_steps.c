@@ -320,6 +320,11 @@ void hf_local_exited(struct hf_core *core, uint16_t i, uint32_t generation)
 {
     if (i >= HF_INSTANCES_MAX || core->local[i].generation != generation)
         return;
-    if (core->local[i].phase == HF_ONLINE && core->state.spec.instances[i].health.level >= 1)
-        hf_local_fail(core, i, HF_STEP_ENGINE_EXIT, "the server process exited");
+    struct hf_local *local = &core->local[i];
+    if (local->phase != HF_ONLINE || core->state.spec.instances[i].health.level < 1)
+        return;
+    hf_local_fail(core, i, HF_STEP_ENGINE_EXIT, "the server process exited");
+    /* A server can exit long after it has stopped serving, as when its crash recovery fails. */
+    if (local->phase == HF_FAILED && local->unanswered_ms && !HF_PLANTED(EXIT_BEGINS_OUTAGE))
+        local->event_wall_ms -= core->now_ms - local->unanswered_ms;
 }
