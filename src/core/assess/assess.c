@@ -115,8 +115,11 @@ static bool starts(const struct hf_assessment *a, unsigned k)
         return false;
     if (one->reason.code == HF_REASON_RETRY)
         return own->advances;
+    /* A deposed primary is killed, so only its disk can delay that stop. */
+    bool deposed = one->phase == HF_STOPPING && one->copy.history.term;
     return (one->phase == HF_RECOVERING && !own->blocked) ||
-           a->evidence.wall_ms < one->since_ms + (one->copy.made ? CONNECT_MS : PREPARE_MS);
+           a->evidence.wall_ms <
+               one->since_ms + (one->copy.made || deposed ? CONNECT_MS : PREPARE_MS);
 }
 
 static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)

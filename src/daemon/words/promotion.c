@@ -163,8 +163,9 @@ bool hf_promotion_before(const struct hf_state *state, uint16_t instance, uint64
             continue;
         if (is_change(record, HF_COPY_PROMOTE))
             return hf_promotion_at(state, n, ret);
+        bool requested = record->type == HF_CHANGE_WANTED && record->reason.code != HF_REASON_RETRY;
         if (started && ((record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE) ||
-                        record->type == HF_CHANGE_WANTED || record->type == HF_CHANGE_COPY))
+                        requested || record->type == HF_CHANGE_COPY))
             return false;
         started |= is_start(record);
     }

@@ -335,6 +335,27 @@ static void the_outage_includes_a_slow_first_confirmation(void **unused)
     assert_int_equal(hf_json_int(last(), "outage_ms"), DETECT_MS + 7300);
 }
 
+static void the_outage_includes_a_failed_promotion(void **unused)
+{
+    static const struct hf_history_record attempts[] = {
+        {.type = HF_CHANGE_PHASE, .phase = HF_FAILED},
+        {.type = HF_CHANGE_WANTED, .reason.code = HF_REASON_RETRY},
+        {.type = HF_CHANGE_ASSIGN, .reason.code = HF_REASON_RETRY}};
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    decide(DB2, HF_COPY_PROMOTE, HF_REASON_PROMOTED, UINT8_MAX);
+    for (unsigned n = 0; n < 3; n++) {
+        struct hf_history_record record = attempts[n];
+        record.instance = slot(DB2);
+        record.wall_ms = input.wall_ms += 2000;
+        world_remember(state, &record);
+    }
+    enter(DB2, HF_ONLINE);
+    assert_int_equal(hf_last_outage(state, slot(DB2)).ms, DETECT_MS + 6000);
+}
+
 static void the_outage_includes_the_repair_of_a_diverged_replica(void **unused)
 {
     (void)unused;
@@ -394,6 +415,21 @@ static void only_a_copy_that_advances_is_awaited(void **unused)
     for (uint16_t i = 0; i < state->instance_end; i++)
         state->instances[i].maintenance = HF_MAINTENANCE_ON;
     assert_string_equal(command_during_start("21 of 22 MiB"), "holdfast maintenance off orders");
+}
+
+static void a_deposed_primary_that_does_not_stop_is_not_awaited(void **unused)
+{
+    struct hf_instance_state *deposed = &state->instances[slot(DB1)];
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_PRIMARY_STALLED, 0);
+    lose(DB2);
+    enter(DB1, HF_STOPPING);
+    promote_member(DB3, HF_REASON_PROMOTED, 0);
+    deposed->copy.made = false; /* it is to be rewound */
+    assert_non_null(strstr(advice("commits-wait", "hint"), "Wait: orders@db1"));
+    input.wall_ms += 4000;
+    assert_non_null(strstr(advice("commits-wait", "command"), "holdfast offline orders@db"));
 }
 
 static void watch_for(unsigned seconds, struct hf_book *book, const json_t *warnings)
@@ -516,6 +552,8 @@ int main(void)
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
         TEST(the_outage_includes_a_slow_first_confirmation),
+        TEST(the_outage_includes_a_failed_promotion),
+        TEST(a_deposed_primary_that_does_not_stop_is_not_awaited),
         TEST(the_outage_includes_the_repair_of_a_diverged_replica),
         TEST(an_open_incident_hides_no_promotion),
         TEST(the_end_of_a_failover_names_a_later_outage),
