@@ -1,5 +1,6 @@
 """What is specific to MySQL on replicated storage: errant transactions, SET PERSIST, and adopted replicas."""
 
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -207,7 +208,7 @@ def _replica_resumes_with_space(orders):
     primary, replica = orders.wait_healthy(), orders.replicas()[0]
 
     def sleepers():
-        return [row for row in orders.admin(replica, "SHOW PROCESSLIST").splitlines() if "for disk space" in row]
+        return [row for row in orders.admin(replica, "SHOW PROCESSLIST").splitlines() if re.search("(disk|free) space", row)]
     with faults.disk_full(orders.lab, replica, "mysql", DATA):
         wait_until(lambda: orders.insert(primary, "x" * 9000) and sleepers(), DEADLINE_S, "a thread waits for space")
     wait_until(lambda: not sleepers(), 45, "the thread does not sleep for the server's full minute")
@@ -231,6 +232,12 @@ def test_mysql_slow_shutdown_and_full_disks(world):
     _shutdown_is_not_awaited(orders)
     _replica_resumes_with_space(orders)
     _former_primary_waits_for_space(orders)
+
+
+def test_mariadb_replica_resumes_with_space(world):
+    orders = Mysqld(world, "mariadb").begin()
+    for _ in range(2):
+        _replica_resumes_with_space(orders)
 
 
 def test_mysql_clone_survives_an_outage(world):

@@ -171,11 +171,10 @@ struct space {
 /* The stream cannot do this, because its statements can wait for the sleeping thread. */
 static void watch_space(const struct hf_driver_request *request, struct space *space)
 {
-    const struct hf_mariadb_dialect *dialect = hf_dialect(request);
-    if (!dialect->wake_writers || hf_left_ms(space->due_ms))
+    if (hf_left_ms(space->due_ms))
         return;
     space->awake = !hf_mariadb_disk_is_full(&request->engine) &&
-                   (space->awake || dialect->wake_writers(request));
+                   (space->awake || hf_dialect(request)->wake_writers(request));
     space->due_ms = hf_monotonic_ms() + CHECK_MS / 2;
 }
 

@@ -50,6 +50,18 @@ static uint64_t check(struct hf_mariadb *own, const struct hf_driver_request *re
                                                                                   : 0;
 }
 
+/* After a failed write to a log, a thread sleeps for a minute. KILL makes it finish that write at
+ * once, and then stop. The stream restarts it. */
+static bool wake_writers(const struct hf_driver_request *request)
+{
+    struct hf_mariadb own = {0};
+    bool done = hf_mariadb_end_sessions(
+        &own, request, "USER = 'system user' AND STATE = 'Waiting for someone to free space'",
+        hf_monotonic_ms() + ASK_MS);
+    hf_mariadb_close(&own);
+    return done;
+}
+
 static bool donate(struct hf_mariadb *session, const struct hf_driver_request *request, bool wanted,
                    bool blocked)
 {
@@ -105,6 +117,7 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
     .check = check,
     .detach = hf_mariadb_replica_detach,
     .end = hf_mariadb_replica_end,
+    .wake_writers = wake_writers,
     .donate = donate,
     .block_commits = block_commits,
     .base = hf_mariadb_base,

@@ -139,7 +139,7 @@ struct hf_mariadb_dialect {
                    struct hf_relay *ret);
     /* Applies the relay log, and forgets the primary. */
     bool (*end)(struct hf_mariadb *own, const struct hf_driver_request *request);
-    /* After a full disk. Returns false if the server does not answer. Optional. */
+    /* After a full disk. Returns false if the server does not answer. */
     bool (*wake_writers)(const struct hf_driver_request *request);
 
     /* ---- A running primary ---- */
