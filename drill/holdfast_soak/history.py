@@ -101,6 +101,7 @@ class History:
     compared_row: int = 0               # at the start, all members had the rows up to this one
     lost_earlier: Set[int] = frozenset()
     servers: list[Mapping[str, object]] = field(default_factory=list)   # each member's process, before and after
+    slow_link: bool = False             # one replica receives its log slowly
     unverified: bool = False            # at the start, a replica had not been verified since its restart
 
     conflicting: Set[int] = frozenset()     # the rows that a drifted replica cannot apply
@@ -172,6 +173,8 @@ class History:
     def notice_s(self) -> float:
         """For status to report an outage."""
         causes = self._causes | {step.kind.prelude for step in self.steps}
+        if self.slow_link and not self.layout.quorum_commit:    # Every commit then waits for that replica.
+            causes.add(Cause.STALL)
         return max(self.timings.detection_s(cause, self.layout.shared) for cause in causes) + timings.REPORT_S
 
     @property

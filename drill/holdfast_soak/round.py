@@ -26,6 +26,7 @@ class Round:
     def __init__(self, cluster: SoakCluster, draw: Draw, previous: History | None) -> None:
         self.cluster, self.clients, self.draw = cluster, cluster.clients, draw
         self.history = history = History(cluster.layout, cluster.timings, cluster.primary(), time.time())
+        history.slow_link = "slow-link" in draw.words
         if previous:
             history.earlier_steps = [*previous.earlier_steps, *previous.steps]
             history.earlier_remedies = [*previous.earlier_remedies, *previous.remedies]

@@ -284,6 +284,13 @@ class Status(Case):
                 self.rejects(saying(played(faults, wrong, "db2", layout, timings), 0, END, available=True),
                              "wrong-status")
 
+    def test_commits_that_wait_for_a_slow_link_are_a_stall(self):
+        def waiting(seconds, layout):
+            return saying(played("power-cut/db1", seconds, "db2", layout, slow_link=True), 0, END, available=True)
+        self.accepts(waiting(6, Layout()))
+        self.rejects(waiting(12, Layout()), "wrong-status")
+        self.rejects(waiting(6, THREE), "wrong-status")
+
     def test_available_again_too_early(self):
         history = played("power-cut/db1", 12, "db2")
         self.accepts(saying(history, 110, END, available=True))
