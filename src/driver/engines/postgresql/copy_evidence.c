@@ -10,7 +10,7 @@
 #include "driver/engines/server/replacing.h"
 
 /* The file is not synced, so an empty one proves nothing. Holdfast passes the sockets last. */
-static bool has_other_options(const struct hf_driver_request *request)
+bool hf_postgresql_had_other_options(const struct hf_driver_request *request)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP options;
     hf_strbuf_init(&options);
@@ -59,7 +59,7 @@ const char *hf_postgresql_unmanaged_cause(const struct hf_driver_request *reques
     if (writable && hf_postgresql_has_file(&request->engine, HF_COPY_NOTE) &&
         hf_postgresql_lacks_own_tag(request))
         return "promoted outside Holdfast";
-    if (has_other_options(request) || (writable && ran_without_hints(request)))
+    if (hf_postgresql_had_other_options(request) || (writable && ran_without_hints(request)))
         return HF_UNMANAGED_STARTED;
     return writable && overrides_commit_rule(request) ? "ALTER SYSTEM overrode the commit rule"
                                                       : NULL;

@@ -117,6 +117,9 @@ uint64_t hf_postgresql_fork_proof(struct hf_source *source);
 
 /* ---- copy_evidence.c ---- */
 
+/* Whether the last server was started with other options than Holdfast's. */
+bool hf_postgresql_had_other_options(const struct hf_driver_request *request);
+
 /* How the last server escaped the commit rule, for hf_unmanaged_record. NULL if it did not. */
 const char *hf_postgresql_unmanaged_cause(const struct hf_driver_request *request);
 
@@ -154,12 +157,15 @@ int hf_postgresql_copy_base(const struct hf_driver_request *request,
 /* ---- copy_rewind.c ---- */
 
 /* Makes the stopped data fit to follow the source, whose connection must be open. After -EAGAIN the
- * source was lost, and the call can be repeated. Any other error calls for a full copy. */
+ * source was lost, and the call can be repeated. Any other error calls for a full copy. After
+ * -EBUSY, a server that was started by hand during the rewind may have added commits. */
 int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdict,
                          hf_driver_reply_fn send, void *user, struct hf_error *error);
 
 /* copy_rewind_resume.c. Whether that function can complete an interrupted rewind. */
 bool hf_postgresql_can_resume_rewind(const struct hf_driver_request *request);
+/* Whether an interrupted rewind may have discarded anything. Its crash recovery does not. */
+bool hf_postgresql_is_half_rewound(const struct hf_driver_request *request);
 void hf_postgresql_abandon_rewind(const struct hf_driver_request *request);
 
 /* ---- copy_rewind_files.c: the directory DATA.rewind, which pg_rewind does not touch ---- */

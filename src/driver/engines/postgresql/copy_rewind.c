@@ -294,8 +294,6 @@ static int copy_changes(struct rewind *r, struct hf_source *source)
 static int inspect(struct rewind *r, uint64_t *ret_end)
 {
     const struct hf_driver_engine *engine = &r->request->engine;
-    if (hf_rewind_was_disturbed(engine, r->state.phase))
-        return refuse(r->error, "a server was started outside Holdfast during the rewind");
     int result = r->state.phase == HF_REWIND_COPYING ? hf_rewind_reset(r->request) : 0;
     if (result < 0)
         return cannot_record(r, result);
@@ -331,6 +329,10 @@ int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdic
     HF_ASSERT(verdict.action == HF_VERDICT_REWIND || verdict.action == HF_VERDICT_ERASE);
     if (fresh && verdict.action == HF_VERDICT_ERASE)
         return refuse(error, "the state of the interrupted rewind is lost");
+    if (hf_rewind_was_disturbed(request, r.state.phase)) {
+        hf_error_set(error, "a server was started outside Holdfast during the rewind");
+        return -EBUSY;
+    }
     if (inspect(&r, &end) < 0)
         return -EINVAL;
     enum hf_lineage lineage =

@@ -37,8 +37,8 @@ struct hf_rewind_state hf_rewind_load(const struct hf_driver_request *request);
 int hf_rewind_store(const struct hf_driver_request *request, struct hf_rewind_state state);
 /* Records what hf_rewind_reset needs. again: that function has just run. */
 int hf_rewind_record(const struct hf_driver_request *request, bool again);
-/* Whether a server has run on the data in a way that another rewind would not undo. */
-bool hf_rewind_was_disturbed(const struct hf_driver_engine *engine, enum hf_rewind_phase phase);
+/* Whether a server that could commit has run on the data since the rewind began. */
+bool hf_rewind_was_disturbed(const struct hf_driver_request *request, enum hf_rewind_phase phase);
 /* Makes the data directory fit for another run of pg_rewind. */
 int hf_rewind_reset(const struct hf_driver_request *request);
 /* Empties pg_wal of all but the second links. */

@@ -57,10 +57,13 @@ static bool read_control(const char *user, const char *path, char ret[CONTROL_BY
 
 /* pg_rewind writes backup_label before pg_control. A server changes pg_control and renames the
  * label before it changes any block. */
-bool hf_rewind_was_disturbed(const struct hf_driver_engine *engine, enum hf_rewind_phase phase)
+bool hf_rewind_was_disturbed(const struct hf_driver_request *request, enum hf_rewind_phase phase)
 {
+    const struct hf_driver_engine *engine = &request->engine;
     char live[CONTROL_BYTES], saved[CONTROL_BYTES];
-    if (phase < HF_REWIND_COPYING || hf_postgresql_has_file(engine, "backup_label"))
+    if (phase == HF_REWIND_RECOVERING)
+        return hf_postgresql_had_other_options(request);
+    if (phase == HF_REWIND_NONE || hf_postgresql_has_file(engine, "backup_label"))
         return false;
     if (phase == HF_REWIND_REPLAYING)
         return !hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL);
@@ -95,6 +98,12 @@ int hf_rewind_store(const struct hf_driver_request *request, struct hf_rewind_st
 bool hf_postgresql_can_resume_rewind(const struct hf_driver_request *request)
 {
     return hf_rewind_load(request).phase != HF_REWIND_NONE;
+}
+
+bool hf_postgresql_is_half_rewound(const struct hf_driver_request *request)
+{
+    return hf_postgresql_is_rewinding(request) &&
+           hf_rewind_load(request).phase != HF_REWIND_RECOVERING;
 }
 
 void hf_postgresql_abandon_rewind(const struct hf_driver_request *request)

@@ -292,6 +292,12 @@ static bool rewind_data(struct start *start, bool *ret_done)
     }
     *ret_done = r == 0;
     start->data.unusable = r < 0;
+    if (r == -EBUSY) {
+        start->data.contents = HF_CONTENTS_DATABASE;
+        start->data.relation = HF_RELATION_INCOMPARABLE;
+        start->data.unmanaged = true;
+        start->cause = start->error;
+    }
     if (r < 0)
         hf_reply_fail(start->reply, HF_DRV_OK, 0, "made a full copy: %s", start->error.text);
     else if (hf_postgresql_is_rewinding(start->request))
@@ -488,6 +494,21 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     return true;
 }
 
+/* The crash recovery before a rewind has removed a replica's standby.signal. */
+static bool withdraw_rewind(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (hf_postgresql_is_half_rewound(request))
+        return fail(start, 0,
+                    "cannot start as the primary: a rewind of this data was interrupted; promote "
+                    "another member");
+    if (hf_copy_data_look(request) != HF_FOUND_OWN &&
+        hf_copy_data_touch(request, HF_STANDBY_SIGNAL) < 0)
+        return fail(start, 0, "cannot create " HF_STANDBY_SIGNAL " in the data directory");
+    hf_postgresql_unmark_rewind(request);
+    return true;
+}
+
 /* A failure would make the next member copy the database too, with the same result. */
 static bool wait_for_config(struct start *start)
 {
@@ -528,10 +549,8 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
                                      hf_server_clear(request->instance, &start.error) < 0))
         return fail(&start, 0, start.error.text);
     if (request->copy.role == HF_COPY_PRIMARY && request->copy.data != HF_DATA_CREATE &&
-        hf_postgresql_is_rewinding(request))
-        return fail(&start, 0,
-                    "cannot start as the primary: a rewind of this data was interrupted; promote "
-                    "another member");
+        hf_postgresql_is_rewinding(request) && !withdraw_rewind(&start))
+        return false;
     if (request->copy.role == HF_COPY_NONE)
         return true;
     /* The gate would take unreadable files for someone else's, and retain the member. */

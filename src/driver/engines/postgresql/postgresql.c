@@ -28,7 +28,7 @@ static const char *promotion_obstacle(const struct hf_driver_request *request)
         return NULL;
     if (hf_copy_data_look(request) == HF_FOUND_HALF)
         return "its rebuild is incomplete";
-    if (hf_postgresql_is_rewinding(request))
+    if (hf_postgresql_is_half_rewound(request))
         return "its rewind is incomplete";
     if (!hf_postgresql_has_file(&request->engine, "global/pg_control") && errno == ENOENT)
         return "its data directory contains no database";

@@ -359,6 +359,36 @@ static void expect_same_second_table(void)
     start(A, HF_DATA_REWIND);
     assert_int_equal(sql(A, "SELECT sum(n) FROM u"), 1);
     expect_sum(A, 3);
+    SHELL("test -f %s.before-rebuild-*/data/global/pg_control", data(A));
+}
+
+static int cancel_recovery(void *cancelled, const struct hf_driver_reply *reply)
+{
+    *(bool *)cancelled |= strstr(reply->text, "recovering before") != NULL;
+    return *(bool *)cancelled ? -1 : 0;
+}
+
+static void a_manual_start_before_pg_rewind_is_set_aside(void **unused)
+{
+    (void)unused;
+    diverge_with_second_table();
+    hf_postgresql_start(&members[A], cancel_recovery, &(bool){false});
+    commit_by_hand(A, "u");
+    expect_same_second_table();
+}
+
+static void data_that_was_only_recovered_can_be_the_primary(void **unused)
+{
+    (void)unused;
+    diverge_with_second_table();
+    hf_postgresql_start(&members[A], cancel_recovery, &(bool){false});
+    assert_true(hf_postgresql_is_rewinding(&members[A]));
+    assert_false(hf_postgresql_is_half_rewound(&members[A]));
+    crash(B);
+    assign(A, 0);
+    start(A, HF_DATA_SPARE);
+    assert_int_equal(sql(A, "INSERT INTO u VALUES (7) RETURNING n"), 7);
+    assert_false(hf_postgresql_is_rewinding(&members[A]));
 }
 
 static void a_manual_start_during_a_rewind_leaves_no_rows(void **unused)
@@ -459,6 +489,8 @@ static int tests(void)
         TEST(a_rewind_needs_the_first_segment_of_the_new_timeline),
         TEST(a_rewind_keeps_the_unarchived_wal_that_it_replays),
         TEST(a_rewind_leaves_nothing_of_an_abandoned_timeline),
+        TEST(a_manual_start_before_pg_rewind_is_set_aside),
+        TEST(data_that_was_only_recovered_can_be_the_primary),
         TEST(a_manual_start_during_a_rewind_leaves_no_rows),
         TEST(a_manual_start_after_a_rewind_leaves_no_rows),
         TEST(a_rewind_resumes_with_linked_directories_and_large_segments),
