@@ -36,6 +36,8 @@ static void add_backup(const json_t *status, const json_t *instance, struct hf_t
         hf_table_cell(table, HF_PLAIN, "not configured");
     else if (hf_json_is(backup, "way", "commands"))
         hf_table_cell(table, HF_PLAIN, "see your backup tool");
+    else if (!base_ms && hf_json_int(backup, "bases") > 0)
+        hf_table_cell(table, HF_YELLOW, "only of earlier data");
     else if (!base_ms)
         hf_table_cell(table, HF_YELLOW,
                       json_is_integer(json_object_get(backup, "bases")) ? "none" : "unknown");

@@ -120,6 +120,16 @@ static bool restart_explains_mark(const struct hf_status_input *input)
     return false;
 }
 
+/* A new primary begins with the logs that it wrote as a replica, which were not waiting then. */
+static json_int_t waited_ms(const struct hf_status_input *input, const json_t *look, uint16_t i)
+{
+    const struct hf_copy_state *copy =
+        &input->state->instances[hf_order_serving(input->state, i)].copy;
+    json_int_t lag_ms = hf_json_int(look, "lag_ms");
+    json_int_t leads_ms = (json_int_t)input->wall_ms - (json_int_t)copy->since_ms;
+    return copy->role == HF_COPY_PRIMARY && leads_ms < lag_ms ? leads_ms : lag_ms;
+}
+
 static void warn_instance(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     const char *name = input->state->spec.instances[i].name;
@@ -170,7 +180,7 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name,
               "To recover the other database, restore to a time from `holdfast backup --list`. Its "
               "last backup does not expire; delete that directory when you do not need it.");
-    if (hf_json_int(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
+    if (waited_ms(input, look, i) >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
         about(
             hf_warning(list, HF_WARNING_SHIPPING_BEHIND,
                        "%s: %s of transaction log has been waiting to be archived for up "

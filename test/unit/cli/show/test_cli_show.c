@@ -360,6 +360,11 @@ static void versions_tls_and_backups_precede_the_nodes(void **unused)
                "msgbox    PostgreSQL 15.18  required   valid for 20 days  5 s ago, encryption on\n"
                "main      PostgreSQL 15.18  unmanaged  expired            not configured\n\n");
     assert_true(table && strstr(table, " bucket ") && strstr(table, "\nNODE "));
+    json_t *backups = json_object_get(json_object_get(data, "shipping"), "instances");
+    json_object_update_new(json_array_get(backups, 0),
+                           json_pack("{s:i, s:i}", "base_ms", 0, "bases", 2));
+    hf_show_status(data, &(struct hf_terminal){.width = 100}, &out);
+    assert_non_null(strstr(out.data, "only of earlier data"));
 }
 
 static void nothing_wraps_at_80(void **unused)

@@ -275,6 +275,20 @@ static void a_pending_restart_delays_backup_warnings(void **unused)
     notes[DB1] = NULL;
 }
 
+static void a_new_primary_is_not_behind_with_its_old_logs(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    json_auto_t *jobs = json_pack("{s:{s:i}}", "look orders", "lag_ms", 540000);
+    state->spec.instances[ORDERS].ship = HF_SHIP_COMMANDS;
+    input.shipping = jobs;
+    assert_true(warns("shipping-behind"));
+    fail_over(DB1, DB2, HF_REASON_NODE_LOST);
+    assert_false(warns("shipping-behind"));
+    input.wall_ms += 300000;
+    assert_true(warns("shipping-behind"));
+}
+
 static void a_forced_promotion_is_a_failover(void **unused)
 {
     (void)unused;
@@ -549,6 +563,7 @@ int main(void)
         TEST(no_offline_is_advised_if_a_retained_member_would_be_awaited),
         TEST(a_replica_that_lost_confirmed_log_needs_an_accepted_loss),
         TEST(a_pending_restart_delays_backup_warnings),
+        TEST(a_new_primary_is_not_behind_with_its_old_logs),
         TEST(a_forced_promotion_is_a_failover),
         TEST(the_outage_lasts_until_the_required_replica_has_caught_up),
         TEST(the_outage_includes_a_slow_first_confirmation),
