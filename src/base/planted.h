@@ -111,6 +111,7 @@
     X(ONE_OBSERVER_DEPOSES, 0, "one replica with a broken link deposes the primary")               \
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
     X(EXIT_BEGINS_OUTAGE, 0, "an outage omits the silence before the exit of a server")            \
+    X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \
     X(FULL_PRIMARY_KEPT, 0, "a primary with a full disk stays if its predecessor's was full too")  \
     X(RECOPY_WITHOUT_PRIMARY, 0, "recopy discards a replica after the primary's node was lost")    \
     X(SHUTDOWN_MOVE_CONTINUED, 0, "a cold start continues a move that the shutdown interrupted")   \

@@ -248,7 +248,10 @@ static void judge_replicas(const struct hf_replication *g, struct hf_blame *blam
     for (unsigned k = 0; k < g->count; k++) {
         if (!(said & HF_SAID_SILENT(k)))
             continue;
-        if (untested && !has_been_silent(g, blame, k, UNTESTED_MS)) {
+        /* Waiting for a replica that could not take over would only prolong the outage. */
+        bool worth_waiting =
+            hf_member_votes(g, g->members[k]) || g->spec->required || HF_PLANTED(NON_VOTER_EXCUSED);
+        if (untested && worth_waiting && !has_been_silent(g, blame, k, UNTESTED_MS)) {
             blame->excused |= (uint8_t)(1U << k);
             continue;
         }
