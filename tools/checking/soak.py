@@ -22,12 +22,13 @@ FIXED = {
         "full-disk/primary+lock+expired-login", "port-blocked/primary+reset/replica+at-once+unattended",
         "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay",
         "freeze/primary+freeze/replica", "freeze/replica+freeze/primary+long", "switchover/primary+slow-link",
-        "hung-disk/primary+slow-replay"),
+        "hung-disk/primary+slow-replay", "hung-server/replica+hung-disk/primary+long"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",
         "switch-reboot/primary", "repeated-freeze/primary", "packet-loss/replica",
-        "hung-server/replica+hung-disk/primary+long", "replication-blocked/others"),
+        "hung-server/replica+hung-disk/primary+long", "replication-blocked/others", "full-disk/replica+bulk",
+        "stop-corosync/replica+full-root-disk/primary+at-once+report+long"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
         "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary",

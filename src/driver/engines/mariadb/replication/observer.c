@@ -49,6 +49,8 @@ static _Thread_local bool needs_tls;
 #define RUN_MS HF_SQL("TIME_MS", "TIME * 1000")
 #define SLOW                                                                                       \
     "COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND" RUN_MS "> 200 AND ID <> CONNECTION_ID()"
+/* The time of such a commit, and of those behind it, says nothing about their size. */
+#define SLEEPS "'Waiting for someone to free space'"
 #define HELD(lock) "SUM(ID = IS_USED_LOCK(" lock ") AND USER = '" HF_MARIADB_ACCOUNT "')"
 #define STATUS(mariadb, mysql)                                                                     \
     "MAX(IF(VARIABLE_NAME IN ('" mariadb "', '" mysql "'), VARIABLE_VALUE, NULL))"
@@ -61,12 +63,13 @@ static const char *const questions[] = {
                  "WHEN " HELD(HF_MARIADB_FULL_LOCK) " THEN 'full' "
                  "ELSE COUNT(IF(" SLOW ", 1, NULL)) END FROM information_schema.PROCESSLIST",
     [DETAILS] =
-        "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), IFNULL(ROUND(MAX(CASE "
+        "SELECT CONCAT_WS(' ', (SELECT CONCAT_WS(' ', COUNT(*), "
+        "IFNULL(MIN(STATE <> " SLEEPS ") * ROUND(MAX(CASE "
         "WHEN trx_id IS NULL THEN" RUN_MS "WHEN trx_rows_modified >= 20 THEN "
         "GREATEST(" RUN_MS ", 1000 * (TIMESTAMPDIFF(SECOND, trx_started, NOW()) - 1)) END)), 0)) "
         "FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON "
         "trx_mysql_thread_id = ID WHERE " SLOW " AND STATE IN ('Commit', 'Writing to binlog', "
-        "'Waiting for someone to free space', 'waiting for handler commit')), "
+        SLEEPS ", 'waiting for handler commit')), "
         STATUS("BINLOG_COMMITS", "RPL_SEMI_SYNC_SOURCE_YES_TX") ", "
         STATUS("RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS", "RPL_SEMI_SYNC_SOURCE_WAIT_SESSIONS") ", "
         "IF(@@innodb_flush_log_at_timeout <= 1, "

@@ -58,7 +58,7 @@ struct observer {
     struct hf_driver_reply reply;     /* the watcher's latest */
     uint64_t said, sent;              /* the observer's bits; all bits of the last reply */
     bool unanswered, sent_unanswered; /* hf_driver_copies.unanswered: now; in the last reply */
-    uint64_t wake_ms, login_ms;
+    uint64_t began_ms, wake_ms, login_ms;
     struct hf_contacts contacts;
     struct hf_self_test self;
     struct hf_exchange peers[HF_MEMBERS_MAX];
@@ -111,8 +111,9 @@ static bool port_is_due(struct observer *o)
 static void observe_primary(struct observer *o)
 {
     struct hf_contacts *contacts = &o->contacts;
-    /* A new primary may not have the login yet, and has more urgent work. */
-    if (o->attached || o->session.exchange.began_ms)
+    /* A new primary may not have the login yet, and has more urgent work. But a stall can also keep
+     * a replica from attaching. */
+    if (o->attached || o->session.exchange.began_ms || contacts->now_ms >= o->began_ms + TIMEOUT_MS)
         hf_contact_query(contacts, &o->session, &o->stall);
     hf_contact_check_port(contacts, &o->port, contacts->request->copy.source, port_is_due(o));
     o->stall.unreached_ms = o->port.unanswered_ms;
@@ -525,6 +526,7 @@ static enum next observe_members(const struct hf_driver_request *request,
                          .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                          .unlinked_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                          .send = send,
+                         .began_ms = hf_monotonic_ms(),
                          .user = user,
                          .contacts = {.request = request, .kind = kind}};
     enum next next = NEXT_RULE;
