@@ -93,7 +93,8 @@ static bool sees_stall(struct sim_world *world, uint8_t n, uint16_t i, uint8_t m
         stall->commit_ms = now_ms;
     observer->has_polled = true;
     observer->rows = rows;
-    bool refused = m != HF_NODE_NONE && world->family->member[primary].refuses;
+    bool refused = m != HF_NODE_NONE &&
+                   (world->family->member[primary].refuses || world->family->member[i].locked_out);
     if (!refused || !stall->refused_ms)
         stall->refused_ms = refused ? now_ms : 0;
     if (m != HF_NODE_NONE && !refused) {
@@ -121,7 +122,7 @@ uint64_t sim_observe_primary(struct sim_world *world, uint8_t n, uint16_t i)
         m = HF_NODE_NONE;
     bool attached =
         m != HF_NODE_NONE && (family->server[m][of].connected | family->single.lingering) >> i & 1;
-    uint64_t said = attached ? HF_SAID_PRIMARY_ANSWERS : 0;
+    uint64_t said = attached && !family->member[i].locked_out ? HF_SAID_PRIMARY_ANSWERS : 0;
     said |= family->member[i].frozen_unseen ? HF_SAID_HANGS : 0;
     for (unsigned k = 1; source && k < family->count; k++)
         said |= k != i && k != source && family->member[k].blocked ? HF_SAID_CANNOT_REACH(k) : 0;

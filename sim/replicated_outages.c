@@ -235,6 +235,16 @@ static void unobserved_disk_hangs(struct sim_world *world, unsigned variant)
     world->family->member[1].refuses = false;
 }
 
+/* Only the commits hang, so the primary's own disk check passes. */
+static void one_voter_is_locked_out(struct sim_world *world, unsigned variant)
+{
+    world->family->member[3].locked_out = true;
+    expect_no_pause(world, 8000 + 500 * variant);
+    world->family->member[1].hung = true;
+    expect(world, serves_after(world, 9000) != 1, "the primary is replaced");
+    world->family->member[1].hung = world->family->member[3].locked_out = false;
+}
+
 #define TRIO .nodes = 3, .members = 3, .preferred = 2, .holder = 1, .required = 1
 #define FIVE .nodes = 5, .members = 3, .preferred = 1, .holder = 1, .asynchronous = 3
 #define DUO .nodes = 3, .members = 2, .preferred = 1, .holder = 1
@@ -258,6 +268,7 @@ const struct sim_story sim_outage_stories[] = {
      primary_pauses_during_a_rebuild,
      {TRIO, .quorum = true}},
     {"an unobserved disk hangs", unobserved_disk_hangs, {TRIO, .quorum = true}},
+    {"one voter is locked out", one_voter_is_locked_out, {TRIO, .quorum = true}},
     {"the network fails during a build", network_fails_during_a_build, {TRIO, .quorum = true}},
     {0},
 };

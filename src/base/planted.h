@@ -112,6 +112,7 @@
     X(NO_BACKOFF, 0, "repeated failures do not delay a failover or a readmission")                 \
     X(EXIT_BEGINS_OUTAGE, 0, "an outage omits the silence before the exit of a server")            \
     X(NON_VOTER_EXCUSED, 0, "commits wait for a silent replica that could not take over")          \
+    X(LOCKED_OUT_VOTER_OBJECTS, 0, "a voter that cannot log in keeps a stalled primary")           \
     X(FULL_PRIMARY_KEPT, 0, "a primary with a full disk stays if its predecessor's was full too")  \
     X(RECOPY_WITHOUT_PRIMARY, 0, "recopy discards a replica after the primary's node was lost")    \
     X(SHUTDOWN_MOVE_CONTINUED, 0, "a cold start continues a move that the shutdown interrupted")   \

@@ -28,7 +28,8 @@ FIXED = {
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",
         "switch-reboot/primary", "repeated-freeze/primary", "packet-loss/replica",
         "hung-server/replica+hung-disk/primary+long", "replication-blocked/others", "full-disk/replica+bulk",
-        "stop-corosync/replica+full-root-disk/primary+at-once+report+long"),
+        "stop-corosync/replica+full-root-disk/primary+at-once+report+long",
+        "full-root-disk/primary+power-cut/replica+at-once+storm+expired-login"),
     "mysql/replicated": (
         "kill-server/primary+root-password", "cut-5s/replica+report", "drop-inbound/primary",
         "snapshot-old-role/primary", "hung-server/primary", "drift/replica+power-cut/primary",

@@ -78,6 +78,13 @@ static bool has_been_silent(const struct hf_replication *g, struct hf_blame *bla
 
 /* ---- The primary ---- */
 
+/* A voter that gets neither commits nor a session knows nothing in the primary's favour. */
+static bool abstains(uint64_t said)
+{
+    return said & HF_SAID_SESSION_REFUSED && !(said & HF_SAID_PRIMARY_ANSWERS) &&
+           !HF_PLANTED(LOCKED_OUT_VOTER_OBJECTS);
+}
+
 /* Since when all running voters have seen a stall, or 0. If any of them still gets commits, the
  * fault lies with the others. */
 static uint64_t stalled_since(const struct hf_replication *g)
@@ -90,7 +97,7 @@ static uint64_t stalled_since(const struct hf_replication *g)
         uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
         if (hf_replica_observed(g, i) & HF_SAID_PRIMARY_STALLED)
             latest_ms = since_ms > latest_ms ? since_ms : latest_ms;
-        else if (!HF_PLANTED(ONE_OBSERVER_DEPOSES))
+        else if (!abstains(hf_replica_observed(g, i)) && !HF_PLANTED(ONE_OBSERVER_DEPOSES))
             return 0;
     }
     return latest_ms;
