@@ -161,6 +161,20 @@ static void outage_precedes_forced_failover(struct sim_world *world, unsigned va
     stall(world, primary, true, false);
 }
 
+/* The election needs the replica, which then has to see the stall for itself. */
+static void outage_precedes_returning_voter(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *replica = &world->family->member[3];
+    pass(world, 12000);
+    stall(world, 1, true, true);
+    replica->start_us = (8000 + 200 * variant) * SIM_MS;
+    sim_engine_exit(world, 2, 3);
+    pass(world, 14000);
+    replica->start_us = 0;
+    expect_outage(world, 1, 13000);
+    stall(world, 1, true, false);
+}
+
 /* The server tries a crash recovery, and exits when that fails. */
 static void outage_precedes_exit(struct sim_world *world, unsigned variant)
 {
@@ -442,6 +456,7 @@ const struct sim_story sim_partial_stories[] = {
     {"replicas cannot replay: all", replicas_cannot_replay, {TRIO, .required = 1}},
     {"an outage precedes the node loss", outage_precedes_node_loss, {QUORUM}},
     {"an outage precedes the exit", outage_precedes_exit, {QUORUM}},
+    {"an outage precedes a returning voter", outage_precedes_returning_voter, {QUORUM}},
     {"a stall is tolerated", stall_is_tolerated, {QUORUM}},
     {"a stall is tolerated: two required", stall_is_tolerated, {TRIO, .required = 2}},
     {"a stall follows the primary", stall_follows_primary, {QUORUM}},

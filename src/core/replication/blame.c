@@ -138,10 +138,25 @@ static bool is_failover_futile(const struct hf_replication *g, uint64_t stalled_
     return true;
 }
 
-/* A voter can notice a stall late. A much older report has another cause. */
-static uint64_t first_report_ms(const struct hf_replication *g, uint64_t latest_ms)
+/* The latest report of a voter that has seen commits flow, or 0. One that started during the stall
+ * has not. */
+static uint64_t latest_witness_ms(const struct hf_replication *g)
 {
-    uint64_t first_ms = latest_ms;
+    uint64_t latest_ms = 0;
+    for (unsigned k = 1; k < g->count; k++) {
+        uint16_t i = g->members[k];
+        uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
+        if (hf_member_votes(g, i) && hf_member_runs(g->core, i) && since_ms > latest_ms &&
+            since_ms > g->core->gave_way[i].online_ms + 2 * (uint64_t)HF_STALL_MS)
+            latest_ms = since_ms;
+    }
+    return latest_ms;
+}
+
+/* A voter can notice a stall late. A much older report has another cause. */
+static uint64_t first_report_ms(const struct hf_replication *g, uint64_t first_ms)
+{
+    uint64_t latest_ms = latest_witness_ms(g);
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
         uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
