@@ -209,6 +209,13 @@ class History:
         stop_s = self.timings.stop_timeout_s if self.layout.shared and HUNG_DISK in self.harms.values() else 0
         return max(self.timings.outage_s(cause, self.layout.shared) for cause in causes) + stop_s + self._stall_delay_s
 
+    @property
+    def advice_s(self) -> float:
+        """For status to name a command. An election first waits for a hung voter's restart, which loses nothing."""
+        hung = {node for step in self.steps if step.name == "hung-server" for node in step.victims} - {self.primary}
+        restarts = bool(hung) and self.primary in self.harms and not self.layout.shared
+        return self.outage_s + (timings.PRODUCT_DEFAULTS.health_timeout_s if restarts else 0)
+
     def return_s(self, rebuild: bool) -> float:
         """For service to return after it was unsafe. After a promotion, commits can wait for a rebuilt replica."""
         rejoin_s = self.timings.membership_s if harmed(self.harms, Harm.VOTE) else 0

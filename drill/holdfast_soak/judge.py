@@ -55,7 +55,7 @@ def advice(history: History) -> Iterator[str]:
         if ran := [remedy for remedy in history.remedies if start < remedy.at < end]:
             if not ran[-1].error and not any(ran[-1].at < commit.sent < end for commit in history.served):
                 yield f"bad-advice: no commits and no further advice after `{ran[-1].command}`"
-        elif (must_advise(stage.layout, stage.harms) and longest_gap(history.served, start, end) > stage.outage_s
+        elif (must_advise(stage.layout, stage.harms) and longest_gap(history.served, start, end) > stage.advice_s
               and not any(sample.commands for sample in history.samples if start < sample.at < end)):
             yield f"no-advice: status named no command for {end - start:.0f} s, although an intact member exists"
 

@@ -196,7 +196,7 @@ class Round:
             return
         since, due = time.time(), must_advise(history.layout, history.harms)
         self._watch(lambda: self.clients.serving(since) or (self._advice() if due else not self._sample().available),
-                    history.outage_s + ADVICE_S)
+                    history.advice_s + ADVICE_S)
         if not self._is_served(ADVICE_S) and attended:
             self._follow_advice()
 

@@ -227,6 +227,13 @@ class Advice(Case):
         self.accepts(saying(self.blocked(), 105, REPAIRED, commands=("holdfast offline orders@db2",)))
         self.rejects(saying(self.blocked(), START, FAULT, commands=("holdfast offline orders@db2",)), "no-advice")
 
+    def test_an_election_may_wait_for_the_restart_of_a_hung_voter(self):
+        def advice(faults, outage):
+            return list(judge.advice(played(faults, outage, "db2")))
+        self.assertFalse(advice("power-cut/db1 hung-server/db3", 30))
+        self.assertTrue(advice("power-cut/db1 hung-server/db3", 65))
+        self.assertTrue(advice("power-cut/db1 full-disk/db3", 30))
+
     def test_no_command_is_due_without_a_majority_or_an_intact_member(self):
         self.accepts(self.blocked(faults="power-cut/db2,db3"))
         self.accepts(self.blocked(faults="hung-server/db1,db2"))
