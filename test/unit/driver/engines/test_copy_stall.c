@@ -179,10 +179,22 @@ static void only_long_small_consecutive_writes_are_a_stall(void **unused)
     assert_int_equal(write_slowly(3000, 100, POLL_MS), HF_STALL_REPEATED);
 }
 
+static void a_wait_continues_the_report_before_it(void **unused)
+{
+    (void)unused;
+    w.log.reported = HF_STALL_FULL;
+    expect_after_stall_time(HF_STALL_FULL);
+    w.log = (struct hf_log_sample){.waits = true, .needed_ms = LONG_MS};
+    assert_int_equal(pass(POLL_MS), HF_STALL_LOG);
+    w.commits = true;
+    assert_int_equal(pass(POLL_MS), HF_STALL_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_symptom_counts_until_it_ends, reset),
+        cmocka_unit_test_setup(a_wait_continues_the_report_before_it, reset),
         cmocka_unit_test_setup(a_full_disk_counts_unless_the_replica_is_no_better, reset),
         cmocka_unit_test_setup(an_idle_or_busy_primary_causes_no_test_write, reset),
         cmocka_unit_test_setup(arriving_commits_outweigh_symptoms, reset),

@@ -34,7 +34,6 @@ void hf_lead_resume(struct lead *lead, const struct lead *before)
     lead->looked = before->looked; /* that query would wait behind the commits */
     lead->filters = before->filters;
     lead->distrust_ms = before->distrust_ms;
-    lead->was_full = before->was_full;
 }
 
 /* A replica acknowledges only whole transactions. TCP shows progress even within one event. */

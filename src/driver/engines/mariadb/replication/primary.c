@@ -342,16 +342,6 @@ static void hold_while(struct lead *lead, const char *lock, bool *held, bool wan
         *held = wanted;
 }
 
-/* A commit that found the disk full sleeps for a minute, and all others queue behind it. Waking it
- * with KILL would acknowledge it without a replica. MySQL shows the state of any commit. */
-static bool sleeps_for_space(struct lead *lead)
-{
-    return !ask(lead,
-                "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE TIME > 1 AND STATE IN "
-                "('Waiting for someone to free space', 'waiting for handler commit')") ||
-           lead->main.value[0] != '0';
-}
-
 /* The server keeps running, but fails every statement that needs another file or more space. */
 static void report_directory(struct lead *lead)
 {
@@ -360,8 +350,7 @@ static void report_directory(struct lead *lead)
     hf_theirs_glance(true);
     bool full = hf_theirs_room(engine->user, engine->data, &room) == 0 && room.free < FULL_BYTES;
     hf_theirs_glance(false);
-    lead->was_full = full || (lead->was_full && sleeps_for_space(lead));
-    hold_while(lead, HF_MARIADB_FULL_LOCK, &lead->full, lead->was_full);
+    hold_while(lead, HF_MARIADB_FULL_LOCK, &lead->full, full);
     hold_while(lead, HF_MARIADB_CLOSED_LOCK, &lead->closed, hf_mariadb_directory_is_closed(engine));
 }
 

@@ -54,7 +54,6 @@ struct lead {
     struct hf_senders senders;
     struct replica of[HF_MEMBERS_MAX];
     bool closed, full;             /* it holds HF_MARIADB_CLOSED_LOCK; HF_MARIADB_FULL_LOCK */
-    bool was_full;                 /* the disk was, and sessions may still be waiting for space */
     uint8_t replicas;              /* a set of members */
     uint8_t admitted;              /* those of them that may acknowledge */
     unsigned needed;               /* acknowledgements */

@@ -43,8 +43,11 @@ void hf_stall_note_log(struct hf_stall *stall, const struct hf_log_sample *sampl
     if (stall->wait_ms && (!sample->waits || sample->position != stall->wait.position))
         end_wait(stall, sample->position, now_ms);
     if (sample->waits && !stall->wait_ms) {
+        /* A commit that has found the disk full can go on waiting after space is freed. */
+        bool continues = stall->reported && stall->commit_ms + GAP_MS < now_ms;
         stall->wait = *sample;
-        stall->wait_ms = now_ms;
+        stall->wait.needed_ms = continues ? 0 : sample->needed_ms;
+        stall->wait_ms = continues ? stall->reported_ms : now_ms;
     }
     if (!sample->reported || !stall->reported)
         stall->reported_ms = now_ms;
