@@ -138,6 +138,12 @@ static bool is_failover_futile(const struct hf_replication *g, uint64_t stalled_
     return true;
 }
 
+/* Unlike the verdict, the date of a stall includes any time without quorum. */
+static uint64_t reported_ms(const struct hf_core *core, uint16_t i)
+{
+    return core->gave_way[i].stalled_ms ? core->gave_way[i].stalled_ms : core->now_ms;
+}
+
 /* The latest report of a voter that has seen commits flow, or 0. One that started during the stall
  * has not. */
 static uint64_t latest_witness_ms(const struct hf_replication *g)
@@ -145,7 +151,7 @@ static uint64_t latest_witness_ms(const struct hf_replication *g)
     uint64_t latest_ms = 0;
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
+        uint64_t since_ms = reported_ms(g->core, i);
         if (hf_member_votes(g, i) && hf_member_runs(g->core, i) && since_ms > latest_ms &&
             since_ms > g->core->gave_way[i].online_ms + 2 * (uint64_t)HF_STALL_MS)
             latest_ms = since_ms;
@@ -159,7 +165,7 @@ static uint64_t first_report_ms(const struct hf_replication *g, uint64_t first_m
     uint64_t latest_ms = latest_witness_ms(g);
     for (unsigned k = 1; k < g->count; k++) {
         uint16_t i = g->members[k];
-        uint64_t since_ms = counted_from(g->core, g->core->gave_way[i].stalled_ms);
+        uint64_t since_ms = reported_ms(g->core, i);
         if (hf_member_votes(g, i) && hf_member_runs(g->core, i) && since_ms < first_ms &&
             since_ms + HF_STALL_MS > latest_ms)
             first_ms = since_ms;
