@@ -22,7 +22,8 @@ FIXED = {
         "full-disk/primary+lock+expired-login", "port-blocked/primary+reset/replica+at-once+unattended",
         "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay",
         "freeze/primary+freeze/replica", "freeze/replica+freeze/primary+long", "switchover/primary+slow-link",
-        "hung-disk/primary+slow-replay", "hung-server/replica+hung-disk/primary+long"),
+        "hung-disk/primary+slow-replay", "hung-server/replica+hung-disk/primary+long",
+        "port-blocked/primary+full-disk/replica+report"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",

@@ -229,8 +229,10 @@ bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_d
         return true;
     while (heard && !advance(&r)) {
         uint64_t now_ms = hf_monotonic_ms(), pause_ms = POLL_MIN_MS + (now_ms - began_ms) / 8;
-        if (said != reply->copies.said || (said && progress < reply->copies.position) ||
-            now_ms >= sent_ms + REPORT_MS) {
+        /* A reply starts the observer, and the next poll can wait seconds for the source. */
+        bool asks_source = r.quiet_polls == 1 && !request->copy.detach && sent_ms == began_ms;
+        if (asks_source || said != reply->copies.said ||
+            (said && progress < reply->copies.position) || now_ms >= sent_ms + REPORT_MS) {
             said = reply->copies.said;
             progress = reply->copies.position;
             sent_ms = now_ms;
