@@ -207,7 +207,10 @@ class History:
             causes.add(Cause.REBOOT)
         # Without reservations, a node that cannot release a shared disk is fenced only after stop_timeout.
         stop_s = self.timings.stop_timeout_s if self.layout.shared and HUNG_DISK in self.harms.values() else 0
-        return max(self.timings.outage_s(cause, self.layout.shared) for cause in causes) + stop_s + self._stall_delay_s
+        # After any failure, the slow replica can be the one that commits need.
+        link_s = timings.SLOW_LINK_S if self.slow_link and any(self.harms.values()) else 0
+        return (max(self.timings.outage_s(cause, self.layout.shared) for cause in causes) + stop_s + link_s
+                + self._stall_delay_s)
 
     @property
     def advice_s(self) -> float:

@@ -15,6 +15,7 @@ POWER_OFF_S = 3         # the length of the power outage before a cold start
 RECOVERY_S = 10         # a promotion or crash recovery, and the clients' reconnection
 STOP_S = 6              # a clean stop of the server
 REBUILD_S = 30          # a rewind or a full copy of the small database
+SLOW_LINK_S = 25        # for a backlog at 1 MB/s; PostgreSQL also sends the current 16 MB segment again
 RESTORE_S = 60          # unpacking and replaying a backup of it
 PAUSE_S = 6             # a delay of commits on a server that keeps running
 REPORT_S = 2            # for status to show what a node has detected

@@ -184,6 +184,11 @@ class Service(Case):
         self.accepts(played("power-cut/db1", 22, "db2", unverified=True))
         self.rejects(played("power-cut/db1", 24, "db2", unverified=True), "no-service")
 
+    def test_a_required_replica_catches_up_over_its_slow_link(self):
+        self.accepts(played("power-cut/db1", 30, "db2", slow_link=True))
+        self.rejects(played("power-cut/db1", 30, "db2"), "no-service")
+        self.rejects(played("power-cut/db1", 45, "db2", slow_link=True), "no-service")
+
     def test_a_repeated_stall_may_wait_for_the_delay_between_failovers(self):
         history = played("port-blocked/db1", 26, "db2")
         for at, check in ((START - 1, self.accepts), (START - 11, lambda one: self.rejects(one, "no-service"))):
