@@ -18,6 +18,7 @@
 #include "driver/engines/postgresql/copy_site.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/replication/observer.h"
 
 #define ASK_MS 2000U
 #define POLL_MIN_MS 2U
@@ -205,7 +206,9 @@ static bool advance(struct retarget *r)
 {
     (void)report(r, 0, "");
     r->written = r->written || write_settings(r, false);
+    uint64_t began_ms = hf_monotonic_ms();
     r->quiet_polls = r->written && measure(r) ? r->quiet_polls + 1 : 0;
+    hf_observer_note_poll(r->quiet_polls || r->own.pg, began_ms);
     bool final = r->quiet_polls >= 2; /* a receiver may have been starting at the first poll */
     if (r->quiet_polls == 2)
         hf_postgresql_drop_partial_switch(r->request);
