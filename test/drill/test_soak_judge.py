@@ -367,6 +367,10 @@ class Outages(Case):
             for said in wrong:
                 self.rejects(reporting(history, outage_ms=1000 * said), "wrong-outage")
 
+    def test_a_pause_before_the_fault_does_not_count(self):
+        self.accepts(reporting(played("power-cut/db1", 2.4, "db2", at=FAULT - 0.8), outage_ms=1200))
+        self.rejects(reporting(played("power-cut/db1", 2.4, "db2"), outage_ms=1200), "wrong-outage")
+
     def test_the_time_to_reconnect_does_not_count(self):
         history = played("power-cut/db1", 2.4, "db2")
         self.accepts(reporting(history, time_ms=100_400, outage_ms=400))
