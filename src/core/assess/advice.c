@@ -184,7 +184,9 @@ static struct hf_advice advise_on_vacancy(const struct hf_assessment *a)
     bool overdue = !starting && a->evidence.wall_ms >= since_ms + OVERDUE_MS;
     if (!root->copy.term || root->copy.standby || is_offline(a))
         return no_command();
-    if ((a->will_elect && !overdue) || has_new_node(a) || majority_may_return(a))
+    /* A promotion would wait for the same nodes' disks. */
+    bool recording = a->evidence.recording && !a->evidence.unrecorded;
+    if ((a->will_elect && !overdue) || recording || has_new_node(a) || majority_may_return(a))
         return wait_for(first_of(a, starting));
     struct hf_advice advice = hf_advise_promotion(a);
     if (advice.verb != HF_VERB_PROMOTE || !a->will_elect || HF_PLANTED(ADVICE_PROMOTES_BUSY))

@@ -81,5 +81,6 @@ void hf_evidence_collect(const struct hf_core *core, uint16_t i, struct hf_evide
     evidence->tiebreak = hf_tiebreak_is_pending(core);
     evidence->unheard = unheard_nodes(&g);
     evidence->paused = hf_core_awaits_ms(core, g.lead->owner) != 0;
+    evidence->recording = hf_can_be_durable(core) && !hf_is_durable(core, g.root->order);
     evidence->unrecorded = g.count > 1 && (hf_is_unrecorded(core) || awaits_journal(&g));
 }

@@ -40,6 +40,7 @@ struct hf_evidence {
     bool outdated;   /* the caller sets this: its node was paused, and may have missed decisions */
     bool futile;     /* a failover would not end the stall that the voters report */
     bool tiebreak;   /* this node may be about to earn the right to record decisions alone */
+    bool recording;  /* too few nodes have written the group's latest decision so far */
     bool unrecorded; /* too few nodes can write the cluster state */
     uint64_t
         unheard; /* set of members' nodes that run without a daemon, and may have a newer state */

@@ -381,6 +381,19 @@ static void no_forced_promotion_is_advised_at_once(void **unused)
     assert_true(hf_advise_promotion(&a).waits);
 }
 
+static void no_promotion_is_advised_before_the_vacancy_is_durable(void **unused)
+{
+    (void)unused;
+    use_quorum_commit();
+    decide(DB1, HF_COPY_VACATE, HF_REASON_NODE_LOST, 0);
+    lose(DB1);
+    input.wall_ms += 600000;
+    struct hf_assessment a = hf_status_assess(&input, ORDERS);
+    assert_int_equal(hf_advise(&a).verb, HF_VERB_PROMOTE);
+    a.evidence.recording = true;
+    assert_true(hf_advise(&a).waits);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -395,6 +408,7 @@ int main(void)
         TEST(a_voter_without_a_login_prevents_the_election),
         TEST(a_node_without_quorum_uses_its_own_checks),
         TEST(an_election_may_apply_a_long_relay_log),
+        TEST(no_promotion_is_advised_before_the_vacancy_is_durable),
         TEST(a_conflict_is_a_stated_loss),
         TEST(a_stopped_primary_in_maintenance_mode_has_a_command),
         TEST(a_switchover_to_a_full_disk_is_refused),
