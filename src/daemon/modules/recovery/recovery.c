@@ -229,7 +229,7 @@ static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16
     if (measured && last->timings[HF_TIMING_TOTAL] < BACKLOG_MS)
         promotion_ms = last->timings[HF_TIMING_TOTAL];
     promotion_ms += hf_engine(state->spec.instances[primary].engine.type)->detach_ms +
-                    hf_replica_stats_apply_lag_ms(host, primary);
+                    hf_replica_stats_backlog_ms(host, primary);
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
                                             .detect_ms = detect_ms(host, primary, patience_ms),
                                             .takeover_ms = promotion_ms,

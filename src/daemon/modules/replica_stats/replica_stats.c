@@ -13,6 +13,7 @@
 #include "base/copy_differences.h"
 #include "base/cut.h"
 #include "config/member_settings.h"
+#include "core/preparation.h"
 #include "core/replication/rule.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/other_site.h"
@@ -28,6 +29,12 @@ struct site_timer {
     struct hf_apply_timer lag;
 };
 
+/* How long a replica needs to receive the log. Measured on the primary's node. */
+struct receive_timer {
+    struct hf_apply_timer timer;
+    uint64_t lag_ms;
+};
+
 /* Both objects are keyed by instance. They outlive the node that sent them, because a promotion
  * needs them when that node is down. */
 struct stats {
@@ -36,6 +43,7 @@ struct stats {
     json_t *pending;  /* waiting to be sent */
     unsigned repeat_in_s;
     struct site_timer sites[HF_INSTANCES_MAX];
+    struct receive_timer receivers[HF_INSTANCES_MAX];
 };
 
 static void put(json_t *json, const char *key, uint64_t number)
@@ -149,6 +157,18 @@ static void put_site_lag(json_t *json, struct site_timer *timer, const struct hf
     (void)json_object_set_new(json, "site_ready", json_boolean(sample->site_ready));
 }
 
+static void time_receivers(struct stats *stats, const struct hf_state *state, uint16_t i,
+                           const struct hf_driver_copies *sample, uint64_t wall_ms)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        struct receive_timer *one = &stats->receivers[members[k]];
+        uint64_t behind = sample->of[k].streams ? sample->of[k].behind : 0;
+        one->lag_ms = hf_apply_lag_ms(&one->timer, sample->position, sample->position - behind,
+                                      most(wall_ms, one->timer.since_ms));
+    }
+}
+
 static void copy_pair(json_t *json, const json_t *from, const char *time, const char *position)
 {
     if (hf_json_uint(from, time) <= hf_json_uint(json, time))
@@ -242,6 +262,8 @@ static bool record(struct stats *stats, const struct hf_state *state, uint16_t i
         (void)json_object_set_new(json, "source_stopped", json_true());
     if (role == HF_COPY_PRIMARY && state->spec.instances[hf_copy_root(state, i)].copies.site[0])
         put_site_lag(json, &stats->sites[i], state, i, sample, wall_ms);
+    if (role == HF_COPY_PRIMARY)
+        time_receivers(stats, state, i, sample, wall_ms);
     if (hf_copy_is_standby(state, i))
         put_site_contact(json, stats, state, i, sample, same ? before : NULL);
     if (sample->unanswered)
@@ -410,10 +432,9 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
                   state->spec.instances[instance].name, shown.text[0] ? shown.text : "no problems");
 }
 
-uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
+static uint64_t apply_lag_ms(const struct stats *stats, const struct hf_state *state,
+                             uint16_t primary)
 {
-    const struct stats *stats = HF_STATE(host, replica_stats);
-    const struct hf_state *state = hf_core_state(host->core);
     uint16_t members[HF_MEMBERS_MAX];
     uint64_t lag_ms = 0;
     for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
@@ -424,6 +445,47 @@ uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
             lag_ms = most(lag_ms, hf_json_uint(one, key));
     }
     return lag_ms;
+}
+
+/* A replica without a byte position measures its own lag. */
+static uint64_t receive_lag_ms(const struct stats *stats, const struct hf_state *state, uint16_t i)
+{
+    const json_t *own = json_object_get(stats->received, state->spec.instances[i].name);
+    uint64_t heard_ms = hf_json_uint(own, "heard_ms");
+    if (hf_json_bool(own, "lacks_log") && heard_ms)
+        return most(hf_json_uint(own, "at_ms"), heard_ms) - heard_ms;
+    return stats->receivers[i].lag_ms;
+}
+
+/* The fastest replica is promoted, and its first commit waits for the next `required` ones. */
+static uint64_t required_lag_ms(const struct stats *stats, const struct hf_state *state,
+                                uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    uint64_t sorted_ms[HF_MEMBERS_MAX];
+    unsigned found = 0;
+    unsigned count = hf_copy_members(state, primary, members);
+    for (unsigned k = 1; k < count; k++) {
+        uint16_t i = members[k];
+        const struct hf_copies_spec *spec = &state->spec.instances[i].copies;
+        if (i == primary || state->instances[i].phase != HF_ONLINE || spec->asynchronous ||
+            spec->delay_ms)
+            continue;
+        uint64_t lag_ms = receive_lag_ms(stats, state, i);
+        unsigned at = found++;
+        for (; at > 0 && sorted_ms[at - 1] > lag_ms; at--)
+            sorted_ms[at] = sorted_ms[at - 1];
+        sorted_ms[at] = lag_ms;
+    }
+    unsigned required = state->spec.instances[members[0]].copies.required;
+    return required < found && sorted_ms[required] >= HF_BACKLOG_LONG_MS ? sorted_ms[required] : 0;
+}
+
+uint64_t hf_replica_stats_backlog_ms(struct hf_host *host, uint16_t primary)
+{
+    const struct stats *stats = HF_STATE(host, replica_stats);
+    const struct hf_state *state = hf_core_state(host->core);
+    return apply_lag_ms(stats, state, primary) + required_lag_ms(stats, state, primary);
 }
 
 static void on_describe(struct hf_host *host, struct hf_status_input *input)

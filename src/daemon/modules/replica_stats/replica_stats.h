@@ -4,7 +4,9 @@
 
 #include "daemon/module/module.h"
 
-/* Returns the longest apply lag among the synchronized replicas of `primary`. */
-uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary);
+/* How much longer a failover takes because of lag: the longest apply lag among the synchronized
+ * replicas, and the time that required replicas need to receive the log. Call it on the primary's
+ * node. */
+uint64_t hf_replica_stats_backlog_ms(struct hf_host *host, uint16_t primary);
 
 #endif
