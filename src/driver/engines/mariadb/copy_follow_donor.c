@@ -134,30 +134,28 @@ static bool fetch_log(struct fetch *fetch)
     return fetch->advance.done > 0;
 }
 
-/* After a promotion, the other replicas need a moment to follow and to offer their logs. */
+/* After a promotion, the other replicas need a moment to follow and to offer their logs. A donor can
+ * also fail for a moment, so each one is tried until that time has passed. */
 bool hf_follow_use_donor(struct follow *f, hf_driver_reply_fn send, void *user)
 {
     const struct hf_driver_copy *copy = &f->request->copy;
     uint64_t until_ms = hf_monotonic_ms() + HF_STALL_MS;
-    unsigned untried = 0;
+    unsigned others = 0;
     for (unsigned k = 1; hf_gate_applies(copy) && !f->skipped && k < copy->count; k++)
-        untried |= (unsigned)(k != copy->self && strcmp(copy->nodes[k], copy->source) != 0) << k;
-    for (unsigned donors = 0; untried;) {
+        others |= (unsigned)(k != copy->self && strcmp(copy->nodes[k], copy->source) != 0) << k;
+    for (bool again = others != 0; again;) {
+        unsigned donors = 0;
+        again = hf_left_ms(until_ms) != 0;
         if (!list_donors(f->request, &donors))
             return true;
-        if (donors & untried) {
-            struct fetch fetch = {.follow = f,
-                                  .send = send,
-                                  .user = user,
-                                  .donor = (unsigned)__builtin_ctz(donors & untried)};
+        for (donors &= others; donors; donors &= donors - 1) {
+            struct fetch fetch = {
+                .follow = f, .send = send, .user = user, .donor = (unsigned)__builtin_ctz(donors)};
             if (fetch_log(&fetch))
                 return true;
-            untried &= ~(1U << fetch.donor);
-        } else if (hf_left_ms(until_ms)) {
-            hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
-        } else {
-            break;
         }
+        if (again)
+            hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
     return false;
 }
