@@ -50,6 +50,13 @@ static void start_timing(struct live *live)
     live->since_ms = (int64_t)hf_wall_ms();
 }
 
+static bool lacks_ready_replica(const json_t *reply)
+{
+    const json_t *error = json_object_get(reply, "error");
+    return hf_json_is(error, "code", "no-replica-ready") ||
+           hf_json_is(error, "code", "replica-backlog");
+}
+
 /* Sends a command and waits until it is carried out. why: room for what is wrong. A switchover can
  * be refused although status shows the replica as ready. It is then repeated, and only the last
  * attempt is timed. */
@@ -62,11 +69,12 @@ static bool command(struct live *live, json_t *request, char *why, size_t room)
     int r = 0;
     bool repeated = false;
     while ((r = hf_control_stream(request, COMMAND_MS, any_line, NULL, &reply, &error)) == 0 &&
-           hf_json_is(json_object_get(reply, "error"), "code", "no-replica-ready") &&
-           hf_left_ms(end_ms) > 0) {
+           lacks_ready_replica(reply) && hf_left_ms(end_ms) > 0) {
         if (!repeated)
-            (void)fprintf(stderr, "holdfast drill: the step was refused (no-replica-ready); "
-                                  "retrying until a replica is ready\n");
+            (void)fprintf(stderr,
+                          "holdfast drill: the step was refused (%s); retrying until a replica is "
+                          "ready\n",
+                          hf_json_text(json_object_get(reply, "error"), "code"));
         repeated = true;
         json_decref(reply);
         reply = NULL;
