@@ -101,7 +101,8 @@ struct hf_apply_timer {
 };
 
 /* Call at every poll, with the result of hf_apply_lag_ms. Returns backlog_ms. After a burst of
- * writes, the log's age says little about the time that it still needs. */
+ * writes, the log's age says little about the time that it still needs. Neither does the rate of a
+ * replay that has only just begun. */
 static inline uint32_t hf_apply_backlog_ms(struct hf_advance *replay, uint64_t lag_ms,
                                            uint64_t received, uint64_t applied, uint64_t now_ms)
 {
@@ -109,7 +110,8 @@ static inline uint32_t hf_apply_backlog_ms(struct hf_advance *replay, uint64_t l
         *replay = (struct hf_advance){0};
     else
         hf_advance_note(replay, applied, received, now_ms);
-    uint64_t left_ms = lag_ms < HF_SILENT_MS ? lag_ms : hf_advance_left_ms(replay);
+    bool has_rate = lag_ms >= HF_SILENT_MS && now_ms >= replay->older.at_ms + HF_STALL_MS / 2;
+    uint64_t left_ms = has_rate ? hf_advance_left_ms(replay) : lag_ms;
     left_ms = left_ms == HF_ADVANCE_UNKNOWN ? lag_ms : left_ms;
     return left_ms < UINT32_MAX ? (uint32_t)left_ms : UINT32_MAX;
 }

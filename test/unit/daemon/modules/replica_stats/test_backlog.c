@@ -80,9 +80,19 @@ static void a_replica_without_a_byte_position_reports_its_own_lag(void **unused)
     assert_int_equal(observe(DB3, &copies), 0);
 }
 
+static void the_first_moments_of_a_replay_give_no_rate(void **unused)
+{
+    struct hf_advance replay = {0};
+    (void)unused;
+    (void)hf_apply_backlog_ms(&replay, 0, 5000, 0, 1000);
+    assert_int_equal(hf_apply_backlog_ms(&replay, 750, 5000, 50, 1750), 750);
+    assert_int_equal(hf_apply_backlog_ms(&replay, 4000, 5000, 1000, 5000), 16000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_moments_of_a_replay_give_no_rate),
         LAG_TEST(a_required_replica_on_a_slow_link_delays_the_first_commit),
         LAG_TEST(a_replica_that_commits_do_not_need_delays_nothing),
         LAG_TEST(log_in_flight_is_no_lag),
