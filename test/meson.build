@@ -146,6 +146,7 @@ unit_tests = {
   'driver/engines/mariadb/test_driver_mariadb_restore': [driver, control],
   'driver/engines/mariadb/test_driver_mariadb_stop': [driver],
   'driver/engines/mysql/test_driver_mysql': [driver],
+  'driver/engines/mysqld/test_mysqld_options': [driver],
   'driver/engines/ocf/test_driver_ocf': [driver],
   'driver/engines/postgresql/test_driver_places': [driver],
   'driver/engines/postgresql/test_driver_postgresql': [driver],

@@ -7,6 +7,7 @@ The database has the table `kept` (MariaDB and MySQL: `hf.kept`) with the value 
 """
 
 import json
+import re
 from typing import Any
 
 from . import database
@@ -39,8 +40,8 @@ class Original:
     def _run(self, command: str | list[str], check: bool = True) -> Any:
         return self.world.in_node(self.node, command, check=check, timeout=DEADLINE_S)
 
-    def start(self, tablespace: bool = False) -> "Original":
-        """PostgreSQL gets a separate WAL directory, and the others a separate binary log directory."""
+    def start(self, tablespace: bool = False, more: str = "") -> "Original":
+        """PostgreSQL gets a separate WAL directory. The others get a binary log directory, and `more` options."""
         if self.engine == "postgresql":
             self._run(f"""set -e
                 install -d -o postgres {self.home} {self.home}/space
@@ -52,15 +53,19 @@ class Original:
             own, install = (("innodb_redo_log_capacity = 8M", f"{self.server} --initialize-insecure")
                             if self.engine == "mysql" else
                             ("innodb_log_file_size = 8M", "mariadb-install-db --skip-test-db"))
-            self.world.lab[self.node].put(
+            options = (
                 f"[mysqld]\nuser = mysql\ndatadir = {self.data}\nsocket = {self.home}/socket\nskip-networking\n"
                 f"pid-file = {self.home}/pid\nlog-bin = {self.home}/bin\nskip-name-resolve\nmax-connections = 77\n"
-                f"innodb_buffer_pool_size = 16M\n{own}\n", self.options, 0o644)
+                f"innodb_buffer_pool_size = 16M\n{own}\n")
+            lasting = "".join(re.findall(r"(?m)^(?:lower_case_table_names|innodb_page_size).*\n", more))
+            self.world.lab[self.node].put(options + lasting, self.options, 0o644)      # no plugin is loaded yet
             self._run(f"install -d -o mysql {self.home} && {install}")
+            self.world.lab[self.node].put(options + more, self.options, 0o644)
         assert self.try_start(), "the original server starts"
         if self.engine != "postgresql":
-            self.sql("CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app; "
-                     "CREATE TABLE hf.kept AS SELECT 1 AS n")
+            login = "" if more else "CREATE USER app; GRANT ALL ON hf.* TO app;"      # a policy may want a password
+            self.sql(f"CREATE DATABASE hf; {login} CREATE TABLE hf.kept (n INT PRIMARY KEY); "
+                     "INSERT INTO hf.kept VALUES (1)")
         else:
             if tablespace:
                 self.sql(f"CREATE TABLESPACE space LOCATION '{self.home}/space'")
@@ -97,5 +102,5 @@ class Original:
     def remove(self) -> None:
         if self.serves():
             self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} stop" if self.engine == "postgresql"
-                      else f"mariadb-admin --no-defaults --socket={self.home}/socket shutdown")
+                      else f"kill -KILL $(cat {self.home}/pid)")
         self._run(f"rm -rf {HOME} {CONFIG} {self.options}")

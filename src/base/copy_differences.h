@@ -4,8 +4,6 @@
 #define HF_BASE_COPY_DIFFERENCES_H
 
 /* Begins the text of the reply. The names follow, separated by ", ". */
-#define HF_COPY_DIFFERENCES                                                                        \
-    "these settings differ from the primary's (check my.cnf, then restart the server that is out " \
-    "of date): "
+#define HF_COPY_DIFFERENCES "these settings differ from the primary's: "
 
 #endif

@@ -46,6 +46,9 @@ int hf_job_record(struct hf_ship *ship, json_t *ret);
 int hf_job_list(struct hf_ship *ship, json_t *ret);
 int hf_job_drill(struct hf_ship *ship, json_t *ret);
 
+/* For a running replica. Sets "note" to the options that it could not take from its primary. */
+int hf_job_align(struct hf_ship *ship, json_t *ret);
+
 /* "mark", "into", and as wished "only" (a list), "queries" (a list), "port", "progress". When some
  * instances fail it fails, and ret has all the same what came of each. */
 int hf_job_restore(struct hf_ship *ship, json_t *ret);

@@ -27,7 +27,7 @@ static const struct {
             {"installed", hf_job_installed}, {"configuration", hf_job_configuration},
             {"base", hf_job_base},           {"login", hf_job_login},
             {"series", hf_job_series},       {"take-over", hf_job_take_over},
-            {"tested", hf_job_tested}};
+            {"tested", hf_job_tested},       {"align", hf_job_align}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)

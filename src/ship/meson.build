@@ -1,4 +1,5 @@
 ship_lib_sources = files(
+  'align.c',
   'archiver.c',
   'backlog.c',
   'base_backup.c',

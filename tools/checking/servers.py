@@ -17,6 +17,7 @@ SERVERS = {
     "postgresql-17": "operations_upgrade_of_a_subscriber",
     "postgresql-18": "operations_upgrade_of_a_subscriber",
     "mariadb-11.8": "upgrade_mariadb_11_8_*",
+    "mariadb-plugins": "adopted_* mariadb_replicas_are_aligned",
     "mysql-8.0": "upgrade_mysql_*",
     "mysql-8.4": "*mysql*",
     "minio": "bucket_* replicated_production systemd_tutorial systemd_ansible_production release_*_encrypted_*",

@@ -123,6 +123,8 @@ static bool describe_job(struct command *command)
         hf_step_disk(command->spec, command->slot, &instance->disks[d], &target->disks[d]);
     target->reserve = hf_spec_keyed(command->spec, command->slot);
     target->deadline_ms = TASK_MS;
+    if (command->adopts && instance->ship != HF_SHIP_NO) /* only its presence matters */
+        hf_cut(target->engine.ship, sizeof(target->engine.ship), "false");
     job->original = *target;
     job->engine = hf_engine_driver_find(target->engine.type)->provisioner;
     if (!job->engine)

@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "base/warning_code.h"
 #include "cli/answer.h"
+#include "cli/backup/backup.h"
 #include "cli/control_client.h"
 #include "cli/operation/operation.h"
 #include "cli/options.h"
@@ -29,7 +30,7 @@ struct restart {
     uint64_t until_ms, least_lag; /* of the current server */
     struct hf_error told;
     struct hf_options options;
-    bool only_pending;
+    bool only_pending, aligns;
     json_t *group;      /* [{"name","primary","database"}] */
     json_t *servers;    /* the latest status */
     json_t *before;     /* the status before the first restart */
@@ -166,7 +167,8 @@ static uint32_t plan(const struct restart *restart)
         bool runs = is_online(server) ||
                     (hf_json_is(server, "phase", "failed") && hf_json_bool(server, "maintenance"));
         if ((runs || is_primary(restart, k) || json_array_size(restart->group) == 1) &&
-            (!restart->only_pending || is_pending(server)))
+            (!restart->only_pending || is_pending(server) ||
+             (restart->aligns && restart->options.dry_run && !is_primary(restart, k))))
             options |= 1U << (HF_WITH_SERVERS_SHIFT + k);
     }
     return options;
@@ -404,12 +406,49 @@ static int run_in_cluster(struct restart *restart, json_t **ret_order)
     return code;
 }
 
+static int align_one(const struct restart *restart, struct hf_backup_cluster *cluster,
+                     const json_t *server)
+{
+    const char *name = hf_json_text(server, "name");
+    json_auto_t *nodes = json_pack("[s]", hf_json_text(server, "owner"));
+    json_auto_t *request = json_pack("{s:b}", "force", restart->options.force);
+    json_auto_t *output = json_object();
+    const struct hf_backup_step step = {
+        .word = "align", .instance = name, .member = name, .nodes = nodes, .request = request};
+    if (!is_online(server)) {
+        (void)fprintf(stderr, "warning: %s is not running; align it when it is back\n", name);
+        return HF_EXIT_OK;
+    }
+    say(restart, json_sprintf("%s the primary's configuration to %s",
+                              restart->options.dry_run ? "would copy" : "copying", name));
+    int code = restart->options.dry_run ? HF_EXIT_OK : hf_backup_run(cluster, &step, output);
+    if (code == HF_EXIT_OK && hf_json_text(output, "note")[0])
+        (void)fprintf(stderr, "warning: %s: %s\n", name, hf_json_text(output, "note"));
+    return code;
+}
+
+/* The first check has made the primary publish its options. The second finds the aligned replicas
+ * in need of a restart. */
+static int align(struct restart *restart)
+{
+    struct hf_backup_cluster HF_BACKUP_CLEANUP cluster = {.verb = "restart",
+                                                          .options = &restart->options};
+    int code = hf_backup_open(&cluster);
+    for (size_t k = 0; code == HF_EXIT_OK && k < json_array_size(restart->group); k++) {
+        if (!is_primary(restart, k))
+            code = align_one(restart, &cluster, member(restart, restart->servers, k));
+    }
+    return code == HF_EXIT_OK ? check_settings(restart) : code;
+}
+
 /* The cluster completes the restart of a single server without the CLI. */
 static int run(struct restart *restart)
 {
     const struct hf_options *options = &restart->options;
     json_auto_t *names = NULL;
     int code = check_settings(restart);
+    if (code == HF_EXIT_OK && restart->aligns)
+        code = align(restart);
     bool needed = !restart->only_pending || plan(restart) >> HF_WITH_SERVERS_SHIFT;
     bool here = options->dry_run || !needed || json_array_size(restart->group) < 2;
     if (code == HF_EXIT_OK && !here)
@@ -438,11 +477,13 @@ static int run(struct restart *restart)
 int verb_restart(int argc, char **argv)
 {
     struct restart restart = {0};
-    const struct hf_own_option own[] = {{"pending", &restart.only_pending, NULL}, {0}};
+    const struct hf_own_option own[] = {
+        {"pending", &restart.only_pending, NULL}, {"align", &restart.aligns, NULL}, {0}};
     int code = hf_options_parse_own(argc, argv,
                                     HF_OPTION_DRY_RUN | HF_OPTION_JSON | HF_OPTION_FORCE |
                                         HF_OPTION_TIMEOUT | HF_OPTION_ANYWAY,
                                     own, 1, 1, "an instance name", &restart.options);
+    restart.only_pending |= restart.aligns;
     if (code == HF_EXIT_OK)
         code = run(&restart);
     release(&restart);

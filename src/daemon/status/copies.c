@@ -1,5 +1,6 @@
 /* copies.c - who is what in a family, how far it is, and why it is not safe. */
 #include "daemon/status/copies.h"
+#include "base/copy_differences.h"
 #include "base/finding_wire.h"
 
 #include <string.h>
@@ -44,6 +45,13 @@ const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)
 {
     const char *text = json_string_value(json_object_get(hf_copies_now(input, i), "text"));
     return text ? text : "";
+}
+
+const char *hf_copies_differences(const struct hf_status_input *input, uint16_t i)
+{
+    const char *text = hf_copies_amiss(input, i);
+    size_t length = strlen(HF_COPY_DIFFERENCES);
+    return strncmp(text, HF_COPY_DIFFERENCES, length) == 0 ? text + length : NULL;
 }
 
 /* A replica can take long to notice a dead connection, so the primary's view counts too. */
@@ -293,6 +301,8 @@ json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t i)
         add_caveat(list, "rules-differ", "The replica's access rules differ from those of", name);
     if (hf_copies_differ(input, i, "settings_sum"))
         add_caveat(list, "settings-differ", "The replica's settings differ from those of", name);
+    add_caveat(list, "settings-differ",
+               "A promotion changes these settings:", hf_copies_differences(input, i));
     return list;
 }
 

@@ -24,6 +24,9 @@ const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t instan
 /* What its driver says is amiss now; "" = nothing. */
 const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t instance);
 
+/* The settings in which a MariaDB or MySQL replica differs from its primary, or NULL. */
+const char *hf_copies_differences(const struct hf_status_input *input, uint16_t instance);
+
 /* Whether a replica is connected to its primary, as far as both know. */
 bool hf_copies_streaming(const struct hf_status_input *input, uint16_t instance);
 

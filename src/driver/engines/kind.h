@@ -59,6 +59,9 @@ struct hf_engine_driver {
                   struct hf_error *error);
     int (*check_series)(const struct hf_driver_request *request, const char *running,
                         const char *wanted, struct hf_error *error);
+    /* Gives the replica that runs here its primary's configuration, for its next start. NULL if
+     * replicas copy that anyway. The text has the reason of a failure, or what was left out. */
+    int (*align)(const char *instance, const char *user, bool force, struct hf_error *ret_text);
     const struct hf_shipper *shipper;    /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
     const struct hf_data_layout *layout; /* set together with shipper */
     const struct hf_provisioner *provisioner; /* driver/provision/provision.h, or NULL */

@@ -3,6 +3,7 @@ driver_sources += files(
   'recheck.c',
 )
 subdir('server')
+subdir('mysqld')
 
 # A kind's folder has the word of its row.
 foreach line : run_command('cat', files('../../base/engines.def'), check: true).stdout().split('\n')

@@ -90,8 +90,9 @@ static void run(struct job *job)
     const struct hf_state *state = hf_core_state(job->host->core);
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
-    json_auto_t *known = json_pack("[s, s, s, s, s, s, s, s, s]", "tidy", "flush", "installed",
-                                   "check", "base", "login", "series", "take-over", "tested");
+    json_auto_t *known =
+        json_pack("[s, s, s, s, s, s, s, s, s, s]", "tidy", "flush", "installed", "check", "base",
+                  "login", "series", "take-over", "tested", "align");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);

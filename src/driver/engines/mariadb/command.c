@@ -60,7 +60,7 @@ bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, s
 
 /* YAML libraries write on and off as true and false, which enumerations such as event_scheduler
  * reject. Boolean options accept both spellings. */
-static const char *option_value(const char *value)
+const char *hf_mariadb_option_value(const char *value)
 {
     if (strcasecmp(value, "true") == 0)
         return "ON";
@@ -92,7 +92,8 @@ static int add_settings(enum hf_engine_kind kind, const char *settings,
             return -EINVAL;
         }
         if (!hf_is_secret(setting.key, setting.value) &&
-            !hf_server_add(command, "--%s=%s", setting.key, option_value(setting.value))) {
+            !hf_server_add(command, "--%s=%s", setting.key,
+                           hf_mariadb_option_value(setting.value))) {
             hf_error_set(error,
                          "too many settings for the server's command line; move some to my.cnf");
             return -EINVAL;
@@ -150,13 +151,14 @@ static bool add_places(const struct hf_driver_request *request, const char *fold
 
 bool hf_mariadb_names_log(const struct hf_driver_engine *engine)
 {
-    char text[16384] = "", *rest = text, *line;
+    char text[65536] = "", *rest = text, *line;
     (void)hf_server_read_file(engine->user, engine->data, "my.cnf", text, sizeof(text));
     while ((line = strsep(&rest, "\n")) != NULL) {
         line += strspn(line, " \t");
         bool named = strchr(line, '=') != NULL;
         line[strcspn(line, " \t=")] = '\0';
-        if (named && hf_engine_same_setting(line, "log_bin"))
+        if (named && (hf_engine_same_setting(line, "log_bin") ||
+                      hf_engine_same_setting(line, "loose_log_bin")))
             return true;
     }
     return false;

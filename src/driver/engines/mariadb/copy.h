@@ -137,16 +137,6 @@ bool hf_mariadb_source_skipped(MYSQL *source);
 /* Those of that login, if the source answers at once. */
 void hf_mariadb_source_end_senders(const struct hf_driver_request *request, MYSQL *source);
 
-/* copy_config.c. Returns the options that a replica inherits, or NULL if the query fails. */
-json_t *hf_mariadb_config_fetch(MYSQL *source);
-/* Saves the existing my.cnf before the data directory is emptied; writes the new one afterwards. */
-bool hf_mariadb_config_save(const struct hf_driver_request *request, struct hf_error *error);
-bool hf_mariadb_config_write(const struct hf_driver_request *request, json_t *config,
-                             struct hf_error *error);
-/* Lists the settings in which the replica differs from the primary. */
-void hf_mariadb_config_compare(struct hf_mariadb *own, const struct hf_driver_request *request,
-                               MYSQL *source, struct hf_strbuf *out);
-
 /* copy_events.c. Gives each event of the replica the status that it has on the primary. */
 void hf_mariadb_events_sync(struct hf_mariadb *own, const struct hf_driver_request *request,
                             MYSQL *source);
@@ -395,10 +385,9 @@ struct hf_mariadb_backup {
     char position[HF_GTID_TEXT]; /* of the unpacked backup */
 };
 
-/* Requests a backup, and adds the options that its files need to config. */
+/* Requests a backup. */
 bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *source,
-                            struct hf_mariadb_backup *backup, json_t *config,
-                            struct hf_error *error);
+                            struct hf_mariadb_backup *backup, struct hf_error *error);
 /* Extracts and prepares the backup in HF_COPY_MAKING. */
 bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
                               struct hf_mariadb_backup *backup, struct hf_error *error);

@@ -21,8 +21,8 @@
 #define CONNECT_S 3U
 #define ASK_S 20u
 
-/* A held backup is consistent only for InnoDB. A replica does not
- * inherit plugins from my.cnf, and a backup does not contain the rows of MEMORY tables. */
+/* A held backup is consistent only for InnoDB. A backup does not contain the rows of MEMORY tables.
+ */
 /* clang-format off */
 #define OBSTACLES \
     HF_MARIADB_SKIP_LOCKED "SELECT CONCAT_WS('; ', " \
@@ -31,35 +31,24 @@
     "IF(SUBSTRING_INDEX(@@version, '.', 2) = SUBSTRING_INDEX('%.*s', '.', 2), NULL, " \
     "CONCAT('install mariadb-backup ', SUBSTRING_INDEX(@@version, '.', 2))), " \
     "IF(@@innodb_data_file_path LIKE '%%/%%', 'innodb_data_file_path contains a directory', NULL), " \
-    "(SELECT CONCAT('load plugins in engine.settings: ', GROUP_CONCAT(plugin_name)) " \
-    "FROM information_schema.plugins WHERE NOT %d AND " \
-    "(plugin_type = 'ENCRYPTION' OR plugin_name LIKE 'provider%%')), " \
     HF_MARIADB_MEMORY_TABLES ")"
 /* clang-format on */
-
-/* The server can open the files only with the primary's values for these options. */
-static const char file_options[] =
-    "SELECT LOWER(variable_name), variable_value FROM information_schema.global_variables WHERE "
-    "variable_name IN ('ARIA_BLOCK_SIZE', 'INNODB_DATA_FILE_PATH', 'INNODB_PAGE_SIZE', "
-    "'INNODB_UNDO_TABLESPACES')";
 
 static bool is_possible(const struct hf_driver_request *request, MYSQL *source, bool held,
                         struct hf_error *error)
 {
     struct hf_server_command command = {0};
-    char text[1024] = "", unused[8];
+    char text[1024] = "";
     (void)hf_server_add(&command, "%s", hf_mariadb_tool(&request->engine, "mariadb-backup").path);
     (void)hf_server_add(&command, "--no-defaults");
     (void)hf_server_add(&command, "--version");
     (void)hf_server_ask_program(&command, request->engine.user,
                                 hf_monotonic_ms() + request->deadline_ms, text, sizeof(text));
     const char *words = strchrnul(text, ' '); /* the program's path can contain digits */
-    const char *version = words + strcspn(words, "123456789"), *settings = request->engine.settings;
-    bool plugins = hf_mariadb_find_setting(settings, "plugin_load", unused, sizeof(unused)) ||
-                   hf_mariadb_find_setting(settings, "plugin_load_add", unused, sizeof(unused));
+    const char *version = words + strcspn(words, "123456789");
     char query[sizeof(OBSTACLES) + sizeof(text)];
     (void)snprintf(query, sizeof(query), OBSTACLES, held, (int)strspn(version, "0123456789."),
-                   version, plugins);
+                   version);
     return hf_mariadb_source_check(source, query, error) &&
            hf_mariadb_has_tools(&request->engine, HF_ARGV("mbstream"), error);
 }
@@ -113,14 +102,8 @@ static bool end_transfer(const struct hf_driver_request *request, struct hf_mari
 }
 
 bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *source,
-                            struct hf_mariadb_backup *backup, json_t *config,
-                            struct hf_error *error)
+                            struct hf_mariadb_backup *backup, struct hf_error *error)
 {
-    json_auto_t *options = hf_mariadb_source_pairs(source, file_options);
-    if (!options) {
-        hf_error_set(error, "%s", mysql_error(source));
-        return false;
-    }
     bool released = backup->held && can_release(request, source);
     backup->held &= !released;
     if (!is_possible(request, source, backup->held, error) ||
@@ -135,7 +118,7 @@ bool hf_mariadb_backup_open(const struct hf_driver_request *request, MYSQL *sour
     struct pollfd data = {.fd = backup->input, .events = POLLIN};
     while (poll(&data, 1, TELL_MS) == 0 && backup->send(backup->user, &backup->waiting) >= 0)
         continue;
-    if (data.revents & POLLIN && json_object_update(config, options) == 0)
+    if (data.revents & POLLIN)
         return true;
     hf_error_set(error, "the primary sent no backup data");
     (void)end_transfer(request, backup, error);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy_lineage.h"
@@ -59,8 +60,8 @@ static bool choose_method(struct hf_mariadb_start *start, MYSQL *source)
     struct hf_error dump;
     start->backup.bytes = hf_mariadb_estimate_size(source);
     start->physical =
-        !start->backup_failed && hf_mariadb_backup_open(start->request, source, &start->backup,
-                                                        start->config, &start->backup_error);
+        !start->backup_failed &&
+        hf_mariadb_backup_open(start->request, source, &start->backup, &start->backup_error);
     start->backup_failed = false;
     if (start->physical || hf_mariadb_can_dump(&start->request->engine, source, &dump))
         return true;
@@ -107,7 +108,7 @@ bool hf_mariadb_install(struct hf_mariadb_start *start)
     (void)hf_server_add(&command, "--skip-test-db");
     (void)hf_server_add(&command, "--skip-name-resolve");
     for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
-        const char *inherited = json_string_value(json_object_get(start->config, lasting[s]));
+        const char *inherited = hf_mysqld_value(start->config, lasting[s]);
         if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
             (void)hf_server_add(&command, "--%s=%s", lasting[s], value);
         else if (inherited)
@@ -127,8 +128,13 @@ static bool fill(struct hf_mariadb_start *start)
         (start->physical ? hf_mariadb_backup_unpack(request, &start->backup, &start->error)
                          : hf_mariadb_install(start));
     hf_mariadb_backup_close(&start->backup);
+    /* A new database has its own layout, and a dump sets the times of row versions. */
+    for (const char *const *name = HF_ARGV("aria_block_size", "innodb_data_file_path",
+                                           "innodb_undo_tablespaces", "secure_timestamp");
+         !start->physical && *name; name++)
+        hf_mysqld_remove(start->config, *name);
     return filled && hf_copy_data_end(request, &start->error) == 0 &&
-           hf_mariadb_config_write(request, start->config, &start->error) &&
+           hf_mysqld_write_config(request, start->config, NULL, &start->error) &&
            (!start->physical || !start->backup.held ||
             hf_mariadb_rewind_backup(request, start->verdict, &start->backup, &start->error));
 }
@@ -226,8 +232,10 @@ static bool play_dump(struct hf_mariadb_start *start, const char *const *argumen
     (void)hf_server_add(&play, "--max-allowed-packet=1G");
     (void)hf_server_add(&play, "--socket=%s/" HF_MARIADB_SOCKET, folder, request->engine.type);
     (void)hf_server_add(&play, "--user=%s", request->engine.user);
-    (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
-                               "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400");
+    (void)hf_server_add(&play,
+                        "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
+                        "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400, "
+                        "sql_safe_updates = 0, sql_big_selects = 1, enforce_storage_engine = NULL");
     return hf_mariadb_transfer(request, &dump, 0, &play, &start->backup, &start->error);
 }
 
@@ -247,7 +255,7 @@ static bool dump_is_complete(struct hf_mariadb_start *start)
 static bool end_load(const struct hf_mariadb_start *start, struct hf_mariadb *own,
                      unsigned long packet_bytes)
 {
-    const char *zone = json_string_value(json_object_get(start->config, "default_time_zone"));
+    const char *zone = hf_mysqld_value(start->config, "default_time_zone");
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
     hf_strbuf_addf(&sql, "SET GLOBAL max_allowed_packet = %lu, GLOBAL time_zone = ", packet_bytes);

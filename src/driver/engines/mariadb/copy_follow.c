@@ -256,7 +256,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         hf_unmanaged_clear(f->request);
     uint64_t verdict = 0;
     if (copies->streams && (!streamed || replica.filtered || now_ms >= f->login_ms ||
-                            hf_follow_events_changed(f, now_ms)))
+                            hf_follow_needs_check(f, now_ms)))
         verdict = hf_follow_check_source(f, now_ms);
     else if (copies->apply_fails && !replica.applies)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_APPLIER_TEXT, replica.apply_text);

@@ -67,7 +67,8 @@ uint64_t hf_follow_check_skipped_rows(struct follow *f, uint64_t verdict);
 void hf_follow_set_source(struct follow *f, MYSQL *source);
 /* Opens a new session, and compares the settings and events with the primary's. */
 uint64_t hf_follow_check_source(struct follow *f, uint64_t now_ms);
-bool hf_follow_events_changed(struct follow *f, uint64_t now_ms);
+/* Whether events have changed, or an alignment is requested. */
+bool hf_follow_needs_check(struct follow *f, uint64_t now_ms);
 /* Sets `admitted`. Returns the token of the primary's proof, or 0. */
 uint64_t hf_follow_read_signals(struct follow *f);
 /* Holds the lock "has" with that token, or with none for 0. */

@@ -134,8 +134,8 @@ static bool fetch_log(struct fetch *fetch)
     return fetch->advance.done > 0;
 }
 
-/* After a promotion, the other replicas need a moment to follow and to offer their logs. A donor can
- * also fail for a moment, so each one is tried until that time has passed. */
+/* After a promotion, the other replicas need a moment to follow and to offer their logs. A donor
+ * can also fail for a moment, so each one is tried until that time has passed. */
 bool hf_follow_use_donor(struct follow *f, hf_driver_reply_fn send, void *user)
 {
     const struct hf_driver_copy *copy = &f->request->copy;

@@ -9,6 +9,7 @@
 #include "driver/engines/mariadb/copy_follow.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -37,7 +38,9 @@ uint64_t hf_follow_check_source(struct follow *f, uint64_t now_ms)
     }
     if (said == HF_SOURCE_ADMITS) {
         hf_mariadb_events_sync(&f->own, f->request, source);
-        hf_mariadb_config_compare(&f->own, f->request, source, &names);
+        if (hf_mysqld_must_align(f->request))
+            hf_mysqld_align(&f->own, f->request, source);
+        hf_mysqld_compare(&f->own, f->request, source, &names);
         /* This ends the session if the replica's node fails. */
         (void)mysql_query(source, "SET wait_timeout = 60");
         hf_follow_set_source(f, source);
@@ -117,7 +120,7 @@ bool hf_follow_measure_lag(struct follow *f, const struct hf_replica *replica, u
     return f->misses <= 1 || now_ms < f->asked_ms + BEHIND_MS;
 }
 
-bool hf_follow_events_changed(struct follow *f, uint64_t now_ms)
+bool hf_follow_needs_check(struct follow *f, uint64_t now_ms)
 {
     static const char checksum[] = "SELECT SUM(CRC32(CONCAT(" HF_SQL(
         "db, name, status, modified))) FROM mysql.event",
@@ -125,6 +128,8 @@ bool hf_follow_events_changed(struct follow *f, uint64_t now_ms)
     if (now_ms < f->events_ms)
         return false;
     f->events_ms = now_ms + TELL_MS;
+    if (hf_mysqld_must_align(f->request))
+        return true;
     if (!hf_mariadb_do(&f->own, f->request, checksum, now_ms + AGAIN_MS) ||
         !strcmp(f->events, f->own.value))
         return false;

@@ -21,6 +21,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy_senders.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -142,7 +143,8 @@ bool hf_mariadb_rewind(const struct hf_driver_request *request, struct hf_data_v
     if (!hf_mariadb_find_tail(request->engine.user, logs, state, &tail))
         return fail(error, "some are already committed");
     if (!add_settings(&recovery.request.engine, "log_warnings = 3", error) ||
-        !hf_mariadb_config_save(request, error) || hf_copy_data_invalidate(request, error) < 0)
+        !hf_mysqld_save_config(request, request->copy.edition, error) ||
+        hf_copy_data_invalidate(request, error) < 0)
         return false;
     if (tail.offset &&
         !(hf_mariadb_keep_logs(request, tail.file + 1) &&

@@ -39,8 +39,12 @@ bool hf_start_fail(struct hf_mariadb_start *start, uint64_t said, const char *te
 bool hf_start_fetch_config(struct hf_mariadb_start *start, MYSQL *source)
 {
     json_decref(start->config);
-    start->config = hf_mariadb_config_fetch(source);
-    return start->config || hf_start_fail(start, 0, mysql_error(source));
+    start->config = hf_mysqld_inherit(start->request, source, &start->error);
+    return start->config &&
+           (hf_mysqld_override(
+                start->config,
+                hf_mariadb_source_pairs(source, hf_dialect(start->request)->file_options)) ||
+            hf_start_fail(start, 0, mysql_error(source)));
 }
 
 /* Another node would fare no better, and a file that is put right counts at once. */
@@ -137,7 +141,7 @@ bool hf_start_clear(struct hf_mariadb_start *start)
     const struct hf_driver_request *request = start->request;
     if (!hf_verdict_builds(start->verdict))
         return retain(start);
-    return hf_mariadb_config_save(request, &start->error) &&
+    return hf_mysqld_save_config(request, request->copy.edition, &start->error) &&
            hf_copy_data_begin(request, start->verdict, start->cause.text, &start->owner,
                               &start->error) == 0;
 }
@@ -344,6 +348,10 @@ static void finish(struct hf_mariadb_start *start)
         hf_mariadb_promote(start->request, &promoted);
     if (promoted.status != HF_DRV_OK)
         hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", promoted.text);
+    struct hf_mariadb own = {0};
+    if (start->last.status == HF_DRV_OK && !start->promotes)
+        (void)hf_mysqld_publish(&own, start->request, NULL, "");
+    hf_mariadb_close(&own);
     (void)start->send(start->user, &start->last);
 }
 

@@ -3,6 +3,7 @@
 #define HF_DRIVER_MARIADB_COPY_START_H
 
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/copy.h"
 
 struct hf_mariadb_start {
@@ -11,7 +12,7 @@ struct hf_mariadb_start {
     void *user;
     struct hf_process_user owner;
     struct hf_error error;
-    json_t *config; /* the options that a new replica inherits */
+    json_t *config; /* the options that a new replica inherits (mysqld/option_list.h) */
     struct hf_mariadb_backup backup;
     struct hf_error backup_error;
     bool physical, backup_failed;

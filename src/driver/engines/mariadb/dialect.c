@@ -100,6 +100,15 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
     .restore_options = HF_ARGV("skip-slave-start"),
     .semi_sync = "rpl-semi-sync-master",
     .proof = HF_MARIADB_PROOF,
+    .knows_changes = true,
+    .file_options =
+        "SELECT LOWER(variable_name), variable_value FROM information_schema.global_variables "
+        "WHERE variable_name IN ('ARIA_BLOCK_SIZE', 'INNODB_DATA_FILE_PATH', 'INNODB_PAGE_SIZE', "
+        "'INNODB_UNDO_TABLESPACES', 'LOWER_CASE_TABLE_NAMES')",
+    .installed = HF_SQL_INSTALLED_PLUGINS,
+    /* A password in the log has met the policy of its time. */
+    .replay_options = "loose_strict_password_validation = OFF\nloose_simple_password_check = OFF\n"
+                      "loose_cracklib_password_check = OFF\nloose_password_reuse_check = OFF\n",
     .add_check = hf_mariadb_add_check,
     .add_repair = hf_mariadb_add_repair,
     .write = hf_mariadb_account_run,

@@ -47,6 +47,15 @@
            "EXISTS (SELECT 1 FROM performance_schema.tls_channel_status WHERE channel = "          \
            "'mysql_main' AND property = 'Enabled' AND value = 'Yes')")
 
+/* SQL: whether the library in that column is not one of those that Holdfast loads itself. */
+#define HF_SQL_IS_USERS_PLUGIN(column) column " NOT RLIKE '^(semisync_|mysql_clone|auth_socket|$)'"
+#define HF_SQL_SECRETS "'filekey|secret|(token|password|pwd|auth)$'" /* names of variables */
+#define HF_SQL_INSTALLED_PLUGINS                                                                   \
+    "SELECT CONCAT('INSTALL PLUGIN `', name, '` SONAME ', QUOTE(dl)), CONCAT('UNINSTALL PLUGIN "   \
+    "`', "                                                                                         \
+    "name, '`') FROM mysql.plugin WHERE CONCAT(name, dl) RLIKE '^[[:alnum:]_.-]+$' "               \
+    "AND " HF_SQL_IS_USERS_PLUGIN("dl")
+
 /* A table with variable_name, global_value and global_value_origin. */
 #define HF_SQL_VARIABLES                                                                           \
     HF_SQL("information_schema.system_variables",                                                  \
@@ -74,12 +83,14 @@ struct hf_mariadb_dialect {
     enum hf_engine_kind kind;
 
     /* Files of the data directory. */
-    const char *system_file;  /* every database has it */
-    const char *control_file; /* a running server locks it */
-    const char *created_file; /* every start creates it if it is missing (copy_evidence.c) */
+    const char *system_file;    /* every database has it */
+    const char *control_file;   /* a running server locks it */
+    const char *created_file;   /* every start creates it if it is missing (copy_evidence.c) */
+    const char *persisted_file; /* has the values of SET PERSIST; may be NULL */
 
     const char *client, *log_reader; /* programs */
     const char *const *groups;       /* make my_print_defaults print the server's options */
+    const char *series_group;        /* one more, with the series appended; may be NULL */
     const char *no_defaults;         /* the first option of a server without my.cnf */
     const char *const *options;      /* of every server */
     const char *const *log_options;  /* if the binary log is archived or replicated */
@@ -90,6 +101,16 @@ struct hf_mariadb_dialect {
     /* Runs before each start, and may add options. `options` are the configured ones. Optional. */
     bool (*prepare)(const struct hf_driver_request *request, const json_t *options,
                     struct hf_server_command *command);
+
+    /* ---- Configuration (mysqld/configuration.h). The queries return names and values. ---- */
+
+    /* Whether `holdfast adopt` leaves out an option of the earlier replication. Optional. */
+    bool (*is_managed)(const char *name);
+    bool knows_changes; /* HF_SQL_IS_CHANGED finds every variable that is not at its default */
+    const char *file_options;   /* those without which a server cannot open the data files */
+    const char *installed;      /* the statements that install and remove each plugin or setting */
+    const char *components;     /* may be NULL */
+    const char *replay_options; /* lines of an option file, for the replay of a binary log */
 
     /* ---- Accounts (access.h) ---- */
 

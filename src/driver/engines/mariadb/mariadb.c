@@ -10,6 +10,7 @@
 #include "driver/engines/mariadb/settle.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mariadb/upgrade.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
 static void watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
@@ -46,7 +47,8 @@ static const char *promotion_obstacle(const struct hf_driver_request *request)
     .inspect = hf_server_inspect, .examine = hf_mariadb_examine,                                   \
     .is_installed = hf_mariadb_is_installed, .shipper = &hf_mariadb_shipper,                       \
     .series = hf_mariadb_series, .check_series = hf_mariadb_check_series,                          \
-    .settle = hf_mariadb_settle, .layout = &hf_mariadb_layout
+    .settle = hf_mariadb_settle, .align = hf_mysqld_request_alignment,                             \
+    .layout = &hf_mariadb_layout
 
 const struct hf_engine_driver hf_mariadb_driver = {
     SHARED,

@@ -111,14 +111,19 @@ bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, s
 
 /* The options in data/my.cnf, overridden by "key = value" settings, as a new object of strings.
  * Returns NULL if the file exists and cannot be read. */
-json_t *hf_mariadb_options(const struct hf_mariadb_dialect *dialect, const char *print_defaults,
-                           const char *user, const char *data, const char *settings);
+struct hf_mysqld_reader;
+json_t *hf_mariadb_options(const struct hf_mysqld_reader *reader, const char *data,
+                           const char *settings);
 
-/* The same for the settings alone. */
+/* The same for the settings alone, and for a command line. */
 json_t *hf_mariadb_parse_settings(const char *settings);
+json_t *hf_mariadb_passed_options(const struct hf_server_command *command);
 
 /* The same for an instance's data directory and engine.settings. */
 json_t *hf_mariadb_configured(const struct hf_driver_engine *engine);
+
+/* Converts a value in engine.settings to that of an option. */
+const char *hf_mariadb_option_value(const char *value);
 
 /* Converts the value of an option to an SQL literal. */
 void hf_mariadb_sql_value(const char *value, char *ret, size_t size);
@@ -144,7 +149,8 @@ int hf_mariadb_write_file(const char *user, const char *data, const char *name, 
 /* SQL: the name of the option that sets a row of information_schema.system_variables. */
 #define HF_MARIADB_OPTION_NAME                                                                     \
     "CASE variable_name WHEN 'TIME_ZONE' THEN 'default_time_zone' WHEN 'TX_ISOLATION' THEN "       \
-    "'transaction_isolation' ELSE LOWER(variable_name) END"
+    "'transaction_isolation' WHEN 'TX_READ_ONLY' THEN 'transaction_read_only' ELSE "               \
+    "LOWER(variable_name) END"
 
 /*
  * One connection to a server on this node, with a deadline for every wait. It logs in as Holdfast's

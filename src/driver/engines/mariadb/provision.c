@@ -1,26 +1,18 @@
 /*
  * provision.c - MariaDB's part of `holdfast create` and `holdfast adopt`.
  *
- * my_print_defaults resolves the original's option files. The result becomes DATA/my.cnf, without
- * the options that Holdfast sets or that would make the copy write to the original's files.
+ * mysqld/adopt.c imports the options.
  */
 #include "driver/provision/provision.h"
 
 #include <signal.h>
 
-#include "base/clock.h"
-#include "base/cut.h"
 #include "base/match.h"
-#include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mysql/mysql.h"
-
-#define PACKAGE_DATA "/var/lib/mysql"
-#define HEADER "# Imported by holdfast adopt. You can edit this file.\n[mysqld]\n"
-#define READ_MS 10000U
-#define OPTIONS_MAX 65536U
+#include "driver/engines/mysqld/configuration.h"
 
 static bool create(struct hf_provision *job)
 {
@@ -48,105 +40,6 @@ static bool check_stopped(struct hf_provision *job)
                                                   job->original.engine.data);
 }
 
-static bool is_original(const struct hf_provision *job, const char *path)
-{
-    const struct hf_driver_engine *engine = &job->original.engine;
-    struct stat one, other;
-    return hf_theirs_stat(engine->user, path, &one) == 0 &&
-           hf_theirs_stat(engine->user, engine->data, &other) == 0 && one.st_dev == other.st_dev &&
-           one.st_ino == other.st_ino;
-}
-
-/* file is "" for the system's option files. */
-static bool print_defaults(struct hf_provision *job, const char *file, char *ret)
-{
-    const struct hf_driver_engine *engine = &job->original.engine;
-    struct hf_server_command command = {0};
-    (void)hf_server_add(&command, "/usr/bin/env");
-    (void)hf_server_add(&command, "%s", hf_mariadb_tool(engine, "my_print_defaults").path);
-    if (file[0])
-        (void)hf_server_add(&command, "--defaults-file=%s", file);
-    for (const char *const *group = hf_dialect(&job->original)->groups; *group; group++)
-        (void)hf_server_add(&command, "%s", *group);
-    return (hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + READ_MS, ret,
-                                  OPTIONS_MAX) == 0 &&
-            strlen(ret) < OPTIONS_MAX - 1) ||
-           hf_provision_fail(job, "my_print_defaults cannot read %s as user %s",
-                             file[0] ? file : "the option files", engine->user);
-}
-
-static bool read_options(struct hf_provision *job, char *ret)
-{
-    static const char option[] = "--datadir=";
-    const struct hf_driver_engine *engine = &job->original.engine;
-    const char *data = PACKAGE_DATA;
-    if (!print_defaults(job, "", ret) && !job->config[0])
-        return false;
-    for (const char *at = strstr(ret, option); at; at = strstr(data, option))
-        data = at + strlen(option);
-    bool packaged = is_original(job, hf_ship_path("%.*s", (int)strcspn(data, "\n"), data).text);
-    bool has_own = hf_mariadb_has_file(engine, "my.cnf");
-    if (packaged)
-        hf_cut(job->unit, sizeof(job->unit), "%s",
-               hf_engine(hf_dialect(&job->original)->kind)->boot_unit);
-    if (job->config[0])
-        return print_defaults(job, job->config, ret);
-    if (has_own && (!packaged || job->mode == HF_PROVISION_IN_PLACE))
-        return print_defaults(job, hf_ship_path("%s/my.cnf", engine->data).text, ret);
-    return packaged || hf_provision_fail(job,
-                                         "cannot find the option file of the server in %s\n"
-                                         "  Name it with --config, or use --config /dev/null if "
-                                         "the server has none.",
-                                         engine->data);
-}
-
-/* value is NULL for an option without one. */
-static bool import_option(struct hf_provision *job, const char *option, const char *value)
-{
-    static const char *const dropped[] = {"basedir", "tmpdir", "relay_log", "relay_log_index",
-                                          NULL};
-    static const char *const off[] = {"0", "off", "false", NULL};
-    const char *original = job->original.engine.data;
-    const char *name = strncmp(option, "loose_", 6) == 0 ? option + 6 : option;
-    bool is_path = value && strchr(value, '/') && strcmp(value, "./") != 0;
-    bool is_location = hf_mariadb_is_location(name) || strcmp(name, "innodb_data_file_path") == 0;
-    enum hf_engine_kind kind = hf_dialect(&job->original)->kind;
-    if (kind == HF_ENGINE_MYSQL && strcmp(name, "group_replication_group_name") == 0)
-        return hf_provision_fail(job, "the server uses Group Replication, which Holdfast does not "
-                                      "support\n  Stop it, and remove its options.");
-    if (hf_engine_owned(kind, name) || (kind == HF_ENGINE_MYSQL && hf_mysql_is_managed(name)) ||
-        hf_word_in(strcmp, name, dropped) || (is_path && strcmp(name, "log_bin_index") == 0) ||
-        (is_path && is_location && is_original(job, value)))
-        return true;
-    if (strcmp(name, "wsrep_on") == 0 && !(value && hf_word_in(strcasecmp, value, off)))
-        return hf_provision_fail(job,
-                                 "the server is a Galera node, which Holdfast does not support");
-    if (strcmp(name, "log_bin") == 0) {
-        /* The old index has the original's paths, and a default name depends on the host. */
-        if (is_path || !value) {
-            value = "adopted-bin";
-            (void)hf_provision_step(job, "warning",
-                                    "warning: the instance starts a new binary log, "
-                                    "so external replicas must be set up again");
-        }
-        hf_strbuf_addf(&job->settings, "log_bin = %s\n", value);
-    } else if (is_path && is_location) {
-        return hf_provision_fail(job,
-                                 "cannot adopt a server with %s = %s\n  Move those files into "
-                                 "%s, and remove the option.",
-                                 name, value, original);
-    } else if (is_path && hf_path_within(value, original)) {
-        hf_mariadb_option_line(
-            name, hf_ship_path("%s%s", job->target.engine.data, value + strlen(original)).text,
-            &job->settings);
-    } else if (value) {
-        hf_mariadb_option_line(name, value, &job->settings);
-    } else {
-        hf_strbuf_addf(&job->settings, "%s\n", option);
-    }
-    return true;
-}
-
 /* TABLE.isl has the absolute path of a table, which the copy would share with the original. */
 static bool check_tables(struct hf_provision *job)
 {
@@ -172,7 +65,6 @@ static bool check_tables(struct hf_provision *job)
 static bool inspect(struct hf_provision *job)
 {
     const struct hf_driver_engine *engine = &job->original.engine;
-    char options[OPTIONS_MAX] = "";
     const struct hf_mariadb_dialect *dialect = hf_dialect(&job->original);
     if (!hf_mariadb_has_database(engine) && !hf_provision_adopter(job).text[0])
         return hf_provision_fail(job,
@@ -190,18 +82,7 @@ static bool inspect(struct hf_provision *job)
                                  "%s has MyISAM, CSV or ARCHIVE tables, which replicas and backups "
                                  "would lack\n  Convert them with ALTER TABLE ... ENGINE = InnoDB.",
                                  engine->data);
-    if (!check_tables(job) || !read_options(job, options))
-        return false;
-    hf_strbuf_add(&job->settings, HEADER);
-    for (char *rest = options, *line; (line = strsep(&rest, "\n")) != NULL;) {
-        char *name = strsep(&line, "=");
-        if (strncmp(name, "--", 2) != 0)
-            continue;
-        hf_mariadb_name(name);
-        if (!import_option(job, name + 2, line))
-            return false;
-    }
-    return hf_strbuf_ok(&job->settings) || hf_provision_fail(job, "out of memory");
+    return check_tables(job) && hf_mysqld_import(job, server(job));
 }
 
 static bool clear(struct hf_provision *job)

@@ -18,6 +18,7 @@
 #include "base/secret.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/manual.h"
 
 #define RECORD "settings.json"
@@ -32,17 +33,6 @@ struct reload {
     json_t *managed;         /* options that Holdfast sets itself */
 };
 
-static json_t *options_of(const struct hf_server_command *command)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP lines;
-    hf_strbuf_init(&lines);
-    for (size_t a = 1; a < command->count; a++) {
-        if (strncmp(command->argv[a], "--", 2) == 0 && strchr(command->argv[a], '='))
-            hf_strbuf_addf(&lines, "%s\n", command->argv[a] + 2);
-    }
-    return hf_mariadb_parse_settings(lines.length ? lines.data : "");
-}
-
 static json_t *managed_options(const struct hf_driver_request *request)
 {
     struct hf_driver_request bare = *request;
@@ -50,8 +40,9 @@ static json_t *managed_options(const struct hf_driver_request *request)
     struct hf_error error;
     bare.engine.settings[0] = '\0';
     bare.degraded = false;
-    return hf_mariadb_command(&bare, "mariadbd", &command, &error) == 0 ? options_of(&command)
-                                                                        : NULL;
+    return hf_mariadb_command(&bare, "mariadbd", &command, &error) == 0
+               ? hf_mariadb_passed_options(&command)
+               : NULL;
 }
 
 /* engine.settings may have changed since the start, so the values come from the command line. */
@@ -62,7 +53,7 @@ static json_t *first_record(const struct reload *reload, pid_t pid)
     json_t *value = NULL;
     json_t *settings = json_object();
     (void)hf_server_running_command(pid, &command);
-    json_auto_t *passed = options_of(&command);
+    json_auto_t *passed = hf_mariadb_passed_options(&command);
     json_object_foreach(reload->settings, name, value)
     {
         bool hidden = hf_is_secret(name, json_string_value(value)) ||
@@ -163,9 +154,9 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
 {
     const struct hf_driver_engine *engine = &request->engine;
     pid_t pid = hf_server_main_process(request->instance, 0);
-    json_auto_t *file =
-        hf_mariadb_options(hf_dialect(request), hf_mariadb_tool(engine, "my_print_defaults").path,
-                           engine->user, engine->data, "");
+    struct hf_mysqld_reader reader = hf_mysqld_reader(engine);
+    json_auto_t *list = hf_mysqld_read_data(&reader, engine->data);
+    json_auto_t *file = list ? hf_mysqld_by_name(list) : NULL;
     json_auto_t *settings = hf_mariadb_parse_settings(engine->settings);
     json_auto_t *managed = managed_options(request);
     struct reload reload = {.request = request,
@@ -185,11 +176,16 @@ void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver
     reconcile(&reload, json_object_get(record, "file"), file, reply);
     if (json_object_get(managed, "log_bin") && !take_effect(&reload, "log_bin", "ON", false))
         hf_server_add_pending("log_bin", reply);
+    if (hf_mysqld_is_aligned(request))
+        hf_server_add_pending("my.cnf", reply);
     write_record(request, record);
     json_auto_t *configured = json_copy(file);
     (void)json_object_update(configured, settings);
     if (!hf_mariadb_tls_reload(request, configured, &reload.own, reload.until_ms, reply))
         hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot apply the TLS settings: %s",
+                      reload.own.text);
+    else if (!hf_mysqld_publish(&reload.own, request, list, reply->text))
+        hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "cannot publish the server's options: %s",
                       reload.own.text);
     hf_mariadb_close(&reload.own);
 }

@@ -8,7 +8,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
-#include "driver/engines/mysql/mysql.h"
+#include "driver/engines/mysqld/option_list.h"
 #include "driver/engines/server/locations.h"
 
 static int add(const struct hf_ship *ship, const char *role, const char *directory,
@@ -43,9 +43,8 @@ static int add_log(const struct hf_ship *ship, const json_t *options, const char
 /* `directory` has the my.cnf to read. */
 static json_t *read_options(const struct hf_ship *ship, const char *directory)
 {
-    return hf_mariadb_options(hf_ship_dialect(ship),
-                              hf_mariadb_ship_tool(ship, "my_print_defaults").path, ship->user,
-                              directory, hf_ship_settings(ship));
+    struct hf_mysqld_reader reader = hf_mariadb_ship_reader(ship);
+    return hf_mariadb_options(&reader, directory, hf_ship_settings(ship));
 }
 
 static int describe(struct hf_ship *ship, const char *directory, json_t *ret)
@@ -157,7 +156,8 @@ json_int_t hf_mariadb_stopped_line(struct hf_ship *ship)
 int hf_mariadb_keep_settings(struct hf_ship *ship)
 {
     int r = 0;
-    for (const char *const *name = HF_ARGV("my.cnf", HF_MYSQL_PERSISTED); r == 0 && *name; name++) {
+    for (const char *const *name = HF_ARGV("my.cnf", hf_ship_dialect(ship)->persisted_file);
+         r == 0 && *name; name++) {
         struct hf_ship_path file = hf_ship_path("%s/%s", ship->data, *name);
         if (hf_theirs_access(ship->user, file.text, F_OK) == 0)
             r = hf_ship_run(ship, ship->into,

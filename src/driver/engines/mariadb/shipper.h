@@ -45,9 +45,13 @@ unsigned hf_mariadb_file_number(const char *name);
 bool hf_mariadb_log_was_replaced(const struct hf_ship *ship, const json_t *record,
                                  const char *stem);
 
-/* Adds "settings" to a cut; writes into/my.cnf for the server that is restored to a cut. */
+struct hf_mysqld_reader hf_mariadb_ship_reader(const struct hf_ship *ship);
+
+/* Adds "settings" to a cut; writes into/my.cnf for the replay up to a cut. The third function
+ * gives the restored server its full configuration, and returns its command line. */
 int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut);
 int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut);
+json_t *hf_mariadb_configure_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
 
 /* Records the options without which no server can open the restored files. The second function
  * adds those to into/data/my.cnf in which the member's `options` differ. */

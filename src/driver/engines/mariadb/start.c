@@ -21,6 +21,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/apparmor.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
@@ -204,7 +205,8 @@ static void wait_for_lock(struct hf_server_start *start)
 static enum hf_driver_status prepare(struct hf_server_start *start)
 {
     static const char *const files[] = {HF_MARIADB_NOTIFY, "mariadb.sock",    "mariadb.pid",
-                                        "mysql.sock",      "mysql.sock.lock", "mysql.pid"};
+                                        "mysql.sock",      "mysql.sock.lock", "mysql.pid",
+                                        HF_MYSQLD_ALIGNED};
     const char *instance = start->request->instance;
     wait_for_lock(start);
     int fd = hf_server_open_directory(instance, &start->user);

@@ -73,7 +73,7 @@ static bool initialize(struct hf_mariadb_start *start, const char *directory)
                           "caching-sha2-password-auto-generate-rsa-keys=OFF",
                           "sha256-password-auto-generate-rsa-keys=OFF"));
     for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
-        const char *inherited = json_string_value(json_object_get(start->config, lasting[s]));
+        const char *inherited = hf_mysqld_value(start->config, lasting[s]);
         if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
             (void)hf_server_add(&command, "--%s=%s", lasting[s], value);
         else if (inherited)
@@ -137,20 +137,24 @@ static bool has_same_version(struct hf_mariadb_start *start, MYSQL *source)
     return false;
 }
 
-/* start->state gets the libraries of the primary's plugins, without which a clone is refused. */
+/* start->state gets the settings without which a clone is refused. */
 static bool fetch_options(struct hf_mariadb_start *start, MYSQL *source)
 {
-    json_auto_t *plugins = hf_mariadb_source_pairs(
-        source, "SELECT DISTINCT plugin_library, '' FROM information_schema.plugins WHERE "
-                "plugin_library RLIKE '^[[:alnum:]_.-]+$' AND plugin_status = 'ACTIVE' AND "
-                "plugin_library NOT RLIKE '^(semisync_|mysql_clone|auth_socket)'");
+    static const char query[] =
+        "SELECT DISTINCT CONCAT('plugin_load_add = ', plugin_library), '' FROM "
+        "information_schema.plugins WHERE plugin_library RLIKE '^[[:alnum:]_.-]+$' AND "
+        "plugin_status = 'ACTIVE' AND " HF_SQL_IS_USERS_PLUGIN(
+            "plugin_library") " UNION ALL "
+                              "SELECT CONCAT(variable_name, ' = ', variable_value), '' FROM "
+                              "performance_schema.global_variables WHERE variable_name IN "
+                              "('character_set_server', "
+                              "'collation_server', 'character_set_filesystem')";
+    json_auto_t *lines = hf_mariadb_source_pairs(source, query);
     hf_strbuf_clear(&start->state);
-    for (void *at = json_object_iter(plugins); at; at = json_object_iter_next(plugins, at))
-        hf_strbuf_addf(&start->state, "plugin_load_add = %s\n", json_object_iter_key(at));
-    return hf_start_fetch_config(start, source) &&
-           (json_object_update_new(start->config,
-                                   hf_mariadb_source_pairs(source, HF_MYSQL_FILE_OPTIONS)) == 0 ||
-            hf_start_fail(start, 0, mysql_error(source)));
+    for (void *at = json_object_iter(lines); at; at = json_object_iter_next(lines, at))
+        hf_strbuf_addf(&start->state, "%s\n", json_object_iter_key(at));
+    return lines ? hf_start_fetch_config(start, source)
+                 : hf_start_fail(start, 0, mysql_error(source));
 }
 
 /* A donor serves one clone at a time, so replicas take turns with the lock. */
@@ -191,14 +195,12 @@ static bool describe_helper(struct hf_mariadb_start *start, struct hf_driver_req
     int data = snprintf(ret->engine.data, sizeof(ret->engine.data), "%s/" HELPER, engine->data);
     int settings = snprintf(
         ret->engine.settings, sizeof(ret->engine.settings),
-        "%s\n%sinnodb_page_size = %s\ninnodb_data_file_path = %s\nlower_case_table_names = %s\n"
+        "%s\n%sdefault_time_zone = SYSTEM\nevent_scheduler = OFF\n"
         "innodb_buffer_pool_size = 128M\ninnodb_redo_log_capacity = 8M\ninit_file = /dev/null\n"
         "skip_log_bin = ON\nauto_generate_certs = OFF\ninnodb_doublewrite = OFF\n"
         "caching_sha2_password_auto_generate_rsa_keys = OFF\n"
         "sha256_password_auto_generate_rsa_keys = OFF\n",
-        engine->settings, start->state.data, hf_json_text(start->config, "innodb_page_size"),
-        hf_json_text(start->config, "innodb_data_file_path"),
-        hf_json_text(start->config, "lower_case_table_names"));
+        engine->settings, start->state.data);
     return ((size_t)data < sizeof(ret->engine.data) &&
             (size_t)settings < sizeof(ret->engine.settings)) ||
            hf_start_fail(start, 0, "engine.data or engine.settings is too long for a clone");
@@ -353,12 +355,13 @@ bool hf_mysql_build(struct hf_mariadb_start *start)
         !hf_start_clear(start))
         return false;
     bool cloned = initialize(start, HELPER) &&
+                  hf_mysqld_write_config(&helper, start->config, NULL, &start->error) &&
                   hf_mysql_start_briefly(start, &helper, "cloning the primary: starting") &&
                   run_clone(start);
     hf_mariadb_stop(&helper, &(struct hf_driver_reply){0});
     remove_directory(&request->engine, HELPER);
     return cloned && hf_copy_data_end(request, &start->error) == 0 &&
-           hf_mariadb_config_write(request, start->config, &start->error);
+           hf_mysqld_write_config(request, start->config, NULL, &start->error);
 }
 
 /* The identity is a commit, so it is written only while commits wait for nobody. */

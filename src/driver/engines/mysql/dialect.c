@@ -7,9 +7,11 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .system_file = HF_MYSQL_SYSTEM_FILE,
     .control_file = HF_MYSQL_SYSTEM_FILE,
     .created_file = "auto.cnf",
+    .persisted_file = HF_MYSQL_PERSISTED,
     .client = "mysql",
     .log_reader = "mysqlbinlog",
     .groups = HF_ARGV("--show", "mysqld", "server"),
+    .series_group = "mysqld-",
     .no_defaults = "--defaults-file=/dev/null", /* --no-defaults would also ignore SET PERSIST */
     .options = HF_ARGV(
         "plugin-load-add=auth_socket.so;mysql_clone.so;semisync_source.so;semisync_replica.so"),
@@ -25,6 +27,17 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .semi_sync = "rpl-semi-sync-source",
     .proof = HF_MYSQL_PROOF,
     .prepare = hf_mysql_prepare,
+    .is_managed = hf_mysql_is_managed,
+    .file_options = HF_MYSQL_FILE_OPTIONS,
+    .installed = HF_SQL_INSTALLED_PLUGINS
+    " UNION ALL SELECT CONCAT('INSTALL COMPONENT ', QUOTE(component_urn)), "
+    "CONCAT('UNINSTALL COMPONENT ', QUOTE(component_urn)) FROM mysql.component "
+    "UNION ALL SELECT CONCAT('SET PERSIST_ONLY ', variable_name, ' = ', IF(variable_value RLIKE "
+    "'^[0-9]+([.][0-9]+)?$', variable_value, REPLACE(QUOTE(variable_value), '\\n', '\\\\n'))), "
+    "CONCAT('RESET PERSIST `', variable_name, '`') FROM performance_schema.persisted_variables "
+    "WHERE variable_value NOT LIKE '/%' AND variable_name NOT RLIKE " HF_SQL_SECRETS,
+    .components = "SELECT SUBSTRING_INDEX(component_urn, '/', -1), '' FROM mysql.component",
+    .replay_options = "",
     .add_check = hf_mysql_add_check,
     .add_repair = hf_mysql_add_repair,
     .write = hf_mysql_write,

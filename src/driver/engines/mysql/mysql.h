@@ -45,7 +45,6 @@ void hf_mysql_alter_events(struct hf_mariadb *own, const struct hf_driver_reques
 
 bool hf_mysql_prepare(const struct hf_driver_request *request, const json_t *options,
                       struct hf_server_command *command);
-/* Whether `holdfast adopt` leaves an option out, because it belongs to the earlier replication. */
 bool hf_mysql_is_managed(const char *name);
 
 /* ---- binlog.c ---- */

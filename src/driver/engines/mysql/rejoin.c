@@ -157,6 +157,13 @@ static struct hf_mysql_gtid truncate_tail(const struct hf_mariadb_start *start)
     return truncated ? tail.first : (struct hf_mysql_gtid){"", 0};
 }
 
+/* The binary log of adopted data keeps the default name. */
+static bool write_config(struct hf_mariadb_start *start)
+{
+    hf_mysqld_remove(start->config, "log_bin");
+    return hf_mysqld_write_config(start->request, start->config, NULL, &start->error);
+}
+
 /* A replica that was never managed has its settings outside the data directory. */
 static bool contact(struct hf_mariadb_start *start)
 {
@@ -165,11 +172,7 @@ static bool contact(struct hf_mariadb_start *start)
     MYSQL *source = NULL;
     bool done = hf_mariadb_source_reach(request, &source, &start->error) == HF_SOURCE_ADMITS &&
                 hf_mysql_fetch_state(source, &start->state, &start->error) &&
-                (!inherits ||
-                 (hf_start_fetch_config(start, source) &&
-                  json_object_update_new(
-                      start->config, hf_mariadb_source_pairs(source, HF_MYSQL_FILE_OPTIONS)) == 0 &&
-                  hf_mariadb_config_write(request, start->config, &start->error)));
+                (!inherits || (hf_start_fetch_config(start, source) && write_config(start)));
     mysql_close(source);
     return done;
 }
