@@ -86,6 +86,8 @@ static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shippe
         (void)unlink(path.text);
         hf_ship_set_number(ret, "files", json_array_size(names) - n - 1);
     }
+    if (ship->by_commands && ship->folder[0]) /* the new primary may have missed these files */
+        hf_recheck_external(ship);
     struct hf_ship_path note =
         hf_ship_path("%s/backlog/%s", ship->home, hf_json_text(ship->order, "serves"));
     if (ship->by_commands && ship->folder[0] && (r = hf_repo_unlink(note.text)) < 0)

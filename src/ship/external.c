@@ -114,6 +114,15 @@ static json_t *load_progress(struct hf_ship *ship, const json_t *last)
     return json_pack("{s:s, s:s}", "identity", identity.text, "file", hf_json_text(last, "file"));
 }
 
+void hf_recheck_external(struct hf_ship *ship)
+{
+    struct hf_ship_path scratch =
+        hf_ship_path("%s/%s.fetched", ship->data, hf_store_shipper(ship)->spool);
+    if (hf_store_make(ship, scratch.text, 0700) == 0)
+        (void)recheck_gaps(ship);
+    (void)hf_ship_remove(scratch.text);
+}
+
 int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);

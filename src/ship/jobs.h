@@ -289,6 +289,8 @@ int hf_config_files_restore(struct hf_ship *ship, const char *base_path, uint64_
 /* Reads back newly archived files with shipping.fetch, and records gaps as backlog notes. Needs a
  * connection to the server. Lowers *next_ms if work remains. */
 int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms);
+/* Removes the notes of gaps whose files can be fetched now. */
+void hf_recheck_external(struct hf_ship *ship);
 
 /* ---- lineage.c, as the engine's user ---- */
 
