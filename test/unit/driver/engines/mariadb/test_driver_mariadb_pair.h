@@ -17,6 +17,7 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/copy_catchup.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/transfer.h"
 #include "driver/ship/ship.h"
 #include "test_driver_mariadb_server.h"
 
@@ -110,6 +111,16 @@ static inline void expect_ok(struct hf_driver_reply reply)
 {
     if (reply.status != HF_DRV_OK)
         fail_msg("%s", reply.text);
+}
+
+/* An offer does nothing while the previous sender is still exiting. */
+static inline void offer_again(void)
+{
+    int fd = -1;
+    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS; fd < 0 && hf_left_ms(until_ms);)
+        fd = hf_transfer_socket(primary.address, HF_TRANSFER_LISTENS);
+    assert_int_equal(close(fd), 0);
+    hf_mariadb_backup_offer(&primary, false);
 }
 
 #endif

@@ -512,7 +512,7 @@ static void a_wrong_key_or_failed_backup_is_detected(void **state)
     assert_int_equal(receive_backup(), HF_TRANSFER_INCOMPLETE);
     assert_int_equal(unlink(login.text), 0);
     assert_int_equal(symlink("/dev/full", login.text), 0);
-    hf_mariadb_backup_offer(&primary, false);
+    offer_again();
     assert_int_equal(receive_backup(), HF_TRANSFER_INCOMPLETE);
     run((const char *[]){"grep", "-q", "client.cnf: No space left", log.text, NULL});
     assert_int_equal(unlink(login.text), 0);
