@@ -23,7 +23,7 @@ FIXED = {
         "switchover/primary+slow-checkpoint", "switchover/primary+slow-replay", "power-cut/primary+slow-replay",
         "freeze/primary+freeze/replica", "freeze/replica+freeze/primary+long", "switchover/primary+slow-link",
         "hung-disk/primary+slow-replay", "hung-server/replica+hung-disk/primary+long",
-        "port-blocked/primary+full-disk/replica+report"),
+        "port-blocked/primary+full-disk/replica+report", "full-disk/primary+power-cut/replica+lock"),
     "mariadb/replicated": (
         "udp-blocked/primary+very-long", "partition/primary+stray-files", "end-senders/primary+expired-login",
         "stop-holdfastd/others", "full-disk/primary", "snapshot/replica+float", "cold-start/primary",

@@ -134,10 +134,12 @@ static enum hf_activity activity_of(const struct hf_assessment *a, unsigned k)
         return starts(a, k) ? HF_ACTIVITY_STARTS : HF_ACTIVITY_STOPPED;
     if (own->catches_up)
         return HF_ACTIVITY_CATCHES_UP;
-    /* After a promotion, it may first have to fetch the end of the former primary's log. */
+    /* After a promotion, it may first have to fetch the end of the former primary's log. The
+     * primary would report an awaited replica that does not advance, but no other one. */
     uint64_t said = a->evidence.of[a->lead].said;
-    if (state_of(a, k)->copy.history.term && said & HF_SAID_IN_FORCE && !is_new(a, a->lead) &&
-        !(said & (HF_SAID_NEAR(k) | HF_SAID_SILENT(k))))
+    bool is_watched = own->streams || hf_copy_awaited(a->state, a->leader) >> k & 1;
+    if (is_watched && state_of(a, k)->copy.history.term && said & HF_SAID_IN_FORCE &&
+        !is_new(a, a->lead) && !(said & (HF_SAID_NEAR(k) | HF_SAID_SILENT(k))))
         return HF_ACTIVITY_CATCHES_UP;
     if (!(said & HF_SAID_SILENT(k)))
         return HF_ACTIVITY_RESPONDS;

@@ -267,6 +267,23 @@ static void commits_wait_for_a_replica_that_has_yet_to_follow(void **unused)
     assert_int_equal(hf_status_assess(&input, ORDERS).commits, HF_COMMITS_STOPPED);
 }
 
+/* Its disk is full, for example. */
+static void a_former_primary_that_cannot_replicate_is_not_awaited(void **unused)
+{
+    json_auto_t *figures = json_object();
+    (void)unused;
+    become_healthy();
+    state->instances[slot(DB2)].copy.stand = HF_STAND_OUT;
+    state->instances[slot(DB2)].copy.history.term = 1;
+    lose(DB3);
+    input.wall_ms += 30000;
+    report_figure(figures, DB1, "said", (json_int_t)(HF_SAID_IN_FORCE | HF_SAID_SILENT(1 + DB3)));
+    json_t *own = json_object_get(figures, "orders@db1");
+    json_object_set_new(own, "role", json_integer(HF_COPY_PRIMARY));
+    json_object_set_new(own, "generation", json_integer(state->instances[slot(DB1)].generation));
+    assert_non_null(strstr(advice("commits-wait", "command"), "offline orders@db3"));
+}
+
 static void a_forced_release_states_its_risk(void **unused)
 {
     (void)unused;
@@ -418,6 +435,7 @@ int main(void)
         TEST(no_forced_promotion_is_advised_at_once),
         TEST(a_slow_clock_does_not_hide_a_report),
         TEST(an_outage_that_apply_ends_keeps_its_length),
+        TEST(a_former_primary_that_cannot_replicate_is_not_awaited),
         TEST(a_forced_release_states_its_risk),
         TEST(commits_wait_for_a_replica_that_has_yet_to_follow),
         TEST(a_forced_promotion_warns_of_a_second_primary),
