@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/durable_file.h"
 #include "base/file.h"
+#include "tls/signature.h"
 
 #define ORGANIZATION "Holdfast"
 #define KEY_MAX 4096U /* Corosync's limit */
@@ -61,12 +62,13 @@ static X509 *derive(const void *secret, size_t length, const struct hf_authority
     *ret_key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &at, sizeof(der));
     explicit_bzero(der, sizeof(der));
     (void)snprintf(name, sizeof(name), HF_CA_NAME " %02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
-    return hf_certificate_create(
+    X509 *certificate = hf_certificate_create(
         &(struct hf_certificate_order){.organization = ORGANIZATION,
                                        .common_name = name,
                                        .key = *ret_key,
                                        .issuer = signer ? signer->certificate : NULL,
                                        .issuer_key = signer ? signer->key : NULL});
+    return signer ? certificate : hf_signature_make_repeatable(certificate, *ret_key);
 }
 
 static bool has_signed(X509 *issuer, X509 *certificate)
@@ -135,6 +137,13 @@ static void add_chain(hf_x509_list *chain, struct hf_strbuf *out)
         hf_pem_add_certificate(sk_X509_value(chain, n), out);
 }
 
+/* Without a CA file, MariaDB's clients from 11.4 on accept only a chain that ends in a root. */
+static X509 *served_root(const struct hf_authority *authority)
+{
+    int count = sk_X509_num(authority->chain);
+    return count > 0 ? sk_X509_value(authority->chain, count - 1) : authority->certificate;
+}
+
 void hf_authority_issue(const struct hf_authority *authority, struct hf_certificate_order order,
                         struct hf_strbuf *out)
 {
@@ -146,9 +155,7 @@ void hf_authority_issue(const struct hf_authority *authority, struct hf_certific
     hf_pem_add_certificate(certificate, out);
     for (int n = 0; n < count; n += 2)
         hf_pem_add_certificate(sk_X509_value(authority->chain, n), out);
-    /* Without a CA file, MariaDB's clients from 11.4 on accept only a chain that ends in a root. */
-    hf_pem_add_certificate(
-        count ? sk_X509_value(authority->chain, count - 1) : authority->certificate, out);
+    hf_pem_add_certificate(served_root(authority), out);
     X509_free(certificate);
 }
 
@@ -161,7 +168,7 @@ uint64_t hf_authority_renewal_ms(const struct hf_authority *authority,
     /* It ends too late if the lifetime was shortened, or if the clock was wrong. */
     bool fits = first && has_signed(authority->certificate, first) &&
                 hf_certificate_covers(first, order->names) &&
-                sk_X509_num(all) >= 2 + sk_X509_num(authority->chain) / 2 &&
+                X509_cmp(sk_X509_value(all, sk_X509_num(all) - 1), served_root(authority)) == 0 &&
                 end_ms <= hf_wall_ms() + order->lifetime_ms + order->lifetime_ms / 100 &&
                 end_ms > order->lifetime_ms / 3;
     hf_x509_list_free(all);
@@ -183,7 +190,7 @@ int hf_authority_publish(const char *key_path, const char *path)
     hf_x509_list *present = hf_pem_certificates(text.data);
     hf_strbuf_clear(&text);
     if (r == 0 && (sk_X509_num(present) != 1 ||
-                   !has_signed(sk_X509_value(present, 0), authority.certificate))) {
+                   X509_cmp(sk_X509_value(present, 0), authority.certificate) != 0)) {
         hf_pem_add_certificate(authority.certificate, &text);
         r = store(path, &text);
     }

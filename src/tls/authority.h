@@ -30,7 +30,7 @@ void hf_authority_issue(const struct hf_authority *authority, struct hf_certific
 uint64_t hf_authority_renewal_ms(const struct hf_authority *authority,
                                  const struct hf_certificate_order *order, const char *text);
 
-/* Writes the CA certificate to a file, unless that file has an equivalent one. */
+/* Writes the CA certificate to a file, unless that file already has it. */
 int hf_authority_publish(const char *key_path, const char *path);
 
 /* Lets the present authority sign that of a new cluster key. */

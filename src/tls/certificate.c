@@ -92,10 +92,12 @@ X509 *hf_certificate_create(const struct hf_certificate_order *order)
     X509 *certificate = X509_new();
     X509 *issuer = order->issuer ? order->issuer : certificate;
     BIGNUM *serial = BN_new();
-    /* The issuer is identified by its key alone, because each node has its own CA certificate. */
+    bool root = !order->names && !order->issuer;
+    /* The issuer is identified by its key alone, because the CA certificates of release 0.3.0 have
+     * random serial numbers. */
     bool whole =
         certificate && serial && order->key && X509_set_version(certificate, 2 /* X.509 v3 */) &&
-        BN_rand(serial, 127, BN_RAND_TOP_ANY, BN_RAND_BOTTOM_ANY) &&
+        (root ? BN_one(serial) : BN_rand(serial, 127, BN_RAND_TOP_ANY, BN_RAND_BOTTOM_ANY)) &&
         BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) &&
         add_to_subject(certificate, "O", order->organization) &&
         add_to_subject(certificate, "CN", order->common_name) &&

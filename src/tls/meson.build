@@ -2,7 +2,8 @@ tls_sources = files(
   'authority.c',
   'certificate.c',
   'pem.c',
+  'signature.c',
 )
 tls_lib = static_library('holdfast-tls', tls_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [base, crypto])
-tls = declare_dependency(link_with: tls_lib, dependencies: [base, crypto])
+  implicit_include_directories: false, dependencies: [base, crypto, gnutls])
+tls = declare_dependency(link_with: tls_lib, dependencies: [base, crypto, gnutls])

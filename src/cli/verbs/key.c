@@ -26,7 +26,8 @@ static int tell(const json_t *reply, bool json)
         "The cluster key was renewed on %d node%s. The old key is no longer valid.\n"
         "The certificate authority has changed too. Give the new " HF_CA_FILE " to TLS\n"
         "clients, and to any second site for its certificate.ca. The old file keeps working\n"
-        "through seven renewals, but with it they still trust the old key.\n",
+        "through seven renewals, but with it they still trust the old key.\n"
+        "MySqlConnector for .NET needs both files at first; see docs/how-to/tls.md.\n",
         nodes, nodes == 1 ? "" : "s");
     return hf_answer_print(&out);
 }

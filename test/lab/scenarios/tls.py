@@ -83,6 +83,14 @@ def _new_cluster_key(world, engine):
     orders.run("move", "orders", replica, "--yes")
     for orders.ca in (old, world.cluster.fetch_ca(world.folder)):
         orders.wait_served()
+    files = {node.run("cat /etc/holdfast/ca.crt").out for node in world.lab.nodes}
+    expect(len(files) == 1, f"all nodes have the same CA certificate: {files}")
+    for node in world.lab.nodes:
+        node.run("rm /etc/corosync/holdfast-chain.pem")
+    root = files.pop()
+    wait_until(lambda: all(world.lab[node].run("cat /run/holdfast/orders@*/tls.pem").out.endswith(root)
+                           for node in orders.members()), DEADLINE_S, "the servers' chains end with the new authority")
+    orders.wait_served()
 
 
 def test_tls_new_cluster_key_postgresql(world):

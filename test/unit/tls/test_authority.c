@@ -141,6 +141,81 @@ static void published_file_is_not_rewritten(void **state)
     assert_int_equal(before.st_ino, after.st_ino);
 }
 
+/* MySqlConnector compares the bytes of the chain's root with those of its CA file. */
+static bool ends_with_trusted(void)
+{
+    return strcmp(served.data + served.length - trusted.length, trusted.data) == 0;
+}
+
+static void served_root_has_the_bytes_of_every_published_file(void **state)
+{
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    (void)state;
+    (void)unlink("ca.crt");
+    issue(ONE);
+    trust(TWO);
+    assert_true(ends_with_trusted());
+    hf_x509_list *roots = hf_pem_certificates(trusted.data);
+    assert_true(X509_digest(sk_X509_value(roots, 0), EVP_sha256(), digest, NULL));
+    assert_memory_equal(digest, "\xba\xc3\x75\x77\xbc\x2d\x5c\x43", 8); /* in every release */
+    hf_x509_list_free(roots);
+    renew_key(ONE, "second key");
+    issue(ONE);
+    assert_true(ends_with_trusted());
+}
+
+static void each_key_gives_a_valid_root(void **state)
+{
+    char key[32];
+    (void)state;
+    for (int n = 0; n < 300; n++) { /* some signatures have leading zeros */
+        struct hf_authority authority;
+        (void)snprintf(key, sizeof(key), "key %d", n);
+        FILE *file = fopen(ONE, "we");
+        assert_true(file && fputs(key, file) >= 0 && fclose(file) == 0);
+        assert_int_equal(hf_authority_open(ONE, &authority), 0);
+        assert_int_equal(X509_verify(authority.certificate, authority.key), 1);
+        hf_authority_close(&authority);
+    }
+}
+
+/* Release 0.3.0 gave each copy of the root a random serial number and signature. */
+static void earlier_root_stays_trusted_and_is_replaced(void **state)
+{
+    struct hf_authority authority;
+    struct hf_certificate_order wanted = order(NAMES, LIFETIME_MS);
+    (void)state;
+    assert_int_equal(hf_authority_open(ONE, &authority), 0);
+    assert_true(ASN1_INTEGER_set(X509_get_serialNumber(authority.certificate), 4711));
+    assert_true(X509_sign(authority.certificate, authority.key, EVP_sha256()) > 0);
+    hf_pem_add_certificate(authority.certificate, &trusted);
+    issue(TWO);
+    assert_true(verifies());
+    set_key("ca.crt", trusted.data);
+    wanted.key = authority.key;
+    hf_strbuf_clear(&served);
+    hf_authority_issue(&authority, wanted, &served);
+    hf_authority_close(&authority);
+    trust(ONE);
+    assert_true(verifies());
+    assert_false(ends_with_trusted());
+    assert_int_equal(renewal_ms(ONE, NAMES, LIFETIME_MS), 0);
+    issue(ONE);
+    assert_true(ends_with_trusted());
+}
+
+static void deleting_the_chain_ends_it_with_the_present_root(void **state)
+{
+    (void)state;
+    renew_key(ONE, "second key");
+    issue(ONE);
+    trust(ONE);
+    assert_int_equal(unlink("one/" HF_AUTHORITY_CHAIN), 0);
+    assert_int_equal(renewal_ms(ONE, NAMES, LIFETIME_MS), 0);
+    issue(ONE);
+    assert_true(ends_with_trusted());
+}
+
 static void renewal_is_due_after_two_thirds_or_a_change(void **state)
 {
     (void)state;
@@ -209,6 +284,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(nodes_share_the_authority_of_their_key, begin, end),
         cmocka_unit_test_setup_teardown(derivation_is_stable, begin, end),
         cmocka_unit_test_setup_teardown(published_file_is_not_rewritten, begin, end),
+        cmocka_unit_test_setup_teardown(served_root_has_the_bytes_of_every_published_file, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(each_key_gives_a_valid_root, begin, end),
+        cmocka_unit_test_setup_teardown(earlier_root_stays_trusted_and_is_replaced, begin, end),
+        cmocka_unit_test_setup_teardown(deleting_the_chain_ends_it_with_the_present_root, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(renewal_is_due_after_two_thirds_or_a_change, begin, end),
         cmocka_unit_test_setup_teardown(old_clients_survive_seven_key_renewals, begin, end),
         cmocka_unit_test_setup_teardown(cancelled_renewal_changes_nothing, begin, end),

@@ -58,6 +58,12 @@ static void published(void *user, int status, const char *output)
     if (status && abs(status) != authority->error)
         hf_log_warning("cannot write " HF_CA_FILE ": %s", strerror(abs(status)));
     authority->error = abs(status);
+    /* Otherwise a chain that an administrator deletes would return. next_ms is 0 if a longer one
+     * has arrived meanwhile. */
+    if (!status && authority->next_ms) {
+        json_decref(authority->offered);
+        authority->offered = NULL;
+    }
     (void)snprintf(lifetime, sizeof(lifetime), "%" PRIu64, authority->lifetime_ms);
     if (authority->task) { /* it has timed out, and still exists */
         authority->next_ms = 0;
