@@ -22,9 +22,12 @@
 #include "base/engine.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
+
+#include "base/match.h"
 
 #define CONNECT_S "5"
 #define KEEPALIVE_IDLE_S "5"
@@ -91,4 +94,36 @@ const struct hf_engine_owned *hf_engine_owned(unsigned kind, const char *setting
         if (hf_engine_same_setting(owned[k].setting, setting))
             return &owned[k];
     return NULL;
+}
+
+static bool is_value(const char *value, const char *own)
+{
+    static const char *const on[] = {"on", "true", "yes", "1", NULL};
+    static const char *const off[] = {"off", "false", "no", "0", NULL};
+    if (strcmp(own, "on") == 0 || strcmp(own, "off") == 0)
+        return hf_word_in(strcasecmp, value, own[1] == 'n' ? on : off);
+    return strcasecmp(value, own) == 0;
+}
+
+const struct hf_engine_override *hf_engine_override(unsigned kind, const char *setting,
+                                                    const char *value)
+{
+    char name[96] = "";
+    for (size_t n = 0; setting[n] && n + 1 < sizeof(name); n++)
+        name[n] = (char)(setting[n] == '-' ? '_' : tolower((unsigned char)setting[n]));
+    for (const struct hf_engine_override *row = hf_engine(kind)->overrides; row && row->pattern;
+         row++)
+        if (fnmatch(row->pattern, name, FNM_EXTMATCH) == 0)
+            return row->value && is_value(value, row->value) ? NULL : row;
+    return NULL;
+}
+
+const char *hf_override_scope_text(enum hf_override_scope scope)
+{
+    static const char *const texts[] = {[HF_WITH_REPLICAS] = "replicas",
+                                        [HF_WITH_LOG] = "replicas or backups",
+                                        [HF_WITH_MEMBERS] = "replicated storage",
+                                        [HF_WITH_TLS_REQUIRED] = "`tls: required`",
+                                        [HF_WITH_CERTIFICATE] = "`certificate`"};
+    return texts[scope];
 }

@@ -66,6 +66,23 @@ struct hf_engine_owned {
     const char *key; /* of the instance in cluster.yaml, which says it; NULL = none does */
 };
 
+/* In which instances Holdfast controls a setting. */
+enum hf_override_scope {
+    HF_WITH_REPLICAS,
+    HF_WITH_LOG, /* replicas or backups */
+    HF_WITH_MEMBERS,
+    HF_WITH_TLS_REQUIRED,
+    HF_WITH_CERTIFICATE,
+};
+
+/* A setting that engine.settings may have, although Holdfast sets it too. */
+struct hf_engine_override {
+    const char *pattern; /* for fnmatch with FNM_EXTMATCH; NULL = the end */
+    enum hf_override_scope scope;
+    const char *value;   /* Holdfast's own, with on and off for switches; NULL = it varies */
+    const char *instead; /* the key of the instance to use; NULL = there is none */
+};
+
 /*
  * What a kind's driver states of each node (HF_EXAMINE_STATES), and must be the same on all that
  * may own an instance. Its line is the name, one of these, and the value or the reason.
@@ -198,6 +215,7 @@ struct hf_engine {
     unsigned host_name_max; /* characters before the first dot; 0 = any */
 
     struct hf_engine_owned owned[HF_ENGINE_OWNED_MAX]; /* setting NULL = the end */
+    const struct hf_engine_override *overrides;        /* NULL = none */
     const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
 
     const char *crash_unsafe;  /* the tables that can lose rows in a crash; NULL = none */
@@ -228,6 +246,12 @@ bool hf_engine_same_setting(const char *one, const char *two);
 
 /* The row of a setting that the file may not state; NULL: it may. */
 const struct hf_engine_owned *hf_engine_owned(unsigned kind, const char *setting);
+
+/* The row of a setting that Holdfast sets to something other than this value, or NULL. */
+const struct hf_engine_override *hf_engine_override(unsigned kind, const char *setting,
+                                                    const char *value);
+/* Completes "in an instance with". */
+const char *hf_override_scope_text(enum hf_override_scope scope);
 
 /* All words in the order of their numbers, then NULL. */
 extern const char *const hf_engine_words[];

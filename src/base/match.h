@@ -22,6 +22,14 @@ static inline bool hf_word_in(int (*compare)(const char *, const char *), const 
     return *list != NULL;
 }
 
+/* Whether the text is a release series, such as 8.4 or 10.11. */
+static inline bool hf_is_series(const char *text)
+{
+    size_t major = strspn(text, "0123456789");
+    size_t minor = major && text[major] == '.' ? strspn(text + major + 1, "0123456789") : 0;
+    return major <= 3 && minor && minor <= 3 && !text[major + 1 + minor];
+}
+
 /* A qsort() comparator for an array of string pointers. */
 static inline int hf_compare_strings(const void *a, const void *b)
 {

@@ -65,14 +65,10 @@ static const char *needs_more_wal(const struct hf_spec *spec, unsigned i)
 {
     const struct hf_instance_spec *instance = &spec->instances[i];
     const char *level = hf_settings_value(instance->engine.settings, "wal_level");
-    bool replicas =
-        hf_spec_is_group(instance) || instance->copies.follows || instance->copies.site[0];
     if (!level || strncasecmp(level, "minimal\n", strlen("minimal\n")) != 0 ||
         !(hf_engine(instance->engine.type)->is & HF_CAN_COPY))
         return NULL;
-    for (unsigned k = 0; k < HF_INSTANCES_MAX; k++)
-        replicas |= spec->instances[k].name[0] && spec->instances[k].copies.follows == i + 1;
-    if (replicas)
+    if (hf_settings_replicate(spec, instance))
         return "replication";
     return instance->ship != HF_SHIP_NO ? "backups" : NULL;
 }

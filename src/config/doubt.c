@@ -1,8 +1,14 @@
 /* doubt.c - what a file may state, and hardly means. */
 #include "config/doubt.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "config/address.h"
+#include "config/member_settings.h"
 #include "config/unit.h"
+
+#define VERSION_UNLIKELY 50 /* a release series without its dot, such as 57 or 1011 */
 
 bool hf_config_doubts_patience(const struct hf_spec *spec, struct hf_strbuf *out)
 {
@@ -49,6 +55,89 @@ static bool backs_up_nothing(const struct hf_spec *spec)
     return spec->cluster.shipping.folder[0] || spec->cluster.shipping.archive[0];
 }
 
+static bool is_in_scope(const struct hf_spec *spec, const struct hf_instance_spec *one,
+                        enum hf_override_scope scope)
+{
+    switch (scope) {
+    case HF_WITH_REPLICAS:
+        return hf_settings_replicate(spec, one);
+    case HF_WITH_LOG:
+        return hf_settings_replicate(spec, one) || one->ship != HF_SHIP_NO;
+    case HF_WITH_MEMBERS:
+        return hf_spec_is_group(one) || hf_spec_is_member(one);
+    case HF_WITH_TLS_REQUIRED:
+        return hf_spec_tls(spec, one)->mode == HF_TLS_REQUIRED;
+    case HF_WITH_CERTIFICATE:
+        return hf_spec_tls(spec, one)->mode != HF_TLS_OFF && hf_spec_tls(spec, one)->certificate[0];
+    }
+    return false;
+}
+
+/* The parser refuses an owned setting, but not with the prefix loose_. */
+static void doubt_setting(const char *verb, const struct hf_spec *spec,
+                          const struct hf_instance_spec *one, const char *key, const char *value,
+                          struct hf_strbuf *out)
+{
+    const char *name = hf_settings_name(key);
+    const struct hf_engine_owned *owned = hf_engine_owned(one->engine.type, name);
+    const struct hf_engine_override *row = hf_engine_override(one->engine.type, name, value);
+    if (!owned && !(row && is_in_scope(spec, one, row->scope)))
+        return;
+    const char *instead = owned ? owned->key : row->instead;
+    hf_strbuf_addf(out,
+                   "holdfast %s: warning: instance %s: Holdfast sets %s itself%s%s\n"
+                   "  Remove it from engine.settings%s%s.\n",
+                   verb, one->name, key, owned ? "" : " in an instance with ",
+                   owned ? "" : hf_override_scope_text(row->scope), instead ? ", and use " : "",
+                   instead ? instead : "");
+}
+
+static void doubt_engine(const char *verb, const struct hf_spec *spec,
+                         const struct hf_instance_spec *one, struct hf_strbuf *out)
+{
+    const struct hf_engine *engine = hf_engine(one->engine.type);
+    if (engine->newest[0] && one->engine.version >= VERSION_UNLIKELY && !hf_spec_is_member(one)) {
+        hf_strbuf_addf(out,
+                       "holdfast %s: warning: instance %s: %s has no major version %u\n"
+                       "  Set engine.version to a value such as %u",
+                       verb, one->name, engine->name, one->engine.version, engine->newest[0]);
+        if (engine->series)
+            hf_strbuf_addf(out, ".%u", engine->newest[1]);
+        hf_strbuf_add(out, ".\n");
+    }
+    char text[HF_SETTINGS_MAX];
+    (void)snprintf(text, sizeof(text), "%s",
+                   one->copies.follows ? hf_settings_own(spec, one) : one->engine.settings);
+    for (char *rest = text; rest && *rest;) {
+        char *value = strsep(&rest, "\n");
+        const char *key = strsep(&value, " ");
+        value = value ? value + strspn(value, "= '") : NULL;
+        doubt_setting(verb, spec, one, key, value ? strsep(&value, "'") : "", out);
+    }
+}
+
+/* Each warning has two lines. */
+static void doubt_engines(const char *verb, const struct hf_spec *before,
+                          const struct hf_spec *spec, struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP known;
+    struct hf_strbuf HF_STRBUF_CLEANUP found;
+    hf_strbuf_init(&known);
+    hf_strbuf_init(&found);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (before && before->instances[i].name[0])
+            doubt_engine(verb, before, &before->instances[i], &known);
+        if (spec->instances[i].name[0])
+            doubt_engine(verb, spec, &spec->instances[i], &found);
+    }
+    for (char *rest = found.data; hf_strbuf_ok(&found) && rest && *rest;) {
+        const char *warning = strsep(&rest, "\n");
+        const char *hint = strsep(&rest, "\n");
+        if (!strstr(known.data, warning))
+            hf_strbuf_addf(out, "%s\n%s\n", warning, hint);
+    }
+}
+
 void hf_config_doubts(const char *verb, const struct hf_spec *before, const struct hf_spec *spec,
                       struct hf_strbuf *out)
 {
@@ -65,4 +154,5 @@ void hf_config_doubts(const char *verb, const struct hf_spec *before, const stru
                        "is backed up\n"
                        "  Add `backup: %s` to each instance that you want to back up.\n",
                        verb, spec->cluster.shipping.archive[0] ? "commands" : "true");
+    doubt_engines(verb, before, spec, out);
 }

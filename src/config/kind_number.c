@@ -99,6 +99,24 @@ static void read_number(struct hf_reader *r, const struct hf_key *key, const str
         store(key, entity, value);
 }
 
+void hf_read_version(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                     void *entity)
+{
+    const struct hf_engine *engine = r->engine;
+    const char *text = hf_read_scalar(r, yaml);
+    if (!text)
+        return;
+    if (!engine->series || !strchr(text, '.'))
+        read_number(r, key, yaml, entity);
+    else if (hf_is_series(text) && strtoul(text, NULL, 10) > 0)
+        store(key, entity, strtoul(text, NULL, 10));
+    else
+        hf_fault(r, yaml,
+                 "%s \"%.60s\" is not a release series of %s.\n"
+                 "  Use the first two numbers of the version, such as `%s: %u.%u`.",
+                 r->path, text, engine->name, key->name, engine->newest[0], engine->newest[1]);
+}
+
 static void format_number(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                           struct hf_strbuf *out)
 {

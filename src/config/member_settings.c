@@ -40,7 +40,7 @@ static int fold(char c)
     return c == '-' ? '_' : tolower((unsigned char)c);
 }
 
-static const char *without_prefix(const char *name)
+const char *hf_settings_name(const char *name)
 {
     size_t length = strlen("loose");
     return strncasecmp(name, "loose", length) == 0 && fold(name[length]) == '_' ? name + length + 1
@@ -49,8 +49,8 @@ static const char *without_prefix(const char *name)
 
 static bool matches(const char *name, const char *pattern)
 {
-    name = without_prefix(name);
-    pattern = without_prefix(pattern);
+    name = hf_settings_name(name);
+    pattern = hf_settings_name(pattern);
     for (; fold(*name) && fold(*name) == fold(*pattern); name++)
         pattern++;
     return *pattern == '*' || fold(*name) == fold(*pattern);
@@ -82,6 +82,15 @@ static const struct hf_instance_spec *root_of(const struct hf_spec *spec,
                                               const struct hf_instance_spec *instance)
 {
     return instance->copies.follows ? &spec->instances[instance->copies.follows - 1] : instance;
+}
+
+bool hf_settings_replicate(const struct hf_spec *spec, const struct hf_instance_spec *instance)
+{
+    bool found = hf_spec_is_group(instance) || instance->copies.follows || instance->copies.site[0];
+    for (const struct hf_instance_spec *one = spec->instances;
+         !found && one < spec->instances + HF_INSTANCES_MAX; one++)
+        found = one->name[0] && one->copies.follows && root_of(spec, one) == instance;
+    return found;
 }
 
 /* Version 0.2.0 stored a copy of the instance's settings in each member. */

@@ -17,8 +17,14 @@ const char *hf_settings_own(const struct hf_spec *spec, const struct hf_instance
 bool hf_settings_merge(const struct hf_spec *spec, const struct hf_instance_spec *instance,
                        char ret[HF_SETTINGS_MAX]);
 
+/* Whether the instance is a replica or has one, also at another site. */
+bool hf_settings_replicate(const struct hf_spec *spec, const struct hf_instance_spec *instance);
+
 /* The value of a setting, which ends at a newline, or NULL. A space or comma also ends `name`. */
 const char *hf_settings_value(const char *lines, const char *name);
+
+/* The name without the prefix loose_. */
+const char *hf_settings_name(const char *name);
 
 /* Whether a name is in a NULL-terminated list, in which a final * matches any ending. */
 bool hf_settings_match(const char *name, const char *const *patterns);

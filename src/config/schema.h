@@ -96,7 +96,7 @@ struct hf_key {
     const char *shape;   /* what to do about a map in place of a value, or the reverse */
     const char *example; /* for the sample file */
     const char *doc;     /* one line */
-    hf_key_reader *read; /* settings files: replaces the reader of the kind */
+    hf_key_reader *read; /* replaces the reader of the kind */
 };
 
 extern const struct hf_key hf_cluster_keys[];
@@ -106,6 +106,9 @@ extern const struct hf_key hf_disk_keys[];
 extern const struct hf_key hf_copies_keys[], hf_member_keys[];
 extern const struct hf_key hf_shipping_keys[], hf_marks_keys[]; /* schema_shipping.c */
 extern const struct hf_key hf_certificate_keys[];               /* schema_tls.c */
+
+/* kind_number.c: engine.version. Of a release series such as 8.4, it stores the first number. */
+hf_key_reader hf_read_version;
 
 /* The key of a table by either of its names, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);

@@ -168,8 +168,11 @@ class Others(Case):
 
     def test_warnings(self):
         for text, warning in ((cluster("127.0.0.1"), "warning: node db1 has a loopback address"),
-                              (cluster(more="backup: /mnt/b\n" + ORDERS), "but no instance is backed up")):
+                              (cluster(more="backup: /mnt/b\n" + ORDERS), "but no instance is backed up"),
+                              (cluster(more=ORDERS.replace("}", ", settings: {hot_standby: off}}")),
+                               "Holdfast sets hot_standby itself")):
             self.assertIn(warning, self.holdfast("plan", "-", text=text)[2])
+            self.assertIn(warning, self.holdfast("validate", "-", text=text, running=cluster())[2])
             self.assertIn(warning, self.holdfast("apply", "-", "--dry-run", text=text)[2])
             self.assertIn(warning, self.holdfast("apply", "-", text=text, running=cluster())[2])
             self.assertNotIn(warning, self.holdfast("apply", "-", text=text, running=text)[2])

@@ -113,6 +113,11 @@ class Tried(unittest.TestCase):
         self.tried["db3"]["examined"]["msgbox"]["lacks"] = [GONE]
         self.check_refused(after, f"standard input:{line}: db3: instance msgbox: {GONE}")
 
+    def test_a_doubtful_path_is_a_warning(self):
+        self.tried["db3"]["examined"]["msgbox"]["lacks"] = ["doubtful: log_directory /gone: No such file"]
+        err = self.check_taken(engine("settings: {log_directory: /gone}"))
+        self.assertRegex(err, "warning: db3: instance msgbox: .*log_directory /gone")
+
     def test_settings_on_another_node(self):
         """The engine of the node where the command runs takes them."""
         after = engine("settings: {work_mem: 8MB}")

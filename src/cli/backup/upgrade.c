@@ -1,6 +1,7 @@
 /* upgrade.c - holdfast upgrade: a major version upgrade, or its rollback. */
 #include <stdlib.h>
 
+#include "base/match.h"
 #include "cli/backup/backup.h"
 #include "cli/verbs.h"
 #include "driver/engines/kind.h"
@@ -12,14 +13,6 @@
     "--to needs a major version such as 17; for minor versions, use `holdfast patch`"
 #define NEEDS_SERIES                                                                               \
     "--to needs a release series such as 8.4 or 11.8; for minor versions, use `holdfast patch`"
-
-/* Two numbers, such as 8.4. */
-static bool is_series(const char *text)
-{
-    size_t major = strspn(text, "0123456789");
-    size_t minor = major && text[major] == '.' ? strspn(text + major + 1, "0123456789") : 0;
-    return major <= 3 && minor && minor <= 3 && !text[major + 1 + minor];
-}
 
 static int parse(int argc, char **argv, struct hf_options *options, json_t **ret_request)
 {
@@ -39,7 +32,7 @@ static int parse(int argc, char **argv, struct hf_options *options, json_t **ret
     if (rollback ? to || bindir || copy : !to)
         return hf_answer_usage(argv[0], "give either --to VERSION or --rollback");
     long version = to ? strtol(to, &end, 10) : 0;
-    const char *series = to && is_series(to) ? to : NULL;
+    const char *series = to && hf_is_series(to) ? to : NULL;
     if (to && !series &&
         (end[strspn(end, " \t\r\n")] || version < VERSION_MIN || version > VERSION_MAX))
         return hf_answer_usage(argv[0],

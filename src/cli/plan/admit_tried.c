@@ -280,6 +280,10 @@ static void try_one(struct trying *trying, const struct tried *one,
     for (size_t k = 0; one->changed == other_checks && k < outcome.n_seen; k++)
         if (outcome.seen[k].result != HF_RESULT_PASS && outcome.seen[k].result != HF_RESULT_FAIL)
             (void)fprintf(stderr, "holdfast %s: %s\n", trying->file->verb, outcome.seen[k].text);
+    for (size_t k = 0; strcmp(one->check, "engine.needs") == 0 && k < outcome.n_seen; k++)
+        if (outcome.seen[k].result == HF_RESULT_WARNING)
+            (void)fprintf(stderr, "holdfast %s: warning: %s: %s\n", trying->file->verb,
+                          outcome.seen[k].node, outcome.seen[k].text);
     if (trying->told > told)
         (void)fprintf(stderr, "    %s\n", hf_outcome_advice(&outcome));
     hf_outcome_release(&outcome);

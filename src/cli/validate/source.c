@@ -119,6 +119,8 @@ static int spec_of_file(struct hf_validate_source *source, const char *name)
     if (!text)
         return HF_EXIT_FILE;
     int code = hf_spec_of_text(source->verb, hf_read_file_name(name), text, length, &source->spec);
+    if (code == HF_EXIT_OK)
+        hf_spec_print_doubts(source->verb, NULL, text, length);
     source->proposed = source->text = text;
     source->proposed_length = length;
     source->input.from_file = true;

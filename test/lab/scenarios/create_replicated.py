@@ -22,6 +22,13 @@ def test_adopt_replicated_postgresql(world):
     orders.run("move", "orders", "db3")
     found = orders.sql("SELECT n, current_setting('work_mem') FROM kept")
     expect(found == "1|77kB", f"a replica has the tablespace and the settings: {found}")
+    world.lab["db1"].run("touch /var/lib/only-here")
+    for setting, code in (("ssl_ca_file", 1), ("krb_server_keyfile", 0)):
+        world.lab["db1"].put(orders.yaml().replace(
+            "type: postgresql", f"type: postgresql, settings: {{{setting}: /var/lib/only-here}}"), YAML)
+        done = world.cluster.attempt("db1", "apply", YAML, "--dry-run")
+        named = [node for node in ("db1", "db2", "db3") if f"{node}: instance orders: {setting}" in done.err]
+        expect((done.rc, named) == (code, ["db2", "db3"]), f"apply names the nodes that lack the file: {done}")
 
 
 def test_adopt_replicated_mariadb(world):

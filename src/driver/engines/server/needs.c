@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,11 +11,15 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "base/cut.h"
 #include "base/engine.h"
 #include "base/file.h"
+#include "base/match.h"
+#include "base/secret.h"
 #include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
+#include "driver/engines/examine.h"
 #include "driver/engines/server/server.h"
 
 bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user)
@@ -131,6 +136,40 @@ static void told(const struct hf_driver_request *request, struct hf_strbuf *out)
     }
 }
 
+static bool is_on_disk(const struct hf_driver_request *request, const char *path)
+{
+    bool within = false;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        within |= hf_path_within(path, request->disks[d].mount);
+    return within;
+}
+
+static bool ends_with(const char *text, const char *end)
+{
+    return strlen(text) >= strlen(end) && strcasecmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
+/* Any other absolute path might be optional, or name a file that the server creates. */
+static void doubt_path(const struct hf_driver_request *request, const char *name, const char *value,
+                       struct hf_strbuf *out)
+{
+    const char *user = request->engine.user;
+    bool is_command = ends_with(name, "command");
+    char path[PATH_MAX];
+    char parent[PATH_MAX];
+    hf_cut(path, sizeof(path), "%.*s", (int)strcspn(value, is_command ? " ;" : ":;,"), value);
+    if (path[0] != '/' || !hf_examined_for_people(request) ||
+        (!is_command && hf_is_secret(name, value)) || hf_path_within(path, request->engine.data) ||
+        is_on_disk(request, path) || hf_theirs_access(user, path, F_OK) == 0 ||
+        (errno != ENOENT && errno != ENOTDIR))
+        return;
+    memcpy(parent, path, sizeof(parent));
+    if (is_command || ends_with(name, "dir") || ends_with(name, "path") ||
+        hf_theirs_access(user, dirname(parent), W_OK) < 0)
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_DOUBTFUL), "%s %s: %s\n", name, path,
+                       strerror(ENOENT));
+}
+
 static void of_settings(const struct hf_driver_request *request, const char *settings,
                         const char *const *names, struct hf_strbuf *out)
 {
@@ -138,10 +177,15 @@ static void of_settings(const struct hf_driver_request *request, const char *set
     char *rest = text;
     struct hf_server_setting setting;
     (void)snprintf(text, sizeof(text), "%s", settings);
-    while (hf_server_next_setting(&rest, &setting, NULL) > 0)
-        for (size_t k = 0; names[k]; k++)
-            if (hf_engine_same_setting(setting.key, names[k]))
-                hf_server_need(request, names[k], setting.value, out);
+    while (hf_server_next_setting(&rest, &setting, NULL) > 0) {
+        const char *const *name = names;
+        while (*name && !hf_engine_same_setting(setting.key, *name))
+            name++;
+        if (*name)
+            hf_server_need(request, *name, setting.value, out);
+        else if (names[0])
+            doubt_path(request, setting.key, setting.value, out);
+    }
 }
 
 void hf_server_needs(const struct hf_driver_request *request, const char *const *names,

@@ -30,7 +30,8 @@ void hf_server_need(const struct hf_driver_request *request, const char *what, c
                     struct hf_strbuf *out);
 
 /* What the request says that the running server needs, and what its settings name. names: those
- * whose values are paths, NULL at the end. */
+ * whose values the server must read, NULL at the end. Any other missing path is only a doubt.
+ * A driver that checks its settings itself passes no names. */
 void hf_server_needs(const struct hf_driver_request *request, const char *const *names,
                      struct hf_strbuf *out);
 

@@ -63,6 +63,32 @@ static void test_settings_are_tried(void **state)
     server_write(&request, "postgresql.auto.conf", "");
 }
 
+static void test_missing_paths_are_doubted(void **state)
+{
+    static const char *const cases[][3] = {
+        {"postgresql", "krb_server_keyfile = /gone/key", "krb_server_keyfile /gone/key: No such"},
+        {"postgresql", "archive_command = '/gone/push %p'", "archive_command /gone/push: No such"},
+        {"postgresql", "archive_command = '/bin/true %p'", ""},
+        {"mariadb", "slow_query_log_file = /gone/slow.log", "/gone/slow.log: No such"},
+        {"mariadb", "slow_query_log_file = /var/tmp/created-by-the-server.log", ""},
+        {"mariadb", "plugin_dir = /var/tmp/gone-plugins", "plugin_dir /var/tmp/gone-plugins: No"},
+        {"mariadb", "loose-ssl-ca = /gone/ca.pem", "/gone/ca.pem: No such"},
+        {"mariadb", "report_password = /gone/secret", ""},
+        {"mysql", "log_bin = /srv/later/data/logs/bin", ""},
+        {"mysql", "keyring_file_data = /gone/keyring", "/gone/keyring: No such"},
+    };
+    struct hf_driver_request request = server_request('a');
+    (void)state;
+    (void)strcpy(request.engine.data, "/srv/later/data");
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        (void)snprintf(request.engine.type, sizeof(request.engine.type), "%s", cases[c][0]);
+        (void)snprintf(request.engine.settings, sizeof(request.engine.settings), "%s", cases[c][1]);
+        expect_found(&request, HF_EXAMINE_LACKS, cases[c][2]);
+    }
+    request.op = HF_OP_ENGINE_LOOK; /* a doubt does not make the node a worse failover target */
+    expect_found(&request, HF_EXAMINE_LACKS, "");
+}
+
 /* The running server has the rules of before. */
 static void test_rules_are_tried(void **state)
 {
@@ -316,6 +342,7 @@ static int tests(void)
 {
     const struct CMUnitTest all[] = {
         cmocka_unit_test(test_settings_are_tried),
+        cmocka_unit_test(test_missing_paths_are_doubted),
         cmocka_unit_test(test_version_of_the_data),
         cmocka_unit_test_teardown(test_rules_are_tried, end_servers),
         cmocka_unit_test_teardown(test_lost_commits_are_told, end_servers),
