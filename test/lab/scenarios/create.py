@@ -127,6 +127,9 @@ def test_adopt_postgresql(world):
         expect(original.serves() and not _signature(world), "a dry run changes nothing")
         done = original.adopt(yaml)
         expect(done["changed"] and _steps(done) == _steps(planned), f"the dry run listed the same steps: {done}")
+        for result in (planned, done):
+            first = result["steps"][0]
+            expect(first["step"] == "warning" and "port" in first["text"], f"replaced settings come first: {result}")
         expect(not original.adopt(yaml)["changed"], "a second run changes nothing")
         expect(not original.try_start(), "the original server cannot start")
         database.sql(world.lab, ADDRESS, "UPDATE kept SET n = 2")

@@ -145,11 +145,21 @@ struct import {
     int result;
 };
 
-static int import_file(const struct import *import, const char *name)
+bool hf_postgresql_is_local_setting(const struct hf_driver_request *request, const char *directory,
+                                    const char *line)
 {
     static const char *const local[] = {"data_directory", "external_pid_file",
                                         "stats_temp_directory", NULL};
     static const char *const moved[] = {"hba_file", "ident_file", NULL};
+    return hf_postgresql_sets(line, local) ||
+           (hf_postgresql_sets(line, moved) &&
+            (strstr(line, hf_ship_path("%s/pg_hba.conf'", directory).text) ||
+             strstr(line, hf_ship_path("%s/pg_ident.conf'", directory).text) ||
+             hf_site_is(&request->copy, request->copy.source)));
+}
+
+static int import_file(const struct import *import, const char *name)
+{
     struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&text);
     hf_strbuf_init(&out);
@@ -157,10 +167,7 @@ static int import_file(const struct import *import, const char *name)
         hf_copy_data_read(import->request, hf_ship_path("%s/%s", import->from, name).text, &text);
     for (char *rest = text.data; r == 0 && rest && *rest;) {
         const char *line = strsep(&rest, "\n");
-        bool disable = hf_postgresql_sets(line, local) ||
-                       (hf_postgresql_sets(line, moved) &&
-                        (strstr(line, import->from) ||
-                         hf_site_is(&import->request->copy, import->request->copy.source)));
+        bool disable = hf_postgresql_is_local_setting(import->request, import->from, line);
         hf_strbuf_addf(&out, "%s%s\n", disable ? HF_DISABLED_PREFIX : "", line);
     }
     if (r < 0)

@@ -33,6 +33,9 @@ int hf_postgresql_import_from(const struct hf_driver_request *request,
  * come from a server that Holdfast does not manage. */
 int hf_postgresql_import_site_config(const struct hf_driver_request *request, bool copied,
                                      struct hf_error *error);
+/* Whether an import from that directory disables the line, which names a file of the original. */
+bool hf_postgresql_is_local_setting(const struct hf_driver_request *request, const char *directory,
+                                    const char *line);
 /* The directory of an external configuration, or "". */
 struct hf_ship_path hf_postgresql_find_config(const struct hf_driver_request *request);
 /* The value of a setting in the configuration that a directory contains, or "". */

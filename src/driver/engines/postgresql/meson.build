@@ -57,6 +57,8 @@ driver_sources += files(
   'profile.c',
   'program.c',
   'provision.c',
+  'provision_config.c',
+  'provision_notices.c',
   'reload.c',
   'resize.c',
   'replace.c',

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/provision_config.h"
 #include "driver/engines/postgresql/shipper.h"
 
 #define MAIN_FILE "postgresql.conf"
@@ -119,7 +120,7 @@ static bool inspect(struct hf_provision *job)
                                  "Patroni manages the server in %s\n  Stop and disable Patroni "
                                  "on the replicas first, and then on this node.",
                                  engine->data);
-    if (!find_config(job))
+    if (!find_config(job) || !hf_postgresql_review_config(job))
         return false;
     if (job->mode == HF_PROVISION_IN_PLACE)
         return check_places(job);
@@ -138,7 +139,8 @@ static bool import_config(struct hf_provision *job)
 {
     (void)hf_postgresql_remove_file(&job->target.engine, HF_CLAIMED_FILE);
     return hf_postgresql_import_from(&job->target, &job->original, job->settings.data,
-                                     &job->error) == 0;
+                                     &job->error) == 0 &&
+           hf_postgresql_gather_config(job);
 }
 
 /* libpq normalizes the password as its clients do. It needs a connection object for that, but no
