@@ -137,6 +137,7 @@ bool hf_postgresql_tls_is_outdated(const struct hf_driver_request *request);
 #define HF_SYNC_APPLICATION "holdfast-sync"
 #define HF_SESSION_IS_SECURE                                                                       \
     "(inet_client_addr() IS NULL OR (SELECT ssl FROM pg_stat_get_activity(pg_backend_pid())))"
+#define HF_CONFIGURED_NAMES "holdfast.settings" /* a setting: the names in engine.settings */
 struct hf_sync {
     struct hf_connection primary;
     char conninfo[HF_CONNINFO_MAX + 512];
@@ -148,6 +149,8 @@ struct hf_sync {
     bool slots_ready; /* these two are as in hf_driver_copies */
     char missing_slots[HF_COPY_LIST_MAX];
     char error[HF_DRIVER_TEXT_MAX];
+    bool differed;                  /* at the last comparison of the settings in effect */
+    char differs[HF_COPY_LIST_MAX]; /* names of those that differ, after two comparisons */
 };
 /* Call at every poll of a replica. Never waits for the primary for more than a few milliseconds. */
 void hf_postgresql_sync(const struct hf_driver_request *request, struct hf_connection *own,

@@ -3,9 +3,9 @@
  *
  * Every member reports checksums of its access rules and settings. A primary also lists
  * unprotected commits, replication slots and unlogged tables. A replica lists missing libraries and
- * settings that need a restart, and unused logical slots. Tables and libraries need a connection to
- * each database; that scan advances a little at each poll, so that it does not delay the detection
- * of a failed replica. A failed query keeps the previous result.
+ * locales, settings that need a restart, and unused logical slots. Tables and libraries need a
+ * connection to each database; that scan advances a little at each poll, so that it does not delay
+ * the detection of a failed replica. A failed query keeps the previous result.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +15,7 @@
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/server/pace.h"
+#include "driver/ship/ship.h"
 
 #define ASK_MS 2000u
 #define AUDIT_MS 5000u
@@ -105,8 +106,13 @@ static const char pending[] =
     "WHERE pending_restart AND source NOT IN ('command line', 'override') OR "
     HF_PRELOAD_PENDING_SQL;
 
+/* Using a collation whose locale is missing raises an error, and so does connecting to a database
+ * with one. */
 static const char libraries[] =
     "SET search_path = pg_catalog; SET statement_timeout = '10s'; "
+    "SELECT query_to_xml(format('SELECT WHERE ''a'' < ''b'' COLLATE %s', refobjid::regcollation), "
+    "false, true, '') FROM (SELECT DISTINCT refobjid FROM pg_depend WHERE refclassid = "
+    "'pg_collation'::regclass AND deptype = 'n') used; "
     "SELECT string_agg(format('library %s (database %I)', probin, current_database()), ', ') "
     "FROM (SELECT DISTINCT probin FROM pg_proc WHERE probin <> '') used, pg_config() "
     "WHERE name = 'PKGLIBDIR' AND NOT EXISTS (SELECT FROM unnest(ARRAY['', '.so']) suffix, "
@@ -169,20 +175,29 @@ static enum hf_answer open_scan(const struct hf_driver_request *request, struct 
     return answer;
 }
 
+/* A refused connection can have the SQLSTATE of an internal error. */
+static bool lacks_locale(const struct hf_connection *scan)
+{
+    return strcmp(scan->sqlstate, "22023") == 0 ||
+           (strcmp(scan->sqlstate, "XX000") == 0 && strcasestr(scan->text, "locale"));
+}
+
 static void scan(const struct hf_driver_request *request, struct hf_connection *own,
                  struct hf_audit *audit)
 {
     uint64_t until_ms = hf_monotonic_ms() + SCAN_STEP_MS;
+    bool primary = request->copy.role == HF_COPY_PRIMARY;
     if (audit->database[0]) {
         enum hf_answer answer = open_scan(request, audit, until_ms);
         if (answer == HF_ANSWER_YES)
-            answer = hf_connection_ask(&audit->scan,
-                                       request->copy.role == HF_COPY_PRIMARY ? unlogged : libraries,
-                                       until_ms);
+            answer = hf_connection_ask(&audit->scan, primary ? unlogged : libraries, until_ms);
         if (answer == HF_ANSWER_NOT_YET)
             return;
         if (answer == HF_ANSWER_YES)
             join(audit->found, audit->found, audit->scan.value);
+        else if (!primary && lacks_locale(&audit->scan))
+            join(audit->found, audit->found,
+                 hf_ship_path("a locale (database %s)", audit->database).text);
         hf_connection_close(&audit->scan);
     }
     next_database(own, audit);

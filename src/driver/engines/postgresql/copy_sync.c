@@ -4,6 +4,7 @@
  *
  * It uses the replication login in database postgres. The files are sent when they have changed,
  * and every FULL_MS to correct edits on the replica. Sites keep their own configurations.
+ * Equal files do not prove equal settings, so each transfer also compares the values in effect.
  */
 #include <string.h>
 
@@ -16,6 +17,7 @@
 
 #define POLL_MS 1000u
 #define FULL_MS 30000u
+#define AGAIN_MS 5000u
 #define REFUSED_MS 10000u /* the primary logs every refused login */
 #define ANSWER_MS 10000u
 #define STEP_MS 5u
@@ -24,6 +26,26 @@
 #define LIST "pg_ls_dir(text)"
 #define STAT "pg_stat_file(text, boolean)"
 #define READ "pg_read_binary_file(text)"
+
+/* The settings that change a statement's result, unless cluster.yaml sets them for this server or
+ * they belong to the session. The result is null on a server of an earlier release. */
+#define BEHAVIOR(value, or_else)                                                                   \
+    "SELECT json_object_agg(name, " value                                                          \
+    ") FROM pg_settings s WHERE name ~* '^(default_(tr|ta|te)|"                                    \
+    "timezone|datestyle|intervalstyle|lc_|extra_float|bytea_|xml|array_nulls|backslash_|"          \
+    "standard_conforming|transform_null|quote_all|row_security|lo_compat|check_function|"          \
+    "client_min|session_replication|password_encryption)' AND (source IN ('default', "             \
+    "'environment variable', 'configuration file', 'command line')" or_else                        \
+    ") AND lower(name) <> "                                                                        \
+    "ALL (string_to_array(lower(current_setting('" HF_CONFIGURED_NAMES "', true)), ' '))"
+#define IS_ISOLATION "name = 'default_transaction_isolation'"
+
+static const char primary_behavior[] = BEHAVIOR("setting", "");
+/* Holdfast's local session sets its own isolation level. */
+static const char own_behavior[] = BEHAVIOR(
+    "CASE WHEN " IS_ISOLATION " THEN coalesce((SELECT lower(f.setting) FROM pg_file_settings f "
+    "WHERE lower(f.name) = s.name ORDER BY seqno DESC LIMIT 1), boot_val) ELSE setting END",
+    " OR " IS_ISOLATION);
 
 enum hf_answer hf_postgresql_ask_json(struct hf_connection *connection, const char *statement,
                                       uint64_t until_ms, json_t **ret)
@@ -72,9 +94,10 @@ static struct hf_ship_path question(const struct hf_sync *sync)
         "FROM unnest(ARRAY['" LIST "', '" STAT "', '" READ
         "']) f), 'lacks_tls', current_setting('ssl') = 'on' AND NOT " HF_SESSION_IS_SECURE
         ", 'slots', (%s), 'members', (%s), 'sum', sum, 'files', CASE WHEN sum <> %lld THEN "
-        "files END) "
+        "files END, 'behavior', CASE WHEN sum <> %lld THEN (%s) END) "
         "FROM (%s) own(files), hashtextextended(files::text, 0) sum",
         hf_postgresql_slots_sql, hf_postgresql_member_slots_sql, (long long)sync->files_sum,
+        (long long)sync->files_sum, primary_behavior,
         sync->permitted ? hf_postgresql_files_sql : "SELECT NULL::json");
 }
 
@@ -95,8 +118,29 @@ static void fail(struct hf_sync *sync, bool late)
     if (state[0] && strncmp(state, "57", 2) != 0 && !sync->primary.pg)
         sync->next_ms = hf_monotonic_ms() + REFUSED_MS;
     hf_connection_close(&sync->primary);
-    sync->permitted = sync->compared = false;
+    sync->permitted = sync->compared = sync->differed = false;
+    sync->differs[0] = '\0';
     sync->files_sum = 0;
+}
+
+/* A reload takes a moment, so a difference counts when it is seen twice. */
+static void compare_behavior(struct hf_connection *own, struct hf_sync *sync, json_t *primary)
+{
+    json_auto_t *local = NULL;
+    char names[sizeof(sync->differs)] = "";
+    const char *name = NULL;
+    json_t *value = NULL;
+    (void)hf_postgresql_ask_json(own, own_behavior, hf_monotonic_ms() + ANSWER_MS, &local);
+    if (own->state == HF_CONNECTION_ASKING)
+        hf_connection_close(own);
+    json_object_foreach(primary, name, value)
+    {
+        size_t used = strlen(names);
+        if (json_object_get(local, name) && !json_equal(json_object_get(local, name), value))
+            hf_cut(names + used, sizeof(names) - used, "%s%s", used ? ", " : "", name);
+    }
+    hf_cut(sync->differs, sizeof(sync->differs), "%s", sync->differed ? names : "");
+    sync->differed = names[0] != '\0';
 }
 
 static void take_files(const struct hf_driver_request *request, struct hf_connection *own,
@@ -116,8 +160,10 @@ static void take_files(const struct hf_driver_request *request, struct hf_connec
     if (json_is_object(files)) {
         (void)hf_postgresql_config_install(request, own, files, &error);
         hf_cut(sync->error, sizeof(sync->error), "%s", error.text);
+        compare_behavior(own, sync, json_object_get(result, "behavior"));
+        bool edited = sync->files_sum != 0;
         sync->files_sum = hf_json_int(result, "sum");
-        sync->next_full_ms = hf_monotonic_ms() + FULL_MS;
+        sync->next_full_ms = hf_monotonic_ms() + (edited || sync->differed ? AGAIN_MS : FULL_MS);
     } else if (hf_monotonic_ms() >= sync->next_full_ms) {
         sync->files_sum = 0;
     }

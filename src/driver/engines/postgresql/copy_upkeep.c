@@ -64,6 +64,11 @@ static void tend(struct follow *f)
     if (!amiss[0] && f->audit.scanned[0])
         hf_cut(f->reply.text, sizeof(f->reply.text),
                "the replica's node lacks %s; install it before a promotion", f->audit.scanned);
+    if (!f->reply.text[0] && !f->sync.error[0] && f->sync.differs[0] && f->reply.copies.streams)
+        hf_cut(f->reply.text, sizeof(f->reply.text),
+               "a promotion would change %.120s; reload the primary, or move the setting to a file "
+               "in its data directory",
+               f->sync.differs);
     save_progress(f);
     bool site_follows = request->copy.leads ? !f->reply.copies.source_serves
                                             : request->copy.replicated && request->copy.site[0];

@@ -118,6 +118,39 @@ static void a_missing_library_is_listed(void **unused)
     assert_non_null(strstr(last.text, "absent"));
 }
 
+static void missing_locales_are_listed(void **unused)
+{
+    (void)unused;
+    sql(&primary, "CREATE DATABASE unusable");
+    sql(&primary, "CREATE DATABASE usable");
+    sql(&primary, "CREATE COLLATION own (locale = 'C.UTF-8'); CREATE TABLE u (a text COLLATE own); "
+                  "UPDATE pg_collation SET collcollate = 'xx_XX' WHERE collname = 'own'; "
+                  "UPDATE pg_database SET datcollate = 'xx_XX' WHERE datname = 'unusable'");
+    start(&replica);
+    watch(&replica);
+    UNTIL(
+        (next(), strstr(last.text, "a locale (database postgres), a locale (database unusable)")));
+    assert_null(strstr(last.text, "database usable"));
+}
+
+/* Equal files give other values if only the replica has reloaded them. */
+static void unintended_differences_are_reported(void **unused)
+{
+    (void)unused;
+    server_must_stop(&primary);
+    primary.engine.reloads = replica.engine.reloads = true;
+    (void)strcpy(primary.engine.settings, "bytea_output = escape\n");
+    (void)strcpy(replica.engine.settings, "IntervalStyle = iso_8601\n");
+    start(&primary);
+    start(&replica);
+    server_write(&primary, "postgresql.auto.conf",
+                 "TimeZone = 'Asia/Tokyo'\ndefault_transaction_isolation = 'Repeatable Read'\n");
+    watch(&replica);
+    UNTIL((next(), strstr(last.text, "would change default_transaction_isolation, TimeZone;")));
+    sql(&primary, "SELECT pg_reload_conf()");
+    UNTIL(next()->streams && !last.text[0]);
+}
+
 /* Only the primary sees its disk: the test leaves the primary's mount namespace. */
 static void tablespaces_carry_over(void **unused)
 {
@@ -372,6 +405,8 @@ static int tests(void)
         TEST(physical_slots_carry_over),
         TEST(logical_slots_carry_over_or_are_listed),
         TEST(a_missing_library_is_listed),
+        TEST(missing_locales_are_listed),
+        TEST(unintended_differences_are_reported),
         TEST(tablespaces_carry_over),
         TEST(damaged_wal_prevents_a_start_as_primary),
         TEST(damaged_wal_is_noticed_after_a_restart),
