@@ -167,9 +167,10 @@ struct hf_driver_copies {
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
     uint64_t prepared_ms; /* primary: age of the oldest prepared transaction; 0 = none is known */
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */
-    char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */
-    char not_replicated[HF_COPY_LIST_MAX]; /* never reach a replica, by design: a note */
-    char local_slots[HF_COPY_LIST_MAX];    /* logical slots that a switchover leaves behind */
+    char unprotected[HF_COPY_LIST_MAX];     /* a promotion can lose their commits: a warning */
+    char not_replicated[HF_COPY_LIST_MAX];  /* never reach a replica, by design: a note */
+    char local_slots[HF_COPY_LIST_MAX];     /* logical slots that a switchover leaves behind */
+    char differences[2 * HF_COPY_LIST_MAX]; /* replica: settings unlike the primary's */
     /* Primary: its logical failover slots. Replica: those of them that it could not serve. */
     char failover_slots[HF_COPY_LIST_MAX];
     bool slots_ready; /* the primary has such slots, and this server could serve them all */

@@ -1,6 +1,5 @@
 /* copies.c - who is what in a family, how far it is, and why it is not safe. */
 #include "daemon/status/copies.h"
-#include "base/copy_differences.h"
 #include "base/finding_wire.h"
 
 #include <string.h>
@@ -49,9 +48,7 @@ const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)
 
 const char *hf_copies_differences(const struct hf_status_input *input, uint16_t i)
 {
-    const char *text = hf_copies_amiss(input, i);
-    size_t length = strlen(HF_COPY_DIFFERENCES);
-    return strncmp(text, HF_COPY_DIFFERENCES, length) == 0 ? text + length : NULL;
+    return json_string_value(json_object_get(hf_copies_now(input, i), "differences"));
 }
 
 /* A replica can take long to notice a dead connection, so the primary's view counts too. */

@@ -176,6 +176,19 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site, js
     }
 }
 
+static void warn_differences(const struct of *of)
+{
+    json_t *warning = hf_warning(of->list, HF_WARNING_COPY_AMISS,
+                                 "%s: these settings differ from the primary's: %s", of->name,
+                                 hf_copies_differences(of->input, of->i));
+    (void)json_object_set_new(
+        about(of, warning, NULL), "hint",
+        json_sprintf("A failover would change them. If this replica has the right values, move the "
+                     "instance to it first. To give the replicas the primary's values, run: "
+                     "holdfast restart %s --align",
+                     of->state->spec.instances[of->members[0]].name));
+}
+
 static void warn_following(const struct of *of)
 {
     uint16_t leader = hf_copy_leader(of->state, of->i);
@@ -197,15 +210,10 @@ static void warn_following(const struct of *of)
     } else if (amiss[0]) {
         json_t *warning =
             about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss), NULL);
-        if (hf_copies_differences(of->input, of->i))
-            (void)json_object_set_new(
-                warning, "hint",
-                json_sprintf("A failover would change them. If this replica has the right values, "
-                             "move the instance to it first. To give the replicas the primary's "
-                             "values, run: holdfast restart %s --align",
-                             of->state->spec.instances[of->members[0]].name));
         if (hf_json_uint(own, "said") & HF_SAID_NO_REPLAY)
             hf_remedy_offer_rebuild(of->input, of->i, warning);
+    } else if (hf_copies_differences(of->input, of->i)) {
+        warn_differences(of);
     }
 }
 

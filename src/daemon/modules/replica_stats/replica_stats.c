@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/copy_differences.h"
 #include "base/cut.h"
 #include "config/member_settings.h"
 #include "core/preparation.h"
@@ -127,6 +126,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         (void)json_object_set_new(json, "slots_ready", json_true());
     if (sample->sync_error[0])
         (void)json_object_set_new(json, "sync_error", hf_control_text(sample->sync_error));
+    if (sample->differences[0])
+        (void)json_object_set_new(json, "differences", hf_control_text(sample->differences));
     if (sample->not_replicated[0])
         (void)json_object_set_new(json, "not_replicated", hf_control_text(sample->not_replicated));
 }
@@ -395,12 +396,11 @@ static void on_close(struct hf_host *host)
     json_decref(stats->pending);
 }
 
-static void drop_intended(const struct hf_state *state, uint16_t i, char *text)
+/* Removes the names of the settings that cluster.yaml sets differently on purpose. */
+static void drop_intended(const struct hf_state *state, uint16_t i, char *names)
 {
     const struct hf_spec *spec = &state->spec;
-    if (strncmp(text, HF_COPY_DIFFERENCES, strlen(HF_COPY_DIFFERENCES)) != 0)
-        return;
-    char *names = text + strlen(HF_COPY_DIFFERENCES), *end = text;
+    char *end = names;
     for (char *name = names; *name;) {
         char *after = name + strcspn(name, ","), *next = after + strspn(after, ", ");
         if (hf_settings_differ(spec, &spec->instances[i],
@@ -426,7 +426,7 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     if (reply->op != HF_OP_ENGINE_COPIES)
         return;
     struct hf_driver_reply shown = *reply;
-    drop_intended(state, instance, shown.text);
+    drop_intended(state, instance, shown.copies.differences);
     if (record(stats, state, instance, &shown, hf_wall_ms()))
         hf_log_at(hf_warning_if(shown.text[0]), "%s: replication: %s",
                   state->spec.instances[instance].name, shown.text[0] ? shown.text : "no problems");

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/copy_differences.h"
 #include "base/json.h"
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_follow.h"
@@ -52,8 +51,8 @@ uint64_t hf_follow_check_source(struct follow *f, uint64_t now_ms)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
     else if (f->skipped)
         (void)say(f, 0, f->skipped);
-    else if (names.length)
-        hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_DIFFERENCES "%s", names.data);
+    hf_cut(f->reply.copies.differences, sizeof(f->reply.copies.differences), "%s",
+           names.length ? names.data : "");
     return 0;
 }
 
