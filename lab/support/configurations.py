@@ -5,6 +5,8 @@ from typing import NamedTuple
 PLUGINS = "/var/cache/holdfast-engines/mariadb-plugins/plugin"
 FILES = "/var/lib/site"         # exists on every node, like the files of a configuration manager
 PASSWORD = "Correct-horse-42"
+SIGNER = f"CREATE USER signer IDENTIFIED VIA ed25519 USING PASSWORD('{PASSWORD}')"
+INSTALL = "INSTALL SONAME 'query_response_time'; INSTALL SONAME 'auth_ed25519'"
 KEYS = "1;" + "5a" * 32
 
 
@@ -13,6 +15,7 @@ class Configuration(NamedTuple):
     sql: str = ""                       # runs once on the original
     logins: tuple[str, ...] = ()        # have PASSWORD
     announced: tuple[str, ...] = ()     # `holdfast adopt` must name these
+    dumped: bool = False                # the replicas are built from a dump
 
 
 MARIADB = {
@@ -49,8 +52,7 @@ MARIADB = {
         plugin_dir = {PLUGINS}
         plugin-load-add = auth_ed25519.so
         max_connect_errors = 7
-        default_password_lifetime = 400""", f"CREATE USER signer IDENTIFIED VIA ed25519 USING PASSWORD('{PASSWORD}')",
-        ("signer",)),
+        default_password_lifetime = 400""", SIGNER, ("signer",)),
     "encrypted": Configuration(f"""
         plugin_dir = {PLUGINS}
         plugin_load_add = file_key_management
@@ -62,8 +64,7 @@ MARIADB = {
     "installed_plugins": Configuration(f"""
         plugin_dir = {PLUGINS}
         loose_query_response_time_stats = ON
-        userstat = 1""", "INSTALL SONAME 'query_response_time'; INSTALL SONAME 'auth_ed25519'; "
-        f"CREATE USER signer IDENTIFIED VIA ed25519 USING PASSWORD('{PASSWORD}')", ("signer",)),
+        userstat = 1""", f"{INSTALL}; {SIGNER}", ("signer",)),
     "former_source": Configuration("""
         server-id = 17
         gtid_domain_id = 3
@@ -106,6 +107,8 @@ MARIADB = {
         init_file = {FILES}/init.sql
         innodb_default_row_format = COMPACT""", announced=("init_file",)),
 }
+MARIADB["dumped_plugins"] = MARIADB["installed_plugins"]._replace(dumped=True)
+MARIADB["dumped_asia"] = MARIADB["asia"]._replace(dumped=True)
 
 MYSQL = {
     "web_shop": Configuration("""
@@ -125,15 +128,16 @@ MYSQL = {
     "native_passwords": Configuration("""
         mysql_native_password = ON
         authentication_policy = 'mysql_native_password,,'
-        character_set_server = latin1""", f"CREATE USER legacy IDENTIFIED WITH mysql_native_password BY '{PASSWORD}'",
-        ("legacy",)),
+        character_set_server = latin1""", f"""
+        CREATE USER legacy IDENTIFIED WITH mysql_native_password BY '{PASSWORD}'""", ("legacy",)),
     "password_policy": Configuration(f"""
         plugin-load-add = connection_control.so
         connection_control_failed_connections_threshold = 9
         loose_validate_password.length = 14
         password_history = 3
-        secure_file_priv = {FILES}""", "INSTALL COMPONENT 'file://component_validate_password'; "
-        f"CREATE USER careful IDENTIFIED BY '{PASSWORD}'", ("careful",), (FILES,)),
+        secure_file_priv = {FILES}""", f"""
+        INSTALL COMPONENT 'file://component_validate_password';
+        CREATE USER careful IDENTIFIED BY '{PASSWORD}'""", ("careful",), (FILES,)),
     "persisted": Configuration("div_precision_increment = 2", """
         SET PERSIST div_precision_increment = 7, PERSIST time_zone = '-03:00', PERSIST max_execution_time = 90000,
             PERSIST sql_mode = 'ANSI_QUOTES', PERSIST innodb_io_capacity = 321"""),

@@ -2,6 +2,7 @@
 
 import re
 import unittest
+from contextlib import contextmanager
 from pathlib import Path
 
 from support import configurations
@@ -25,8 +26,8 @@ HOST = """hostname server_id server_uu?id report_.* port socket pid_file datadir
 CONTROLLED = """gtid_(?!domain).* enforce_gtid_consistency rpl_.* clone_.* (skip_|log_)?(slave|replica)_.* replicate_.*
     sync_relay_log binlog_format binlog_row_event_max_size max_binlog_size sync_binlog innodb_flush_log_at_trx_commit
     innodb_io_capacity_max innodb_max_dirty_pages_pct.*"""
-RESTORE = """log_bin version innodb_checksum_algorithm max_allowed_packet event_scheduler innodb_buffer_pool_.* innodb_undo_directory
-    innodb_log_write_ahead_size persisted_globals_load server_audit_file_path"""
+RESTORE = """log_bin version innodb_checksum_algorithm max_allowed_packet event_scheduler innodb_buffer_pool_.*
+    innodb_undo_directory innodb_log_write_ahead_size persisted_globals_load server_audit_file_path"""
 OWN_PLUGINS = "clone auth_socket rpl_semi_sync_.* mysqlx.*"
 
 SCRIPT = f"""
@@ -59,7 +60,8 @@ def _observe(world, node, socket, logins):
     script = ask(SCRIPT)
     expect(script.rc == 0, f"the script runs on {node}: {script.err}")
     seen = dict(line.partition("\t")[::2] for line in ask("SHOW GLOBAL VARIABLES").out.splitlines())
-    plugins = ask("SELECT LOWER(plugin_name) FROM information_schema.plugins WHERE plugin_status = 'ACTIVE'").out.split()
+    active = "SELECT LOWER(plugin_name) FROM information_schema.plugins WHERE plugin_status = 'ACTIVE'"
+    plugins = ask(active).out.split()
     weak = ask("CREATE USER weak IDENTIFIED BY 'Short-42!'; DROP USER weak")
     return {**seen, "script": script.out, "components": ask("SELECT component_urn FROM mysql.component").out,
             "a weak password is accepted": weak.rc == 0,
@@ -92,6 +94,18 @@ def _fail_over(orders):
     return orders.wait_healthy()
 
 
+@contextmanager
+def _without_backup_tool(world, nodes):
+    """These nodes build their replicas from a dump."""
+    for node in nodes:
+        world.in_node(node, "mount --bind /bin/false /usr/bin/mariadb-backup")
+    try:
+        yield
+    finally:
+        for node in nodes:
+            world.in_node(node, "umount /usr/bin/mariadb-backup")
+
+
 def _behaves_alike(world, server, configuration):
     shipped = Shipped(world)
     orders = Mysqld(world, server, f"    ship: folder\nshipping: {{folder: {FOLDER}}}\n")
@@ -105,10 +119,11 @@ def _behaves_alike(world, server, configuration):
         original.sql(configuration.sql or "DO 0")
         before = _observe(world, "db1", f"{original.home}/socket", configuration.logins)
         expect(all(before[f"login {user}"] for user in configuration.logins), "the logins work on the original")
-        steps = original.adopt(orders.yaml(), "--yes")["steps"]
+        with _without_backup_tool(world, ("db2", "db3") if configuration.dumped else ()):
+            steps = original.adopt(orders.yaml(), "--yes")["steps"]
+            orders.wait_healthy(deadline_s=2 * DEADLINE_S)
         warnings = " ".join(step["text"] for step in steps if step["step"] == "warning")
         expect(all(name in warnings for name in configuration.announced), f"adopt names what differs: {warnings}")
-        orders.wait_healthy(deadline_s=2 * DEADLINE_S)
         shipped.wait_based()
 
         successor = _fail_over(orders)
@@ -171,7 +186,8 @@ def test_mariadb_replicas_are_aligned(world):
     orders = Mysqld(world, "mariadb", OWN)
     _provide_files(world)
     _is_aligned_by_the_hint(
-        orders.begin(), f"plugin_dir = {PLUGINS}\\nplugin_load_add = server_audit\\nsysdate_is_now\\nmax_connections = 55",
+        orders.begin(),
+        f"plugin_dir = {PLUGINS}\\nplugin_load_add = server_audit\\nsysdate_is_now\\nmax_connections = 55",
         "SET GLOBAL time_zone = '+05:30'", ("plugin server_audit", "default_time_zone"))
 
 
@@ -179,4 +195,5 @@ def test_mysql_replicas_are_aligned(world):
     _is_aligned_by_the_hint(
         Mysqld(world, MYSQL, OWN).begin(), "mysql_native_password = ON\\nmax_connections = 55",
         "INSTALL COMPONENT 'file://component_validate_password'; SET PERSIST validate_password.length = 15, "
-        "PERSIST transaction_isolation = 'SERIALIZABLE', PERSIST sql_select_limit = 5000", ("component_validate_password", "transaction_isolation"))
+        "PERSIST transaction_isolation = 'SERIALIZABLE', PERSIST sql_select_limit = 5000",
+        ("component_validate_password", "transaction_isolation"))

@@ -208,7 +208,8 @@ def _replica_resumes_with_space(orders):
     primary, replica = orders.wait_healthy(), orders.replicas()[0]
 
     def sleepers():
-        return [row for row in orders.admin(replica, "SHOW PROCESSLIST").splitlines() if re.search("(disk|free) space", row)]
+        rows = orders.admin(replica, "SHOW PROCESSLIST").splitlines()
+        return [row for row in rows if re.search("(disk|free) space", row)]
     with faults.disk_full(orders.lab, replica, "mysql", DATA):
         wait_until(lambda: orders.insert(primary, "x" * 9000) and sleepers(), DEADLINE_S, "a thread waits for space")
     wait_until(lambda: not sleepers(), 45, "the thread does not sleep for the server's full minute")

@@ -251,6 +251,18 @@ static bool dump_is_complete(struct hf_mariadb_start *start)
     return complete;
 }
 
+/* The dump fills mysql.plugin, but the server reads that table only when it starts. */
+static bool install_plugins(struct hf_mariadb_start *start, struct hf_mariadb *own)
+{
+    MYSQL *source = NULL;
+    bool admits = hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source,
+                                         &start->error) == HF_SOURCE_ADMITS;
+    if (admits)
+        hf_mysqld_install_plugins(own, start->request, source);
+    mysql_close(source);
+    return admits;
+}
+
 /* Restores the two settings that were overridden while the dump was loaded. */
 static bool end_load(const struct hf_mariadb_start *start, struct hf_mariadb *own,
                      unsigned long packet_bytes)
@@ -278,8 +290,8 @@ bool hf_mariadb_load(struct hf_mariadb_start *start)
     done = done && hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
                                  hf_monotonic_ms() + ASK_MS);
     if (done && !start->physical &&
-        !(play_dump(start, time_zones) && play_dump(start, everything) &&
-          dump_is_complete(start))) {
+        !(install_plugins(start, &own) && play_dump(start, time_zones) &&
+          play_dump(start, everything) && dump_is_complete(start))) {
         hf_mariadb_close(&own);
         return false;
     }

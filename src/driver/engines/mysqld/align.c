@@ -135,6 +135,15 @@ static void copy_installed(struct alignment *a)
     run_missing(a, wanted, present, true);
 }
 
+void hf_mysqld_install_plugins(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               MYSQL *source)
+{
+    struct alignment a = {.own = own, .request = request, .source = source};
+    hf_strbuf_init(&a.left_out);
+    copy_installed(&a);
+    hf_strbuf_release(&a.left_out);
+}
+
 /* The replica's files may have been created with other values than the primary's. */
 static bool keep_format(struct alignment *a, json_t *list)
 {

@@ -59,6 +59,9 @@ int hf_mysqld_request_alignment(const char *instance, const char *user, bool for
 bool hf_mysqld_must_align(const struct hf_driver_request *request);
 void hf_mysqld_align(struct hf_mariadb *own, const struct hf_driver_request *request,
                      MYSQL *source);
+/* For a server that is about to load a dump. The comparison reports a plugin that is left out. */
+void hf_mysqld_install_plugins(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               MYSQL *source);
 bool hf_mysqld_is_aligned(const struct hf_driver_request *request); /* since the server started */
 
 #endif
