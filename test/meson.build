@@ -142,6 +142,7 @@ unit_tests = {
   'driver/engines/mariadb/test_driver_mariadb_files': [driver],
   'driver/engines/mariadb/test_driver_mariadb_overrides': [driver],
   'driver/engines/mariadb/test_driver_mariadb_places': [driver],
+  'driver/engines/mariadb/test_driver_mariadb_outside': [driver],
   'driver/engines/mariadb/test_driver_mariadb_progress': [driver],
   'driver/engines/mariadb/test_driver_mariadb_rejoin': [driver],
   'driver/engines/mariadb/test_driver_mariadb_replica': [driver],
@@ -255,6 +256,7 @@ helpers = {
   'test_driver_mariadb_access': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_files': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_places': files('unit/driver/engines/test_driver_places_disk.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_mariadb_outside': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_progress': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_rejoin': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_replica': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -300,6 +302,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 # Tests in the suite "host" use the host's servers, mounts or networks, and run one at a time.
 # Tests in the suite "full" are slow, and run only in make check-full.
 slow = ['test_driver_mariadb_access', 'test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
+  'test_driver_mariadb_outside',
   'test_driver_mariadb_progress',
   'test_driver_mariadb_rejoin',
   'test_driver_mariadb_stop',

@@ -92,10 +92,10 @@ def engine_versions() -> Iterator[Job]:
             if engine == "postgresql" and shared:
                 yield from without_cluster(server)
             if engine == "mysql" and shared:
-                program = "test/test_driver_mariadb_stop"
-                yield Job(f"engine-versions/{server}/{Path(program).name}", [str(BUILD / program)],
-                          {"HF_MYSQL_BINDIR": f"/var/cache/holdfast-engines/{server}/bin"}, needs="host",
-                          targets={BUILD: [program]}, prepare=install(server))
+                for program in ("test/test_driver_mariadb_stop", "test/test_driver_mariadb_outside"):
+                    yield Job(f"engine-versions/{server}/{Path(program).name}", [str(BUILD / program)],
+                              {"HF_MYSQL_BINDIR": f"/var/cache/holdfast-engines/{server}/bin"}, needs="host",
+                              targets={BUILD: [program]}, prepare=install(server))
 
 
 def end_to_end(full: bool) -> Iterator[Job]:

@@ -13,6 +13,7 @@
 #include "base/engine.h"
 #include "core/replication/gate.h"
 #include "driver/engines/mariadb/access.h"
+#include "driver/engines/mariadb/channels.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/credentials.h"
 #include "driver/process/command.h"
@@ -149,8 +150,12 @@ struct hf_mariadb_schema {
     struct hf_mariadb connection;
     uint64_t due_ms, began_ms, took_ms;
     char unprotected[HF_COPY_LIST_MAX], advice[HF_DRIVER_TEXT_MAX];
-    bool no_dump;   /* some tables cannot be copied while commits wait */
-    bool published; /* HF_DRIFT_PUBLISHED */
+    struct hf_channels channels;
+    char not_replicated[HF_COPY_LIST_MAX];
+    char found[HF_DRIVER_TEXT_MAX]; /* the advice about tables and events */
+    bool has_tables;                /* the current check has reached the channels */
+    bool no_dump;                   /* some tables cannot be copied while commits wait */
+    bool published;                 /* HF_DRIFT_PUBLISHED */
 };
 
 /* Starts or continues the periodic check. Blocks for a few milliseconds at most. */

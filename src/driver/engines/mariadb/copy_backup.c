@@ -13,6 +13,7 @@
 #include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/server/copy.h"
 
@@ -187,6 +188,7 @@ bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
     (void)hf_server_add(&prepare, "%s",
                         hf_backup_memory_option(request->engine.user, directory.text).text);
     return end_transfer(request, backup, error) && extracted &&
+           hf_external_unlink(request->engine.user, directory.text, error) &&
            (backup->held || find_position(request, directory.text, backup, error)) &&
            hf_copy_data_pipe(request, NULL, 0, &prepare, backup->send, backup->user, error) == 0;
 }

@@ -1,4 +1,4 @@
-/* copy_schema.c - finds tables and events that a replica does not fully protect. */
+/* copy_schema.c - finds tables, events and channels that a replica does not fully protect. */
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy_drift.h"
+#include "driver/engines/mariadb/external.h"
 
 #define EVERY_MS 10000u
 #define REST_FACTOR 100u /* with many tables, the query runs 1 % of the time */
@@ -34,7 +35,10 @@ static const char query[] = HF_SQL(
                                                  "'binlog_format is not ROW, so the replica can "
                                                  "get "
                                                  "different values')) AS "
-                                                 "advice, " HF_DRIFT_PUBLISHED " AS published";
+                                                 "advice, " HF_DRIFT_PUBLISHED
+                                                 " AS published, " HF_CHANNELS_RECORDED
+                                                 " AS channels, " HF_SQL(
+                                                     "NULL", HF_MYSQL_EXTERNAL) " AS outside";
 
 static void take_cell(void *user, const char *column, const char *value)
 {
@@ -45,8 +49,32 @@ static void take_cell(void *user, const char *column, const char *value)
         schema->published = value[0] == '1';
     else if (!strcmp(column, "no_dump"))
         schema->no_dump = value[0] != '\0' && mariadb_connection(schema->connection.client);
-    else
-        hf_cut(schema->advice, sizeof(schema->advice), "%s", value);
+    else if (!strcmp(column, "channels"))
+        hf_cut(schema->channels.recorded, sizeof(schema->channels.recorded), "%s", value);
+    else if (!strcmp(column, "advice") || !schema->found[0])
+        hf_cut(schema->found, sizeof(schema->found), "%s", value);
+}
+
+static enum hf_answer check(struct hf_mariadb_schema *schema, uint64_t until_ms)
+{
+    struct hf_mariadb *own = &schema->connection;
+    enum hf_answer answer = HF_ANSWER_YES;
+    if (!schema->has_tables) {
+        own->each = take_cell;
+        own->user = schema;
+        answer = hf_mariadb_ask(own, query, until_ms);
+    }
+    if (answer != HF_ANSWER_YES)
+        return answer;
+    answer = hf_channels_check(&schema->channels, own, until_ms);
+    schema->has_tables = answer == HF_ANSWER_NOT_YET;
+    if (answer != HF_ANSWER_YES)
+        return answer;
+    hf_channels_list(&schema->channels, schema->not_replicated, sizeof(schema->not_replicated));
+    hf_channels_warn(&schema->channels, schema->advice, sizeof(schema->advice));
+    if (!schema->advice[0])
+        hf_cut(schema->advice, sizeof(schema->advice), "%s", schema->found);
+    return answer;
 }
 
 void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
@@ -58,15 +86,14 @@ void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema,
         return;
     if (own->state == HF_MARIADB_CLOSED)
         schema->began_ms = now_ms;
-    own->each = take_cell;
-    own->user = schema;
     enum hf_answer answer = own->state < HF_MARIADB_IDLE
                                 ? hf_mariadb_open(own, request->instance, now_ms + WAIT_MS)
                                 : HF_ANSWER_YES;
     if (answer == HF_ANSWER_YES)
-        answer = hf_mariadb_ask(own, query, now_ms + WAIT_MS);
+        answer = check(schema, now_ms + WAIT_MS);
     if (answer == HF_ANSWER_NOT_YET) {
-        schema->took_ms = now_ms - schema->began_ms;
+        if (!schema->has_tables) /* the rest can wait for a replica */
+            schema->took_ms = now_ms - schema->began_ms;
         return;
     }
     if (answer == HF_ANSWER_ERROR)

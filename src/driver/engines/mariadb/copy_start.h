@@ -13,6 +13,7 @@ struct hf_mariadb_start {
     struct hf_process_user owner;
     struct hf_error error;
     json_t *config; /* the options that a new replica inherits (mysqld/option_list.h) */
+    char keyring[HF_DRIVER_PATH_MAX]; /* MySQL: a new replica's keyring file, or "" */
     struct hf_mariadb_backup backup;
     struct hf_error backup_error;
     bool physical, backup_failed;

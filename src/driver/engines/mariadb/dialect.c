@@ -7,6 +7,7 @@
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
+#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
 
 #define ASK_MS 1000U
@@ -33,6 +34,14 @@ const char *hf_dialect_log_status(MYSQL *client)
 static bool is_replica(const struct hf_driver_engine *engine)
 {
     return hf_mariadb_has_file(engine, "master.info");
+}
+
+static int unpacked(struct hf_ship *ship, const json_t *manifest)
+{
+    (void)manifest;
+    return hf_external_unlink(ship->user, hf_ship_path("%s/data", ship->into).text, &ship->error)
+               ? 0
+               : -EIO;
 }
 
 static bool look(struct hf_mariadb *own, const struct hf_driver_request *request,
@@ -97,10 +106,12 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
                               "rpl-semi-sync-master-wait-no-slave=1"),
     .replica_options = HF_ARGV("replicate-annotate-row-events=0", "slave-skip-errors=OFF",
                                "slave-exec-mode=STRICT"),
-    .restore_options = HF_ARGV("skip-slave-start"),
+    /* Without symbolic links, the server ignores DATA DIRECTORY. */
+    .restore_options = HF_ARGV("skip-slave-start", "skip-symbolic-links"),
     .semi_sync = "rpl-semi-sync-master",
     .proof = HF_MARIADB_PROOF,
     .knows_changes = true,
+    .table_places = hf_mariadb_table_places,
     .file_options =
         "SELECT LOWER(variable_name), variable_value FROM information_schema.global_variables "
         "WHERE variable_name IN ('ARIA_BLOCK_SIZE', 'INNODB_DATA_FILE_PATH', 'INNODB_PAGE_SIZE', "
@@ -133,6 +144,7 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
     .base_request = hf_mariadb_base_request,
     .has_replayed = hf_mariadb_has_replayed,
     .adopt_base = hf_mariadb_adopt_base,
+    .unpacked = unpacked,
     .stream = HF_MARIADB_STREAM,
     .unpacker = "mbstream",
     .preparer = "mariadb-backup",

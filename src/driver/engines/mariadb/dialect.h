@@ -76,6 +76,7 @@ struct hf_mariadb_fork;
 struct hf_mariadb_start;
 struct hf_relay;
 struct hf_replica;
+struct hf_server_places;
 struct hf_ship;
 
 /* Lists end with NULL. A function that returns false has set the error of its first argument. */
@@ -87,6 +88,8 @@ struct hf_mariadb_dialect {
     const char *control_file;   /* a running server locks it */
     const char *created_file;   /* every start creates it if it is missing (copy_evidence.c) */
     const char *persisted_file; /* has the values of SET PERSIST; may be NULL */
+
+    const char *const *keyring_files; /* configure a member's keyring; may be NULL */
 
     const char *client, *log_reader; /* programs */
     const char *const *groups;       /* make my_print_defaults print the server's options */
@@ -101,6 +104,9 @@ struct hf_mariadb_dialect {
     /* Runs before each start, and may add options. `options` are the configured ones. Optional. */
     bool (*prepare)(const struct hf_driver_request *request, const json_t *options,
                     struct hf_server_command *command);
+
+    /* On shared disks, reports tables and keys that are elsewhere. */
+    void (*table_places)(struct hf_server_places *places);
 
     /* ---- Configuration (mysqld/configuration.h). The queries return names and values. ---- */
 
@@ -180,6 +186,9 @@ struct hf_mariadb_dialect {
     int (*base_request)(struct hf_ship *ship, json_t *point);
     int (*has_replayed)(struct hf_ship *ship, const json_t *request);
     int (*adopt_base)(struct hf_ship *ship, const json_t *request, json_t *manifest);
+    /* Separates an unpacked backup from the files of a running server. */
+    int (*unpacked)(struct hf_ship *ship, const json_t *manifest);
+    int (*recovered)(struct hf_ship *ship); /* checks the restored server; optional */
     const char *stream, *unpacker;       /* the base backup's file, and a program that takes -x */
     const char *preparer;                /* takes --prepare; NULL = the server's start does that */
     const char *replay_session;          /* a statement before the binary log is replayed */

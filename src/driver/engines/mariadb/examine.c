@@ -113,7 +113,7 @@ static int places(const struct hf_driver_request *request, struct hf_strbuf *out
         hf_server_places_begin(&places, request, out, NULL) < 0 || places.count == 0)
         return -ENOENT;
     hf_mariadb_places(&command, &places);
-    hf_mariadb_table_places(&places);
+    hf_dialect(request)->table_places(&places);
     return 0;
 }
 

@@ -5,14 +5,18 @@
  */
 #include "driver/provision/provision.h"
 
+#include <fnmatch.h>
 #include <signal.h>
 
 #include "base/match.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/engines/mysqld/configuration.h"
+#include "driver/engines/server/needs.h"
 
 static bool create(struct hf_provision *job)
 {
@@ -40,26 +44,109 @@ static bool check_stopped(struct hf_provision *job)
                                                   job->original.engine.data);
 }
 
-/* TABLE.isl has the absolute path of a table, which the copy would share with the original. */
-static bool check_tables(struct hf_provision *job)
+/* A copy would share such a file with the original. */
+static bool check_links(struct hf_provision *job)
 {
     const struct hf_driver_engine *engine = &job->original.engine;
-    json_auto_t *databases = hf_ship_names(engine->user, engine->data);
-    for (size_t d = 0; d < json_array_size(databases); d++) {
-        const char *database = json_string_value(json_array_get(databases, d));
-        json_auto_t *files =
-            hf_ship_names(engine->user, hf_ship_path("%s/%s", engine->data, database).text);
-        for (size_t f = 0; f < json_array_size(files); f++) {
-            const char *file = json_string_value(json_array_get(files, f));
-            const char *suffix = strrchr(file, '.');
-            if (suffix && strcmp(suffix, ".isl") == 0)
-                return hf_provision_fail(job,
-                                         "table %s.%.*s is outside the data directory\n"
-                                         "  Recreate it without DATA DIRECTORY.",
-                                         database, (int)(suffix - file), file);
-        }
-    }
+    json_auto_t *links = hf_external_links(engine->user, engine->data);
+    if (!json_array_size(links))
+        return true;
+    struct hf_ship_path table =
+        hf_ship_path("%s", json_string_value(json_array_get(links, 0)) + strlen(engine->data) + 1);
+    *strrchr(table.text, '.') = '\0';
+    *strchr(table.text, '/') = '.';
+    return hf_provision_fail(job,
+                             "table %s is outside the data directory\n"
+                             "  Recreate it without DATA DIRECTORY.",
+                             table.text);
+}
+
+static bool check_tablespaces(struct hf_provision *job, const json_t *options)
+{
+    const struct hf_driver_engine *engine = &job->original.engine;
+    json_auto_t *files = hf_external_tablespaces(engine->user, engine->data,
+                                                 hf_json_text(options, "innodb_directories"));
+    return !json_array_size(files) ||
+           hf_provision_fail(job,
+                             "tablespace %s is outside the data directory\n"
+                             "  Recreate it without DATA DIRECTORY, or remove an unused directory "
+                             "from innodb_directories.",
+                             json_string_value(json_array_get(files, 0)));
+}
+
+static void warn(const struct hf_provision *job, struct hf_ship_path text)
+{
+    (void)hf_provision_step(job, "warning", "warning: %s", text.text);
+}
+
+static bool check_keyring(struct hf_provision *job, const json_t *options)
+{
+    const struct hf_driver_engine *engine = &job->original.engine;
+    struct hf_keyring keyring = hf_keyring_of(engine, options);
+    const char *plugin = hf_json_text(options, "early_plugin_load");
+    const char *file = keyring.file.text;
+    bool shared = job->target.disk_count;
+    if (strstr(plugin, "keyring") && job->target.engine.ship[0])
+        warn(job, hf_ship_path("base backups of encrypted tables fail with %s; migrate the keyring "
+                               "to " HF_KEYRING_COMPONENT,
+                               plugin));
+    if (!file[0])
+        return true;
+    if (hf_path_within(file, engine->data) && (!shared || job->mode != HF_PROVISION_IN_PLACE))
+        return hf_provision_fail(job,
+                                 "the keyring %s is in the data directory\n  Move it out, and "
+                                 "change its path in " HF_KEYRING_CONFIG ".",
+                                 file);
+    warn(job, hf_ship_path("encrypted tables need %s and %s/" HF_KEYRING_CONFIG " on every node",
+                           keyring.manifest.text, keyring.plugins.text));
+    if (shared && !hf_server_comes_along(&job->target, file))
+        warn(job, hf_ship_path("a failover needs the keyring %s on a shared disk", file));
+    if (job->target.engine.ship[0])
+        warn(job, hf_ship_path("base backups of encrypted tables need backup.encryption_key"));
     return true;
+}
+
+/* MySQL's channels have relay logs, so its server counts as a replica. */
+static void announce_channels(struct hf_provision *job)
+{
+    const struct hf_driver_engine *engine = &job->original.engine;
+    json_auto_t *names = job->target.disk_count ? NULL : hf_ship_names(engine->user, engine->data);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *file = json_string_value(json_array_get(names, n));
+        if (fnmatch("master-*.info", file, 0) == 0)
+            warn(job, hf_ship_path("replication channel '%.*s' does not move with the primary, and "
+                                   "needs START SLAVE after every start",
+                                   (int)(strlen(file) - strlen("master-.info")),
+                                   file + strlen("master-")));
+    }
+}
+
+static json_t *imported_options(const struct hf_provision *job)
+{
+    struct hf_mysqld_reader reader = hf_mysqld_reader(&job->original.engine);
+    json_auto_t *persisted = json_array();
+    json_t *options = json_object();
+    for (const char *const *name = HF_ARGV("innodb_directories", "plugin_dir", "early_plugin_load");
+         *name; name++) {
+        const char *line = strstr(job->settings.data, hf_ship_path("%s = \"", *name).text);
+        const char *value = line ? strchr(line, '"') + 1 : "";
+        hf_ship_set_text(options, *name,
+                         hf_ship_path("%.*s", (int)strcspn(value, "\""), value).text);
+    }
+    hf_mysqld_add_persisted(&reader, job->original.engine.data, persisted);
+    (void)json_object_update_new(options, hf_mysqld_by_name(persisted));
+    (void)json_object_update_new(options, hf_mariadb_parse_settings(job->target.engine.settings));
+    return options;
+}
+
+static bool check_features(struct hf_provision *job)
+{
+    if (hf_dialect(&job->original) == &hf_mariadb_dialect) {
+        announce_channels(job);
+        return true;
+    }
+    json_auto_t *options = imported_options(job);
+    return check_tablespaces(job, options) && check_keyring(job, options);
 }
 
 static bool inspect(struct hf_provision *job)
@@ -82,7 +169,7 @@ static bool inspect(struct hf_provision *job)
                                  "%s has MyISAM, CSV or ARCHIVE tables, which replicas and backups "
                                  "would lack\n  Convert them with ALTER TABLE ... ENGINE = InnoDB.",
                                  engine->data);
-    return check_tables(job) && hf_mysqld_import(job, server(job));
+    return check_links(job) && hf_mysqld_import(job, server(job)) && check_features(job);
 }
 
 static bool clear(struct hf_provision *job)

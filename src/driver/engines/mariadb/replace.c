@@ -153,17 +153,25 @@ json_int_t hf_mariadb_stopped_line(struct hf_ship *ship)
     return hf_json_int(record, "line");
 }
 
-int hf_mariadb_keep_settings(struct hf_ship *ship)
+static int keep_files(struct hf_ship *ship, const char *const *names)
 {
     int r = 0;
-    for (const char *const *name = HF_ARGV("my.cnf", hf_ship_dialect(ship)->persisted_file);
-         r == 0 && *name; name++) {
-        struct hf_ship_path file = hf_ship_path("%s/%s", ship->data, *name);
+    for (; r == 0 && names && *names; names++) {
+        struct hf_ship_path file = hf_ship_path("%s/%s", ship->data, *names);
         if (hf_theirs_access(ship->user, file.text, F_OK) == 0)
             r = hf_ship_run(ship, ship->into,
                             json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination",
                                       file.text, "data"));
     }
+    return r;
+}
+
+int hf_mariadb_keep_settings(struct hf_ship *ship)
+{
+    const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
+    int r = keep_files(ship, HF_ARGV("my.cnf", dialect->persisted_file));
+    if (r == 0)
+        r = keep_files(ship, dialect->keyring_files);
     json_auto_t *options = read_options(ship, hf_ship_path("%s/data", ship->into).text);
     return r < 0 ? r : hf_mariadb_apply_format(ship, options);
 }

@@ -77,6 +77,12 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const jso
         hf_ship_add(lines, "cp -a %s DATA", quoted.data);
     if (json_object_get(base, "corrupt"))
         hf_ship_add(lines, "rm -f DATA/innodb_corrupted_pages");
+    if (json_object_get(json_object_get(base, "streams"), "keyring")) {
+        hf_ship_add(lines, "# configure component_keyring_file with the path of KEYRING");
+        hf_ship_add(lines, "(umask 077; %s > KEYRING)", hf_base_command(base, "keyring").text);
+    }
+    if (dialect->preparer)
+        hf_ship_add(lines, "rm -f DATA/*/*.isl");
     if (dialect->preparer)
         hf_ship_add(lines, "%s --prepare --target-dir=DATA", dialect->preparer);
     else
@@ -129,11 +135,13 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
     json_auto_t *manifest = hf_base_manifest(ship, base);
     const json_t *streams = json_object_get(manifest, "streams");
-    if (!streams)
-        return hf_ship_run(
-            ship, ship->into,
-            json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
     const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
+    if (!streams) {
+        int r =
+            hf_ship_run(ship, ship->into,
+                        json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
+        return r < 0 ? r : dialect->unpacked(ship, manifest);
+    }
     struct hf_program own = hf_mariadb_ship_tool(ship, dialect->unpacker);
     int r = hf_base_extract(
         ship, manifest, dialect->stream, data.text,
@@ -143,6 +151,8 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
     if (r == 0 && json_object_get(streams, "my.cnf"))
         r = hf_base_extract(ship, manifest, "my.cnf", data.text,
                             json_pack("[s, s]", "dd", "of=my.cnf"));
+    if (r == 0)
+        r = dialect->unpacked(ship, manifest);
     return r == 0 && json_object_get(manifest, "start_file")
                ? write_position(ship, manifest, data.text)
                : r;
@@ -168,6 +178,9 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
     hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into, word);
     if (hf_json_text(cut, "lower_case")[0])
         hf_ship_add(argv, "--lower-case-table-names=%s", hf_json_text(cut, "lower_case"));
+    struct hf_ship_path plugins = hf_ship_path("%s/" HF_MARIADB_RESTORED_PLUGINS, ship->into);
+    if (hf_theirs_access(ship->user, plugins.text, F_OK) == 0)
+        hf_ship_add(argv, "--plugin-dir=%s", plugins.text);
     if (port)
         hf_ship_add(argv, "--port=%u", port);
     else
@@ -372,6 +385,8 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
                                   json_sprintf("--target-dir=%s", data.text)));
     if (r == 0)
         r = start_and_replay(ship, cut, &span);
+    if (r == 0 && hf_ship_dialect(ship)->recovered)
+        r = hf_ship_dialect(ship)->recovered(ship);
     if (r == 0)
         r = hf_mariadb_record_format(ship);
     if (r == 0)

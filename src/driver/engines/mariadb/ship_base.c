@@ -155,7 +155,7 @@ static int run_backup(struct hf_ship *ship, int to, json_t *manifest)
     return r;
 }
 
-static int stream_settings(struct hf_ship *ship, const char *path, int to)
+static int stream_file(struct hf_ship *ship, const char *path, int to)
 {
     int from = hf_theirs_open(ship->user, path, O_RDONLY, 0);
     int r = from < 0 ? -errno : copy_all(from, to);
@@ -163,16 +163,22 @@ static int stream_settings(struct hf_ship *ship, const char *path, int to)
     return r < 0 ? hf_ship_fail(ship, "cannot back up %s: %s", path, strerror(-r)) : 0;
 }
 
+int hf_mariadb_back_up_file(struct hf_ship *ship, const char *path, const char *directory,
+                            const char *name, json_t *manifest)
+{
+    struct hf_base_stream stream;
+    int r = hf_base_open(ship, directory, name, &stream);
+    if (r == 0)
+        r = stream_file(ship, path, stream.fd);
+    return hf_base_close(ship, &stream, r == 0, manifest) < 0 ? -EIO : r;
+}
+
 int hf_mariadb_back_up_settings(struct hf_ship *ship, const char *directory, json_t *manifest)
 {
     struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
-    struct hf_base_stream stream;
-    if (hf_theirs_access(ship->user, settings.text, F_OK) < 0)
-        return 0;
-    int r = hf_base_open(ship, directory, "my.cnf", &stream);
-    if (r == 0)
-        r = stream_settings(ship, settings.text, stream.fd);
-    return hf_base_close(ship, &stream, r == 0, manifest) < 0 ? -EIO : r;
+    return hf_theirs_access(ship->user, settings.text, F_OK) < 0
+               ? 0
+               : hf_mariadb_back_up_file(ship, settings.text, directory, "my.cnf", manifest);
 }
 
 int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifest)

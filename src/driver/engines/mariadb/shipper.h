@@ -15,6 +15,7 @@
 
 #define HF_MARIADB_RECORD "holdfast-shipped.json" /* in the data directory */
 #define HF_MARIADB_SHIPPED "%u.%06u"
+#define HF_MARIADB_RESTORED_PLUGINS "plugin" /* beside restored data: its own plugin directory */
 #define HF_MARIADB_OFFSET_BITS 40
 #define HF_MARIADB_KEEP_S 86400U /* for which an archived instance keeps logs without an expiry */
 
@@ -95,6 +96,9 @@ int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows);
 #define HF_MARIADB_STREAM "base.xb"
 
 int hf_mariadb_base(struct hf_ship *ship, const char *directory, json_t *manifest);
+/* Adds a file to a base backup, as the stream `name`. */
+int hf_mariadb_back_up_file(struct hf_ship *ship, const char *path, const char *directory,
+                            const char *name, json_t *manifest);
 /* Adds DATA/my.cnf to a base backup, if it exists. */
 int hf_mariadb_back_up_settings(struct hf_ship *ship, const char *directory, json_t *manifest);
 int hf_mariadb_base_request(struct hf_ship *ship, json_t *point);

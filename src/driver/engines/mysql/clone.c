@@ -10,15 +10,20 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/json.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
+#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/tls.h"
+#include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
+#include "driver/engines/mysql/relay.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/pace.h"
 #include "driver/ship/ship.h"
@@ -143,7 +148,7 @@ static bool fetch_options(struct hf_mariadb_start *start, MYSQL *source)
     static const char query[] =
         "SELECT DISTINCT CONCAT('plugin_load_add = ', plugin_library), '' FROM "
         "information_schema.plugins WHERE plugin_library RLIKE '^[[:alnum:]_.-]+$' AND "
-        "plugin_status = 'ACTIVE' AND " HF_SQL_IS_USERS_PLUGIN(
+        "plugin_status = 'ACTIVE' AND plugin_type <> 'KEYRING' AND " HF_SQL_IS_USERS_PLUGIN(
             "plugin_library") " UNION ALL "
                               "SELECT CONCAT(variable_name, ' = ', variable_value), '' FROM "
                               "performance_schema.global_variables WHERE variable_name IN "
@@ -155,6 +160,23 @@ static bool fetch_options(struct hf_mariadb_start *start, MYSQL *source)
         hf_strbuf_addf(&start->state, "%s\n", json_object_iter_key(at));
     return lines ? hf_start_fetch_config(start, source)
                  : hf_start_fail(start, 0, mysql_error(source));
+}
+
+/* A clone puts such a file at the primary's path, and never overwrites one. */
+static bool has_free_paths(struct hf_mariadb_start *start, MYSQL *source)
+{
+    json_auto_t *files =
+        hf_mariadb_source_pairs(source, "SELECT path, '' " HF_MYSQL_EXTERNAL_FILES);
+    for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
+        if (hf_theirs_access(start->request->engine.user, json_object_iter_key(at), F_OK) == 0) {
+            hf_error_set(&start->error,
+                         "the tablespace %s is outside the data directory, and this node has an "
+                         "earlier copy; rename that file on the replica's node",
+                         json_object_iter_key(at));
+            return false;
+        }
+    }
+    return files || hf_start_fail(start, 0, mysql_error(source));
 }
 
 /* A donor serves one clone at a time, so replicas take turns with the lock. */
@@ -176,6 +198,7 @@ static bool source_answers(struct hf_mariadb_start *start)
                                         &start->error) == HF_SOURCE_ADMITS &&
                  hf_mariadb_source_check(source, obstacles, &start->error) &&
                  has_same_version(start, source) && fetch_options(start, source) &&
+                 hf_keyring_plan(start, source) && has_free_paths(start, source) &&
                  hf_start_measure(start, source);
     bool erases =
         start->verdict.action == HF_VERDICT_ERASE && start->data.contents != HF_CONTENTS_NONE;
@@ -206,25 +229,34 @@ static bool describe_helper(struct hf_mariadb_start *start, struct hf_driver_req
            hf_start_fail(start, 0, "engine.data or engine.settings is too long for a clone");
 }
 
-/* The caller wipes `out`. */
+/* The caller wipes `out`, and stops the relay. */
 static bool add_statement(struct hf_mariadb_start *start, struct hf_mariadb *own,
-                          struct hf_strbuf *out)
+                          struct hf_child *relay, struct hf_strbuf *out)
 {
     const struct hf_driver_request *request = start->request;
     struct hf_tls_policy policy = hf_tls_policy(request, request->copy.source);
     bool verifies = policy.verify != HF_VERIFY_NOTHING;
-    unsigned port = hf_mariadb_source_port(request);
+    const char *host = request->copy.source;
+    int port = (int)hf_mariadb_source_port(request);
+    if (strchr(host, ':')) {
+        port = hf_mysql_relay(host, (uint16_t)port, relay);
+        host = HF_MYSQL_RELAY_ADDRESS;
+    }
+    if (port < 0) {
+        hf_error_set(&start->error, "cannot relay the clone over IPv6: %s", strerror(-port));
+        return false;
+    }
     struct hf_credentials login;
     struct hf_ship_path donor =
-        hf_ship_path("SET GLOBAL clone_valid_donor_list = '%s:%u', GLOBAL clone_ssl_ca = '%s'",
-                     request->copy.source, port, verifies ? policy.authorities.text : "");
+        hf_ship_path("SET GLOBAL clone_valid_donor_list = '%s:%d', GLOBAL clone_ssl_ca = '%s'",
+                     host, port, verifies ? policy.authorities.text : "");
     if (!hf_mariadb_do(own, request, donor.text, hf_monotonic_ms() + ASK_MS))
         return hf_start_fail(start, 0, own->text);
     if (hf_mariadb_copy_login(request, &login, &start->error) < 0)
         return false;
     hf_strbuf_add(out, "CLONE INSTANCE FROM ");
     hf_mariadb_quote(login.login, out);
-    hf_strbuf_addf(out, "@'%s':%u IDENTIFIED BY ", request->copy.source, port);
+    hf_strbuf_addf(out, "@'%s':%d IDENTIFIED BY ", host, port);
     hf_mariadb_quote(login.password, out);
     hf_strbuf_add(out, " DATA DIRECTORY = ");
     hf_mariadb_quote(hf_ship_path("%s/" HF_COPY_MAKING, request->engine.data).text, out);
@@ -336,12 +368,15 @@ static bool run_clone(struct hf_mariadb_start *start)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP statement;
     struct hf_mariadb own = {0};
+    struct hf_child relay = {0};
     struct clone clone = {.start = start};
     hf_strbuf_init(&statement);
     bool cloned = open_source(&clone, &start->error) && wait_for_turn(start, clone.source) &&
-                  add_statement(start, &own, &statement) && watch(&clone, &own, statement.data);
+                  add_statement(start, &own, &relay, &statement) &&
+                  watch(&clone, &own, statement.data);
     explicit_bzero(statement.data, statement.length);
     hf_mariadb_close(&own);
+    (void)hf_child_stop(&relay);
     hf_mariadb_close(&clone.other);
     mysql_close(clone.source);
     return cloned && hf_start_wait(start, check_again) && !start->backup_failed;
@@ -354,13 +389,14 @@ bool hf_mysql_build(struct hf_mariadb_start *start)
     if (!hf_start_wait(start, source_answers) || !describe_helper(start, &helper) ||
         !hf_start_clear(start))
         return false;
-    bool cloned = initialize(start, HELPER) &&
+    bool cloned = initialize(start, HELPER) && hf_keyring_configure(start, helper.engine.data) &&
                   hf_mysqld_write_config(&helper, start->config, NULL, &start->error) &&
                   hf_mysql_start_briefly(start, &helper, "cloning the primary: starting") &&
                   run_clone(start);
     hf_mariadb_stop(&helper, &(struct hf_driver_reply){0});
     remove_directory(&request->engine, HELPER);
     return cloned && hf_copy_data_end(request, &start->error) == 0 &&
+           hf_keyring_configure(start, request->engine.data) &&
            hf_mysqld_write_config(request, start->config, NULL, &start->error);
 }
 
@@ -368,6 +404,8 @@ bool hf_mysql_build(struct hf_mariadb_start *start)
 bool hf_mysql_started(struct hf_mariadb_start *start)
 {
     const struct hf_driver_request *request = start->request;
+    if (!hf_keyring_verify(start))
+        return false;
     if (start->loads)
         return hf_copy_data_sync(request, &start->error) == 0 &&
                hf_copy_data_note(request, &start->error) == 0;

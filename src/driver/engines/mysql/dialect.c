@@ -1,6 +1,21 @@
 /* dialect.c - MySQL's dialect of the driver in engines/mariadb. */
 #include "base/child.h"
+#include "base/json.h"
+#include "driver/engines/mariadb/external.h"
+#include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
+
+static void table_places(struct hf_server_places *places)
+{
+    const struct hf_driver_engine *engine = &places->request->engine;
+    json_auto_t *options = hf_mariadb_configured(engine);
+    json_auto_t *files = hf_external_tablespaces(engine->user, engine->data,
+                                                 hf_json_text(options, "innodb_directories"));
+    for (size_t n = 0; n < json_array_size(files); n++)
+        hf_server_places_check(places, HF_FINDING_TABLE_LOCAL, "the table",
+                               json_string_value(json_array_get(files, n)), true);
+    hf_keyring_places(places, options);
+}
 
 const struct hf_mariadb_dialect hf_mysql_dialect = {
     .kind = HF_ENGINE_MYSQL,
@@ -8,6 +23,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .control_file = HF_MYSQL_SYSTEM_FILE,
     .created_file = "auto.cnf",
     .persisted_file = HF_MYSQL_PERSISTED,
+    .keyring_files = HF_ARGV(HF_KEYRING_MANIFEST, HF_KEYRING_CONFIG),
     .client = "mysql",
     .log_reader = "mysqlbinlog",
     .groups = HF_ARGV("--show", "mysqld", "server"),
@@ -27,6 +43,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .semi_sync = "rpl-semi-sync-source",
     .proof = HF_MYSQL_PROOF,
     .prepare = hf_mysql_prepare,
+    .table_places = table_places,
     .is_managed = hf_mysql_is_managed,
     .file_options = HF_MYSQL_FILE_OPTIONS,
     .installed = HF_SQL_INSTALLED_PLUGINS
@@ -62,6 +79,8 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .base_request = hf_mysql_base_request,
     .has_replayed = hf_mysql_has_replayed,
     .adopt_base = hf_mysql_adopt_base,
+    .unpacked = hf_keyring_unpacked,
+    .recovered = hf_keyring_recovered,
     .stream = HF_MYSQL_STREAM,
     .unpacker = "tar",
     .replay_session = "SET innodb_strict_mode = 0, sql_log_bin = 0",

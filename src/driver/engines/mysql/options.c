@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/match.h"
+#include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/engines/server/copy.h"
 
@@ -86,6 +87,7 @@ bool hf_mysql_prepare(const struct hf_driver_request *request, const json_t *opt
     json_t *all = (json_t *)options;
     for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
         has_x |= begins(json_object_iter_key(at), "mysqlx");
+    hf_keyring_import(&request->engine, options);
     return (has_x || hf_server_add(command, "--loose-mysqlx=OFF")) &&
            hf_server_add(command, "--loose-rpl-semi-sync-master=OFF") &&
            hf_server_add(command, "--loose-rpl-semi-sync-slave=OFF") &&

@@ -13,7 +13,9 @@
 
 #include "base/size.h"
 #include "base/theirs.h"
+#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
 #include "driver/ship/progress.h"
 
@@ -58,7 +60,6 @@ static struct hf_ship_path make_scratch(struct hf_ship *ship, uint64_t bytes)
 static int add_options(struct hf_ship *ship, const char *clone)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP file;
-    struct hf_ship_path persisted = hf_ship_path("%s/" HF_MYSQL_PERSISTED, ship->data);
     json_auto_t *rows =
         ask(ship, HF_MYSQL_FILE_OPTIONS " OR variable_name = 'innodb_redo_log_capacity'");
     hf_strbuf_init(&file);
@@ -70,9 +71,15 @@ static int add_options(struct hf_ship *ship, const char *clone)
     if (!hf_strbuf_ok(&file) ||
         hf_mariadb_write_file(ship->user, clone, "backup-my.cnf", file.data) < 0)
         return hf_ship_fail(ship, "cannot write to %s", clone);
-    return hf_theirs_access(ship->user, persisted.text, F_OK) < 0
-               ? 0
-               : hf_ship_run(ship, clone, json_pack("[s, s, s]", "cp", persisted.text, "."));
+    for (const char *const *name =
+             HF_ARGV(HF_MYSQL_PERSISTED, HF_KEYRING_MANIFEST, HF_KEYRING_CONFIG);
+         *name; name++) {
+        struct hf_ship_path path = hf_ship_path("%s/%s", ship->data, *name);
+        if (hf_theirs_access(ship->user, path.text, F_OK) == 0 &&
+            hf_ship_run(ship, clone, json_pack("[s, s, s]", "cp", path.text, ".")) < 0)
+            return -EIO;
+    }
+    return 0;
 }
 
 static int run_tar(struct hf_ship *ship, const char *clone, int to)
@@ -92,7 +99,8 @@ static int run_tar(struct hf_ship *ship, const char *clone, int to)
 
 static int check_tables(struct hf_ship *ship)
 {
-    json_auto_t *rows = ask(ship, "SELECT " HF_MYSQL_NOT_CLONED);
+    json_auto_t *rows =
+        ask(ship, "SELECT COALESCE(" HF_MYSQL_NOT_CLONED ", " HF_MYSQL_EXTERNAL ")");
     if (!rows)
         return -EIO;
     return hf_ship_cell(rows, 0, 0)[0] ? hf_ship_fail(ship, "%s", hf_ship_cell(rows, 0, 0)) : 0;
@@ -109,7 +117,7 @@ static int clone_and_stream(struct hf_ship *ship, const char *clone, const char 
     if (hf_mariadb_ship_ask(ship, "SET sql_mode = ''", NULL) < 0 ||
         hf_mariadb_ship_ask(ship, statement.data, NULL) < 0 || check_tables(ship) < 0 ||
         json_object_set_new(manifest, "gtids", read_gtids(ship)) < 0 ||
-        add_options(ship, clone) < 0)
+        add_options(ship, clone) < 0 || hf_keyring_back_up(ship, directory, manifest) < 0)
         return -EIO;
     hf_ship_set_text(manifest, "identifier",
                      hf_mysql_first(hf_json_text(manifest, "gtids"), HF_MYSQL_IDENTITY).uuid);
@@ -125,7 +133,7 @@ int hf_mysql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
     json_auto_t *log = ask(ship, hf_dialect_log_status(ship->connection));
     json_auto_t *size = ask(ship, "SELECT SUM(allocated_size) + @@innodb_redo_log_capacity FROM "
                                   "information_schema.innodb_tablespaces");
-    if (!log || !size || check_tables(ship) < 0)
+    if (!log || !size || check_tables(ship) < 0 || hf_keyring_back_up(ship, directory, NULL) < 0)
         return -EIO;
     hf_ship_set_number(manifest, "start_file", hf_mariadb_file_number(hf_ship_cell(log, 0, 0)));
     hf_ship_set_number(manifest, "start_position", FIRST_EVENT);
@@ -174,6 +182,8 @@ int hf_mysql_adopt_base(struct hf_ship *ship, const json_t *request, json_t *man
     hf_ship_set_number(manifest, "start_file",
                        hf_json_uint(request, "position") >> HF_MARIADB_OFFSET_BITS);
     if (!hf_mysql_fetch_state(ship->connection, &state, &ship->error))
+        return -EIO;
+    if (hf_keyring_check_base(ship, manifest) < 0)
         return -EIO;
     int r = is_subset(ship, hf_json_text(manifest, "gtids"), state.data);
     if (r == 0)

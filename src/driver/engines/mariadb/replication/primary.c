@@ -359,6 +359,8 @@ static void check_schema(struct lead *lead)
     struct hf_driver_reply *reply = &lead->reply;
     hf_mariadb_schema_poll(&lead->schema, lead->request);
     memcpy(reply->copies.unprotected, lead->schema.unprotected, sizeof(reply->copies.unprotected));
+    memcpy(reply->copies.not_replicated, lead->schema.not_replicated,
+           sizeof(reply->copies.not_replicated));
     if (!reply->text[0])
         hf_cut(reply->text, sizeof(reply->text), "%s", lead->schema.advice);
 }

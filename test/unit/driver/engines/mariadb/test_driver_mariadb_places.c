@@ -91,6 +91,38 @@ static void test_tables_of_mariadb(void **state)
     assert_contains(out.data, "/data/shop/old.MYD points to");
 }
 
+static void expect_mysql_strays(const struct hf_driver_request *request, const char *part)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    struct hf_server_places places;
+    hf_strbuf_init(&out);
+    assert_int_equal(hf_server_places_begin(&places, request, &out, NULL), 0);
+    hf_mysql_dialect.table_places(&places);
+    if (part)
+        assert_contains(out.data, part);
+    else
+        assert_int_equal(out.length, 0);
+}
+
+static void test_tables_and_keys_of_mysql(void **state)
+{
+    struct hf_driver_request request = mariadb(NULL, "");
+    (void)state;
+    (void)snprintf(request.engine.type, sizeof(request.engine.type), "mysql");
+    (void)snprintf(request.engine.bindir, sizeof(request.engine.bindir), "%.100s", own);
+    (void)snprintf(request.engine.settings, sizeof(request.engine.settings),
+                   "plugin_dir = %.100s\ninnodb_directories = %.100s", own, own);
+    shell("cd %s && install /bin/true mysqld && touch keyring && "
+          "echo '{\"components\": \"file://component_keyring_file\"}' > mysqld.my && "
+          "echo '{\"path\": \"%s/keyring\"}' > component_keyring_file.cnf",
+          own, own);
+    expect_mysql_strays(&request, NULL);
+    shell("cd %s && echo '{\"elements\": [{}]}' > keyring && mkdir shop && touch shop/far.ibd",
+          own);
+    expect_mysql_strays(&request, "/keyring is outside the instance");
+    expect_mysql_strays(&request, "/shop/far.ibd is outside the instance");
+}
+
 static int keep(void *user, const struct hf_driver_reply *reply)
 {
     *(struct hf_driver_reply *)user = *reply;
@@ -117,6 +149,7 @@ static int tests(void)
     const struct CMUnitTest all[] = {
         cmocka_unit_test(test_mariadb),
         cmocka_unit_test(test_tables_of_mariadb),
+        cmocka_unit_test(test_tables_and_keys_of_mysql),
         cmocka_unit_test(test_mariadb_is_not_started),
     };
     return cmocka_run_group_tests(all, set_up, NULL);

@@ -133,6 +133,7 @@ static int set_up(void **state)
     (void)mariadb_must_start(&source);
     sql("DROP USER IF EXISTS root@localhost, " SERVER_USER "@localhost");
     sql("CREATE DATABASE d");
+    sql(hf_ship_path("CREATE TABLE d.far DATA DIRECTORY = '%s' SELECT 1 AS n", home.text).text);
     mariadb_query(&source, "CREATE TEMPORARY TABLE d.scratch SELECT 7 AS n", NULL, 0, &session);
     json_decref(job(back_up, json_object()));
     return 0;
@@ -181,6 +182,21 @@ static void session_state_is_not_needed(void **state)
     in_session("INSERT INTO d.wide (c1, c2) SELECT n, WEEK('2026-12-23') FROM d.scratch");
     json_auto_t *cut = job(mark, json_object());
     expect_restored(cut, "SELECT CONCAT(c1, ' ', c2) FROM d.wide", "7 51");
+}
+
+static void external_tables_stay_with_the_source(void **state)
+{
+    (void)state;
+    sql(hf_ship_path("CREATE TABLE d.later DATA DIRECTORY = '%s' SELECT 20 AS n", home.text).text);
+    sql("UPDATE d.far SET n = n + 1");
+    json_auto_t *cut = job(mark, json_object());
+    sql("UPDATE d.far SET n = 5");
+    sql("FLUSH TABLES d.far FOR EXPORT");
+    expect_restored(cut, "SELECT far.n + later.n FROM d.far, d.later", "22");
+    expect_restored(cut,
+                    "SELECT COUNT(*) FROM information_schema.innodb_sys_tablespaces WHERE name "
+                    "LIKE 'd/%' AND filename LIKE '/%'",
+                    "0");
 }
 
 /* One statement logs 36 MB of rows for two tables, and is replayed as three BINLOG commands. */
@@ -384,6 +400,7 @@ static int all(void)
         cmocka_unit_test(statements_replay_with_the_settings),
         cmocka_unit_test(session_state_is_not_needed),
         cmocka_unit_test(large_statements_replay_in_pieces),
+        cmocka_unit_test(external_tables_stay_with_the_source),
         cmocka_unit_test(my_cnf_is_archived),
         cmocka_unit_test(archived_logs_expire),
         cmocka_unit_test(statements_that_end_after_the_target_are_left_out),

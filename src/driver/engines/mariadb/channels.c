@@ -1,0 +1,116 @@
+/* channels.c - compares a primary's incoming replication channels with the recorded ones. */
+#include "driver/engines/mariadb/channels.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <string.h>
+
+#include "base/cut.h"
+#include "driver/ship/ship.h"
+
+#define PREFIX_LENGTH (sizeof(HF_CHANNEL_VIEW) - 1)
+
+static void take_name(struct hf_channels *channels, const char *value)
+{
+    size_t n = 0;
+    for (; value[n] && n < sizeof(channels->name) - 1; n++)
+        channels->name[n] =
+            isalnum((unsigned char)value[n]) ? (char)tolower((unsigned char)value[n]) : '_';
+    channels->name[n] = '\0';
+}
+
+/* The name is MariaDB's first column, and one of MySQL's last. */
+static void take_cell(void *user, const char *column, const char *value)
+{
+    struct hf_channels *channels = user;
+    bool ends = strcmp(column, "Channel_Name") == 0;
+    if (ends || strcmp(column, "Connection_name") == 0)
+        take_name(channels, value);
+    else if (fnmatch("*_IO_Running", column, 0) == 0)
+        channels->receives = strcmp(value, "No") != 0;
+    else if (fnmatch("*_SQL_Running", column, 0) == 0)
+        channels->applies = strcmp(value, "No") != 0;
+    ends |= strcmp(column, "Slave_SQL_Running") == 0;
+    size_t used = strlen(channels->running);
+    if (ends && channels->receives && channels->applies)
+        hf_cut(channels->running + used, sizeof(channels->running) - used, HF_CHANNEL_VIEW "%s,",
+               channels->name);
+}
+
+/* The first view of one list that the other lacks, or "". */
+static struct hf_ship_path first_missing(const char *list, const char *other)
+{
+    const char *at = strchr(list, ',');
+    for (const char *end; at && (end = strchr(at + 1, ',')) != NULL; at = end) {
+        if (!strstr(other, hf_ship_path("%.*s", (int)(end - at + 1), at).text))
+            return hf_ship_path("%.*s", (int)(end - at - 1), at + 1);
+    }
+    return (struct hf_ship_path){""};
+}
+
+static enum hf_answer list_running(struct hf_channels *channels, struct hf_mariadb *own,
+                                   uint64_t until_ms)
+{
+    if (own->state == HF_MARIADB_IDLE)
+        hf_cut(channels->running, sizeof(channels->running), ",");
+    own->each = take_cell;
+    own->user = channels;
+    return channels->recorded[0]
+               ? hf_mariadb_ask(own, "SHOW" HF_SQL("ALL SLAVES", "REPLICA") "STATUS", until_ms)
+               : HF_ANSWER_YES;
+}
+
+static enum hf_answer record(struct hf_channels *channels, struct hf_mariadb *own,
+                             uint64_t until_ms)
+{
+    struct hf_ship_path view = first_missing(channels->running, channels->recorded);
+    bool full = strlen(channels->recorded) + strlen(view.text) + 1 >= sizeof(channels->recorded);
+    if (!view.text[0] || full)
+        return HF_ANSWER_YES;
+    if (channels->step == HF_CHANNELS_LOG) {
+        enum hf_answer answer = hf_mariadb_ask(own, "SET sql_log_bin = 1", until_ms);
+        if (answer != HF_ANSWER_YES)
+            return answer;
+        channels->step = HF_CHANNELS_RECORD;
+    }
+    hf_cut(channels->statement, sizeof(channels->statement),
+           "CREATE OR REPLACE SQL SECURITY INVOKER VIEW mysql.%s AS SELECT 1", view.text);
+    return hf_mariadb_ask(own, channels->statement, until_ms);
+}
+
+enum hf_answer hf_channels_check(struct hf_channels *channels, struct hf_mariadb *own,
+                                 uint64_t until_ms)
+{
+    enum hf_answer answer = HF_ANSWER_YES;
+    if (channels->step == HF_CHANNELS_LIST)
+        answer = list_running(channels, own, until_ms);
+    if (answer == HF_ANSWER_YES && channels->step == HF_CHANNELS_LIST)
+        channels->step = HF_CHANNELS_LOG;
+    if (answer == HF_ANSWER_YES)
+        answer = record(channels, own, until_ms);
+    if (answer != HF_ANSWER_NOT_YET)
+        channels->step = HF_CHANNELS_LIST;
+    return answer;
+}
+
+void hf_channels_list(const struct hf_channels *channels, char *ret, size_t size)
+{
+    struct hf_ship_path text = {""};
+    for (const char *at = channels->running; (at = strstr(at, "," HF_CHANNEL_VIEW)) != NULL;) {
+        at += 1 + PREFIX_LENGTH;
+        text = hf_ship_path("%s%sreplication channel '%.*s'", text.text, text.text[0] ? ", " : "",
+                            (int)strcspn(at, ","), at);
+    }
+    hf_cut(ret, size, "%s", text.text);
+}
+
+void hf_channels_warn(const struct hf_channels *channels, char *ret, size_t size)
+{
+    struct hf_ship_path view = first_missing(channels->recorded, channels->running);
+    ret[0] = '\0';
+    if (strlen(view.text) >= PREFIX_LENGTH)
+        hf_cut(ret, size,
+               "replication channel '%s' is not running on the primary; set it up and start it "
+               "there, or run DROP VIEW mysql.%s",
+               view.text + PREFIX_LENGTH, view.text);
+}
