@@ -6,14 +6,16 @@
 #include <string.h>
 
 #include "base/cut.h"
-#include "driver/ship/ship.h"
+#include "base/json.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
 
 #define PREFIX_LENGTH (sizeof(HF_CHANNEL_VIEW) - 1)
 
 static void take_name(struct hf_channels *channels, const char *value)
 {
     size_t n = 0;
-    for (; value[n] && n < sizeof(channels->name) - 1; n++)
+    for (; n < sizeof(channels->name) - 1 && value[n]; n++)
         channels->name[n] =
             isalnum((unsigned char)value[n]) ? (char)tolower((unsigned char)value[n]) : '_';
     channels->name[n] = '\0';
@@ -113,4 +115,50 @@ void hf_channels_warn(const struct hf_channels *channels, char *ret, size_t size
                "replication channel '%s' is not running on the primary; set it up and start it "
                "there, or run DROP VIEW mysql.%s",
                view.text + PREFIX_LENGTH, view.text);
+}
+
+/* ---- MariaDB's files ---- */
+
+static json_t *list_files(const struct hf_driver_engine *engine, const char *pattern)
+{
+    json_t *names = hf_ship_names(engine->user, engine->data);
+    for (size_t n = json_array_size(names); n-- > 0;) {
+        if (fnmatch(pattern, json_string_value(json_array_get(names, n)), FNM_EXTMATCH) != 0)
+            (void)json_array_remove(names, n);
+    }
+    return names;
+}
+
+struct hf_ship_path hf_channels_first(const struct hf_driver_engine *engine)
+{
+    json_auto_t *files = list_files(engine, "master-*.info");
+    const char *file = json_string_value(json_array_get(files, 0));
+    return file ? hf_ship_path("%.*s", (int)(strlen(file) - strlen("master-.info")),
+                               file + strlen("master-"))
+                : (struct hf_ship_path){""};
+}
+
+/* The renamed files keep the positions for the administrator. */
+bool hf_channels_prepare(const struct hf_driver_request *request, const json_t *options,
+                         struct hf_server_command *command)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    json_auto_t *files = list_files(engine, "@(master|relay-log)-*.info");
+    json_auto_t *passed = hf_mariadb_passed_options(command);
+    bool ends = hf_json_is(passed, "relay_log", HF_MARIADB_RELAY);
+    char text[PATH_MAX];
+    (void)options;
+    for (size_t n = 0; !ends && n < json_array_size(files); n++)
+        ends = hf_server_read_file(engine->user, engine->data,
+                                   json_string_value(json_array_get(files, n)), text,
+                                   sizeof(text)) == 0 &&
+               strstr(text, HF_MARIADB_RELAY) != NULL;
+    if (!ends || !json_array_size(files))
+        return true;
+    int r = hf_copy_data_write(request, hf_mariadb_dialect.created_file, "");
+    for (size_t n = 0; r == 0 && n < json_array_size(files); n++) {
+        const char *file = json_string_value(json_array_get(files, n));
+        r = hf_copy_data_rename(request, file, hf_ship_path("holdfast.%s", file).text);
+    }
+    return r == 0;
 }

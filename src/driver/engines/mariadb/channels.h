@@ -9,6 +9,7 @@
 #define HF_DRIVER_MARIADB_CHANNELS_H
 
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/ship/ship.h"
 
 #define HF_CHANNEL_VIEW "holdfast_channel_"
 #define HF_CHANNEL_NAME_SIZE 48 /* a view's name has at most 64 characters */
@@ -39,5 +40,13 @@ enum hf_answer hf_channels_check(struct hf_channels *channels, struct hf_mariadb
 /* The results of a check: the running channels, and a warning about a missing one. "" = none. */
 void hf_channels_list(const struct hf_channels *channels, char *ret, size_t size);
 void hf_channels_warn(const struct hf_channels *channels, char *ret, size_t size);
+
+/* MariaDB: the name of a connection that is configured in the data directory, or "". */
+struct hf_ship_path hf_channels_first(const struct hf_driver_engine *engine);
+
+/* MariaDB's `prepare`. The server does not start if a connection's relay log has changed its name,
+ * as it does with the role. This removes the connections then, and at every start of a replica. */
+bool hf_channels_prepare(const struct hf_driver_request *request, const json_t *options,
+                         struct hf_server_command *command);
 
 #endif

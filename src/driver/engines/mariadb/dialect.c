@@ -111,6 +111,7 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
     .semi_sync = "rpl-semi-sync-master",
     .proof = HF_MARIADB_PROOF,
     .knows_changes = true,
+    .prepare = hf_channels_prepare,
     .table_places = hf_mariadb_table_places,
     .file_options =
         "SELECT LOWER(variable_name), variable_value FROM information_schema.global_variables "

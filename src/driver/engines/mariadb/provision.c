@@ -5,7 +5,6 @@
  */
 #include "driver/provision/provision.h"
 
-#include <fnmatch.h>
 #include <signal.h>
 
 #include "base/match.h"
@@ -106,19 +105,18 @@ static bool check_keyring(struct hf_provision *job, const json_t *options)
     return true;
 }
 
-/* MySQL's channels have relay logs, so its server counts as a replica. */
-static void announce_channels(struct hf_provision *job)
+/* The instance's server would not find that relay log. MySQL's channel makes its server a replica.
+ */
+static bool check_channels(struct hf_provision *job)
 {
-    const struct hf_driver_engine *engine = &job->original.engine;
-    json_auto_t *names = job->target.disk_count ? NULL : hf_ship_names(engine->user, engine->data);
-    for (size_t n = 0; n < json_array_size(names); n++) {
-        const char *file = json_string_value(json_array_get(names, n));
-        if (fnmatch("master-*.info", file, 0) == 0)
-            warn(job, hf_ship_path("replication channel '%.*s' does not move with the primary, and "
-                                   "needs START SLAVE after every start",
-                                   (int)(strlen(file) - strlen("master-.info")),
-                                   file + strlen("master-")));
-    }
+    struct hf_ship_path name = hf_channels_first(&job->original.engine);
+    return !name.text[0] ||
+           hf_provision_fail(
+               job,
+               "%s has the replication connection '%s', which would not move with the primary\n"
+               "  Note its position, and remove it with RESET SLAVE '%s' ALL. You can set it up "
+               "again afterwards.",
+               job->original.engine.data, name.text, name.text);
 }
 
 static json_t *imported_options(const struct hf_provision *job)
@@ -141,10 +139,8 @@ static json_t *imported_options(const struct hf_provision *job)
 
 static bool check_features(struct hf_provision *job)
 {
-    if (hf_dialect(&job->original) == &hf_mariadb_dialect) {
-        announce_channels(job);
-        return true;
-    }
+    if (hf_dialect(&job->original) == &hf_mariadb_dialect)
+        return check_channels(job);
     json_auto_t *options = imported_options(job);
     return check_tablespaces(job, options) && check_keyring(job, options);
 }

@@ -236,18 +236,23 @@ static bool names_feed(const struct hf_driver_reply *reply)
 }
 
 /* The channel's source is a closed port, so it keeps connecting. */
-static void a_channel_is_announced_and_missed(void **state)
+static void start_feed(void)
 {
-    struct hf_driver_reply reply;
-    (void)state;
     sql(&primary,
         "CHANGE" HF_SQL(
             "MASTER 'Feed' TO MASTER_HOST = '127.0.0.1', MASTER_USER = 'u', MASTER_PORT = 1",
             "REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_USER = 'u', "
             "SOURCE_PORT = 1 FOR CHANNEL 'Feed'"));
     sql(&primary, "START" HF_SQL("SLAVE 'Feed'", "REPLICA FOR CHANNEL 'Feed'"));
+}
+
+static void a_channel_is_announced_and_missed(void **state)
+{
+    struct hf_driver_reply reply;
+    (void)state;
+    start_feed();
     assert_null(strstr(stream_until(&primary, names_feed).text, FEED));
-    expect_adoption(!is_mysql(), is_mysql() ? "is a replica" : FEED " does not move");
+    expect_adoption(false, is_mysql() ? "is a replica" : "connection 'feed'");
     rebuild();
     struct hf_child follow = begin_stream(&replica);
     logged("INSERT INTO d.t VALUES (8)");
@@ -268,6 +273,17 @@ static void a_channel_is_announced_and_missed(void **state)
     reply = stream_until(&primary, has_text);
     expect_part(reply.text, "DROP VIEW mysql.holdfast_channel_feed");
     assert_string_equal(reply.copies.not_replicated, "");
+
+    /* The promoted server names its relay logs differently after a restart. */
+    for (unsigned restarts = 0; restarts < 2; restarts++) {
+        if (is_mysql() && restarts)
+            sql(&primary, "RESET REPLICA ALL FOR CHANNEL 'Feed'");
+        start_feed();
+        assert_null(strstr(stream_until(&primary, names_feed).text, FEED));
+        expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+        expect_ok(start(&primary));
+        (void)stream_until(&primary, has_text);
+    }
 }
 
 /* The manifest is beside the server's program, so the test has an installation of links. */
