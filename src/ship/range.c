@@ -399,6 +399,7 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
         "verified_ok", verifier.last ? json_boolean(intact) : NULL, "bases",
         (json_int_t)json_array_size(archive.bases), "way", hf_json_text(archive.part, "way"),
         "ranges", ranges);
+    hf_ship_set_text(list, "lacks_keys", hf_json_text(newest, "lacks_keys"));
     hf_tested_describe(&archive.ship, newest, list);
     return list;
 }

@@ -257,6 +257,7 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_repo_size(ship->home));
     hf_ship_set_text(ret, "corrupt", hf_json_text(newest, "corrupt"));
+    hf_ship_set_text(ret, "lacks_keys", hf_json_text(newest, "lacks_keys"));
     hf_tested_describe(ship, newest, ret);
     report_damage(verifier, bases, cuts, now, ret);
     json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);

@@ -49,7 +49,8 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
                           NULL});
     take(json, told_of(input, "tidy", i),
          (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", "verified_ms", "damaged",
-                          "ranges", "corrupt", "tested_ms", "tested_newest", "progress", NULL});
+                          "ranges", "corrupt", "lacks_keys", "tested_ms", "tested_newest",
+                          "progress", NULL});
     return json;
 }
 
@@ -172,6 +173,13 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name,
               "Check the primary's disk. Switch over to an intact replica, or restore to `latest`. "
               "Then run `holdfast backup`.");
+    else if (hf_json_text(tidy, "lacks_keys")[0])
+        about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED,
+                         "%s: the newest base backup has no keys: %s", name,
+                         hf_json_text(tidy, "lacks_keys")),
+              "instance", name,
+              "A restore needs the keyring of the node that took the backup. Keep a copy of it "
+              "until a new base backup includes the keys.");
     if (hf_json_text(tidy, "other_database")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_OTHER_DATABASE,
                          "%s: %s is a backup of a different database; `restore --to latest` "

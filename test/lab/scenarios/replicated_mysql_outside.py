@@ -38,9 +38,16 @@ def _begin(world, manifest, config):
 def _backups_need_encryption(orders):
     orders.admin(orders.primary(), "CREATE TABLE hf.secret (n INT PRIMARY KEY) ENCRYPTION = 'Y';"
                                    "INSERT INTO hf.secret VALUES (1)")
-    refused(orders.world, "backup.encryption_key", "backup")
+    orders.cluster.run("db1", "backup", timeout=COMMAND_S)
+
+    def warns():
+        return any("has no keys" in one["text"] for one in orders.cluster.status()["warnings"])
+    wait_until(warns, COMMAND_S, "status says that the backup has no keys")
+    listed = orders.cluster.run("db1", "backup", "--list")
+    expect("backup.encryption_key" in listed and "recoverable" not in listed, f"the list says so too: {listed}")
     orders.cluster.apply(f"{orders.yaml()}  encryption_key: {BACKUP_KEY}\n", "db1", "--yes")
     orders.cluster.run("db1", "backup", timeout=COMMAND_S)
+    wait_until(lambda: not warns(), COMMAND_S, "the warning ends")
 
 
 def _any_member_restores(orders):

@@ -86,7 +86,7 @@ static bool check_keyring(struct hf_provision *job, const json_t *options)
     const char *file = keyring.file.text;
     bool shared = job->target.disk_count;
     if (strstr(plugin, "keyring") && job->target.engine.ship[0])
-        warn(job, hf_ship_path("base backups of encrypted tables fail with %s; migrate the keyring "
+        warn(job, hf_ship_path("base backups cannot include the keys of %s; migrate the keyring "
                                "to " HF_KEYRING_COMPONENT,
                                plugin));
     if (!file[0])
@@ -101,7 +101,7 @@ static bool check_keyring(struct hf_provision *job, const json_t *options)
     if (shared && !hf_server_comes_along(&job->target, file))
         warn(job, hf_ship_path("a failover needs the keyring %s on a shared disk", file));
     if (job->target.engine.ship[0])
-        warn(job, hf_ship_path("base backups of encrypted tables need backup.encryption_key"));
+        warn(job, hf_ship_path("base backups include the keys only with backup.encryption_key"));
     return true;
 }
 

@@ -71,8 +71,8 @@ void hf_keyring_places(struct hf_server_places *places, const json_t *options);
 
 /* ---- ship_keyring.c ---- */
 
-/* Fails if the data needs keys that a backup cannot have. Otherwise, with a manifest, stores them.
- */
+/* Stores the keys. If the data needs keys that a backup cannot have, the manifest's "lacks_keys"
+ * says why. */
 int hf_keyring_back_up(struct hf_ship *ship, const char *directory, json_t *manifest);
 /* On the primary, for a backup from a replica, whose node may run an earlier version. */
 int hf_keyring_check_base(struct hf_ship *ship, const json_t *manifest);

@@ -51,7 +51,9 @@ static struct hf_ship_path make_scratch(struct hf_ship *ship, uint64_t bytes)
             return choices[n];
         (void)hf_ship_remove(choices[n].text);
     }
-    (void)hf_ship_fail(ship, "a base backup needs %s of temporary space in %s or in /var/tmp",
+    (void)hf_ship_fail(ship,
+                       "a base backup needs %s of temporary space in %s or in /var/tmp, and leaves "
+                       "a tenth of that file system free",
                        hf_size((double)bytes).text, choices[0].text);
     return (struct hf_ship_path){""};
 }
@@ -133,7 +135,7 @@ int hf_mysql_base(struct hf_ship *ship, const char *directory, json_t *manifest)
     json_auto_t *log = ask(ship, hf_dialect_log_status(ship->connection));
     json_auto_t *size = ask(ship, "SELECT SUM(allocated_size) + @@innodb_redo_log_capacity FROM "
                                   "information_schema.innodb_tablespaces");
-    if (!log || !size || check_tables(ship) < 0 || hf_keyring_back_up(ship, directory, NULL) < 0)
+    if (!log || !size || check_tables(ship) < 0)
         return -EIO;
     hf_ship_set_number(manifest, "start_file", hf_mariadb_file_number(hf_ship_cell(log, 0, 0)));
     hf_ship_set_number(manifest, "start_position", FIRST_EVENT);

@@ -22,18 +22,15 @@ int hf_keyring_back_up(struct hf_ship *ship, const char *directory, json_t *mani
         return -EIO;
     const char *needed = hf_ship_cell(rows, 0, 0);
     const char *file = hf_ship_cell(rows, 0, 1);
-    if (needed[0] && !file[0])
-        return hf_ship_fail(ship,
-                            "%s is encrypted, and a base backup can include only the keys of "
-                            "component_keyring_file; migrate the keyring to that component",
-                            needed);
-    if (needed[0] && !hf_access_encrypts())
-        return hf_ship_fail(ship,
-                            "%s is encrypted, and a base backup includes its key only if the "
-                            "repository is encrypted; set backup.encryption_key",
-                            needed);
-    if (!manifest || !file[0] || !hf_access_encrypts())
+    if (!file[0] || !hf_access_encrypts()) {
+        if (needed[0])
+            hf_ship_set_text(manifest, "lacks_keys",
+                             hf_ship_path("%s is encrypted; %s", needed,
+                                          file[0] ? "set backup.encryption_key"
+                                                  : "migrate the keyring to " HF_KEYRING_COMPONENT)
+                                 .text);
         return 0;
+    }
     struct hf_ship_path path = hf_ship_path("%s/%s", file[0] == '/' ? "" : ship->data, file);
     size_t count = hf_keyring_count(ship->user, path.text);
     if (!count)
@@ -56,7 +53,8 @@ int hf_keyring_check_base(struct hf_ship *ship, const json_t *manifest)
     json_auto_t *rows = json_array();
     if (hf_mariadb_ship_ask(ship, "SELECT " HF_KEYRING_NEEDED, rows) < 0)
         return -EIO;
-    return hf_ship_cell(rows, 0, 0)[0] && !has_keys(manifest)
+    return hf_ship_cell(rows, 0, 0)[0] && !has_keys(manifest) &&
+                   !json_object_get(manifest, "lacks_keys")
                ? hf_ship_fail(ship, "the replica's backup has no keys for the encrypted tables")
                : 0;
 }

@@ -181,6 +181,16 @@ static int back_up(struct hf_ship *ship)
                : hf_ship_write(manifest, base.text, HF_SHIP_BASE, true, &ship->error);
 }
 
+static int back_up_without_keys(struct hf_ship *ship)
+{
+    json_auto_t *manifest = json_object();
+    return hf_mariadb_shipper.base(ship, path_of("archive/plain").text, manifest) == 0 &&
+                   strstr(hf_json_text(manifest, "lacks_keys"), "set backup.encryption_key") &&
+                   !json_object_get(json_object_get(manifest, "streams"), "keyring")
+               ? 0
+               : -1;
+}
+
 /* Restores as a member does that has none of the primary's keys. */
 static int restore(struct hf_ship *ship)
 {
@@ -208,9 +218,9 @@ static void another_member_restores_encrypted_tables(void **state)
         return;
     run(HF_ARGV("age-keygen", "-o", key.text));
     run(HF_ARGV("install", "-d", "-o", SERVER_USER, path_of("archive").text,
-                path_of("archive/base").text, path_of("restored").text,
-                path_of("restored/data").text));
-    job(back_up, "", "set backup.encryption_key");
+                path_of("archive/base").text, path_of("archive/plain").text,
+                path_of("restored").text, path_of("restored/data").text));
+    job(back_up_without_keys, "", NULL);
     job(back_up, key.text, NULL);
     logged("ALTER INSTANCE ROTATE INNODB MASTER KEY");
     logged("CREATE TABLE d.later ENCRYPTION = 'Y' SELECT 20 AS n");
