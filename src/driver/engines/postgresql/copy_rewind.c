@@ -267,16 +267,15 @@ static int begin_copying(struct rewind *r)
     return result < 0 ? cannot_record(r, result) : enter(r, HF_REWIND_COPYING);
 }
 
-static int copy_changes(struct rewind *r, struct hf_source *source)
+static int disturbed(const struct rewind *r)
 {
-    json_auto_t *tablespaces = json_object();
-    if (!is_source_readable(r, source) ||
-        hf_copy_tell(r->send, r->user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
-        !hf_source_tablespaces(source, tablespaces, NULL))
-        return -EAGAIN;
-    if (prepare_tablespaces(r, tablespaces) < 0 || begin_copying(r) < 0)
-        return -EIO;
-    int result = run_pg_rewind(r);
+    hf_error_set(r->error, "a server was started outside Holdfast during the rewind");
+    return -EBUSY;
+}
+
+static int rewind_and_fetch(struct rewind *r, struct hf_source *source)
+{
+    int result = begin_copying(r) < 0 ? -EIO : run_pg_rewind(r);
     if (result < 0)
         return result;
     hf_strbuf_init(&r->fetch.history);
@@ -284,6 +283,22 @@ static int copy_changes(struct rewind *r, struct hf_source *source)
     result = r->fetch.state ? fetch_wal(r, source) : -EAGAIN;
     hf_fetch_state_free(r->fetch.state);
     hf_strbuf_release(&r->fetch.history);
+    return result;
+}
+
+static int copy_changes(struct rewind *r, struct hf_source *source)
+{
+    json_auto_t *tablespaces = json_object();
+    if (!is_source_readable(r, source) ||
+        hf_copy_tell(r->send, r->user, "rewinding: waiting for a checkpoint on the primary") < 0 ||
+        !hf_source_tablespaces(source, tablespaces, NULL))
+        return -EAGAIN;
+    if (prepare_tablespaces(r, tablespaces) < 0)
+        return -EIO;
+    struct hf_rewind_watch watch = hf_rewind_watch_begin(&r->request->engine);
+    int result = rewind_and_fetch(r, source);
+    if (hf_rewind_watch_end(&r->request->engine, &watch))
+        return disturbed(r);
     result = result < 0 ? result : enter(r, HF_REWIND_REPLAYING);
     if (result == 0)
         clean_up(r->request);
@@ -329,10 +344,8 @@ int hf_postgresql_rewind(struct hf_source *source, struct hf_data_verdict verdic
     HF_ASSERT(verdict.action == HF_VERDICT_REWIND || verdict.action == HF_VERDICT_ERASE);
     if (fresh && verdict.action == HF_VERDICT_ERASE)
         return refuse(error, "the state of the interrupted rewind is lost");
-    if (hf_rewind_was_disturbed(request, r.state.phase)) {
-        hf_error_set(error, "a server was started outside Holdfast during the rewind");
-        return -EBUSY;
-    }
+    if (hf_rewind_was_disturbed(request, r.state.phase))
+        return disturbed(&r);
     if (inspect(&r, &end) < 0)
         return -EINVAL;
     enum hf_lineage lineage =

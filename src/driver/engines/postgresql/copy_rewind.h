@@ -6,6 +6,8 @@
 #ifndef HF_DRIVER_POSTGRESQL_COPY_REWIND_H
 #define HF_DRIVER_POSTGRESQL_COPY_REWIND_H
 
+#include <sys/stat.h>
+
 #include "base/child.h"
 #include "driver/engines/postgresql/copy_fetch.h"
 
@@ -39,6 +41,13 @@ int hf_rewind_store(const struct hf_driver_request *request, struct hf_rewind_st
 int hf_rewind_record(const struct hf_driver_request *request, bool again);
 /* Whether a server that could commit has run on the data since the rewind began. */
 bool hf_rewind_was_disturbed(const struct hf_driver_request *request, enum hf_rewind_phase phase);
+/* The same question for a run of pg_rewind that completes. hf_rewind_watch_end answers it. */
+struct hf_rewind_watch {
+    int fd;
+    struct stat before;
+};
+struct hf_rewind_watch hf_rewind_watch_begin(const struct hf_driver_engine *engine);
+bool hf_rewind_watch_end(const struct hf_driver_engine *engine, struct hf_rewind_watch *watch);
 /* Makes the data directory fit for another run of pg_rewind. */
 int hf_rewind_reset(const struct hf_driver_request *request);
 /* Empties pg_wal of all but the second links. */

@@ -27,6 +27,7 @@
 #define STATE "state"
 #define SIZES "sizes"
 #define CONTROL "pg_control"
+#define OPTIONS "postmaster.opts"
 #define CONTROL_BYTES 8192
 
 /* A rewind leaves PG_VERSION alone. A copy, a restore and an upgrade replace it. */
@@ -63,14 +64,42 @@ bool hf_rewind_was_disturbed(const struct hf_driver_request *request, enum hf_re
     char live[CONTROL_BYTES], saved[CONTROL_BYTES];
     if (phase == HF_REWIND_RECOVERING)
         return hf_postgresql_had_other_options(request);
+    if (phase == HF_REWIND_COPYING &&
+        !read_control(engine->user, hf_rewind_path(engine, CONTROL).text, saved))
+        return true;
     if (phase == HF_REWIND_NONE || hf_postgresql_has_file(engine, "backup_label"))
         return false;
     if (phase == HF_REWIND_REPLAYING)
         return !hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL);
     return !read_control(engine->user, hf_ship_path("%s/global/" CONTROL, engine->data).text,
                          live) ||
-           !read_control(engine->user, hf_rewind_path(engine, CONTROL).text, saved) ||
            memcmp(live, saved, CONTROL_BYTES) != 0;
+}
+
+/* Every server rewrites this file. pg_rewind deletes it, and also overwrites pg_control, so only an
+ * open descriptor keeps the evidence. */
+struct hf_rewind_watch hf_rewind_watch_begin(const struct hf_driver_engine *engine)
+{
+    struct hf_rewind_watch watch = {
+        .fd = hf_theirs_open(engine->user, hf_ship_path("%s/" OPTIONS, engine->data).text,
+                             O_RDONLY | O_CREAT, 0600)};
+    (void)(watch.fd >= 0 && fstat(watch.fd, &watch.before));
+    return watch;
+}
+
+bool hf_rewind_watch_end(const struct hf_driver_engine *engine, struct hf_rewind_watch *watch)
+{
+    struct stat held, named;
+    bool started = watch->fd >= 0 && fstat(watch->fd, &held) == 0 &&
+                   (held.st_mtim.tv_sec != watch->before.st_mtim.tv_sec ||
+                    held.st_mtim.tv_nsec != watch->before.st_mtim.tv_nsec ||
+                    (hf_theirs_stat(engine->user, hf_ship_path("%s/" OPTIONS, engine->data).text,
+                                    &named) == 0 &&
+                     named.st_ino != held.st_ino));
+    hf_ship_close(&watch->fd);
+    if (started) /* for hf_rewind_was_disturbed */
+        (void)hf_theirs_unlink(engine->user, hf_rewind_path(engine, CONTROL).text);
+    return started;
 }
 
 struct hf_rewind_state hf_rewind_load(const struct hf_driver_request *request)

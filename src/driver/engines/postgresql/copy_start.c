@@ -292,6 +292,8 @@ static bool rewind_data(struct start *start, bool *ret_done)
     }
     *ret_done = r == 0;
     start->data.unusable = r < 0;
+    if (r == -EBUSY && hf_postgresql_has_foreign_server(start->request, &start->error))
+        return fail(start, 0, start->error.text);
     if (r == -EBUSY) {
         start->data.contents = HF_CONTENTS_DATABASE;
         start->data.relation = HF_RELATION_INCOMPARABLE;

@@ -3,6 +3,7 @@
 
 #include <sys/wait.h>
 
+#include "driver/engines/postgresql/copy_rewind.h"
 #include "driver/engines/server/copy_previous.h"
 
 #define SPACE "CREATE TABLESPACE space LOCATION '%s.space'"
@@ -401,6 +402,22 @@ static void a_manual_start_during_a_rewind_leaves_no_rows(void **unused)
     expect_same_second_table();
 }
 
+/* The commands stand for a pg_rewind that goes on, and removes the server's traces. */
+static void a_manual_start_beside_pg_rewind_is_set_aside(void **unused)
+{
+    (void)unused;
+    diverge_with_second_table();
+    hf_postgresql_start(&members[A], lose_source_before_pg_rewind, &(bool){false});
+    struct hf_rewind_watch watch = hf_rewind_watch_begin(&members[A].engine);
+    assert_false(hf_rewind_watch_end(&members[A].engine, &watch));
+    watch = hf_rewind_watch_begin(&members[A].engine);
+    commit_by_hand(A, "u");
+    SHELL("cd %s; rm postmaster.opts; touch backup_label", data(A));
+    assert_true(hf_rewind_watch_end(&members[A].engine, &watch));
+    start(B, HF_DATA_SPARE);
+    expect_same_second_table();
+}
+
 static void a_manual_start_after_a_rewind_leaves_no_rows(void **unused)
 {
     (void)unused;
@@ -492,6 +509,7 @@ static int tests(void)
         TEST(a_manual_start_before_pg_rewind_is_set_aside),
         TEST(data_that_was_only_recovered_can_be_the_primary),
         TEST(a_manual_start_during_a_rewind_leaves_no_rows),
+        TEST(a_manual_start_beside_pg_rewind_is_set_aside),
         TEST(a_manual_start_after_a_rewind_leaves_no_rows),
         TEST(a_rewind_resumes_with_linked_directories_and_large_segments),
         TEST(a_rewind_outlasts_the_idle_timeout),
