@@ -183,7 +183,8 @@ static void warn_differences(const struct of *of)
                                  hf_copies_differences(of->input, of->i));
     (void)json_object_set_new(
         about(of, warning, NULL), "hint",
-        json_sprintf("A failover would change them. If this replica has the right values, move the "
+        json_sprintf("A failover would change them. The replica's node needs the primary's "
+                     "plugins, files and time zone. If this replica has the right values, move the "
                      "instance to it first. To give the replicas the primary's values, run: "
                      "holdfast restart %s --align",
                      of->state->spec.instances[of->members[0]].name));

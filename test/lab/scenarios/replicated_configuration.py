@@ -8,7 +8,7 @@ from pathlib import Path
 from support import configurations
 from support.adoption import Original
 from support.configurations import FILES, KEYS, PASSWORD, PLUGINS
-from support.marks import FOLDER, Shipped
+from support.marks import FOLDER, Shipped, refused
 from support.mysqld import SETTINGS, Mysqld, bindir
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
@@ -197,3 +197,13 @@ def test_mysql_replicas_are_aligned(world):
         "INSTALL COMPONENT 'file://component_validate_password'; SET PERSIST validate_password.length = 15, "
         "PERSIST transaction_isolation = 'SERIALIZABLE', PERSIST sql_select_limit = 5000",
         ("component_validate_password", "transaction_isolation"))
+
+
+def test_mariadb_alignment_is_undone(world):
+    """The time zone tables are not loaded, so no server starts with this option."""
+    orders = Mysqld(world, "mariadb").begin()
+    primary = orders.wait_healthy()
+    world.in_node(primary, f"printf '[mysqld]\\ndefault_time_zone = Europe/Berlin\\n' >> {DATA}/my.cnf && "
+                           f"chown mysql {DATA}/my.cnf")
+    refused(world, "no further server was restarted", "restart", "orders", "--align")
+    expect(orders.wait_healthy() == primary, "every replica is synchronized again")

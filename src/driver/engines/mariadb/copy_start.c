@@ -329,6 +329,11 @@ static bool prepare(struct hf_mariadb_start *start)
 static int pass_on(void *user, const struct hf_driver_reply *reply)
 {
     struct hf_mariadb_start *start = user;
+    if (!reply->more && hf_mysqld_end_alignment(start->request, reply->status == HF_DRV_OK)) {
+        struct hf_driver_reply undone = *reply;
+        hf_cut(undone.text, sizeof(undone.text), "the alignment was undone: %s", reply->text);
+        return start->send(start->user, &undone);
+    }
     if (!reply->more && reply->status == HF_DRV_OK)
         hf_mariadb_watch_starts(start->request);
     if (reply->more || reply->status != HF_DRV_OK)

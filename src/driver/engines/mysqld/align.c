@@ -4,7 +4,8 @@
  * Normal sequence: a job leaves a request beside the socket. The replica's stream, which has a
  * session on the primary, takes it, saves and replaces my.cnf, installs the primary's plugins, and
  * leaves an answer. The settings check then lists my.cnf as a reason to restart.
- * Failure modes: the replica does not stream -> the job withdraws its request.
+ * Failure modes: the replica does not stream -> the job withdraws its request. The server
+ * does not start with the new configuration -> the previous one is put back for the next start.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@
 
 #define REQUEST "align.request"
 #define ANSWER "align.answer"
+#define FALLBACK "holdfast.fallback." /* followed by the name of the original file */
 #define WAIT_MS 30000U
 #define POLL_MS 50U
 
@@ -189,6 +191,47 @@ static bool would_lose_original(const struct alignment *a, const json_t *profile
            hf_mariadb_has_file(&a->request->engine, "my.cnf");
 }
 
+/* A second alignment before a restart keeps the files with which the server has started. An empty
+ * file stands for a missing one. */
+static bool keep_fallback(struct alignment *a)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    for (const char *const *name = HF_ARGV("my.cnf", hf_dialect(a->request)->persisted_file); *name;
+         name++) {
+        struct hf_ship_path fallback = hf_ship_path(FALLBACK "%s", *name);
+        if (hf_mariadb_has_file(&a->request->engine, fallback.text))
+            continue;
+        bool read = hf_copy_data_read(a->request, *name, &text) >= 0 && text.length;
+        int r = hf_copy_data_write(a->request, fallback.text, read ? text.data : "");
+        if (r < 0) {
+            hf_error_set(&a->error, "cannot write %s: %s", fallback.text, strerror(-r));
+            return false;
+        }
+    }
+    return true;
+}
+
+bool hf_mysqld_end_alignment(const struct hf_driver_request *request, bool started)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    bool undone = false;
+    hf_strbuf_init(&text);
+    for (const char *const *name = HF_ARGV("my.cnf", hf_dialect(request)->persisted_file); *name;
+         name++) {
+        struct hf_ship_path fallback = hf_ship_path(FALLBACK "%s", *name);
+        if (hf_copy_data_read(request, fallback.text, &text) < 0)
+            continue;
+        if (!started && text.length)
+            undone |= hf_copy_data_rename(request, fallback.text, *name) == 0;
+        else if (!started)
+            undone |= hf_copy_data_remove(request, *name) == 0;
+        if (started || !text.length)
+            (void)hf_copy_data_remove(request, fallback.text);
+    }
+    return undone;
+}
+
 static bool replace_config(struct alignment *a)
 {
     const struct hf_driver_request *request = a->request;
@@ -196,7 +239,7 @@ static bool replace_config(struct alignment *a)
     if (!list)
         return false;
     hf_error_set(&a->error, "cannot read the replica's settings");
-    if (!keep_format(a, list) || !keep_local(a, list) ||
+    if (!keep_format(a, list) || !keep_local(a, list) || !keep_fallback(a) ||
         !hf_mysqld_save_config(request, hf_wall_ms() / 1000, &a->error) ||
         !hf_mysqld_write_config(request, list, &a->left_out, &a->error))
         return false;
