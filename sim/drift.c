@@ -69,20 +69,35 @@ uint64_t sim_drift_vote(struct sim_world *world, uint8_t n, uint16_t i)
     return HF_SAID_CONFLICT;
 }
 
-uint64_t sim_drift_observe(struct sim_world *world, uint16_t i, uint16_t source)
+static uint64_t describe_drift(const struct sim_family *family, uint16_t i)
+{
+    const struct sim_member *member = &family->member[i];
+    return HF_SAID_NO_REPLAY | HF_SAID_DRIFTED | (member->repaired ? HF_SAID_RELAPSED : 0) |
+           (member->tight || family->asides == SIM_ASIDES_MAX ? HF_SAID_NO_SPACE : 0) |
+           (member->disconnected ? HF_SAID_CANNOT_RECEIVE : 0);
+}
+
+uint64_t sim_drift_observe_alone(const struct sim_world *world, uint16_t i)
 {
     const struct sim_family *family = world->family;
     const struct sim_log *log = &family->member[i].log;
     uint64_t age_us = world->now - family->drift.since_us;
-    if ((log->drift == SIM_OVERRIDDEN) != (family->member[source].log.drift == SIM_OVERRIDDEN))
-        record_difference(world, i);
-    if (family->member[i].incomparable)
-        return HF_SAID_UNMANAGED;
+    if (family->member[i].relapses)
+        return describe_drift(family, i);
     if (!sim_drift_lacks_change(family, log) || log->drift == SIM_OVERRIDDEN)
         return 0;
     if (log->drift == SIM_CONFLICTS)
-        return age_us > NOTICED_US ? HF_SAID_NO_REPLAY : 0;
-    return age_us > CHECKED_US ? HF_SAID_SKIPPED : 0;
+        return age_us > NOTICED_US ? describe_drift(family, i) : 0;
+    return age_us > CHECKED_US ? HF_SAID_SKIPPED | describe_drift(family, i) : 0;
+}
+
+uint64_t sim_drift_observe(struct sim_world *world, uint16_t i, uint16_t source)
+{
+    const struct sim_family *family = world->family;
+    const struct sim_log *log = &family->member[i].log;
+    if ((log->drift == SIM_OVERRIDDEN) != (family->member[source].log.drift == SIM_OVERRIDDEN))
+        record_difference(world, i);
+    return family->member[i].incomparable ? HF_SAID_UNMANAGED : sim_drift_observe_alone(world, i);
 }
 
 /* An administrator can promote a replica before it has reached its conflict. */

@@ -146,7 +146,7 @@ static void follow(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_member *copy = &family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
-    if (m == HF_NODE_NONE || copy->log_gone || copy->incomparable ||
+    if (m == HF_NODE_NONE || copy->log_gone || copy->incomparable || copy->disconnected ||
         !sim_log_within(&copy->log, &family->member[of].log))
         return;
     family->server[m][of].connected |= (uint8_t)(1u << i);

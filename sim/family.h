@@ -61,6 +61,9 @@ struct sim_member {
     bool no_replay;    /* it receives rows, and cannot apply them */
     bool relay_lost;   /* it has discarded acknowledged rows that it had not applied */
     bool incomparable; /* its driver has recorded that its rows differ from the primary's */
+    bool disconnected; /* a conflict keeps it from reconnecting */
+    bool relapses;     /* every copy on this disk soon has an apply error */
+    bool repaired;     /* its disk has data that HF_DATA_SET_ASIDE has set aside */
     bool precious;     /* it has rows that its source's array lost */
     bool half;         /* a rewind or a build has begun and not ended */
     bool tight;        /* its disk has no space for a second copy */
@@ -291,6 +294,8 @@ void sim_receive(struct sim_member *replica, const struct sim_log *log);
 /* What the driver adds to a vote; and what it reports while it follows that source. */
 uint64_t sim_drift_vote(struct sim_world *world, uint8_t n, uint16_t i);
 uint64_t sim_drift_observe(struct sim_world *world, uint16_t i, uint16_t source);
+/* The same while that source does not answer. */
+uint64_t sim_drift_observe_alone(const struct sim_world *world, uint16_t i);
 /* The member begins to take writes, for that reason. */
 void sim_drift_promote(struct sim_world *world, uint16_t i, uint16_t why);
 

@@ -308,6 +308,8 @@ static uint64_t of_copy(struct sim_world *world, uint8_t n, uint16_t i)
     if (world->family->replicated ? !world->family->server[n][i].source
                                   : hf_copy_is_candidate(hf_core_state(world->node[n].core), i))
         return copy->slow_to_detach ? 0 : vote | sim_drift_vote(world, n, i);
+    if (m == HF_NODE_NONE && copy->cut)
+        return sim_drift_observe_alone(world, i);
     if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term ||
         (world->family->replicated && world->family->server[m][of].role != HF_COPY_PRIMARY))
         return 0;

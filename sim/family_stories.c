@@ -269,6 +269,26 @@ static void relay_log_is_checked(struct sim_world *world, unsigned variant)
     members[COPY].log.drift = conflicts ? members[COPY].log.drift : (uint8_t)SIM_INTACT;
 }
 
+/* A required replica keeps its data until it can no longer acknowledge. */
+static void drifted_replica_is_rebuilt(struct sim_world *world, unsigned variant)
+{
+    struct sim_member *replica = &world->family->member[COPY];
+    const struct hf_state *state = sim_state_of(world);
+    (void)variant;
+    if (state->format < HF_FORMAT_FIFTH || world->family->count != 2)
+        return;
+    bool required = state->spec.instances[PRIMARY].copies.required;
+    replica->tight = false;
+    sim_drift_begin(world, COPY, SIM_CONFLICTS);
+    pass(world, 30000);
+    if (world->family->asides != !required)
+        sim_violation(world, "I15: a drifted replica is %srebuilt", required ? "" : "not ");
+    replica->disconnected = required;
+    pass(world, 30000);
+    if (world->family->asides != 1 || member(world, COPY)->copy.stand != HF_STAND_SAFE)
+        sim_violation(world, "I4: a drifted replica is not set aside and synchronized again");
+}
+
 /* Of two copies one is enough, and each in turn is cut off while it is the one. */
 static void spare_copy_waits(struct sim_world *world, unsigned variant)
 {
@@ -393,6 +413,7 @@ unsigned sim_family_stories(struct sim_world *world)
         if (goes_wrong(world, "the relay log is checked", relay_log_is_checked, first) ||
             goes_wrong(world, "the relay log is checked", relay_log_is_checked, first + 1) ||
             goes_wrong(world, "the relay log is checked", relay_log_is_checked, first + 2) ||
+            goes_wrong(world, "a drifted replica", drifted_replica_is_rebuilt, first) ||
             goes_wrong(world, "a spare copy waits", spare_copy_waits, first) ||
             goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first) ||
             goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first + 1))

@@ -502,6 +502,7 @@ static void obey(struct story *story, char *line)
     else if (is(story, 0, "expect"))
         do_expect(story);
     else if (!sim_force_story(story->world, story->words, story->count) &&
+             !sim_repair_story(story->world, story->words, story->count) &&
              !sim_zones_story(story->world, story->words, story->count))
         do_command(story);
 }

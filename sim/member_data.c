@@ -125,7 +125,8 @@ bool sim_data_end(struct sim_world *world, uint8_t n, uint16_t i, uint64_t *ret_
     enum hf_data_action action = ask_gate(&start, world, n, i);
     struct sim_member *member = start.member;
     *ret_said = action == HF_VERDICT_RETAIN ? hf_data_said(&start.data) : 0;
-    if (action == HF_VERDICT_RETAIN && start.data.source_skipped)
+    if (action == HF_VERDICT_RETAIN &&
+        (start.data.source_skipped || start.data.order == HF_DATA_SET_ASIDE))
         world->family->doubted |= (uint8_t)sim_bit(i);
     if (action == HF_VERDICT_RETAIN || action == HF_VERDICT_WAIT)
         return false;
@@ -133,7 +134,8 @@ bool sim_data_end(struct sim_world *world, uint8_t n, uint16_t i, uint64_t *ret_
         give_up_data(&start, action);
         member->log = world->family->member[start.source].log;
         member->half = member->log_gone = member->precious = false;
-        member->incomparable = member->relay_lost = false;
+        member->incomparable = member->relay_lost = member->disconnected = false;
+        member->repaired |= start.data.order == HF_DATA_SET_ASIDE;
     }
     member->unmanaged &=
         action == HF_VERDICT_FOLLOW && start.data.relation != HF_RELATION_CONTAINED;

@@ -9,7 +9,7 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   'companion.c', 'conf.c', 'coverage.c', 'disk.c', 'doubts.c', 'draw.c', 'drift.c', 'driver.c', 'driver_network.c',
   'driver_streams.c', 'family.c', 'family_plan.c', 'family_steps.c', 'family_stories.c', 'faults.c', 'fingerprint.c', 'force.c',
   'group.c', 'group_process.c', 'group_quorum.c', 'group_ring.c', 'halves.c', 'heartbeat.c', 'heirs.c', 'inspect.c', 'journal.c', 'measure.c',
-  'member_data.c', 'node.c', 'observers.c', 'partial.c', 'operation_data.c', 'operation_jobs.c', 'operations.c', 'patch_work.c', 'patches.c', 'path.c', 'patience.c', 'plan.c', 'power.c', 'prefixes.c', 'record.c', 'replaced.c', 'replicated.c', 'replicated_admin.c', 'replicated_drift.c', 'replicated_outages.c', 'replicated_partial.c', 'replicated_quorum.c', 'replicated_faults.c', 'replicated_single.c', 'replicated_slow.c', 'replicated_stories.c',
+  'member_data.c', 'node.c', 'observers.c', 'partial.c', 'operation_data.c', 'operation_jobs.c', 'operations.c', 'patch_work.c', 'patches.c', 'path.c', 'patience.c', 'plan.c', 'power.c', 'prefixes.c', 'record.c', 'replaced.c', 'replicated.c', 'replicated_admin.c', 'replicated_drift.c', 'replicated_outages.c', 'replicated_partial.c', 'replicated_quorum.c', 'replicated_repair.c', 'replicated_faults.c', 'replicated_single.c', 'replicated_slow.c', 'replicated_stories.c',
   'replicated_zone_stories.c', 'replicated_zones.c', 'retries.c', 'saved.c', 'sentry.c',
   'setup.c', 'slips.c', 'specs.c', 'stamps.c', 'trace.c', 'turns.c', 'witness.c', 'witness_host.c', 'witness_state.c', 'whole.c', 'world.c',
   '../src/driver/engines/server/replication/progress.c', '../src/driver/engines/server/replication/stall.c',

@@ -139,6 +139,10 @@ unsigned sim_single_ack(struct sim_world *world);
 extern const struct sim_story sim_quorum_stories[], sim_partial_stories[],
     sim_partial_separate_stories[], sim_zone_stories[];
 
+/* replicated_repair.c */
+extern const struct sim_story sim_repair_stories[];
+/* Golden traces: `drift NODE` gives that node's replica a conflict. False for any other command. */
+bool sim_repair_story(struct sim_world *world, char *const *words, unsigned count);
 /* replicated_drift.c and replicated_advice.c */
 extern const struct sim_story sim_drift_stories[], sim_advice_stories[], sim_outage_stories[];
 

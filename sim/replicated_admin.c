@@ -4,6 +4,7 @@
  */
 #include "core/maintenance.h"
 #include "core/node_set.h"
+#include "core/replication/repair.h"
 #include "hurried.h"
 #include "patch_work.h"
 
@@ -171,6 +172,14 @@ static uint16_t longest_intact(const struct sim_world *world, const struct hf_st
     return best;
 }
 
+static bool is_repaired_unaided(const struct sim_world *world, const struct hf_state *state,
+                                uint16_t i)
+{
+    uint64_t said = world->family->server[i - 1][i].said;
+    enum hf_repair repair = hf_repair_judge(state, i, said, 0);
+    return repair == HF_REPAIR_DUE || repair == HF_REPAIR_QUEUED;
+}
+
 /* Retained data and a missing primary are failures unless the run gave a reason for them. */
 void sim_replicated_administer(struct sim_world *world, bool overdue)
 {
@@ -193,7 +202,8 @@ void sim_replicated_administer(struct sim_world *world, bool overdue)
     for (uint16_t i = 1; i < (uint16_t)family->count; i++) {
         const struct sim_log *log = &family->member[i].log;
         if (serves && sim_drift_lacks_change(family, log) && log->drift != SIM_OVERRIDDEN &&
-            !family->member[i].incomparable && state->instances[i].phase == HF_ONLINE)
+            !family->member[i].incomparable && state->instances[i].phase == HF_ONLINE &&
+            !is_repaired_unaided(world, state, i))
             ask(world, HF_VERB_RECOPY, i, HF_NODE_NONE); /* as `status` advises */
         if (state->instances[i].copy.role != HF_COPY_KEPT)
             offline |= !state->instances[i].wanted;

@@ -385,7 +385,7 @@ const struct sim_story_set sim_replicated_set = {
     .name = "replicated",
     .separate = {sim_partial_separate_stories},
     .lists = {sim_outage_stories, sim_advice_stories, sim_partial_stories, sim_drift_stories,
-              stories, sim_quorum_stories, sim_link_stories, sim_slow_stories},
+              stories, sim_quorum_stories, sim_link_stories, sim_slow_stories, sim_repair_stories},
     .variants = VARIANTS,
     .play = sim_replicated_play};
 const struct sim_story_set sim_zone_set = {.name = "zones",
@@ -395,7 +395,7 @@ const struct sim_story_set sim_zone_set = {.name = "zones",
 const struct sim_story_set sim_single_set = {
     .name = "single-ack",
     .lists = {sim_single_stories, sim_zone_stories, sim_quorum_stories, stories,
-              sim_partial_stories, sim_drift_stories, sim_outage_stories},
+              sim_partial_stories, sim_drift_stories, sim_outage_stories, sim_repair_stories},
     .variants = VARIANTS,
     .applies = suits_single_ack,
     .play = play_single_ack};

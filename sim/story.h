@@ -7,7 +7,7 @@
 /* The last story of each list has no name. */
 struct sim_story_set {
     const char *name;
-    const struct sim_story *lists[9];
+    const struct sim_story *lists[10];
     /* These show a fault of the product, so only a saved case runs them. In the lists, they would
      * appear to detect every planted fault. */
     const struct sim_story *separate[2];

@@ -144,6 +144,7 @@ unit_tests = {
   'driver/engines/mariadb/test_driver_mariadb_places': [driver],
   'driver/engines/mariadb/test_driver_mariadb_outside': [driver],
   'driver/engines/mariadb/test_driver_mariadb_progress': [driver],
+  'driver/engines/mariadb/test_driver_mariadb_drift': [driver],
   'driver/engines/mariadb/test_driver_mariadb_rejoin': [driver],
   'driver/engines/mariadb/test_driver_mariadb_replica': [driver],
   'driver/engines/mariadb/test_driver_mariadb_restore': [driver, control],
@@ -258,6 +259,7 @@ helpers = {
   'test_driver_mariadb_places': files('unit/driver/engines/test_driver_places_disk.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_outside': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_progress': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_mariadb_drift': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_rejoin': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_replica': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb_restore': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -304,6 +306,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 slow = ['test_driver_mariadb_access', 'test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
   'test_driver_mariadb_outside',
   'test_driver_mariadb_progress',
+  'test_driver_mariadb_drift',
   'test_driver_mariadb_rejoin',
   'test_driver_mariadb_stop',
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']

@@ -229,5 +229,6 @@ class History:
         """For all members to return. Holdfast keeps a replica that fails repeatedly out for longer and longer."""
         recent = [step for step in (*self.earlier_steps, *self.steps) if step.began > self.start - 120]
         failures = max(sum(node in step.victims for step in recent) for node in self.layout.nodes)
-        return (self.return_s(True) + doubling_s(6, 96, failures)
+        drifted = sum(len(step.victims) for step in self.steps if step.name == "drift")     # rebuilt one at a time
+        return (self.return_s(True) + doubling_s(6, 96, failures) + drifted * timings.REBUILD_S
                 + (timings.REJOIN_PAUSE_S if Cause.LINK in self._causes else 0))

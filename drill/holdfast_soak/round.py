@@ -92,9 +92,9 @@ class Round:
             remove_stray_files(self.cluster)
 
     def _repair_drift(self) -> None:
-        """For a drifted replica that Holdfast has neither promoted nor rebuilt."""
-        warnings = map(str, (self.observer.status or {}).get("warnings", ()))
-        errors = str([text for text in warnings if "cannot apply" in text])
+        """For a drifted replica that Holdfast does not rebuild, because commits need it or a copy does not fit."""
+        warnings = (self.observer.status or {}).get("warnings", ())
+        errors = str([one for one in warnings if one.get("rebuild") in ("needed", "no-space")])
         for node in self.cluster.drifted if self.history.repaired < time.time() else ():
             if f"recopy orders@{node}" in errors and self.clients.serving(time.time() - 3) not in (None, node):
                 data_faults.repair_drift(self.cluster, node)

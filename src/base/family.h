@@ -37,6 +37,8 @@ enum hf_copy_data {
     /* An administrator gave up this data: rewind it if possible, and otherwise replace it. Since
        format 4. */
     HF_DATA_REJOIN,
+    /* The replica has drifted: set its data aside, and build a new copy. Since format 5. */
+    HF_DATA_SET_ASIDE,
     HF_DATA_WAYS
 };
 
@@ -121,6 +123,17 @@ enum hf_copy_data {
 /* Replicated storage. The primary refuses the session in which this replica would see a hung disk,
  * while the replica's own server and disk work. Member 0 has no server, so this bit is free. */
 #define HF_SAID_SESSION_REFUSED HF_SAID_PROVED(0)
+/* These four accompany a replica's HF_SAID_NO_REPLAY, and reuse bits that describe primaries. */
+/* The cause is in its data, so a new copy would remove it. The other three need this one. */
+#define HF_SAID_DRIFTED HF_SAID_NEAR(0)
+/* A new copy does not fit beside its data. */
+#define HF_SAID_NO_SPACE HF_SAID_NEAR(1)
+/* Its disk still has the data that an earlier HF_DATA_SET_ASIDE has set aside. */
+#define HF_SAID_RELAPSED HF_SAID_NEAR(2)
+/* It cannot reconnect although the primary answers, so it acknowledges no commit. */
+#define HF_SAID_CANNOT_RECEIVE HF_SAID_NEAR(3)
+#define HF_SAID_OF_DRIFT                                                                           \
+    (HF_SAID_DRIFTED | HF_SAID_NO_SPACE | HF_SAID_RELAPSED | HF_SAID_CANNOT_RECEIVE)
 _Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The daemon adds this to the observations of a replica whose replay is paused. */

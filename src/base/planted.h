@@ -81,6 +81,10 @@
     X(CONFLICT_IGNORES_SPARE, 0, "a change is skipped although a replica outside the rule has it") \
     X(SWITCHOVER_TO_SKIPPED, 0, "a switchover promotes a replica that has skipped changes")        \
     X(SHUTDOWN_TRUSTED, 0, "a primary that was shut down by hand is left out of the election")     \
+    X(REPAIR_BLOCKS_COMMITS, 0, "a drifted replica is rebuilt although commits need it")           \
+    X(REPAIRS_TOGETHER, 0, "all drifted replicas are rebuilt at the same time")                    \
+    X(REPAIR_REPEATS, 0, "a replica is rebuilt after each return of its apply error")              \
+    X(REPAIR_NEVER_BEGINS, 0, "a drifted replica waits for an administrator")                      \
     X(SHARED_LOSS_PROMOTED, 0, "on shared disks, a replica that lost relay log is promoted")       \
     X(BROKEN_REPLICA_SWAPPED, 0, "a replica that cannot apply its log yields to a worse one")      \
     X(STALLED_REELECTED, 0, "a stalled primary wins the election because a replica is slow")       \

@@ -136,8 +136,8 @@ static bool rebuild(const struct hf_group_update *g)
     hf_update_follow(g, g->one, g->change->flags & HF_FLAG_ON ? HF_DATA_DISCARD : HF_DATA_SPARE);
     if (g->change->phase == HF_COPY_REWIND)
         copy->data = HF_DATA_REWIND;
-    if (g->change->phase == HF_COPY_COMPARE) {
-        copy->data = HF_DATA_COMPARE;
+    if (g->change->phase == HF_COPY_COMPARE || g->change->phase == HF_COPY_SET_ASIDE) {
+        copy->data = g->change->phase == HF_COPY_COMPARE ? HF_DATA_COMPARE : HF_DATA_SET_ASIDE;
         hf_history_doubt(g->state, copy);
     }
     if (!withdraw_voter(g) && copy->stand == HF_STAND_SAFE)
@@ -172,7 +172,7 @@ static bool retain(const struct hf_group_update *g)
 
 static bool fits_format(const struct hf_state *state, const struct hf_change *change)
 {
-    if (change->phase == HF_COPY_SITE_STATE)
+    if (change->phase >= HF_COPY_SITE_STATE)
         return state->format >= HF_FORMAT_FIFTH;
     return state->format >= HF_FORMAT_FOURTH ||
            (change->phase < HF_COPY_COMPARE &&
@@ -205,6 +205,7 @@ static bool apply(const struct hf_group_update *g)
     case HF_COPY_ANEW:
     case HF_COPY_REWIND:
     case HF_COPY_COMPARE:
+    case HF_COPY_SET_ASIDE:
         return rebuild(g);
     case HF_COPY_KEEP:
         return retain(g);

@@ -5,7 +5,8 @@
  * a promotion is in progress   -> its next step (promotion.c)
  * the primary has failed       -> an election (vacancy.c), or a promotion on shared disks
  * a replica cannot replicate   -> ask the gate (history.c, gate.c)
- * otherwise                    -> adjust the commit rule (sync_set.c)
+ * the commit rule is outdated  -> adjust it (sync_set.c)
+ * a replica has drifted        -> rebuild it (repair.c)
  */
 #include "core/replication/decide.h"
 
@@ -21,6 +22,7 @@
 #include "core/node_set.h"
 #include "core/replication/blame.h"
 #include "core/replication/history.h"
+#include "core/replication/repair.h"
 #include "core/request.h"
 
 #define UNSEEN_MS 3000U /* for a primary to confirm its commit rule in maintenance mode */
@@ -214,10 +216,12 @@ static uint64_t observed_data(const struct hf_replication *g, uint16_t i)
 static bool is_rebuilding(const struct hf_instance_state *one)
 {
     const struct hf_copy_state *copy = &one->copy;
-    bool restarts = one->owner == HF_NODE_NONE && one->reason.code == HF_REASON_COPY_ANEW;
+    bool restarts = one->owner == HF_NODE_NONE && (one->reason.code == HF_REASON_COPY_ANEW ||
+                                                   one->reason.code == HF_REASON_COPY_DRIFTED);
     return copy->role == HF_COPY_FOLLOWS && !copy->made && copy->history.had_data &&
-           (copy->data == HF_DATA_SPARE || copy->data == HF_DATA_DISCARD) && one->wanted &&
-           (restarts || (one->owner != HF_NODE_NONE && one->phase != HF_FAILED));
+           (copy->data == HF_DATA_SPARE || copy->data == HF_DATA_DISCARD ||
+            copy->data == HF_DATA_SET_ASIDE) &&
+           one->wanted && (restarts || (one->owner != HF_NODE_NONE && one->phase != HF_FAILED));
 }
 
 /* A rebuild may have to erase the data first, so running replicas take turns. One that commits or
@@ -321,10 +325,10 @@ static struct hf_blame review_blame(const struct hf_replication *g)
     return blame;
 }
 
-static bool adjust_rule(const struct hf_replication *g)
+static bool adjust_replicas(const struct hf_replication *g)
 {
     struct hf_blame blame = review_blame(g);
-    return hf_decide_sync_set(g, &blame);
+    return hf_decide_sync_set(g, &blame) || hf_decide_repair(g, &blame);
 }
 
 /* Data is discarded, and the synchronous set shrinks, only while the primary serves. */
@@ -346,7 +350,8 @@ static bool decide_replicated(const struct hf_replication *g)
     }
     /* A stalled primary must keep the voters that are about to replace it. */
     return serves && blame.primary == HF_BLAME_NONE &&
-           (hf_decide_sync_set(g, &blame) || hf_decide_switchover(g));
+           (hf_decide_sync_set(g, &blame) || hf_decide_switchover(g) ||
+            hf_decide_repair(g, &blame));
 }
 
 /* In maintenance mode, an administrator can start a primary that does not wait for replicas. That
@@ -390,7 +395,7 @@ static bool decide_in_maintenance(const struct hf_replication *g)
     }
     bool unseen = g->core->gave_way[g->members[0]].waiting; /* a decision would restart that wait */
     return hf_decide_other_site(g) ||
-           (!unseen && hf_member_runs(g->core, g->leader) && adjust_rule(g));
+           (!unseen && hf_member_runs(g->core, g->leader) && adjust_replicas(g));
 }
 
 static bool decide(const struct hf_replication *g)
@@ -410,11 +415,12 @@ static bool decide(const struct hf_replication *g)
     if (is_alone(g) || decide_on_former(g))
         return true;
     for (unsigned k = 0; k < g->count; k++) {
-        bool compares = g->core->state.instances[g->members[k]].copy.data == HF_DATA_COMPARE;
+        uint8_t data = g->core->state.instances[g->members[k]].copy.data;
+        bool compares = data == HF_DATA_COMPARE || data == HF_DATA_SET_ASIDE;
         if ((compares && stop_member(g, g->members[k])) || decide_on_data(g, k))
             return true;
     }
-    return hf_decide_promotion(g) || adjust_rule(g);
+    return hf_decide_promotion(g) || adjust_replicas(g);
 }
 
 bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal)

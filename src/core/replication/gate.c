@@ -54,11 +54,20 @@ static enum hf_data_action judge_unproved(const struct hf_data_case *data)
     return data->contested && !data->unmanaged ? HF_VERDICT_RETAIN : preserve(data);
 }
 
+/* No comparison of logs would show the rows that the source lacks. */
+static enum hf_data_action judge_drifted(const struct hf_data_case *data)
+{
+    enum hf_data_action action = preserve(data);
+    return data->queued && action != HF_VERDICT_RETAIN ? HF_VERDICT_WAIT : action;
+}
+
 static enum hf_data_action judge_database(const struct hf_data_case *data)
 {
     enum hf_data_action undo = data->unusable ? replace(data) : HF_VERDICT_REWIND;
     switch (data->relation) {
     case HF_RELATION_UNKNOWN:
+        if (data->order == HF_DATA_SET_ASIDE)
+            return judge_drifted(data);
         return is_expendable(data) ? undo : HF_VERDICT_COMPARE;
     case HF_RELATION_CONTAINED:
         return judge_contained(data);
@@ -125,7 +134,8 @@ uint64_t hf_data_said(const struct hf_data_case *data)
         return HF_SAID_FOREIGN;
     known |= !data->contested; /* it has missed a promotion */
     bool comparable = data->relation != HF_RELATION_INCOMPARABLE || data->order == HF_DATA_COMPARE;
-    bool rewindable = known && comparable && !data->unmanaged && !data->source_skipped;
+    bool rewindable = known && comparable && !data->unmanaged && !data->source_skipped &&
+                      data->order != HF_DATA_SET_ASIDE;
     return (rewindable ? HF_SAID_FORKED : HF_SAID_UNMANAGED) |
            (lacks_only_space(data) ? HF_SAID_BLOCKED : 0);
 }

@@ -131,6 +131,7 @@ enum hf_copy_change {
     /* key = site_id, number = site_seen, noticed_ms = site_partner; flags: on (heard), planned
        (followed). Needs format 5. */
     HF_COPY_SITE_STATE,
+    HF_COPY_SET_ASIDE, /* restart with HF_DATA_SET_ASIDE; needs format 5 */
     HF_COPY_CHANGES
 };
 

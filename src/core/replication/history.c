@@ -40,7 +40,8 @@ static struct hf_data_case describe_diverged(const struct hf_state *state, uint1
      * which data serves. */
     const struct hf_copy_state *copy = &state->instances[i].copy;
     bool rebuilds = data.unmanaged && copy->data == HF_DATA_SPARE && !copy->made;
-    if (copy->data == HF_DATA_COMPARE || rebuilds || state->format < HF_FORMAT_FOURTH ||
+    if (copy->data == HF_DATA_COMPARE || copy->data == HF_DATA_SET_ASIDE || rebuilds ||
+        state->format < HF_FORMAT_FOURTH ||
         (!hf_copy_is_replicated(state, i) && !state->instances[hf_copy_leader(state, i)].wanted)) {
         data.relation = HF_RELATION_DIVERGED;
         data.space = HF_SPACE_INSTEAD;

@@ -16,6 +16,7 @@ core_sources += files(
   'other_site.c',
   'primary.c',
   'promotion.c',
+  'repair.c',
   'request.c',
   'rule.c',
   'site.c',

@@ -219,7 +219,7 @@ static enum hf_reason_code why_release(const struct set *set, unsigned k)
     if (code != HF_REASON_NONE || !may_vote(set, k))
         return code != HF_REASON_NONE ? code : HF_REASON_COPY_SPARE;
     if (!set->said || set->alive + set->stand_ins_alive < set->needed + is_alive(set, k))
-        return HF_REASON_NONE;
+        return hf_sync_leaves_for_repair(set, k) ? HF_REASON_COPY_NO_REPLAY : HF_REASON_NONE;
     if (is_drained(set, k))
         return HF_REASON_DRAINED;
     if (member(set, k)->owner == HF_NODE_NONE || yields_to_others(set, k))

@@ -56,6 +56,8 @@ bool hf_single_finish_leaving(const struct set *set);
 bool hf_sync_only_receives(const struct set *set, unsigned k);
 /* Whether such a replica keeps its vote until another voter is out. */
 bool hf_sync_completes_release(const struct set *set, unsigned k);
+/* Whether a voter is due for a rebuild, and the others acknowledge commits without it. */
+bool hf_sync_leaves_for_repair(const struct set *set, unsigned k);
 /* hf_copy_substitute for a `leaving` member, except that one such replica replaces no other. */
 uint16_t hf_sync_substitute(const struct set *set, unsigned k, bool may_stay);
 

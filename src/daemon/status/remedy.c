@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/maintenance.h"
+#include "core/replication/repair.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
@@ -169,10 +170,51 @@ bool hf_remedy_set(const struct hf_status_input *input, json_t *warning, struct 
            json_object_set_new(warning, "command", json_string(command.data)) == 0;
 }
 
+/* Returns what becomes of the replica, and adds that to the warning. */
+static enum hf_repair explain_repair(const struct hf_status_input *input, uint16_t replica,
+                                     json_t *warning)
+{
+    static const struct {
+        const char *word, *text;
+    } forms[] = {
+        [HF_REPAIR_DUE] = {"pending",
+                           "Holdfast is about to set the replica's data aside and rebuild it."},
+        [HF_REPAIR_QUEUED] =
+            {"queued",
+             "Holdfast rebuilds the replica when the copy of another member is complete."},
+        [HF_REPAIR_NEEDED] = {"needed", "Holdfast does not rebuild the replica while commits need "
+                                        "it, because they would block during the copy."},
+        [HF_REPAIR_NO_SPACE] =
+            {"no-space",
+             "Holdfast rebuilds the replica when a second copy of the data fits on its disk."},
+        [HF_REPAIR_RELAPSED] =
+            {"repeated", "The replica has failed again after an automatic rebuild. Holdfast "
+                         "repeats that rebuild only after you remove the data that it set aside."},
+        [HF_REPAIR_MAINTENANCE] = {"maintenance",
+                                   "Holdfast rebuilds the replica when maintenance mode ends."},
+        [HF_REPAIR_OLD_FORMAT] = {"upgrade",
+                                  "Holdfast rebuilds the replica when all nodes are upgraded."},
+    };
+    uint16_t leader = hf_copy_leader(input->state, replica);
+    enum hf_repair repair =
+        hf_repair_judge(input->state, replica, hf_json_uint(hf_copies_now(input, replica), "said"),
+                        hf_json_uint(hf_copies_now(input, leader), "said"));
+    const char *hint = hf_json_text(warning, "hint");
+    if (repair == HF_REPAIR_NONE)
+        return repair;
+    (void)json_object_set_new(warning, "rebuild", json_string(forms[repair].word));
+    (void)json_object_set_new(warning, "hint",
+                              json_sprintf("%s%s%s", forms[repair].text, hint[0] ? " " : "", hint));
+    return repair;
+}
+
 void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t replica, json_t *warning)
 {
     const struct hf_assessment a = hf_status_assess(input, replica);
     const struct hf_advice advice = hf_advise_rebuild(&a, replica);
+    enum hf_repair repair = explain_repair(input, replica, warning);
+    if (repair == HF_REPAIR_DUE || repair == HF_REPAIR_QUEUED)
+        return;
     const char *hint = hf_json_text(warning, "hint");
     if (advice.verb == HF_VERB_RECOPY && hf_remedy_is_accepted(input, advice))
         (void)json_object_set_new(

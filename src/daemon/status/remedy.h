@@ -28,7 +28,8 @@ const char *hf_remedy_obstacle(const struct hf_status_input *input, uint16_t mem
 /* Whether a member of the instance has that obstacle. */
 bool hf_remedy_any_has(const struct hf_status_input *input, uint16_t instance, const char *cause);
 
-/* Adds a rebuild of the replica to the warning's hint, if the core advises and accepts one. */
+/* Adds to the warning whether a drifted replica is rebuilt automatically. If not, the hint offers a
+ * rebuild that the core advises and accepts. */
 void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t replica,
                              json_t *warning);
 

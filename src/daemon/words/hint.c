@@ -136,8 +136,8 @@ static const struct hint hints[] = {
     {HF_REASON_UNKNOWN_NODE, "Run `holdfast status` to list the nodes."},
     {HF_REASON_CONFIG_CONFLICT, "Run `holdfast export` to see the current configuration."},
     {HF_REASON_CONFIG_RUNNING, "Run `holdfast offline {other}`, then apply the file again."},
-    {HF_REASON_COPY_NO_REPLAY, "Fix the error in the replica's server log, or take the replica "
-                               "offline and run holdfast recopy."},
+    {HF_REASON_COPY_NO_REPLAY,
+     "Run `holdfast status` to see the error, and whether the replica is rebuilt automatically."},
     {HF_REASON_COPY_CRASH_UNSAFE,
      "If the replica does not start again, take it offline and run holdfast recopy."},
     {HF_REASON_COPY_SILENT, "The replica is synchronized again automatically when it catches up."},

@@ -114,7 +114,8 @@ static bool could_not_follow(const struct hf_state *state, uint64_t n, uint16_t 
             break;
         if (record->instance == replica && record->reason.code != HF_REASON_REQUESTED_ANEW &&
             (record->phase == HF_COPY_COMPARE || record->phase == HF_COPY_REWIND ||
-             record->phase == HF_COPY_ANEW || record->phase == HF_COPY_KEEP))
+             record->phase == HF_COPY_ANEW || record->phase == HF_COPY_SET_ASIDE ||
+             record->phase == HF_COPY_KEEP))
             return true;
     }
     return false;

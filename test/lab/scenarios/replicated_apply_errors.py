@@ -3,18 +3,32 @@
 import shlex
 
 from support.mysqld import Mysqld
-from support.replicated import DEADLINE_S
+from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
 from .replicated_members import MYSQL
 
 CLUSTER = "replicated"
+LARGE = "large"
 
 
 def _unlogged(orders, node, statement):
     if orders.kind == "mysql":
         statement = f"SET GLOBAL super_read_only = 0; {statement}; SET GLOBAL super_read_only = 1"
     orders.admin(node, f"SET sql_log_bin = 0; {statement}")
+
+
+def _deny_space(orders, nodes):
+    """A second copy of this sparse file does not fit, so Holdfast does not rebuild these members."""
+    for node in nodes:
+        orders.world.in_node(node, f"truncate -s 1T {DATA}/{LARGE}")
+
+
+def _remove_set_aside(orders, node):
+    def found():
+        return [one for one in orders.cluster.status(node).get("set_aside", []) if one["node"] == node]
+    only, = wait_until(found, DEADLINE_S, f"the data of {node} is set aside")
+    orders.world.in_node(node, only["remove"])
 
 
 def _break(orders, primary, replicas, index):
@@ -75,6 +89,7 @@ def _unapplied_commits_are_given_up(orders):
 
 
 def _apply_errors(orders):
+    _deny_space(orders, orders.members())
     _intact_member_is_elected(orders)
     _repair_completes_election(orders)
     _unapplied_commits_are_given_up(orders)
@@ -89,6 +104,7 @@ def _lasting_errors(orders):
     """The errors begin one after the other, and last until no replica is synchronized."""
     primary, replicas = orders.wait_healthy(), orders.replicas()
     orders.wait_equal()
+    _deny_space(orders, replicas)
     for node in replicas:
         _unlogged(orders, node, f"CREATE INDEX {node} ON hf.t (n)")
     for node in replicas:
@@ -97,7 +113,7 @@ def _lasting_errors(orders):
     _refused(orders, primary, "move", "orders", replicas[1])
     _warning(orders, primary, "copy-apply-lag")
     for node in replicas:
-        _warning(orders, primary, "cannot apply", f"recopy orders@{node}")
+        _warning(orders, primary, "cannot apply", "no-space", f"recopy orders@{node}")
     expect(orders.insert(primary, "late"), "commits continue")
     _refused(orders, primary, "restart", "orders", "--dry-run")
     _refused(orders, primary, "restart", "orders")
@@ -117,29 +133,60 @@ def _lasting_errors(orders):
     expect(orders.values(replicas[1]) == ["late", "last"], "it has the commits that it acknowledged")
 
 
+def _rebuilds(orders, node):
+    records = orders.cluster.ask(node, "history", "-n", "512")["records"]
+    return sum(record["kind"] == "copy" and record["reason"]["code"] == "copy-drifted" for record in records)
+
+
+def _replicas_take_turns(orders):
+    """One replica keeps acknowledging while the other is rebuilt."""
+    primary, replicas = orders.wait_healthy(), orders.replicas()
+    _break(orders, primary, replicas, "first")
+
+    def rebuilt():
+        expect(orders.insert(primary, "meanwhile"), "commits continue")
+        members = orders.members()
+        running = sum(members[node]["phase"] == "online" for node in replicas)
+        blocked = [one for one in orders.cluster.status(primary)["warnings"] if one["code"] == "commits-wait"]
+        expect(running and not blocked, f"one replica serves the commits: {members}, {blocked}")
+        return _rebuilds(orders, primary) == 2 and all(members[node]["copy"]["safe"] for node in replicas)
+    wait_until(rebuilt, 2 * DEADLINE_S, "both replicas are rebuilt and synchronized")
+    orders.wait_equal()
+
+
 def _broken_replicas_restart(orders):
     """MariaDB would discard the relay log if it reconnected, so its commits wait for the rebuild."""
     primary, replicas = orders.wait_healthy(), orders.replicas()
-    _break(orders, primary, replicas, "first")
+    _break(orders, primary, replicas, "second")
+    for node in replicas:
+        _warning(orders, primary, "Duplicate key name", "repeated", f"recopy orders@{node}")
     expect(orders.insert(primary, "before"), "commits continue")
-    _warning(orders, primary, "copy-apply-lag")
     for node in replicas:
         orders.run("restart", f"orders@{node}", "--force")
     if orders.kind == "mysql":
         expect(orders.insert(primary, "restarted"), "a restarted replica acknowledges again")
     for node in replicas:
-        _warning(orders, primary, "cannot apply", f"recopy orders@{node}")
-        orders.run("recopy", f"orders@{node}", "--yes")
-    expect(orders.wait_healthy() == primary and orders.insert(primary, "after"), "the rebuilds restore service")
+        _warning(orders, primary, "Duplicate key name", "repeated", f"recopy orders@{node}")
+    expect(_rebuilds(orders, primary) == 2, "an error that recurs causes no further rebuild")
+    for node in replicas:
+        _remove_set_aside(orders, node)
+    expect(orders.wait_healthy(deadline_s=2 * DEADLINE_S) == primary and orders.insert(primary, "after"),
+           "the rebuilds restore service")
+    expect(_rebuilds(orders, primary) == 4, "each replica is rebuilt once more")
     orders.wait_equal()
 
 
-def test_mariadb_broken_replicas_restart(world):
-    _broken_replicas_restart(Mysqld(world, "mariadb").begin())
+def _broken_replicas(orders):
+    _replicas_take_turns(orders)
+    _broken_replicas_restart(orders)
 
 
-def test_mysql_broken_replicas_restart(world):
-    _broken_replicas_restart(Mysqld(world, MYSQL).begin())
+def test_mariadb_broken_replicas_are_rebuilt(world):
+    _broken_replicas(Mysqld(world, "mariadb").begin())
+
+
+def test_mysql_broken_replicas_are_rebuilt(world):
+    _broken_replicas(Mysqld(world, MYSQL).begin())
 
 
 def test_mariadb_lasting_apply_errors(world):

@@ -5,10 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support import faults
 from support.mysqld import Mysqld
-from support.replicated import DEADLINE_S
+from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
 
-from .replicated_apply_errors import _unlogged, _warning
+from .replicated_apply_errors import LARGE, _deny_space, _remove_set_aside, _unlogged, _warning
 from .replicated_members import MYSQL, _cut_replication
 
 CLUSTER = "replicated"
@@ -121,16 +121,18 @@ def _skip(orders, primary, method):
 
 def _skipping_replica_is_not_synchronized(orders, method):
     primary, (skipping, _) = orders.wait_healthy(), orders.replicas()
+    _deny_space(orders, [skipping])
     _drift(orders, [skipping], method)
     _update(orders, primary, method)
     statements = _skip(orders, primary, method)
     # A statement fails if Holdfast has just restarted replication.
     wait_until(lambda: orders.attempt(skipping, statements).rc == 0, DEADLINE_S, "the change is skipped")
-    _warning(orders, primary, f"orders@{skipping}", "skip changes", "recopy")
+    _warning(orders, primary, f"orders@{skipping}", "skip changes", "no-space", "recopy")
     wait_until(lambda: not orders.members()[skipping]["copy"]["safe"], DEADLINE_S, "it is not synchronized")
     expect(orders.cluster.attempt(primary, "move", "orders", skipping).rc, "a switchover to it is refused")
-    orders.run("recopy", f"orders@{skipping}", "--yes")
-    expect(orders.wait_healthy() == primary, "the rebuilt replica is synchronized")
+    orders.world.in_node(skipping, f"rm {DATA}/{LARGE}")
+    expect(orders.wait_healthy(deadline_s=2 * DEADLINE_S) == primary, "the replica is rebuilt, and synchronized")
+    _remove_set_aside(orders, skipping)
     orders.wait_equal()
 
 

@@ -104,6 +104,7 @@ static void test_a_member_with_space_rejoins_unless_its_data_is_in_dispute(void 
                        (data.contents == HF_CONTENTS_DATABASE && data.order == HF_DATA_SPARE);
         bool disputed = data.relation == HF_RELATION_AHEAD || (data.contested && !data.unmanaged);
         if (data.space == HF_SPACE_BESIDE && !data.counted && !data.source_follows &&
+            !(data.queued && data.order == HF_DATA_SET_ASIDE) &&
             (has_consent(&data) || !(foreign || disputed)))
             assert_true(action != HF_VERDICT_RETAIN && action != HF_VERDICT_WAIT);
     }
@@ -130,6 +131,7 @@ static void test_examples(void **state)
 {
 #define FORMER .contents = HF_CONTENTS_DATABASE, .relation = HF_RELATION_DIVERGED
 #define ERRANT .contents = HF_CONTENTS_CURRENT, .relation = HF_RELATION_DIVERGED
+#define DRIFTED .contents = HF_CONTENTS_EARLIER, .order = HF_DATA_SET_ASIDE
 #define OUTDATED .contents = HF_CONTENTS_EARLIER, .relation = HF_RELATION_CONTAINED
     static const struct {
         struct hf_data_case data;
@@ -152,6 +154,10 @@ static void test_examples(void **state)
         {{ERRANT}, HF_VERDICT_SET_ASIDE},
         {{ERRANT, .harmless = true}, HF_VERDICT_REWIND},
         {{OUTDATED, .order = HF_DATA_COMPARE}, HF_VERDICT_FOLLOW},
+        {{DRIFTED, .contested = true}, HF_VERDICT_SET_ASIDE},
+        {{DRIFTED, .queued = true}, HF_VERDICT_WAIT},
+        {{DRIFTED, .space = HF_SPACE_INSTEAD}, HF_VERDICT_RETAIN},
+        {{.contents = HF_CONTENTS_CURRENT, .order = HF_DATA_SET_ASIDE}, HF_VERDICT_FOLLOW},
         {{OUTDATED, .space = HF_SPACE_BESIDE}, HF_VERDICT_REBUILD},
         {{OUTDATED, .space = HF_SPACE_INSTEAD}, HF_VERDICT_ERASE},
         {{OUTDATED, .space = HF_SPACE_INSTEAD, .queued = true}, HF_VERDICT_WAIT},

@@ -42,6 +42,31 @@ bool hf_applier_fails_alone(const struct hf_replica *replica)
            hf_gtids_cover(&replica->applied, &replica->logged);
 }
 
+/* These errors end with a lock or a shortage, or would also stop a new copy on the same host. */
+static bool is_of_host(unsigned error)
+{
+    static const unsigned errors[] = {
+        /* Locks and interruptions */
+        ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK, ER_LOCK_TABLE_FULL, ER_QUERY_INTERRUPTED,
+        ER_SERVER_SHUTDOWN, ER_CONNECTION_KILLED,
+        /* Space, memory and files */
+        ER_DISK_FULL, ER_RECORD_FILE_FULL, ER_OUTOFMEMORY, ER_OUT_OF_SORTMEMORY,
+        ER_OUT_OF_RESOURCES, ER_CANT_CREATE_THREAD, ER_CANT_CREATE_FILE, ER_CANT_CREATE_TABLE,
+        ER_CANT_CREATE_DB, ER_ERROR_ON_WRITE, ER_GET_ERRNO, ER_ERROR_DURING_COMMIT,
+        /* Plugins and settings */
+        ER_UNKNOWN_STORAGE_ENGINE, ER_CANT_OPEN_LIBRARY, ER_PLUGIN_IS_NOT_LOADED,
+        ER_OPTION_PREVENTS_STATEMENT, ER_NET_PACKET_TOO_LARGE, ER_TRANS_CACHE_FULL};
+    bool found = error < ER_ERROR_FIRST; /* an error of the operating system */
+    for (size_t n = 0; n < sizeof(errors) / sizeof(errors[0]); n++)
+        found |= error == errors[n];
+    return found;
+}
+
+bool hf_applier_has_drifted(const struct hf_replica *replica)
+{
+    return hf_applier_fails_alone(replica) && !is_of_host(replica->apply_error);
+}
+
 /* A replica can change its source only after it has applied its relay log. */
 bool hf_applier_give_up(const struct hf_driver_request *request, const struct hf_replica *replica)
 {

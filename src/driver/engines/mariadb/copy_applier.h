@@ -14,6 +14,9 @@ bool hf_applier_is_conflict(unsigned error);
 /* Whether the SQL thread can be restarted alone, so that the replica keeps acknowledging. */
 bool hf_applier_fails_alone(const struct hf_replica *replica);
 
+/* Whether it has stopped with an error that a new copy of the data would remove. */
+bool hf_applier_has_drifted(const struct hf_replica *replica);
+
 /* Whether a conflict keeps the replica from following a new primary. Records that durably. */
 bool hf_applier_give_up(const struct hf_driver_request *request, const struct hf_replica *replica);
 

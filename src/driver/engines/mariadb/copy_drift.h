@@ -13,6 +13,9 @@
 #define HF_DRIFT_CONFLICTS "its rows conflict with the primary's changes"
 #define HF_DRIFT_PRIMARY_SKIPPED "a promotion skipped changes, so the members' rows differ"
 
+/* The cause that is stored with the data after HF_DATA_SET_ASIDE. Later releases must know it. */
+#define HF_DRIFT_SET_ASIDE "the replica had skipped changes, or could not apply them"
+
 /* ---- A replica ---- */
 
 /* Looks for changes that an administrator has made the replica skip, and records them. */

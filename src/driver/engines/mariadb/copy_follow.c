@@ -21,7 +21,6 @@
 #include "driver/engines/server/replication/observer.h"
 
 #define READERS_MS 100u
-#define REPAIR_MS 5000u /* replication is restarted twice before an apply error counts */
 #define PURGE_MS 10000u
 #define CATCH_UP_LOOK_MS 50U
 
@@ -132,9 +131,9 @@ static uint64_t repair(struct follow *f, const struct hf_replica *replica, bool 
 static uint64_t judge_replay(struct follow *f, uint64_t now_ms)
 {
     if (f->skipped)
-        return HF_SAID_SKIPPED;
+        return HF_SAID_SKIPPED | hf_follow_describe_drift(f, now_ms);
     if (f->failed_ms && now_ms >= f->failed_ms + REPAIR_MS)
-        return HF_SAID_NO_REPLAY;
+        return HF_SAID_NO_REPLAY | hf_follow_describe_drift(f, now_ms);
     return f->lost_ms && now_ms >= f->lost_ms + REPAIR_MS
                ? say(f, HF_SAID_NO_REPLAY, HF_MARIADB_LOST_TEXT)
                : 0;
@@ -252,6 +251,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
                           : take_over(f, &replica, runs, now_ms);
     if (is_refused(f, &replica) || f->unlogged)
         return hf_follow_judge_refusal(f, replica.receive_text);
+    hf_follow_note_drift(f, &replica, now_ms);
     if (copies->streams && streamed)
         hf_unmanaged_clear(f->request);
     uint64_t verdict = 0;
@@ -320,6 +320,7 @@ static void report_drain(void *user, const struct hf_advance *advance)
     hf_advance_share_text(advance, amount, sizeof(amount));
     hf_cut(reply.text, sizeof(reply.text), "applying the relay log before it connects: %s", amount);
     reply.copies.streams = reply.copies.source_serves = false;
+    reply.copies.said &= ~HF_SAID_OF_DRIFT; /* the error may have been fixed */
     if (hf_left_ms(hf_advance_due_ms(advance, HF_STALL_MS)))
         reply.copies.said |= HF_SAID_APPLYING;
     (void)to->send(to->user, &reply);
@@ -352,7 +353,7 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms(), applied = f.reply.copies.applied;
         uint64_t said = f.reply.copies.said;
-        if (!(said & ~(HF_SAID_SKIPPED | HF_SAID_DETACHED | HF_SAID_APPLYING)))
+        if (!(said & ~(HF_SAID_SKIPPED | HF_SAID_DETACHED | HF_SAID_APPLYING | HF_SAID_OF_DRIFT)))
             f.reply.copies.said = confirm_verdict(&f, one_round(&f, now_ms), send, user);
         if (now_ms >= told_ms + TELL_MS || said != f.reply.copies.said ||
             (switchover && applied != f.reply.copies.applied)) {
@@ -368,6 +369,7 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     }
     hf_drain_listen(NULL, NULL);
     (void)hf_child_stop(&progress);
+    json_decref(f.drift.set_aside);
     mysql_close(f.source);
     hf_mariadb_close(&f.own);
 }

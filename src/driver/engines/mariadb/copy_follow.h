@@ -9,8 +9,19 @@
 #define LOOK_MS 250U
 #define TELL_MS 1000U
 #define AGAIN_MS 2000U
+#define REPAIR_MS 5000U /* replication is restarted twice before an apply error counts */
 #define BRIEF_S 1U
 #define BEHIND_MS 500U /* a replica that needs longer to receive a sample is behind */
+
+/* Times are monotonic, and 0 means never. */
+struct follow_drift {
+    uint64_t error_ms;   /* the latest apply error, if its cause is in the replica's data */
+    uint64_t stopped_ms; /* since then the receiver is stopped although the primary answers */
+    uint64_t reached_ms; /* the primary was last tried for that */
+    uint64_t check_ms;   /* of the next check of the disk */
+    uint64_t disk;       /* the HF_SAID_* bits from the last one */
+    json_t *set_aside;   /* hf_previous_list; owned */
+};
 
 struct follow {
     const struct hf_driver_request *request;
@@ -36,6 +47,7 @@ struct follow {
     uint64_t informed_ms;   /* the replica last had a session on the primary, or did not stream */
     struct hf_mariadb_receipt receipt;
     struct hf_applier_vote vote;
+    struct follow_drift drift;
     bool barred, admitted;     /* it uses the common login; its own is unlocked (copy_gate.h) */
     uint64_t token, confirmed; /* of the primary's proof: at that sample; in the lock "has" */
     unsigned logins_left;      /* for hf_follow_reconnect, in this outage */
@@ -74,6 +86,13 @@ uint64_t hf_follow_read_signals(struct follow *f);
 /* Holds the lock "has" with that token, or with none for 0. */
 void hf_follow_confirm_proof(struct follow *f, uint64_t token);
 bool hf_follow_measure_lag(struct follow *f, const struct hf_replica *replica, uint64_t now_ms);
+
+/* ---- copy_follow_drift.c ---- */
+
+/* Call at every poll while the replica should follow, after `failed_ms` is updated. */
+void hf_follow_note_drift(struct follow *f, const struct hf_replica *replica, uint64_t now_ms);
+/* Returns the bits of HF_SAID_OF_DRIFT that apply. */
+uint64_t hf_follow_describe_drift(struct follow *f, uint64_t now_ms);
 
 /* ---- copy_follow_mode.c ---- */
 

@@ -17,6 +17,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/access.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
@@ -121,7 +122,7 @@ static bool retain(struct hf_mariadb_start *start)
     start->said = hf_data_said(data);
     if (data->contents == HF_CONTENTS_NONE)
         return hf_start_fail(start, start->said, HF_COPY_NOT_THERE);
-    if (data->relation == HF_RELATION_UNKNOWN)
+    if (data->relation == HF_RELATION_UNKNOWN && !start->cause.text[0])
         return hf_start_fail(start, start->said,
                              start->said == HF_SAID_FOREIGN
                                  ? "the data directory is not empty and does not contain a replica"
@@ -321,6 +322,8 @@ static bool prepare(struct hf_mariadb_start *start)
                     hf_dialect(request) == &hf_mysql_dialect &&
                     hf_dialect(request)->is_replica(&request->engine);
     start->data = hf_copy_data_case(request, contents_of(start, found));
+    if (request->copy.data == HF_DATA_SET_ASIDE)
+        hf_error_set(&start->cause, HF_DRIFT_SET_ASIDE);
     return obey_gate(start);
 }
 

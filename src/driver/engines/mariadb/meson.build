@@ -19,6 +19,7 @@ driver_sources += files(
   'copy_evidence.c',
   'copy_follow.c',
   'copy_follow_donor.c',
+  'copy_follow_drift.c',
   'copy_follow_history.c',
   'copy_follow_mode.c',
   'copy_follow_source.c',

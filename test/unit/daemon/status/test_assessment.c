@@ -51,6 +51,34 @@ static void a_crash_loop_does_not_suggest_erasing_a_voter(void **unused)
     assert_int_equal(hf_advise_rebuild(&standby, slot(DB2)).verb, HF_VERB_NONE);
 }
 
+static void expect_rebuild(uint64_t said, const char *word, bool by_hand)
+{
+    json_auto_t *figures = json_object();
+    report_figure(figures, DB2, "said", (json_int_t)(HF_SAID_NO_REPLAY | HF_SAID_DRIFTED | said));
+    json_object_set_new(json_object_get(figures, "orders@db2"), "apply_fails", json_true());
+    assert_string_equal(advice("copy-cut-off", "rebuild"), word);
+    assert_int_equal(strstr(advice("copy-cut-off", "hint"), "holdfast recopy orders@db2") != NULL,
+                     by_hand);
+    input.figures = NULL;
+}
+
+static void a_drifted_replica_has_a_command_unless_its_rebuild_is_due(void **unused)
+{
+    (void)unused;
+    become_healthy();
+    state->format = HF_FORMAT_FOURTH;
+    expect_rebuild(0, "upgrade", true);
+    state->format = HF_FORMAT_FIFTH;
+    expect_rebuild(0, "pending", false);
+    expect_rebuild(HF_SAID_NO_SPACE, "no-space", true);
+    expect_rebuild(HF_SAID_RELAPSED, "repeated", true);
+    state->instances[slot(DB2)].copy.stand = HF_STAND_NAMED;
+    expect_rebuild(0, "needed", true);
+    expect_rebuild(HF_SAID_CANNOT_RECEIVE, "pending", false);
+    decide(DB3, HF_COPY_SET_ASIDE, HF_REASON_COPY_DRIFTED, 0);
+    expect_rebuild(0, "queued", false);
+}
+
 static bool lack_of_replicas_is_expected(void)
 {
     (void)orders();
@@ -431,6 +459,7 @@ int main(void)
         TEST(a_switchover_to_a_full_disk_is_refused),
         TEST(a_switchover_to_an_unreachable_replica_is_refused),
         TEST(a_full_primary_is_unavailable_but_stays),
+        TEST(a_drifted_replica_has_a_command_unless_its_rebuild_is_due),
         TEST(a_lost_address_stops_commits),
         TEST(no_forced_promotion_is_advised_at_once),
         TEST(a_slow_clock_does_not_hide_a_report),

@@ -249,7 +249,8 @@ static void a_replica_that_skipped_a_change_cannot_win(void **state)
     acknowledge_without_applying();
     sql(&replica, "SET GLOBAL sql_slave_skip_counter = 1");
     assert_int_equal(vote(), HF_SAID_DETACHED | HF_SAID_SKIPPED);
-    assert_int_equal(stream_until(&replica, has_verdict).copies.said, HF_SAID_SKIPPED);
+    assert_int_equal(stream_until(&replica, has_verdict).copies.said,
+                     HF_SAID_SKIPPED | HF_SAID_DRIFTED);
     expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
     start_replica(HF_DATA_DISCARD);
     synchronize();
