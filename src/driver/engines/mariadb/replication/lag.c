@@ -4,12 +4,17 @@
  * When commits have waited for half a second, a replica lags if it is still receiving, and is
  * otherwise silent. It also lags when it has fetched a backlog for that long.
  */
+#include <inttypes.h>
+
 #include "base/cut.h"
 #include "driver/engines/mariadb/replication/primary.h"
 #include "driver/engines/server/replication/observer.h"
 
 #define UNHEARD_MS (3 * HF_SILENT_MS) /* three heartbeats */
 #define NEAR_MS (2 * HF_SILENT_MS)
+#define ASK_MS 2000U
+#define ABANDONED_MS 3000U /* a replica gives up a silent connection after slave_net_timeout, 2 s  \
+                            */
 #define HEARTBEAT_BYTES 1024U /* the host of a frozen replica still accepts heartbeats */
 
 /* A silent replica stays silent. Any other gets its full time again, because it signals its
@@ -36,6 +41,14 @@ void hf_lead_resume(struct lead *lead, const struct lead *before)
     lead->distrust_ms = before->distrust_ms;
 }
 
+static struct hf_socket find_link(const struct lead *lead, uint16_t peer_port)
+{
+    struct hf_socket link = hf_socket_find((uint16_t)lead->facts[PORT], NULL, peer_port);
+    return !link.acked_bytes && lead->facts[RESERVED_PORT]
+               ? hf_socket_find((uint16_t)lead->facts[RESERVED_PORT], NULL, peer_port)
+               : link;
+}
+
 /* A replica acknowledges only whole transactions. TCP shows progress even within one event. */
 void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
 {
@@ -44,9 +57,7 @@ void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
     if (!port)
         return;
     hf_observer_note_port(k, port);
-    uint64_t bytes = hf_socket_find((uint16_t)lead->facts[PORT], NULL, port).acked_bytes;
-    if (!bytes && lead->facts[RESERVED_PORT])
-        bytes = hf_socket_find((uint16_t)lead->facts[RESERVED_PORT], NULL, port).acked_bytes;
+    uint64_t bytes = find_link(lead, port).acked_bytes;
     /* An older reading may be from before the wait. */
     if (now_ms < one->measured_ms + HF_SILENT_MS && one->delivered &&
         bytes > one->delivered + HEARTBEAT_BYTES)
@@ -54,6 +65,23 @@ void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms)
     one->heard_ms = bytes != one->delivered ? now_ms : one->heard_ms;
     one->delivered = bytes;
     one->measured_ms = now_ms;
+}
+
+/* A sender that is blocked in a write ends only when TCP next retransmits. If its replica
+ * reconnects before then, MariaDB waits for it with a lock that every new session needs. */
+void hf_lead_end_dead_sender(struct lead *lead, unsigned k, uint64_t now_ms)
+{
+    const struct hf_sender *sender = &lead->senders.of[k];
+    struct replica *one = &lead->of[k];
+    char condition[32];
+    if (!sender->port || sender->level == sender->id || now_ms < one->inspected_ms + HF_SILENT_MS ||
+        hf_dialect(lead->request) != &hf_mariadb_dialect)
+        return;
+    one->inspected_ms = now_ms;
+    struct hf_socket link = find_link(lead, sender->port);
+    hf_cut(condition, sizeof(condition), "ID = %" PRIu64, sender->id);
+    if (link.retransmits && link.silent_ms >= ABANDONED_MS)
+        (void)hf_mariadb_end_sessions(&lead->main, lead->request, condition, now_ms + ASK_MS);
 }
 
 /* With slack, commits continue without a replica that an election would still need. */

@@ -379,6 +379,7 @@ static void serve_replicas(struct lead *lead, uint64_t now_ms)
         lead->reply.copies.of[k].streams = lead->of[k].streams;
         if (lead->of[k].streams && hf_observer_needs_port(k))
             hf_lead_measure_delivery(lead, k, now_ms);
+        hf_lead_end_dead_sender(lead, k, now_ms);
     }
 }
 

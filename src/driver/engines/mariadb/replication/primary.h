@@ -40,6 +40,7 @@ struct replica {
     uint64_t delivered, delivered_ms; /* bytes sent to it, and when it last made progress */
     uint64_t measured_ms, heard_ms;   /* those bytes were read; they last grew at all */
     uint64_t fetches_ms;              /* it has fetched a backlog since then; 0 = it does not */
+    uint64_t inspected_ms;            /* by hf_lead_end_dead_sender */
     struct hf_copy_slowness slowness;
 };
 
@@ -88,6 +89,9 @@ void hf_lead_resume(struct lead *lead, const struct lead *before);
 
 /* Reads how much the replica's node has acknowledged on its replication connection. */
 void hf_lead_measure_delivery(struct lead *lead, unsigned k, uint64_t now_ms);
+
+/* Call at every poll. Ends the sender of a connection that the replica has given up. */
+void hf_lead_end_dead_sender(struct lead *lead, unsigned k, uint64_t now_ms);
 
 /* Call at every poll. Returns the HF_SAID_* bits of replica k. */
 uint64_t hf_lead_judge_replica(struct lead *lead, unsigned k, uint64_t now_ms);

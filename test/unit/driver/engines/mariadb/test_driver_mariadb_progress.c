@@ -275,6 +275,37 @@ static void a_busy_promotion_continues(void **state)
     assert_string_equal(sql(&replica, "SELECT f FROM d.t"), "9");
 }
 
+static bool has_no_sender(const struct hf_driver_reply *reply)
+{
+    (void)reply;
+    return sql(&primary, "SELECT COUNT(*) FROM information_schema.processlist WHERE command IN "
+                         "('Binlog Dump', 'Killed')")[0] == '0';
+}
+
+/* The commit does not fit in the socket buffers. No stream runs on the replica, so its server
+ * reconnects by itself, and would hang the primary if the old sender were still there. */
+static void a_blocked_sender_is_ended_during_an_outage(void **state)
+{
+    (void)state;
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&primary, "CREATE TABLE d.wide (v LONGTEXT)");
+    (void)mariadb_stop(&replica, HF_STOP_KILL);
+    primary.copy.awaited = 1U << replica.copy.self;
+    start_replica(HF_DATA_DISCARD);
+    synchronize();
+    drop_packets("tcp dport 3306");
+    uint64_t began_ms = hf_monotonic_ms();
+    begin_statement(&writers[0], "INSERT INTO d.wide VALUES (REPEAT('x', 12 << 20))");
+    (void)stream_until(&primary, has_no_sender);
+    uint64_t took_ms = hf_monotonic_ms() - began_ms;
+    assert_int_equal(hf_mariadb_ask(&writers[0], "", 0), HF_ANSWER_NOT_YET);
+    end_outage();
+    assert_in_range(took_ms, 2000, OUTAGE_MS);
+    assert_int_equal(hf_mariadb_ask(&writers[0], "", hf_monotonic_ms() + DEADLINE_MS),
+                     HF_ANSWER_YES);
+    synchronize();
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +315,7 @@ static int all(void)
         cmocka_unit_test(a_copy_has_more_tables_than_the_soft_file_limit),
         cmocka_unit_test(a_transfer_outlasts_a_hang_but_not_a_restart),
         cmocka_unit_test(a_replica_does_not_sleep_after_an_outage),
+        cmocka_unit_test(a_blocked_sender_is_ended_during_an_outage),
         cmocka_unit_test(a_switchover_need_not_await_the_shutdown),
         cmocka_unit_test(a_blocked_or_frozen_promotion_is_given_up),
         cmocka_unit_test(a_busy_promotion_continues),
