@@ -178,6 +178,20 @@ static void primary_fails(struct sim_world *world, unsigned variant)
     expect_rebuilt(world, 1);
 }
 
+static void only_source_is_lost(struct sim_world *world, unsigned variant)
+{
+    drift(world, 1U << 2, variant);
+    for (unsigned ms = 0; ms < 30000 && member(world, 2)->copy.made; ms += 10)
+        pass(world, 10);
+    pass(world, UINT64_C(500) * variant);
+    sim_power_off(world, 0);
+    pass(world, 60000);
+    expect_untouched(world, 2);
+    sim_power_on(world, 0);
+    pass(world, 90000);
+    expect_rebuilt(world, 1);
+}
+
 bool sim_repair_story(struct sim_world *world, char *const *words, unsigned count)
 {
     if (count != 2 || strcmp(words[0], "drift") != 0 || !world->family)
@@ -210,5 +224,6 @@ const struct sim_story sim_repair_stories[] = {
     {"repair: format 4", old_format, {QUORUM, .fourth_format = true}},
     {"repair: the disk fills", space_is_lost, {QUORUM}},
     {"repair: the primary fails meanwhile", primary_fails, {QUORUM}},
+    {"repair: the only primary is lost meanwhile", only_source_is_lost, {DUO}},
     {0},
 };

@@ -37,7 +37,8 @@ enum hf_copy_data {
     /* An administrator gave up this data: rewind it if possible, and otherwise replace it. Since
        format 4. */
     HF_DATA_REJOIN,
-    /* The replica has drifted: set its data aside, and build a new copy. Since format 5. */
+    /* The replica has drifted: set its data aside, and build a new copy. If the cluster counts on
+       the data again, follow with it. Since format 5. */
     HF_DATA_SET_ASIDE,
     HF_DATA_WAYS
 };

@@ -147,6 +147,15 @@ static bool rebuild(const struct hf_group_update *g)
     return true;
 }
 
+static bool put_back(const struct hf_group_update *g)
+{
+    if (g->one->copy.data != HF_DATA_SET_ASIDE)
+        return false;
+    g->one->copy.made = true;
+    hf_update_want(g, g->one, true);
+    return true;
+}
+
 static bool retain(const struct hf_group_update *g)
 {
     struct hf_copy_state *copy = &g->one->copy;
@@ -207,6 +216,8 @@ static bool apply(const struct hf_group_update *g)
     case HF_COPY_COMPARE:
     case HF_COPY_SET_ASIDE:
         return rebuild(g);
+    case HF_COPY_PUT_BACK:
+        return put_back(g);
     case HF_COPY_KEEP:
         return retain(g);
     case HF_COPY_DEMOTE:

@@ -408,7 +408,7 @@ static bool decide(const struct hf_replication *g)
         return hf_decide_turn(g);
     if (hf_in_maintenance(&g->core->state, g->leader))
         return decide_in_maintenance(g);
-    if (hf_decide_other_site(g))
+    if (hf_decide_other_site(g) || hf_decide_put_back(g))
         return true;
     if (g->replicated)
         return g->root->standby ? decide_standby(g) : decide_replicated(g);

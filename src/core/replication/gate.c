@@ -87,7 +87,8 @@ static enum hf_data_action judge_database(const struct hf_data_case *data)
 static enum hf_data_action judge(const struct hf_data_case *data)
 {
     bool database = data->contents != HF_CONTENTS_NONE && data->contents != HF_CONTENTS_FILES;
-    bool expected = data->contents == HF_CONTENTS_CURRENT || data->order == HF_DATA_ADOPT;
+    bool expected = data->contents == HF_CONTENTS_CURRENT || data->order == HF_DATA_ADOPT ||
+                    (data->order == HF_DATA_SET_ASIDE && data->counted); /* it was given up */
     if (database && expected && data->relation == HF_RELATION_UNKNOWN && !data->unusable)
         return HF_VERDICT_FOLLOW;
     if (data->counted)

@@ -132,6 +132,7 @@ enum hf_copy_change {
        (followed). Needs format 5. */
     HF_COPY_SITE_STATE,
     HF_COPY_SET_ASIDE, /* restart with HF_DATA_SET_ASIDE; needs format 5 */
+    HF_COPY_PUT_BACK,  /* give that up, and start with the data that the member has */
     HF_COPY_CHANGES
 };
 

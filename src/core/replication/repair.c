@@ -110,3 +110,21 @@ bool hf_decide_repair(const struct hf_replication *g, const struct hf_blame *bla
     }
     return false;
 }
+
+/* The replica may have the only remaining data. An administrator can fix its error, and an election
+ * can use its vote, only while its server runs. */
+bool hf_decide_put_back(const struct hf_replication *g)
+{
+    bool lost = g->lead->owner == HF_NODE_NONE &&
+                (g->lead->phase == HF_STRANDED || g->lead->phase == HF_FAILED);
+    for (unsigned k = 0; lost && k < g->count; k++) {
+        const struct hf_instance_state *one = &g->core->state.instances[g->members[k]];
+        if (one->copy.role != HF_COPY_FOLLOWS || one->copy.data != HF_DATA_SET_ASIDE ||
+            one->copy.made || !one->wanted || hf_election_is_possible(g))
+            continue;
+        struct hf_change change =
+            hf_replication_change(g->members[k], HF_COPY_PUT_BACK, HF_REASON_WAITS_FOR, g->leader);
+        return hf_replication_propose(g, &change, true);
+    }
+    return false;
+}

@@ -22,5 +22,7 @@ enum hf_repair hf_repair_judge(const struct hf_state *state, uint16_t i, uint64_
 
 /* Returns true if it proposed a rebuild. The commit rule must need no change. */
 bool hf_decide_repair(const struct hf_replication *g, const struct hf_blame *blame);
+/* Returns true if it proposed to give up a rebuild, because the primary is lost. */
+bool hf_decide_put_back(const struct hf_replication *g);
 
 #endif

@@ -174,7 +174,7 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         hf_strbuf_add(out, "the former primary has not been rewound yet");
     else if (now->copy.data == HF_DATA_COMPARE && now->copy.history.had_data)
         hf_strbuf_add(out, "its data has not been compared with the primary's yet");
-    else if (now->copy.data == HF_DATA_SET_ASIDE)
+    else if (now->copy.data == HF_DATA_SET_ASIDE && !now->copy.made)
         hf_strbuf_add(out, "the replica had drifted, and is being rebuilt");
     else if (!now->copy.made)
         hf_strbuf_add(out, "the initial copy of the data has not finished");

@@ -88,6 +88,7 @@ static const char *copy_text(const struct hf_history_record *record)
         [HF_COPY_PROMOTE] = "promoted",
         [HF_COPY_ANEW] = "is being rebuilt",
         [HF_COPY_SET_ASIDE] = "is being rebuilt",
+        [HF_COPY_PUT_BACK] = "restarts with its previous data",
         [HF_COPY_KEEP] = "stopped with its data retained",
         [HF_COPY_DEMOTE] = "demoted",
         [HF_COPY_VACATE] = "is no longer the primary",

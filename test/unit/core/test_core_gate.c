@@ -155,6 +155,7 @@ static void test_examples(void **state)
         {{ERRANT, .harmless = true}, HF_VERDICT_REWIND},
         {{OUTDATED, .order = HF_DATA_COMPARE}, HF_VERDICT_FOLLOW},
         {{DRIFTED, .contested = true}, HF_VERDICT_SET_ASIDE},
+        {{DRIFTED, .counted = true}, HF_VERDICT_FOLLOW},
         {{DRIFTED, .queued = true}, HF_VERDICT_WAIT},
         {{DRIFTED, .space = HF_SPACE_INSTEAD}, HF_VERDICT_RETAIN},
         {{.contents = HF_CONTENTS_CURRENT, .order = HF_DATA_SET_ASIDE}, HF_VERDICT_FOLLOW},

@@ -13,8 +13,7 @@
 #define UNHEARD_MS (3 * HF_SILENT_MS) /* three heartbeats */
 #define NEAR_MS (2 * HF_SILENT_MS)
 #define ASK_MS 2000U
-#define ABANDONED_MS 3000U /* a replica gives up a silent connection after slave_net_timeout, 2 s  \
-                            */
+#define ABANDONED_MS 3000U    /* longer than slave_net_timeout on a replica */
 #define HEARTBEAT_BYTES 1024U /* the host of a frozen replica still accepts heartbeats */
 
 /* A silent replica stays silent. Any other gets its full time again, because it signals its

@@ -114,6 +114,22 @@ static void a_second_error_is_a_relapse_until_that_data_is_removed(void **state)
     expect_report(DRIFTED);
 }
 
+static bool is_stuck(const struct hf_driver_reply *reply)
+{
+    return reply->copies.apply_stuck;
+}
+
+static void a_rebuild_can_be_given_up(void **state)
+{
+    (void)state;
+    expect_ok(mariadb_stop(&replica, HF_STOP_PLANNED));
+    expect_ok(mariadb_stop(&primary, HF_STOP_KILL));
+    replica.copy.edition++;
+    replica.copy.made = true;
+    expect_ok(start(&replica));
+    assert_true(interrupt_stream(&replica, is_stuck).copies.apply_fails);
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +139,7 @@ static int all(void)
         cmocka_unit_test(a_restarted_replica_cannot_receive),
         cmocka_unit_test(the_data_is_set_aside_or_retained),
         cmocka_unit_test(a_second_error_is_a_relapse_until_that_data_is_removed),
+        cmocka_unit_test(a_rebuild_can_be_given_up),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
