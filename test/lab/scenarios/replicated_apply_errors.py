@@ -2,6 +2,7 @@
 
 import shlex
 
+from support import faults
 from support.mysqld import Mysqld
 from support.replicated import DATA, DEADLINE_S
 from support.world import expect, wait_until
@@ -179,6 +180,26 @@ def _broken_replicas_restart(orders):
 def _broken_replicas(orders):
     _replicas_take_turns(orders)
     _broken_replicas_restart(orders)
+
+
+def test_mariadb_rebuild_loses_its_primary(world):
+    """The waiting replica is no voter either, so only an administrator can promote a member."""
+    orders = Mysqld(world, "mariadb").begin()
+    primary, (rebuilt, waiting) = orders.wait_healthy(), orders.replicas()
+    orders.admin(primary, "CREATE TABLE hf.large SELECT REPEAT('x', 1000) AS v FROM hf.seq_1_to_20000")
+    _deny_space(orders, [waiting])
+    with faults.throttled(world.lab, rebuilt, 5413):
+        _break(orders, primary, (waiting, rebuilt), "first")
+        wait_until(lambda: world.in_node(rebuilt, f"ls {DATA}.before-rebuild-*/data/hf", check=False).rc == 0,
+                   DEADLINE_S, "the copy has begun")
+        world.lab.power_off(primary)
+    wait_until(lambda: orders.attempt(rebuilt, "SET sql_log_bin = 0; DROP INDEX first ON hf.t").rc == 0, DEADLINE_S,
+               "the replica runs with its previous data")
+    advice = _warning(orders, rebuilt, f"promote orders@{rebuilt}")
+    orders.run(*shlex.split(advice["command"])[1:], "--no-wait")
+    wait_until(lambda: orders.attempt(rebuilt, "SELECT @@read_only").out.strip() == "0", DEADLINE_S,
+               "the repaired replica is promoted")
+    expect(orders.admin(rebuilt, "SELECT COUNT(*) FROM hf.large") == "20000", "it has the rows")
 
 
 def test_mariadb_broken_replicas_are_rebuilt(world):
