@@ -76,7 +76,7 @@ static enum hf_answer record(struct hf_channels *channels, struct hf_mariadb *ow
         channels->step = HF_CHANNELS_RECORD;
     }
     hf_cut(channels->statement, sizeof(channels->statement),
-           "CREATE OR REPLACE SQL SECURITY INVOKER VIEW mysql.%s AS SELECT 1", view.text);
+           HF_SQL_CREATE_VIEW "mysql.%s AS SELECT 1", view.text);
     return hf_mariadb_ask(own, channels->statement, until_ms);
 }
 

@@ -27,7 +27,7 @@ struct hf_channels {
     char recorded[HF_CHANNELS_SIZE]; /* "" = do not check this server */
     char running[HF_CHANNELS_SIZE];
     char name[HF_CHANNEL_NAME_SIZE]; /* of the row that is being read */
-    char statement[160];
+    char statement[200];
     bool receives, applies;
     enum { HF_CHANNELS_LIST, HF_CHANNELS_LOG, HF_CHANNELS_RECORD } step;
 };

@@ -45,8 +45,7 @@ static bool write_view(struct hf_mariadb *own, const struct hf_driver_request *r
     struct hf_strbuf HF_STRBUF_CLEANUP sql;
     hf_strbuf_init(&sql);
     if (exists)
-        hf_strbuf_addf(
-            &sql, "CREATE OR REPLACE SQL SECURITY INVOKER VIEW mysql.%s AS SELECT 1 AS n", name);
+        hf_strbuf_addf(&sql, HF_SQL_CREATE_VIEW "mysql.%s AS SELECT 1 AS n", name);
     else
         hf_strbuf_addf(&sql, "DROP VIEW IF EXISTS mysql.%s", name);
     return ask(own, request, "SET lock_wait_timeout = 1") && hf_dialect(request)->write(own, &sql);

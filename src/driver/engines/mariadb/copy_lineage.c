@@ -47,8 +47,7 @@ static bool find_last_reset(const struct hf_driver_engine *engine, uint64_t *ret
 static bool create_view(struct hf_mariadb *own, const struct hf_driver_request *request,
                         const char *name)
 {
-    struct hf_ship_path sql =
-        hf_ship_path("CREATE OR REPLACE SQL SECURITY INVOKER VIEW mysql.%s AS SELECT 1 AS n", name);
+    struct hf_ship_path sql = hf_ship_path(HF_SQL_CREATE_VIEW "mysql.%s AS SELECT 1 AS n", name);
     return hf_mariadb_do(own, request, sql.text, hf_monotonic_ms() + ASK_MS);
 }
 

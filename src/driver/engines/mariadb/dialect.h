@@ -18,6 +18,9 @@
 /* Each server runs its own executable comment, and skips the other's. */
 #define HF_SQL(mariadb, mysql) " /*M! " mariadb " */ /*!80000 " mysql " */ "
 
+/* MySQL may refuse to recreate a dropped account that is the definer of a view. */
+#define HF_SQL_CREATE_VIEW                                                                         \
+    "CREATE OR REPLACE /*!80000 DEFINER = 'mysql.sys'@localhost */ SQL SECURITY INVOKER VIEW "
 #define HF_SQL_REPLICA HF_SQL("SLAVE", "REPLICA")
 #define HF_SQL_STATUS HF_SQL("information_schema.GLOBAL_STATUS", "performance_schema.global_status")
 #define HF_SQL_POSITION HF_SQL("@@gtid_binlog_pos", "@@global.gtid_executed")

@@ -116,9 +116,7 @@ bool hf_mysqld_publish(struct hf_mariadb *own, const struct hf_driver_request *r
     json_auto_t *published = unseal(hf_mysqld_own_pairs(own, request, QUERY));
     if (!profile || json_equal(profile, published) || !seal(profile, &sealed))
         return true;
-    hf_strbuf_addf(&statement,
-                   "CREATE OR REPLACE SQL SECURITY INVOKER VIEW " VIEW
-                   " AS SELECT _latin1'%s' AS profile",
+    hf_strbuf_addf(&statement, HF_SQL_CREATE_VIEW VIEW " AS SELECT _latin1'%s' AS profile",
                    sealed.data);
     return hf_mariadb_do(own, request, "SET lock_wait_timeout =" HF_SQL("0", "1"),
                          hf_monotonic_ms() + ASK_MS) &&
