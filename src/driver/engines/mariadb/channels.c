@@ -10,6 +10,8 @@
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy.h"
 
+/* In the channel's GTID domain, the view would take the number of the source's next transaction. */
+#define LOG_IN_OWN_DOMAIN "SET sql_log_bin = 1 /*M! , gtid_domain_id = 2147483647 */"
 #define PREFIX_LENGTH (sizeof(HF_CHANNEL_VIEW) - 1)
 
 static void take_name(struct hf_channels *channels, const char *value)
@@ -70,7 +72,7 @@ static enum hf_answer record(struct hf_channels *channels, struct hf_mariadb *ow
     if (!view.text[0] || full)
         return HF_ANSWER_YES;
     if (channels->step == HF_CHANNELS_LOG) {
-        enum hf_answer answer = hf_mariadb_ask(own, "SET sql_log_bin = 1", until_ms);
+        enum hf_answer answer = hf_mariadb_ask(own, LOG_IN_OWN_DOMAIN, until_ms);
         if (answer != HF_ANSWER_YES)
             return answer;
         channels->step = HF_CHANNELS_RECORD;
