@@ -213,7 +213,7 @@ void hf_remedy_offer_rebuild(const struct hf_status_input *input, uint16_t repli
     const struct hf_assessment a = hf_status_assess(input, replica);
     const struct hf_advice advice = hf_advise_rebuild(&a, replica);
     enum hf_repair repair = explain_repair(input, replica, warning);
-    if (repair == HF_REPAIR_DUE || repair == HF_REPAIR_QUEUED)
+    if (repair == HF_REPAIR_DUE)
         return;
     const char *hint = hf_json_text(warning, "hint");
     if (advice.verb == HF_VERB_RECOPY && hf_remedy_is_accepted(input, advice))

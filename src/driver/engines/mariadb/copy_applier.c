@@ -15,6 +15,8 @@
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/server/copy_unmanaged.h"
 
+#define MYSQL_NO_MASTER_KEY 3185U /* ER_CANNOT_FIND_KEY_IN_KEYRING */
+
 #define TRY_MS 300U
 #define RETRY_MS 2000U
 
@@ -55,7 +57,8 @@ static bool is_of_host(unsigned error)
         ER_CANT_CREATE_DB, ER_ERROR_ON_WRITE, ER_GET_ERRNO, ER_ERROR_DURING_COMMIT,
         /* Plugins and settings */
         ER_UNKNOWN_STORAGE_ENGINE, ER_CANT_OPEN_LIBRARY, ER_PLUGIN_IS_NOT_LOADED,
-        ER_OPTION_PREVENTS_STATEMENT, ER_NET_PACKET_TOO_LARGE, ER_TRANS_CACHE_FULL};
+        ER_OPTION_PREVENTS_STATEMENT, ER_NET_PACKET_TOO_LARGE, ER_TRANS_CACHE_FULL,
+        MYSQL_NO_MASTER_KEY};
     bool found = error < ER_ERROR_FIRST; /* an error of the operating system */
     for (size_t n = 0; n < sizeof(errors) / sizeof(errors[0]); n++)
         found |= error == errors[n];

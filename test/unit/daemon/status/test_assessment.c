@@ -76,7 +76,7 @@ static void a_drifted_replica_has_a_command_unless_its_rebuild_is_due(void **unu
     expect_rebuild(0, "needed", true);
     expect_rebuild(HF_SAID_CANNOT_RECEIVE, "pending", false);
     decide(DB3, HF_COPY_SET_ASIDE, HF_REASON_COPY_DRIFTED, 0);
-    expect_rebuild(0, "queued", false);
+    expect_rebuild(0, "queued", true);
 }
 
 static bool lack_of_replicas_is_expected(void)
