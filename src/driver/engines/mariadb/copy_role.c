@@ -8,6 +8,7 @@
 #include "driver/engines/mariadb/copy_drift.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_loss.h"
+#include "driver/engines/mysqld/configuration.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/replication/socket.h"
 #include "driver/ship/ship.h"
@@ -186,5 +187,7 @@ void hf_mariadb_promote(const struct hf_driver_request *request, struct hf_drive
     memset(reply, 0, sizeof(*reply));
     if (!promote(&own, request))
         hf_reply_fail(reply, HF_DRV_FAILED, 0, "cannot promote the replica: %s", own.text);
+    else
+        (void)hf_mysqld_end_alignment(request, true);
     hf_mariadb_close(&own);
 }

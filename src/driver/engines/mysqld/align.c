@@ -202,8 +202,9 @@ static bool keep_fallback(struct alignment *a)
         struct hf_ship_path fallback = hf_ship_path(FALLBACK "%s", *name);
         if (hf_mariadb_has_file(&a->request->engine, fallback.text))
             continue;
-        bool read = hf_copy_data_read(a->request, *name, &text) >= 0 && text.length;
-        int r = hf_copy_data_write(a->request, fallback.text, read ? text.data : "");
+        int r = hf_copy_data_read(a->request, *name, &text);
+        if (r == 0 || r == -ENOENT)
+            r = hf_copy_data_write(a->request, fallback.text, text.length ? text.data : "");
         if (r < 0) {
             hf_error_set(&a->error, "cannot write %s: %s", fallback.text, strerror(-r));
             return false;
@@ -215,8 +216,13 @@ static bool keep_fallback(struct alignment *a)
 bool hf_mysqld_end_alignment(const struct hf_driver_request *request, bool started)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_error error;
     bool undone = false;
     hf_strbuf_init(&text);
+    /* The files may have been edited since, and the start may have failed for another reason. */
+    if (!started && (!hf_mariadb_has_file(&request->engine, FALLBACK "my.cnf") ||
+                     !hf_mysqld_save_config(request, hf_wall_ms() / 1000, &error)))
+        return false;
     for (const char *const *name = HF_ARGV("my.cnf", hf_dialect(request)->persisted_file); *name;
          name++) {
         struct hf_ship_path fallback = hf_ship_path(FALLBACK "%s", *name);

@@ -59,8 +59,8 @@ int hf_mysqld_request_alignment(const char *instance, const char *user, bool for
 bool hf_mysqld_must_align(const struct hf_driver_request *request);
 void hf_mysqld_align(struct hf_mariadb *own, const struct hf_driver_request *request,
                      MYSQL *source);
-/* Call after every start. Returns true if it has put back the configuration from before an
- * alignment, because the server has not started. */
+/* Call after every start and promotion. Returns true if it has put back the configuration from
+ * before an alignment, because the server has not started. */
 bool hf_mysqld_end_alignment(const struct hf_driver_request *request, bool started);
 /* For a server that is about to load a dump. The comparison reports a plugin that is left out. */
 void hf_mysqld_install_plugins(struct hf_mariadb *own, const struct hf_driver_request *request,
