@@ -399,7 +399,11 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
         "verified_ok", verifier.last ? json_boolean(intact) : NULL, "bases",
         (json_int_t)json_array_size(archive.bases), "way", hf_json_text(archive.part, "way"),
         "ranges", ranges);
-    hf_ship_set_text(list, "lacks_keys", hf_json_text(newest, "lacks_keys"));
+    hf_ship_set_text(list, "lacks_keys", "");
+    for (size_t n = 0; n < json_array_size(archive.bases); n++) {
+        json_t *why = json_object_get(json_array_get(archive.bases, n), "lacks_keys");
+        (void)(why && json_object_set(list, "lacks_keys", why));
+    }
     hf_tested_describe(&archive.ship, newest, list);
     return list;
 }

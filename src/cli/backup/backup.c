@@ -101,7 +101,7 @@ static void show(const json_t *instance, bool remote, struct hf_strbuf *out)
             hf_json_text(instance, "corrupt"));
     const char *lacks_keys = hf_json_text(instance, "lacks_keys");
     if (lacks_keys[0])
-        hf_strbuf_addf(out, "  warning:      the newest backup has no keys: %s\n", lacks_keys);
+        hf_strbuf_addf(out, "  warning:      a base backup has no keys: %s\n", lacks_keys);
     for (size_t n = 0; n < json_array_size(ranges); n++)
         hf_strbuf_addf(out, "  %s  %s to %s\n", lacks_keys[0] ? "needs keys: " : "recoverable:",
                        hf_time_zoned(hf_json_int(json_array_get(ranges, n), "from_ms")).text,

@@ -179,7 +179,7 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
                          hf_json_text(tidy, "lacks_keys")),
               "instance", name,
               "A restore needs the keyring of the node that took the backup. Keep a copy of it "
-              "until a new base backup includes the keys.");
+              "until all base backups without keys have expired.");
     if (hf_json_text(tidy, "other_database")[0])
         about(hf_warning(list, HF_WARNING_BACKUP_OTHER_DATABASE,
                          "%s: %s is a backup of a different database; `restore --to latest` "

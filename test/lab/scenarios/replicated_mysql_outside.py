@@ -48,6 +48,8 @@ def _backups_need_encryption(orders):
     orders.cluster.apply(f"{orders.yaml()}  encryption_key: {BACKUP_KEY}\n", "db1", "--yes")
     orders.cluster.run("db1", "backup", timeout=COMMAND_S)
     wait_until(lambda: not warns(), COMMAND_S, "the warning ends")
+    listed = orders.cluster.run("db1", "backup", "--list")
+    expect("needs keys" in listed, f"the earlier backup still needs the keyring: {listed}")
 
 
 def _any_member_restores(orders):
