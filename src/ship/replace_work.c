@@ -20,6 +20,7 @@ static int run_call(void *argument, int report)
     struct hf_replacement *job = call->job;
     (void)umask(0077);
     job->ship->into = job->work.text;
+    job->ship->replaces = true;
     job->ship->warnings = json_object_get(job->result, "warnings");
     bool failed = hf_ship_become(job->ship) < 0 || call->work(job) < 0;
     json_auto_t *all = json_pack("{s:O, s:O, s:o*}", "result", job->result, "record", job->record,

@@ -46,6 +46,7 @@ struct hf_ship {
     const char *home;   /* the instance's part of it */
     bool by_commands;
     const char *into; /* of a restore: its own folder, with data/ in it */
+    bool replaces;    /* that data is to replace the instance's */
     pid_t server;     /* the restored one; 0 = none runs */
     void *connection; /* the kind's */
     bool reconnects;  /* a statement whose session was lost is repeated in a new one */

@@ -63,6 +63,25 @@ static json_t *current_settings(const struct hf_ship *ship)
     return all;
 }
 
+/* A server rewrites the file of MySQL 8.0's keyring plugin when it replays a key rotation. Only
+ * data that replaces the instance's may add its keys there. */
+static void copy_keyrings(const struct hf_ship *ship, json_t *list)
+{
+    for (const char *const *name = HF_ARGV("keyring_file_data", "keyring_encrypted_file_data");
+         *name && !ship->replaces; name++) {
+        const char *original = hf_mysqld_value(list, *name);
+        struct hf_ship_path copy = hf_ship_path("%s/%s", ship->into, *name);
+        struct hf_ship scratch = *ship;
+        if (!original)
+            continue;
+        if (hf_theirs_access(ship->user, copy.text, F_OK) < 0)
+            (void)hf_ship_run(&scratch, ship->into,
+                              json_pack("[s, s, s, s]", "cp", "-p", original, copy.text));
+        hf_mysqld_remove(list, *name);
+        hf_mysqld_add(list, *name, copy.text);
+    }
+}
+
 /* Returns NULL if neither the restore point nor my.cnf gives the options that affect results. */
 static json_t *list_options(const struct hf_ship *ship, const json_t *cut, bool replays)
 {
@@ -86,6 +105,7 @@ static json_t *list_options(const struct hf_ship *ship, const json_t *cut, bool 
     if (!hf_mysqld_value(list, "ssl_cert")) /* the cluster has provided the certificate */
         hf_mysqld_remove(list, "require_secure_transport");
     hf_mysqld_drop_unusable(ship->user, data.text, false, list, NULL);
+    copy_keyrings(ship, list);
     return list;
 }
 
