@@ -240,6 +240,28 @@ static void another_member_restores_encrypted_tables(void **state)
     assert_string_equal(sql(&restored, "SELECT COUNT(*) FROM d.far"), "0");
 }
 
+static void a_restore_does_not_share_a_plugins_keyring(void **state)
+{
+    struct hf_ship_path into = path_of("plugin-restore"), keys = path_of("plugin-keys");
+    json_auto_t *order = json_pack("{s:s, s:s, s:s}", "type", primary.engine.type, "user",
+                                   SERVER_USER, "bindir", primary.engine.bindir);
+    json_auto_t *cut = json_object();
+    struct hf_ship ship;
+    (void)state;
+    run(HF_ARGV("sh", "-ec",
+                "mkdir -p $0/data; echo key > $1; printf '[mysqld]\\nkeyring_file_data = %s\\n' $1 "
+                "> $0/data/my.cnf; chown -R " SERVER_USER " $0 $1",
+                into.text, keys.text));
+    hf_ship_init(&ship, order);
+    ship.into = into.text;
+    json_decref(hf_mariadb_configure_restored(&ship, cut, 0));
+    run(HF_ARGV("sh", "-ec", "cmp $1 $0/keyring_file_data; grep -q $0/keyring_file_data $0/my.cnf",
+                into.text, keys.text));
+    ship.replaces = true;
+    json_decref(hf_mariadb_configure_restored(&ship, cut, 0));
+    run(HF_ARGV("grep", "-q", keys.text, path_of("plugin-restore/my.cnf").text));
+}
+
 static bool names_feed(const struct hf_driver_reply *reply)
 {
     return strcmp(reply->copies.not_replicated, FEED) == 0;
@@ -262,6 +284,8 @@ static void a_channel_is_announced_and_missed(void **state)
     (void)state;
     start_feed();
     assert_null(strstr(stream_until(&primary, names_feed).text, FEED));
+    if (!is_mysql())
+        expect_part(sql(&primary, "SELECT @@gtid_binlog_pos"), ",2147483647-");
     expect_adoption(false, is_mysql() ? "is a replica" : "connection 'feed'");
     rebuild();
     struct hf_child follow = begin_stream(&replica);
@@ -369,6 +393,7 @@ static int all(void)
         cmocka_unit_test(a_replica_never_opens_the_primarys_table),
         cmocka_unit_test(a_replica_needs_its_keys),
         cmocka_unit_test(another_member_restores_encrypted_tables),
+        cmocka_unit_test(a_restore_does_not_share_a_plugins_keyring),
         cmocka_unit_test(a_channel_is_announced_and_missed),
     };
     return cmocka_run_group_tests(tests, set_up_members, tear_down);
