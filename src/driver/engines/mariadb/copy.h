@@ -13,8 +13,8 @@
 #include "base/engine.h"
 #include "core/replication/gate.h"
 #include "driver/engines/mariadb/access.h"
-#include "driver/engines/mariadb/channels.h"
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mysqld/channels.h"
 #include "driver/engines/server/credentials.h"
 #include "driver/process/command.h"
 

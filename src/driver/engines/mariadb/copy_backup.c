@@ -13,8 +13,8 @@
 #include "driver/engines/mariadb/backup_tool.h"
 #include "driver/engines/mariadb/copy_gate.h"
 #include "driver/engines/mariadb/copy_rebuild.h"
-#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysqld/external.h"
 #include "driver/engines/server/copy.h"
 
 #define TELL_MS 1000

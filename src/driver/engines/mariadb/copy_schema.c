@@ -7,7 +7,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy_drift.h"
-#include "driver/engines/mariadb/external.h"
+#include "driver/engines/mysqld/external.h"
 
 #define EVERY_MS 10000u
 #define REST_FACTOR 100u /* with many tables, the query runs 1 % of the time */

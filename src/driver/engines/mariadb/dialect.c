@@ -7,8 +7,8 @@
 #include "driver/engines/mariadb/copy_loss.h"
 #include "driver/engines/mariadb/copy_rewind.h"
 #include "driver/engines/mariadb/copy_start.h"
-#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
+#include "driver/engines/mysqld/external.h"
 
 #define ASK_MS 1000U
 #define RENAMED_STATUS 80200UL
@@ -113,6 +113,7 @@ const struct hf_mariadb_dialect hf_mariadb_dialect = {
     .knows_changes = true,
     .prepare = hf_channels_prepare,
     .table_places = hf_mariadb_table_places,
+    .check_adoption = hf_mariadb_check_adoption,
     .file_options =
         "SELECT LOWER(variable_name), variable_value FROM information_schema.global_variables "
         "WHERE variable_name IN ('ARIA_BLOCK_SIZE', 'INNODB_DATA_FILE_PATH', 'INNODB_PAGE_SIZE', "

@@ -77,6 +77,7 @@ struct hf_mariadb;
 struct hf_mariadb_account;
 struct hf_mariadb_fork;
 struct hf_mariadb_start;
+struct hf_provision;
 struct hf_relay;
 struct hf_replica;
 struct hf_server_places;
@@ -113,6 +114,8 @@ struct hf_mariadb_dialect {
 
     /* ---- Configuration (mysqld/configuration.h). The queries return names and values. ---- */
 
+    /* Refuses or announces what `holdfast adopt` cannot carry, after the options are imported. */
+    bool (*check_adoption)(struct hf_provision *job);
     /* Whether `holdfast adopt` leaves out an option of the earlier replication. Optional. */
     bool (*is_managed)(const char *name);
     bool knows_changes; /* HF_SQL_IS_CHANGED finds every variable that is not at its default */

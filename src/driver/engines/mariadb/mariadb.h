@@ -98,6 +98,8 @@ void hf_mariadb_doubt_places(const struct hf_driver_request *request, struct hf_
 /* Looks at single tables that are elsewhere. Takes a while where there are many. */
 void hf_mariadb_table_places(struct hf_server_places *places);
 
+bool hf_mariadb_check_adoption(struct hf_provision *job); /* provision.c */
+
 /* Makes the folder in which it has its temporary files, unless its settings name another (tmpdir).
  * Returns 0 or a negative errno. */
 int hf_mariadb_temporary(const char *instance, const struct hf_process_user *user, char *ret,

@@ -3,7 +3,6 @@ engine_dependencies += mariadb
 driver_sources += files(
   'account.c',
   'backup_tool.c',
-  'channels.c',
   'command.c',
   'connection.c',
   'copy_applier.c',
@@ -47,7 +46,6 @@ driver_sources += files(
   'definitions.c',
   'dialect.c',
   'examine.c',
-  'external.c',
   'log.c',
   'login.c',
   'manual.c',

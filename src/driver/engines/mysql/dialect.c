@@ -1,9 +1,9 @@
 /* dialect.c - MySQL's dialect of the driver in engines/mariadb. */
 #include "base/child.h"
 #include "base/json.h"
-#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
+#include "driver/engines/mysqld/external.h"
 
 static void table_places(struct hf_server_places *places)
 {
@@ -44,6 +44,7 @@ const struct hf_mariadb_dialect hf_mysql_dialect = {
     .proof = HF_MYSQL_PROOF,
     .prepare = hf_mysql_prepare,
     .table_places = table_places,
+    .check_adoption = hf_mysql_check_adoption,
     .is_managed = hf_mysql_is_managed,
     .file_options = HF_MYSQL_FILE_OPTIONS,
     .installed = HF_SQL_INSTALLED_PLUGINS

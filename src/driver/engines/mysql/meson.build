@@ -1,4 +1,5 @@
 driver_sources += files(
+  'adopt.c',
   'account.c',
   'binlog.c',
   'clone.c',

@@ -41,6 +41,10 @@ void hf_mysql_hash_password(const char *password, struct hf_strbuf *out);
 void hf_mysql_alter_events(struct hf_mariadb *own, const struct hf_driver_request *request,
                            const char *condition, const char *action);
 
+/* ---- adopt.c ---- */
+
+bool hf_mysql_check_adoption(struct hf_provision *job);
+
 /* ---- options.c ---- */
 
 bool hf_mysql_prepare(const struct hf_driver_request *request, const json_t *options,

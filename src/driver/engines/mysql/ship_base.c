@@ -13,10 +13,10 @@
 
 #include "base/size.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/external.h"
 #include "driver/engines/mariadb/shipper.h"
 #include "driver/engines/mysql/keyring.h"
 #include "driver/engines/mysql/mysql.h"
+#include "driver/engines/mysqld/external.h"
 #include "driver/ship/progress.h"
 
 #define FIRST_EVENT 4

@@ -1,5 +1,5 @@
 /* external.c - finds tables whose files are outside the data directory. */
-#include "driver/engines/mariadb/external.h"
+#include "driver/engines/mysqld/external.h"
 
 #include <errno.h>
 #include <fnmatch.h>

@@ -1,6 +1,6 @@
 /* external.h - tables whose files are outside the data directory (DATA DIRECTORY). */
-#ifndef HF_DRIVER_MARIADB_EXTERNAL_H
-#define HF_DRIVER_MARIADB_EXTERNAL_H
+#ifndef HF_DRIVER_MYSQLD_EXTERNAL_H
+#define HF_DRIVER_MYSQLD_EXTERNAL_H
 
 #include <stdbool.h>
 

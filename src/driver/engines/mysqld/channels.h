@@ -5,8 +5,8 @@
  * primary records each running channel as a logged view, which replicas and restores also get. Any
  * later primary then warns while that channel does not run.
  */
-#ifndef HF_DRIVER_MARIADB_CHANNELS_H
-#define HF_DRIVER_MARIADB_CHANNELS_H
+#ifndef HF_DRIVER_MYSQLD_CHANNELS_H
+#define HF_DRIVER_MYSQLD_CHANNELS_H
 
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/ship/ship.h"

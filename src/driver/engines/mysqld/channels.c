@@ -1,5 +1,5 @@
 /* channels.c - compares a primary's incoming replication channels with the recorded ones. */
-#include "driver/engines/mariadb/channels.h"
+#include "driver/engines/mysqld/channels.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
