@@ -242,16 +242,16 @@ static void another_member_restores_encrypted_tables(void **state)
 
 static void a_restore_does_not_share_a_plugins_keyring(void **state)
 {
+    static const char prepare[] =
+        "mkdir -p $0/data; echo key > $1; printf '[mysqld]\\nkeyring_file_data = %s\\n' $1 "
+        "> $0/data/my.cnf; chown -R " SERVER_USER " $0 $1";
     struct hf_ship_path into = path_of("plugin-restore"), keys = path_of("plugin-keys");
     json_auto_t *order = json_pack("{s:s, s:s, s:s}", "type", primary.engine.type, "user",
                                    SERVER_USER, "bindir", primary.engine.bindir);
     json_auto_t *cut = json_object();
     struct hf_ship ship;
     (void)state;
-    run(HF_ARGV("sh", "-ec",
-                "mkdir -p $0/data; echo key > $1; printf '[mysqld]\\nkeyring_file_data = %s\\n' $1 "
-                "> $0/data/my.cnf; chown -R " SERVER_USER " $0 $1",
-                into.text, keys.text));
+    run(HF_ARGV("sh", "-ec", prepare, into.text, keys.text));
     hf_ship_init(&ship, order);
     ship.into = into.text;
     json_decref(hf_mariadb_configure_restored(&ship, cut, 0));
