@@ -27,7 +27,7 @@ CONTROLLED = """gtid_(?!domain).* enforce_gtid_consistency rpl_.* clone_.* (skip
     sync_relay_log binlog_format binlog_row_event_max_size max_binlog_size sync_binlog innodb_flush_log_at_trx_commit
     innodb_io_capacity_max innodb_max_dirty_pages_pct.*"""
 RESTORE = """log_bin version innodb_checksum_algorithm max_allowed_packet event_scheduler innodb_buffer_pool_.*
-    innodb_undo_directory innodb_log_write_ahead_size persisted_globals_load server_audit_file_path"""
+    innodb_undo_directory innodb_log_write_ahead_size persisted_globals_load server_audit_file_path have_symlink"""
 OWN_PLUGINS = "clone auth_socket rpl_semi_sync_.* mysqlx.*"
 
 SCRIPT = f"""
