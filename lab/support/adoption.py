@@ -103,4 +103,7 @@ class Original:
         if self.serves():
             self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} stop" if self.engine == "postgresql"
                       else f"kill -KILL $(cat {self.home}/pid)")
+            if self.engine != "postgresql":
+                wait_until(lambda: self._run(f"ls {self.home}/ended", check=False).out, DEADLINE_S,
+                           "the original server has ended")
         self._run(f"rm -rf {HOME} {CONFIG} {self.options}")
