@@ -44,6 +44,7 @@ static const struct {
     {"move stranded-offline", "a phase of the state, never of a node"},
     {"move offline-failed", "the first step of a start is asked for at once"},
     {"reason copy-cannot-replay", "no instance has copies: family_stories.c"},
+    {"reason certificate-rejected", "no instance has copies: replicated_stories.c"},
     {"reason copy-drifted", "no instance has copies: replicated_repair.c"},
     {"change copy", "no instance has copies: copies.c"},
     {"step prepare", "no server has slow work: replicated_slow.c"},

@@ -292,6 +292,61 @@ static void switchovers_keep_slots(struct sim_world *world, unsigned variant)
     expect(world, serves_after(world, 30000) == 1, "the failback follows the slots");
 }
 
+static void set_untrusted(struct sim_world *world, uint16_t i, bool untrusted)
+{
+    struct hf_event event = {.type = HF_EVENT_LACKS, .lacks = {i, untrusted ? HF_LACKS_TRUST : 0}};
+    sim_step(world, (uint8_t)(i - 1), &event);
+    pass(world, 500);
+}
+
+/* Whether the member becomes the primary at any moment of that time. */
+static bool leads_within(struct sim_world *world, uint16_t i, uint64_t ms)
+{
+    bool leads = false;
+    for (; ms >= 20; ms -= 20) {
+        pass(world, 20);
+        leads |= hf_copy_leader(sim_state_of(world), 0) == i;
+    }
+    return leads;
+}
+
+/* Every member is awaited, so each has every commit. */
+static void bad_certificate_loses(struct sim_world *world, unsigned variant)
+{
+    uint16_t bad = variant % 2 ? 2 : 3;
+    set_untrusted(world, bad, true);
+    if (variant < 4)
+        sim_power_off(world, 0);
+    else
+        ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    expect(world, !leads_within(world, bad, 10000) && serves_after(world, 0) == 5 - bad,
+           "the member with the bad certificate never becomes the primary");
+    if (variant >= 4)
+        ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 0);
+}
+
+static void bad_certificate_has_to_win(struct sim_world *world, unsigned variant)
+{
+    set_untrusted(world, 2, true);
+    sim_power_off(world, 0);
+    expect(world, serves_after(world, 3000 + 100 * variant) == 2, "the only replica takes over");
+    sim_power_on(world, 0);
+    expect(world, serves_after(world, 30000) == 1, "a member with a good certificate replaces it");
+    ask(world, HF_VERB_MOVE, 0, 1);
+    expect(world, serves_after(world, 30000) == 2, "an administrator's choice stands");
+}
+
+static void failback_awaits_certificate(struct sim_world *world, unsigned variant)
+{
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, 0);
+    (void)serves_after(world, 10000 + 100 * variant);
+    set_untrusted(world, 1, true);
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, 0);
+    expect(world, !leads_within(world, 1, 30000), "a failback waits for the certificate");
+    set_untrusted(world, 1, false);
+    expect(world, serves_after(world, 30000) == 1, "the failback follows the certificate");
+}
+
 static void member_is_replaced(struct sim_world *world, unsigned variant)
 {
     const uint16_t i = 3;
@@ -352,6 +407,11 @@ static const struct sim_story stories[] = {
     {"quorum: a node is replaced", node_is_replaced, {TRIO, .preferred = 2, .quorum = true}},
     {"recopy meets a lost daemon", recopy_without_daemon, {DUO, .nodes = 3}},
     {"a promotion outlives the daemons", promotion_outlives_daemons, {DUO, .nodes = 3}},
+    {"a bad certificate loses", bad_certificate_loses, {TRIO, .preferred = 2}},
+    {"a bad certificate has to win", bad_certificate_has_to_win, {DUO, .nodes = 3}},
+    {"a failback awaits a certificate",
+     failback_awaits_certificate,
+     {TRIO, .preferred = 2, .failback = true}},
     {0},
 };
 

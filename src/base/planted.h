@@ -272,6 +272,9 @@
     X(SWITCHOVER_UNREACHED, 0, "a drain chooses a replica that another one cannot connect to")     \
     X(ADVICE_PROMOTES_BUSY, 0, "the advice is to promote a replica that has not detached")         \
     X(ADVICE_ENDS_ELECTION, 0, "the advice is to promote while a voter recovers")                  \
+    X(UNTRUSTED_ELECTED, 0, "an election ignores that clients reject a candidate's certificate")   \
+    X(UNTRUSTED_STAYS, 0, "a primary whose certificate clients reject keeps its role")             \
+    X(SWITCHOVER_UNTRUSTED, 0, "a drain or failback chooses a member with a bad certificate")      \
     X(UNREACHED_ELECTED, 0, "an election ignores that a candidate cannot be reached")              \
     X(SITE_BELIEVES_OUTSIDER, 0, "a promoted third cluster stops the primary")                     \
     X(SITE_LEADER_BY_NUMBER, 0, "a former standby leader counts as much as its site's primary")    \

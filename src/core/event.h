@@ -183,6 +183,7 @@ struct hf_event_measured {
 #define HF_LACKS_KINDS 4u    /* these; then, of what runs there: */
 #define HF_LACKS_RESTART 16u /* files with which it would start again; or nobody has looked */
 #define HF_LACKS_REST 32u    /* of what runs nowhere: somebody there writes to its disks */
+#define HF_LACKS_TRUST 64U   /* of a member: a certificate that clients accept, which another has */
 
 struct hf_event_lacks {
     uint16_t instance;

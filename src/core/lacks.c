@@ -40,6 +40,7 @@ uint32_t hf_lacks_flags(const struct hf_core *core, uint16_t i)
     for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
         flags |= core->local[i].lacks >> k & 1 ? kinds[k].flag : 0;
     flags |= core->local[i].lacks & HF_LACKS_REST ? HF_REPORT_REPAIR : 0;
+    flags |= core->local[i].lacks & HF_LACKS_TRUST ? HF_REPORT_UNTRUSTED : 0;
     return flags | (core->local[i].lacks & HF_LACKS_RESTART ? HF_REPORT_NO_RESTART : 0);
 }
 
@@ -99,6 +100,13 @@ bool hf_lacks_restart(const struct hf_core *core, uint16_t i)
     return core->report_node[i] != HF_NODE_NONE &&
            core->report_node[i] == core->state.instances[i].owner &&
            core->reports[i].flags & HF_REPORT_NO_RESTART && !HF_PLANTED(SLIP_IGNORED);
+}
+
+bool hf_lacks_trust(const struct hf_core *core, uint16_t i)
+{
+    return core->report_node[i] != HF_NODE_NONE &&
+           core->report_node[i] == core->state.instances[i].owner &&
+           core->reports[i].flags & HF_REPORT_UNTRUSTED;
 }
 
 bool hf_lacks_unfit(const struct hf_core *core, uint16_t i, uint8_t node)

@@ -26,6 +26,9 @@ uint8_t hf_lacks_repair(const struct hf_core *core, uint16_t instance);
 /* Its owner says that it would not start again, or has not looked yet. */
 bool hf_lacks_restart(const struct hf_core *core, uint16_t instance);
 
+/* Clients that verify this member's certificate would reject it, and accept another member's. */
+bool hf_lacks_trust(const struct hf_core *core, uint16_t instance);
+
 /* A start would most likely fail there. That may be wrong or old, so it is the last one to be
  * tried. */
 bool hf_lacks_unfit(const struct hf_core *core, uint16_t instance, uint8_t node);

@@ -110,7 +110,8 @@ struct hf_head {
 #define HF_REPORT_PREPARES 1048576U /* the owner would prepare a stop */
 #define HF_REPORT_ASKS 2097152U     /* this node coordinates, and asks the owner to do that */
 #define HF_REPORT_PREPARED 4194304U
-#define HF_REPORT_ADVANCES 8388608U /* its stop has made progress since the previous report */
+#define HF_REPORT_ADVANCES 8388608U   /* its stop has made progress since the previous report */
+#define HF_REPORT_UNTRUSTED 16777216U /* HF_LACKS_TRUST */
 
 struct hf_report {
     uint16_t instance;

@@ -401,7 +401,8 @@
     X(PRIMARY_SHUT_DOWN, "primary-shut-down", "the server on %n was shut down outside Holdfast")   \
     X(REPLICA_BACKLOG, "replica-backlog", "the replica on %n needs %d s or more to apply its log") \
     X(COPY_DRIFTED, "copy-drifted",                                                                \
-      "the replica has skipped or cannot apply changes from %i, so its data is set aside")
+      "the replica has skipped or cannot apply changes from %i, so its data is set aside")         \
+    X(CERTIFICATE_REJECTED, "certificate-rejected", "clients reject the certificate on %n")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/lacks.h"
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "core/placement.h"
@@ -78,6 +79,7 @@ struct ballot {
     uint8_t stuck; /* detached members that cannot apply their log: they vote, but cannot win */
     uint8_t conflicting, applying; /* HF_SAID_CONFLICT and HF_SAID_APPLYING */
     uint8_t unreached;             /* another replica could not connect to these */
+    uint8_t untrusted;             /* clients would reject their certificates */
     uint8_t spares; /* detached members without a vote, which have all the log of the voters */
     uint64_t position[HF_MEMBERS_MAX], furthest;
     bool straggles, starting, absent; /* of the voters that have not detached */
@@ -97,6 +99,8 @@ static void read_report(struct ballot *ballot, unsigned k)
         ballot->applying |= (uint8_t)(1U << k);
     for (unsigned other = 1; other < g->count && !HF_PLANTED(UNREACHED_ELECTED); other++)
         ballot->unreached |= (uint8_t)(said & HF_SAID_CANNOT_REACH(other) ? 1U << other : 0);
+    if (hf_lacks_trust(g->core, g->members[k]) && !HF_PLANTED(UNTRUSTED_ELECTED))
+        ballot->untrusted |= (uint8_t)(1U << k);
     ballot->position[k] = hf_member_report(g->core, g->members[k])->copy_position;
 }
 
@@ -301,7 +305,9 @@ static unsigned choose_winner(const struct ballot *ballot)
     if (candidates & ~ballot->conflicting)
         candidates &= ~(unsigned)ballot->conflicting;
     unsigned reached = candidates & ~(unsigned)ballot->unreached;
-    unsigned best = best_of(ballot, reached ? reached : candidates);
+    reached = reached ? reached : candidates;
+    unsigned trusted = reached & ~(unsigned)ballot->untrusted;
+    unsigned best = best_of(ballot, trusted ? trusted : reached);
     for (unsigned k = 1; g->root->asked && k < g->count; k++) {
         if (candidates >> k & 1 && g->root->successor == g->members[k])
             return ballot->applying >> k & 1 ? 0 : k;
@@ -354,6 +360,9 @@ static enum hf_reason_code why_not_elected(const struct ballot *ballot, unsigned
         return HF_REASON_COPY_NOT_SAFE;
     if (ballot->unreached >> k & 1 && !(ballot->unreached >> winner & 1))
         return HF_REASON_NETWORK_BAD;
+    if (ballot->untrusted >> k & 1 && !(ballot->untrusted >> winner & 1) &&
+        state->format >= HF_FORMAT_FIFTH)
+        return HF_REASON_CERTIFICATE_REJECTED;
     return winner == g->root->lead ? HF_REASON_ELECTION_FORMER : HF_REASON_ELECTION_TIED;
 }
 

@@ -2,6 +2,7 @@
 #include "base/planted.h"
 #include "core/decide_patch.h"
 #include "core/inside.h"
+#include "core/lacks.h"
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/node_set.h"
@@ -152,10 +153,17 @@ static bool is_unreached(const struct hf_core *core, uint16_t i, uint8_t node)
     return said & unreached && !HF_PLANTED(SWITCHOVER_UNREACHED);
 }
 
+static bool is_untrusted(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    uint16_t target = hf_copy_member_on(&core->state, i, node);
+    return target != HF_INSTANCE_NONE && hf_lacks_trust(core, target) &&
+           !HF_PLANTED(SWITCHOVER_UNTRUSTED);
+}
+
 /* An asynchronous member becomes the primary only if an administrator names it. A member with
  * paused replay comes last, because its switchover is rolled back unless replay is resumed. So does
- * one that a replica cannot connect to. Before them comes a member that lacks a failover slot.
- * Only a drain accepts a target against the rules. */
+ * one that a replica cannot connect to, or whose certificate clients reject. Before them comes a
+ * member that lacks a failover slot. Only a drain accepts a target against the rules. */
 uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
@@ -168,7 +176,8 @@ uint8_t hf_switchover_target(const struct hf_core *core, uint16_t i)
             continue;
         if (hf_placement_conflict(core, i, nodes[k]).code != HF_REASON_NONE)
             ruled_out = ruled_out == HF_NODE_NONE ? nodes[k] : ruled_out;
-        else if (is_paused(core, i, nodes[k]) || is_unreached(core, i, nodes[k]))
+        else if (is_paused(core, i, nodes[k]) || is_unreached(core, i, nodes[k]) ||
+                 is_untrusted(core, i, nodes[k]))
             paused = paused == HF_NODE_NONE ? nodes[k] : paused;
         else if (lacks_slots(core, i, nodes[k]))
             lacking = lacking == HF_NODE_NONE ? nodes[k] : lacking;
@@ -184,7 +193,8 @@ struct hf_change hf_switchover_change(const struct hf_replication *g, uint8_t no
 {
     uint16_t target = hf_copy_member_on(&g->core->state, g->leader, node);
     struct hf_change change = hf_replication_change(g->leader, HF_COPY_GIVE_WAY, code, target);
-    change.reason.node = code == HF_REASON_DRAINED ? g->lead->owner : node;
+    bool leaves = code == HF_REASON_DRAINED || code == HF_REASON_CERTIFICATE_REJECTED;
+    change.reason.node = leaves ? g->lead->owner : node;
     change.number = target;
     change.flags = HF_FLAG_PLANNED;
     return change;
@@ -203,7 +213,8 @@ bool hf_switch_over_for(const struct hf_replication *g, uint8_t node, const stru
     enum hf_reason_code code = (enum hf_reason_code)why->code;
     if (node == HF_NODE_NONE || was_rolled_back(g) ||
         !hf_placement_allows(g->core, g->leader, node, code) ||
-        (code != HF_REASON_DRAINED && lacks_slots(g->core, g->leader, node)) ||
+        (code != HF_REASON_DRAINED &&
+         (lacks_slots(g->core, g->leader, node) || is_untrusted(g->core, g->leader, node))) ||
         hf_switchover_obstacle(g->core, g->leader, node).code != HF_REASON_NONE ||
         !hf_copy_may_vote(&g->core->state, hf_copy_member_on(&g->core->state, g->leader, node)))
         return false;
@@ -222,6 +233,21 @@ bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason
     return hf_switch_over_for(g, node, &why);
 }
 
+/* A member with a bad certificate wins an election if no other has every commit. It keeps the role
+ * only if an administrator chose it, or if such a switchover did, which could otherwise repeat. */
+static bool leave_untrusted(const struct hf_replication *g)
+{
+    uint16_t cause = g->lead->takeover.cause.code;
+    if (!hf_lacks_trust(g->core, g->leader) || g->core->state.format < HF_FORMAT_FIFTH ||
+        cause == HF_REASON_REQUESTED_MOVE || cause == HF_REASON_REQUESTED_PROMOTION ||
+        cause == HF_REASON_CERTIFICATE_REJECTED || HF_PLANTED(UNTRUSTED_STAYS))
+        return false;
+    uint8_t node = hf_switchover_target(g->core, g->leader);
+    return node != HF_NODE_NONE && !is_paused(g->core, g->leader, node) &&
+           !is_unreached(g->core, g->leader, node) &&
+           hf_switch_over(g, node, HF_REASON_CERTIFICATE_REJECTED);
+}
+
 bool hf_decide_switchover(const struct hf_replication *g)
 {
     struct hf_case group = hf_case_of(g->core, g->members[0], g->proposal);
@@ -229,6 +255,8 @@ bool hf_decide_switchover(const struct hf_replication *g)
         return false;
     if (g->core->state.nodes[g->lead->owner].drained)
         return hf_switch_over(g, hf_switchover_target(g->core, g->leader), HF_REASON_DRAINED);
+    if (leave_untrusted(g))
+        return true;
     if (hf_patch_moves_alone(&g->core->state) || !hf_case_may_fail_back(&group))
         return false;
     for (unsigned p = 0;

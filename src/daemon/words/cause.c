@@ -23,6 +23,7 @@ bool hf_reason_planned(uint16_t code)
     case HF_REASON_PATCH_TRIES:
     case HF_REASON_PATCH_HOME:
     case HF_REASON_FAILBACK:
+    case HF_REASON_CERTIFICATE_REJECTED:
     case HF_REASON_KEPT_APART:
     case HF_REASON_KEPT_TOGETHER:
     case HF_REASON_MATE_CANNOT:

@@ -40,6 +40,7 @@ struct eligibility {
     uint8_t confirmations[HF_INSTANCES_MAX]; /* checks in a row with a different result */
     struct failed_start failed_starts[HF_INSTANCES_MAX];
     bool had_disks[HF_INSTANCES_MAX]; /* the disks were seen here */
+    bool untrusted[HF_INSTANCES_MAX]; /* submitted with `lacks` */
     uint64_t had_version;             /* configuration version of had_disks */
     uint32_t ticks;
     bool lacks_any;
@@ -104,6 +105,7 @@ static void submit(struct hf_host *host, uint16_t i, uint8_t what)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     struct hf_event event = {.type = HF_EVENT_LACKS, .lacks = {i, what}};
+    event.lacks.what |= known->untrusted[i] ? HF_LACKS_TRUST : 0;
     known->lacks[i] = what;
     known->confirmations[i] = 0;
     hf_host_submit(host, &event);
@@ -115,6 +117,13 @@ void hf_eligibility_restart(struct hf_host *host, uint16_t i, bool possible)
     uint8_t what = possible ? 0 : HF_LACKS_RESTART;
     if (what != known->lacks[i] && runs_here(host, i))
         submit(host, i, what);
+}
+
+void hf_eligibility_trust(struct hf_host *host, uint16_t i, bool trusted)
+{
+    struct eligibility *known = HF_STATE(host, eligibility);
+    known->untrusted[i] = !trusted;
+    submit(host, i, known->lacks[i]);
 }
 
 /* Whether a change should be submitted now. */
