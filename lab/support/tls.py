@@ -2,6 +2,7 @@
 
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -145,8 +146,9 @@ class Authority:
                        cwd=self.directory, check=True, capture_output=True)
 
     def install(self, world: World, name: str, addresses: list[str], nodes: tuple[str, ...] = ("db1", "db2", "db3"),
-                days_left: int = 365) -> None:
+                days_left: float = 365) -> None:
         """Puts a certificate with this common name, its key and the CA certificate into /etc/company on the nodes."""
+        end = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days_left * 86400))
         (self.directory / "index").write_text("")
         (self.directory / "ca.cnf").write_text(
             "[ca]\ndefault_ca = own\n[own]\ndatabase = index\nnew_certs_dir = .\nrand_serial = yes\n"
@@ -154,7 +156,7 @@ class Authority:
             f"[names]\nsubjectAltName = {','.join(f'IP:{address}' for address in addresses)}\n")
         for command in (f"req -new -newkey rsa:2048 -nodes -keyout server.key -out server.csr -subj /CN={name}",
                         "ca -batch -config ca.cnf -cert company.crt -keyfile company.key -in server.csr "
-                        f"-out server.crt -startdate 20200101000000Z -days {days_left}"):
+                        f"-out server.crt -startdate 20200101000000Z -enddate {end}"):
             subprocess.run(["openssl", *command.split()], cwd=self.directory, check=True, capture_output=True)
         for node in nodes:
             world.lab[node].run("mkdir -p /etc/company")

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "driver/engines/examine.h"
+#include "driver/engines/server/tls.h"
 #include "driver/fit.h"
 
 static void tell(enum hf_look_about about, struct hf_strbuf *found, hf_driver_reply_fn send,
@@ -44,8 +45,10 @@ void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn 
                                     until_ms, &found);
     if (r == -EOPNOTSUPP) /* a kind of which nothing can be asked */
         r = 0;
-    if (r == 0 && !request->here)
+    if (r == 0 && !request->here) {
         hf_fit_look(request, &found);
+        hf_tls_prepare(request, &found);
+    }
     bool asked = r == 0 && request->here &&
                  hf_engine_examine(request, HF_EXAMINE_NEEDS, until_ms, &needs) == 0;
     if (asked)

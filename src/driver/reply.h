@@ -77,6 +77,8 @@ enum hf_verify { HF_VERIFY_NOTHING, HF_VERIFY_ISSUER, HF_VERIFY_FULL };
 struct hf_driver_served {
     uint8_t verify;                   /* enum hf_verify */
     bool foreign;                     /* the cluster did not issue it */
+    bool rejected;                    /* by clients that use the printed connection strings */
+    uint32_t config;                  /* of the request */
     uint64_t expires_ms, renew_ms;    /* wall clock; 0 = never */
     char file[128];                   /* of a foreign certificate */
     char problem[HF_DRIVER_TEXT_MAX]; /* why TLS is not as configured, or "" */

@@ -145,7 +145,7 @@ bool hf_certificate_covers(X509 *certificate, const char *names)
     return true;
 }
 
-const char *hf_certificate_verify(hf_x509_list *chain, hf_x509_list *trusted)
+static const char *verify(hf_x509_list *chain, hf_x509_list *trusted, struct hf_strbuf *out_path)
 {
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *context = X509_STORE_CTX_new();
@@ -156,8 +156,28 @@ const char *hf_certificate_verify(hf_x509_list *chain, hf_x509_list *trusted)
         X509_STORE_CTX_init(context, store, sk_X509_value(chain, 0), chain) &&
         X509_STORE_CTX_set_default(context, "ssl_server") && X509_verify_cert(context) >= 0)
         result = X509_STORE_CTX_get_error(context);
+    hf_x509_list *path =
+        out_path && result == X509_V_OK ? X509_STORE_CTX_get0_chain(context) : NULL;
+    for (int n = sk_X509_num(path) > 1; n < sk_X509_num(path); n++)
+        hf_pem_add_certificate(sk_X509_value(path, n), out_path);
     X509_STORE_CTX_free(context);
     X509_STORE_free(store);
     ERR_clear_error();
     return result == X509_V_OK ? NULL : X509_verify_cert_error_string(result);
+}
+
+const char *hf_certificate_verify(hf_x509_list *chain, hf_x509_list *trusted)
+{
+    return verify(chain, trusted, NULL);
+}
+
+const char *hf_certificate_verify_text(const char *chain, const char *trusted,
+                                       struct hf_strbuf *out_path)
+{
+    hf_x509_list *served = hf_pem_certificates(chain);
+    hf_x509_list *authorities = hf_pem_certificates(trusted);
+    const char *why = verify(served, authorities, out_path);
+    hf_x509_list_free(served);
+    hf_x509_list_free(authorities);
+    return why;
 }

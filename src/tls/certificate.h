@@ -32,5 +32,9 @@ bool hf_certificate_covers(X509 *certificate, const char *names);
 
 /* Verifies a server's chain, its own certificate first. Returns NULL, or OpenSSL's reason. */
 const char *hf_certificate_verify(hf_x509_list *chain, hf_x509_list *trusted);
+/* The same for PEM texts. On success, it appends the certificates that a client needs to verify
+ * this server to `out_path`, if that is not NULL. The root comes last. */
+const char *hf_certificate_verify_text(const char *chain, const char *trusted,
+                                       struct hf_strbuf *out_path);
 
 #endif

@@ -3,12 +3,14 @@
 No acknowledged row may be lost, and only a drain or a power cut may restart a server.
 """
 
+from pathlib import Path
+
 from support import database, rolling
 from support.bucket import Bucket
 from support.marks import FOLDER, TABLE, Instance, Shipped, Writers, expect_consistent, mark
 from support.mysqld import Mysqld
 from support.replicated import ADDRESS, DATA, DEADLINE_S
-from support.tls import Secured
+from support.tls import Authority, Secured
 from support.world import expect, wait_until
 
 CLUSTER = "released-replicated"
@@ -138,3 +140,26 @@ def test_release_0_3_with_mysql_is_upgraded(world):
     orders.wait_equal("hf.steps")
     _expect_restorable(shipped, before, restored, after)
     upgrade.verify()
+
+
+def test_release_0_3_without_verification_is_upgraded(world):
+    """With another authority on one node, the release's replicas do not verify. They keep replicating, and then do."""
+    upgrade, _ = _begin(world, "postgresql")
+    names = [ADDRESS, *(world.lab[node].address() for node in NODES)]
+    company, elsewhere = Authority(world.folder), Path(world.folder, "stranger")
+    elsewhere.mkdir(exist_ok=True)
+    company.install(world, "good", names)
+    Authority(str(elsewhere)).install(world, "foreign", names, nodes=("db3",))
+    database.unpack(world.node("db1"), DATA)
+    orders = Secured(world, "postgresql").create(
+        "certificate: {file: /etc/company/server.crt, key: /etc/company/server.key, ca: /etc/company/company.crt}")
+    orders.ca = str(company.file)
+    orders.wait_verification("nothing")
+    for node in reversed(NODES):
+        with orders.load("encrypted"):
+            upgrade.install(node)
+            rolling.restart(world, node)
+            orders.wait_healthy()
+    orders.wait_verification("full")
+    orders.wait_served()
+    expect("db3" in orders.warnings().get("tls-incomplete", ""), f"status names the node: {orders.warnings()}")

@@ -5,6 +5,7 @@ import time
 from datetime import datetime, timezone
 from pathlib import Path
 
+from support.mysqld import Mysqld
 from support.replicated import ADDRESS, DATA, DEADLINE_S
 from support.tls import Authority, Secured
 from support.web import start_web, stop_web
@@ -135,6 +136,21 @@ def test_tls_switch_postgresql(world):
         wait_until(lambda: orders.verification() <= {"plain", "nothing"}, DEADLINE_S, "the replicas do not verify")
 
 
+def test_tls_switch_mysql(world):
+    """MySQL loads its first certificate without a restart."""
+    orders = Mysqld(world, "mysql-8.4", "    tls: off\n").begin()
+    before = {node: member["generation"] for node, member in orders.members().items()}
+    orders.more = "    tls: on\n"
+    world.cluster.apply(orders.yaml())
+    verifies = ("SELECT ssl_verify_server_certificate, service_state FROM performance_schema."
+                "replication_connection_configuration JOIN performance_schema.replication_connection_status")
+    wait_until(lambda: all(orders.admin(node, verifies).split() == ["YES", "ON"] for node in orders.replicas()),
+               DEADLINE_S, "the replicas verify the primary")
+    orders.wait_healthy()
+    expect({node: member["generation"] for node, member in orders.members().items()} == before, "nothing has restarted")
+    expect("ssl_cert" not in orders.run("status"), "no restart is pending")
+
+
 def test_tls_switch_mariadb(world):
     """The servers need a restart, and replication continues before, between and after the restarts."""
     orders = Secured(world, "mariadb").create("tls: off")
@@ -174,25 +190,86 @@ def _own_certificate(world, engine):
         company.install(world, "second", [ADDRESS, *NODES])
         orders.wait_verification("full")
         wait_until(lambda: "certificate-expires" not in orders.warnings(), DEADLINE_S, "the warning ends")
-    replica = _replica(orders)
-    successor = Path(world.folder, f"successor-{engine}")
-    successor.mkdir()
-    Authority(str(successor)).install(world, "third", [ADDRESS, *NODES], nodes=(replica,))
-    world.lab[replica].sync()
-    world.lab.reset(replica)
-    world.cluster.wait_members(3)
-    orders.run("recopy", f"orders@{replica}", "--yes", "--force")
-    wait_until(lambda: "lacks the authority" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S,
-               "status reports a CA that only one node has")
-    orders.wait_verification("nothing")
-    company.install(world, "fourth", [ADDRESS, *NODES])
-    orders.wait_verification("full")
-    world.lab[replica].run(": > /etc/company/server.crt && sync -f /etc")
-    world.lab.reset(replica)
+    _bad_files_change_nothing(world, orders, company)
+    _member_without_good_files(world, orders, company)
+
+
+def _stranger(world, orders):
+    directory = Path(world.folder, f"stranger-{orders.engine}")
+    directory.mkdir(exist_ok=True)
+    return Authority(str(directory))
+
+
+def _wait_warning(orders, *parts):
+    wait_until(lambda: all(part in orders.warnings().get("tls-incomplete", "") for part in parts), DEADLINE_S,
+               f"status warns with {parts}")
+
+
+def _repair(world, orders, company):
+    company.install(world, "good", [ADDRESS, *NODES])
+    wait_until(lambda: all("good" in orders.presented(node, "-subject") for node in orders.members())
+               and "tls-incomplete" not in orders.warnings(), DEADLINE_S, "the good files are loaded")
+
+
+def _reboot(world, orders, node):
+    generation = orders.members()[node]["generation"]
+    world.lab[node].sync()
+    world.lab.reset(node)
+    wait_until(lambda: orders.members()[node]["generation"] > generation, DEADLINE_S, "the member is restarted")
     world.cluster.wait_members(3)
     orders.wait_healthy()
-    wait_until(lambda: "server.crt" in orders.warnings().get("tls-incomplete", ""), DEADLINE_S,
-               "a member with a damaged certificate runs, and status names the file")
+
+
+def _bad_files_change_nothing(world, orders, company):
+    """Each node keeps its last good certificate, also through a reboot."""
+    primary, replica = orders.primary(), _replica(orders)
+    with orders.load():
+        company.install(world, "misnamed", ["192.0.2.1"], nodes=(primary,))
+        _wait_warning(orders, primary, f"not valid for {ADDRESS}")
+    expect(orders.verification() == {"full"}, "the replicas still verify the address")
+    expect(world.cluster.attempt("db1", "status", "--check").rc, "status is not green")
+    _repair(world, orders, company)
+    _stranger(world, orders).install(world, "foreign", [ADDRESS, *NODES], nodes=(replica,))
+    _reboot(world, orders, replica)
+    orders.run("recopy", f"orders@{replica}", "--yes", "--force")
+    _wait_warning(orders, replica, "lacks the authority")
+    expect(orders.verification() == {"full"}, "the member with the wrong files still verifies the primary")
+    world.lab[replica].run(": > /etc/company/server.crt")
+    _reboot(world, orders, replica)
+    _wait_warning(orders, replica, "server.crt")
+    orders.run("move", "orders", replica, "--yes")
+    orders.wait_served()
+    expect(orders.verification() == {"full"}, "the replicas verify the member with the damaged file")
+    _repair(world, orders, company)
+
+
+def _fail_over_past(world, orders, bad):
+    """Clients verify the primary again without an administrator, even if that member has to win the election."""
+    primary = orders.primary()
+    world.lab.power_off(primary)
+    orders.wait_healthy(len(orders.members(bad)) - 2, but=primary)
+    world.lab.power_on(primary)
+    world.cluster.wait_members(3)
+    orders.wait_served()
+    expect(orders.verification() == {"full"} and orders.primary() != bad, "the primary has a good certificate")
+
+
+def _member_without_good_files(world, orders, company):
+    replica = _replica(orders)
+    company.install(world, "brief", [ADDRESS, *NODES], nodes=(replica,), days_left=30 / 86400)
+    _wait_warning(orders, replica, "has expired", "reject this server")
+    expect(orders.verification() == {"full"}, "the member with the expired certificate replicates")
+    _fail_over_past(world, orders, replica)
+    if not orders.is_postgresql:            # Two members cannot tell which authority is the right one.
+        return
+    _stranger(world, orders).install(world, "foreign", [ADDRESS, *NODES], nodes=(replica,))
+    _wait_warning(orders, f"clients with that file reject {replica}")
+    _reboot(world, orders, replica)
+    _wait_warning(orders, f"clients with that file reject {replica}")
+    expect(orders.verification() == {"full"}, "a member with another authority verifies the primary")
+    _fail_over_past(world, orders, replica)
+    orders.run("move", "orders", replica, "--yes")
+    expect(orders.verification() == {"full"}, "the replicas verify a primary with another authority")
 
 
 def test_tls_own_certificate_postgresql(world):
@@ -212,6 +289,9 @@ def test_tls_from_the_servers_configuration_postgresql(world):
     wait_until(lambda: not world.lab[replica].run(f"test -e {DATA}/server.crt", check=False).rc, DEADLINE_S,
                "the replica has the certificate")
     expect(world.lab[replica].run(f"test -e {DATA}/server.key", check=False).rc, "the key is not sent in clear text")
+    orders.admin(primary, "ALTER SYSTEM SET ssl_key_file = 'server.key'")
+    orders.admin(primary, "SELECT pg_reload_conf()")
+    _wait_warning(orders, "private key server.key in clear text")
     orders.admin(primary, "ALTER SYSTEM SET ssl = on")
     orders.admin(primary, "SELECT pg_reload_conf()")
     orders.wait_verification("nothing")
@@ -223,8 +303,19 @@ def test_tls_from_the_servers_configuration_postgresql(world):
     with orders.load():
         world.cluster.apply(orders.configure("tls: on"))
         wait_until(lambda: "tls-incomplete" in orders.warnings(), DEADLINE_S, "status says that nothing is verified")
+        wait_until(lambda: "sslmode=require" in orders.admin(replica, "SHOW primary_conninfo"), DEADLINE_S,
+                   "the replicas insist on encryption")
         world.cluster.apply(orders.configure("certificate: {ca: /etc/company/company.crt}"))
         orders.wait_verification("full")
+    wait_until(lambda: '"minimum":3' in world.lab[replica].run("cat /var/lib/holdfast/tls-minimums").out, DEADLINE_S,
+               "every member has reported a certificate that replicas can verify")
+    company.install(world, "misnamed", [ADDRESS], nodes=(primary,))
+    world.lab[primary].run(f"install -o postgres -m 600 /etc/company/server.crt /etc/company/server.key {DATA}")
+    orders.admin(primary, "SELECT pg_reload_conf()")
+    _wait_warning(orders, "replicas cannot connect")
+    expect("sslmode=verify-full" in orders.admin(replica, "SHOW primary_conninfo"), "the replica verifies no less")
+    world.cluster.apply(orders.configure("tls: off"))
+    orders.wait_verification("nothing")
 
 
 def test_tls_from_the_servers_configuration_mariadb(world):

@@ -1,10 +1,9 @@
 /*
- * certificates.c - schedules the renewal of certificates, and decides what replicas verify.
+ * certificates.c - schedules the checks and renewals of certificates, and warns about them.
  *
- * Each node reports what its servers present, as "tls": {INSTANCE: {"verify","problem","file",
- * "expires_ms","renew_ms","issuer","trusted"}}. Replicas verify as much as every running server of
- * their instance allows, so that a switch to TLS never cuts a replica off from its present or its
- * next primary. Without any report, they verify everything.
+ * Each node reports what its servers present, as "tls": {INSTANCE: {"verify","config","rejected",
+ * "problem","file","expires_ms","renew_ms","issuer","trusted","authority"}}. policy.c derives from
+ * that what replicas verify. Without any report, they verify everything.
  */
 #include "daemon/modules/certificates/certificates.h"
 
@@ -13,22 +12,28 @@
 #include <time.h>
 
 #include "base/cut.h"
+#include "base/file.h"
+#include "core/codec.h"
 #include "daemon/modules/certificates/authority.h"
+#include "daemon/modules/certificates/policy.h"
+#include "daemon/modules/eligibility/eligibility.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/reply.h"
 #include "driver/engines/server/tls.h"
 
-#define SOON_MS 10000U /* between checks while the administrator has something to fix */
-#define FILES_MS 60000U
+#define SOON_MS 10000U /* between checks of the administrator's files, or of a problem */
 #define CHECK_MS 3600000U
 #define SETTLE_S 3U /* other messages are more urgent after a membership change */
+#define KEPT_FILE "%s/certificate-%s.pem"
 
 struct server {
     uint64_t round;
     uint64_t checked_ms, next_ms; /* wall clock; next_ms is 0 if no check is planned */
-    char policy[16];              /* as last written */
-    char name[HF_NAME_MAX];       /* of the instance that has a policy or a report, or "" */
+    uint32_t policy;              /* checksum of the file as last written */
+    bool keeps;                   /* a driver may have written KEPT_FILE */
+    bool untrusted;               /* as last told to the core */
+    char name[HF_NAME_MAX];       /* of the instance that has such a file or a report, or "" */
 };
 
 struct certificates {
@@ -36,9 +41,53 @@ struct certificates {
     struct hf_node_authority authority;
     unsigned offer_in_s;
     uint16_t used; /* servers above this were never used */
-    json_t *results;
+    json_t *results, *minimums;
     struct server servers[HF_INSTANCES_MAX];
 };
+
+/* ---- This node's files and results ---- */
+
+/* NULL removes the file. */
+static void write_policy(struct hf_host *host, struct server *server, const char *policy)
+{
+    char path[HF_PATH_MAX];
+    uint32_t sum = policy ? hf_crc32c(policy, strlen(policy)) | 1U : 0;
+    hf_cut(path, sizeof(path), HF_TLS_POLICY_FILE, server->name);
+    if (sum != server->policy)
+        hf_host_persist(host, path, policy, 0644, NULL, NULL);
+    server->policy = sum;
+}
+
+/* The file has a private key, so it must not outlast its use. */
+static void remove_kept(struct hf_host *host, struct server *server)
+{
+    char path[HF_PATH_MAX + sizeof(KEPT_FILE) + HF_NAME_MAX];
+    hf_cut(path, sizeof(path), KEPT_FILE, host->state_dir, server->name);
+    hf_host_persist(host, path, NULL, 0, NULL, NULL);
+    server->keeps = false;
+}
+
+static void forget(struct certificates *all, struct server *server)
+{
+    if (json_object_del(all->results, server->name) == 0)
+        hf_report_changed(all->host);
+    server->next_ms = 0;
+}
+
+/* Returns the slot's entry, without anything that an earlier instance in that slot has left. */
+static struct server *server_of(struct certificates *all, uint16_t i)
+{
+    struct server *server = &all->servers[i];
+    const char *name = hf_core_state(all->host->core)->spec.instances[i].name;
+    if (strcmp(server->name, name) == 0)
+        return server;
+    forget(all, server);
+    write_policy(all->host, server, NULL);
+    if (server->keeps)
+        remove_kept(all->host, server);
+    hf_cut(server->name, sizeof(server->name), "%s", name);
+    return server;
+}
 
 /* ---- Driver requests ---- */
 
@@ -62,6 +111,17 @@ static void add_names(struct hf_driver_tls *tls, const struct hf_instance_spec *
     add_name(tls, instance->copies.reader);
 }
 
+/* As in cli/endpoint/endpoint.c. */
+static void set_printed(struct hf_driver_tls *tls, const struct hf_instance_spec *root,
+                        const struct hf_node_spec *node)
+{
+    const char *host = root->network_name[0] ? root->network_name : root->address;
+    if (!host[0] && hf_spec_listens_on_node(root))
+        host = node->public_address;
+    hf_cut(tls->printed, sizeof(tls->printed), "%s%s%s", host,
+           host[0] && root->copies.reader[0] ? "," : "", root->copies.reader);
+}
+
 /* The certificate is also valid for the loopback addresses, where a guard's proxy listens. */
 static void on_prepare(struct hf_host *host, const struct hf_action *action,
                        struct hf_driver_request *request)
@@ -71,6 +131,7 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
     const struct hf_instance_spec *root =
         own->copies.follows ? &state->spec.instances[own->copies.follows - 1] : own;
     const struct hf_node_spec *node = &state->spec.nodes[hf_core_self(host->core)];
+    struct certificates *all = HF_STATE(host, certificates);
     struct hf_driver_tls *tls = &request->tls;
     tls->on = root->tls.mode != HF_TLS_OFF;
     tls->required = root->tls.mode == HF_TLS_REQUIRED;
@@ -80,6 +141,16 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
     hf_cut(tls->ca, sizeof(tls->ca), "%s", root->tls.ca);
     hf_cut(tls->verified, sizeof(tls->verified), "%s",
            hf_spec_is_member(own) ? node->public_address : root->address);
+    if (tls->on) {
+        struct hf_tls_view view = hf_tls_members_of(host, all->minimums, action->instance).view;
+        tls->config = view.config;
+        tls->needs_address = view.minimum == HF_STRENGTH_FULL;
+    }
+    if (tls->certificate[0]) {
+        hf_cut(tls->kept, sizeof(tls->kept), KEPT_FILE, host->state_dir, own->name);
+        server_of(all, action->instance)->keeps = true;
+    }
+    set_printed(tls, root, node);
     add_names(tls, root);
     add_names(tls, own);
     add_name(tls, node->public_address);
@@ -95,6 +166,15 @@ uint64_t hf_certificates_round(struct hf_host *host, uint16_t instance)
     return all->servers[instance].round;
 }
 
+static void add_authority(const char *instance, json_t *result)
+{
+    char path[HF_PATH_MAX];
+    char text[HF_TLS_AUTHORITY_MAX];
+    hf_cut(path, sizeof(path), HF_TLS_AUTHORITY_FILE, instance);
+    if (hf_file_text(path, text, sizeof(text)) > 0)
+        (void)json_object_set_new(result, "authority", json_string(text));
+}
+
 void hf_certificates_note(struct hf_host *host, uint16_t instance,
                           const struct hf_driver_served *served)
 {
@@ -102,18 +182,24 @@ void hf_certificates_note(struct hf_host *host, uint16_t instance,
     const struct hf_spec *spec = &hf_core_state(host->core)->spec;
     const struct hf_instance_spec *one = &spec->instances[instance];
     const struct hf_tls_spec *tls = hf_spec_tls(spec, one);
-    struct server *server = &all->servers[instance];
+    struct server *server = server_of(all, instance);
     uint64_t now_ms = hf_host_wall_ms(host);
     if (!(hf_engine(one->engine.type)->is & HF_HAS_TLS))
         return;
     server->checked_ms = now_ms;
-    server->next_ms = now_ms + (tls->certificate[0] || tls->ca[0] ? FILES_MS : CHECK_MS);
+    server->next_ms = now_ms + (tls->certificate[0] || tls->ca[0] ? SOON_MS : CHECK_MS);
     if (served->problem[0] || (served->foreign && served->renew_ms <= now_ms))
         server->next_ms = now_ms + SOON_MS;
     if (served->renew_ms && served->renew_ms < server->next_ms && !served->file[0])
         server->next_ms = served->renew_ms;
-    json_auto_t *result = json_pack("{s:i}", "verify", served->verify);
-    if (served->problem[0] && tls->mode)
+    if (served->expires_ms > now_ms && served->expires_ms < server->next_ms)
+        server->next_ms = served->expires_ms;
+    json_auto_t *result = json_pack("{s:i, s:I, s:b}", "verify", served->verify, "config",
+                                    (json_int_t)served->config, "rejected", served->rejected);
+    if (served->issuer[0] &&
+        hf_core_state(host->core)->instances[instance].copy.role != HF_COPY_NONE)
+        add_authority(one->name, result);
+    if (served->problem[0])
         (void)json_object_set_new(result, "problem", hf_control_text(served->problem));
     if (served->issuer[0])
         (void)json_object_set_new(result, "issuer", hf_control_text(served->issuer));
@@ -126,85 +212,23 @@ void hf_certificates_note(struct hf_host *host, uint16_t instance,
                                                        (json_int_t)served->renew_ms));
     if (json_equal(result, json_object_get(all->results, one->name)))
         return;
-    hf_cut(server->name, sizeof(server->name), "%s", one->name);
     (void)json_object_set(all->results, one->name, result);
     hf_report_changed(host);
 }
 
-static const json_t *report_of(struct hf_host *host, uint16_t i)
+static void update_member(struct certificates *all, uint16_t i)
 {
-    const struct hf_state *state = hf_core_state(host->core);
-    const struct hf_instance_state *now = &state->instances[i];
-    if (now->phase != HF_ONLINE || now->owner >= HF_NODES_MAX)
-        return NULL;
-    return json_object_get(json_object_get(hf_report_all(host)[now->owner], "tls"),
-                           state->spec.instances[i].name);
-}
-
-/* A member whose node lacks the authority of this report's certificate, or HF_INSTANCE_NONE. */
-static uint16_t find_distrust(struct hf_host *host, uint16_t i, const json_t *report)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    const char *issuer = hf_json_text(report, "issuer");
-    unsigned count = issuer[0] ? hf_copy_members(hf_core_state(host->core), i, members) : 0;
-    for (unsigned k = 0; k < count; k++) {
-        const char *trusted = hf_json_text(report_of(host, members[k]), "trusted");
-        if (trusted[0] && !strstr(trusted, issuer))
-            return members[k];
+    struct hf_strbuf HF_STRBUF_CLEANUP policy;
+    struct server *server = server_of(all, i);
+    struct hf_tls_view view = hf_tls_members_of(all->host, all->minimums, i).view;
+    const json_t *own = hf_tls_report_of(all->host, i);
+    hf_strbuf_init(&policy);
+    if (hf_tls_policy_text(all->host, &view, i, &policy) && hf_strbuf_ok(&policy))
+        write_policy(all->host, server, policy.data);
+    if (own && hf_tls_is_untrusted(&view, own, server->untrusted) != server->untrusted) {
+        server->untrusted = !server->untrusted;
+        hf_eligibility_trust(all->host, i, !server->untrusted);
     }
-    return HF_INSTANCE_NONE;
-}
-
-/* An enum hf_verify, or -1 while the primary's certificate is unknown. */
-static int verifiable(struct hf_host *host, uint16_t i)
-{
-    const struct hf_state *state = hf_core_state(host->core);
-    uint16_t members[HF_MEMBERS_MAX];
-    json_int_t least = HF_VERIFY_FULL;
-    if (!hf_spec_tls(&state->spec, &state->spec.instances[i])->mode)
-        return HF_VERIFY_NOTHING;
-    if (!report_of(host, hf_copy_leader(state, i)))
-        return -1;
-    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
-        const json_t *report = report_of(host, members[k]);
-        if (report && hf_json_int(report, "verify") < least)
-            least = hf_json_int(report, "verify");
-        if (find_distrust(host, i, report) != HF_INSTANCE_NONE)
-            return HF_VERIFY_NOTHING;
-    }
-    return least > 0 ? (int)least : HF_VERIFY_NOTHING;
-}
-
-/* NULL removes the file. */
-static void write_policy(struct hf_host *host, struct server *server, const char *policy)
-{
-    char path[HF_PATH_MAX];
-    hf_cut(path, sizeof(path), HF_TLS_POLICY_FILE, server->name);
-    hf_cut(server->policy, sizeof(server->policy), "%s", policy ? policy : "");
-    hf_host_persist(host, path, policy, 0644, NULL, NULL);
-}
-
-static void update_policy(struct certificates *all, uint16_t i)
-{
-    const struct hf_state *state = hf_core_state(all->host->core);
-    const struct hf_instance_spec *one = &state->spec.instances[i];
-    const struct hf_tls_spec *tls = hf_spec_tls(&state->spec, one);
-    struct server *server = &all->servers[i];
-    int verify = verifiable(all->host, i);
-    char policy[sizeof(server->policy)];
-    hf_cut(policy, sizeof(policy), "%d%d%d%s", tls->mode != HF_TLS_OFF, verify, tls->ca[0] != 0,
-           hf_json_text(report_of(all->host, hf_copy_leader(state, i)), "issuer"));
-    if (verify < 0 || strcmp(policy, server->policy) == 0)
-        return;
-    hf_cut(server->name, sizeof(server->name), "%s", one->name);
-    write_policy(all->host, server, policy);
-}
-
-static void forget(struct certificates *all, struct server *server)
-{
-    if (json_object_del(all->results, server->name) == 0)
-        hf_report_changed(all->host);
-    server->next_ms = 0;
 }
 
 static void on_action(struct hf_host *host, const struct hf_action *action)
@@ -228,14 +252,16 @@ static void tend(struct certificates *all, uint16_t i, bool new_authority)
     }
     if (hf_core_condition(host->core) != HF_CORE_MEMBER)
         return;
-    if (server->name[0] && strcmp(server->name, state->spec.instances[i].name) != 0) {
-        forget(all, server);
-        write_policy(host, server, NULL);
-        server->name[0] = '\0';
-    }
+    if (server_of(all, i)->keeps &&
+        !hf_spec_tls(&state->spec, &state->spec.instances[i])->certificate[0])
+        remove_kept(host, server);
     if (i < state->instance_end && state->instances[i].owner == hf_core_self(host->core) &&
-        state->instances[i].copy.role != HF_COPY_NONE)
-        update_policy(all, i);
+        state->instances[i].copy.role != HF_COPY_NONE) {
+        update_member(all, i);
+    } else if (server->untrusted && state->instances[i].copy.role == HF_COPY_NONE) {
+        server->untrusted = false;
+        hf_eligibility_trust(host, i, true);
+    }
 }
 
 static void on_tick(struct hf_host *host)
@@ -244,6 +270,8 @@ static void on_tick(struct hf_host *host)
     uint16_t end = hf_core_state(host->core)->instance_end;
     bool new_authority = hf_node_authority_tick(&all->authority);
     all->used = end > all->used ? end : all->used;
+    if (hf_core_condition(host->core) == HF_CORE_MEMBER)
+        hf_tls_minimums_update(host, all->minimums);
     for (uint16_t i = 0; i < all->used; i++)
         tend(all, i, new_authority);
     if (all->offer_in_s && --all->offer_in_s == 0)
@@ -268,6 +296,8 @@ static void on_report(struct hf_host *host, json_t *report)
     const struct certificates *all = HF_STATE(host, certificates);
     if (json_object_size(all->results))
         (void)json_object_set_new(report, "tls", json_copy(all->results));
+    if (json_object_size(all->minimums))
+        (void)json_object_set_new(report, "tls_minimums", json_copy(all->minimums));
     if (all->authority.console)
         (void)json_object_set(report, "console_tls", all->authority.console);
 }
@@ -293,31 +323,63 @@ static json_t *warn_expiry(struct hf_host *host, const json_t *report, const cha
     return warning;
 }
 
-/* One warning of each kind for an instance and all its replicas. */
+static const char *node_of(const struct hf_state *state, uint16_t i)
+{
+    return state->spec.nodes[state->instances[i].owner].name;
+}
+
+static json_t *warn_problem(const struct hf_state *state, const struct hf_tls_members *all,
+                            unsigned k, json_t *warnings)
+{
+    const struct hf_instance_spec *spec =
+        &state->spec.instances[hf_copy_root(state, all->members[k])];
+    const struct hf_tls_view *view = &all->view;
+    const char *problem = hf_json_text(view->reports[k], "problem");
+    const char *node = node_of(state, all->members[k]);
+    unsigned other = hf_tls_find_distrust(view, view->reports[k]);
+    bool below = hf_tls_strength_of(view, view->reports[k]) < view->minimum;
+    json_t *warning = NULL;
+    if (problem[0] || below)
+        warning = hf_warning(
+            warnings, HF_WARNING_TLS_INCOMPLETE, "TLS of %s is incomplete on %s: %s%s", spec->name,
+            node, problem[0] ? problem : "the certificate lacks the address that replicas verify",
+            below ? "; replicas cannot connect to this server" : "");
+    else if (other < view->count)
+        warning = hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE,
+                             "TLS of %s is incomplete on %s: certificate.ca lacks the authority of "
+                             "the certificate on %s, so clients with that file reject %s",
+                             spec->name, node_of(state, all->members[other]), node, node);
+    if (!warning)
+        return NULL;
+    (void)json_object_set_new(warning, "instance", json_string(spec->name));
+    hf_warning_hint(
+        warning, below ? "Give the server a valid certificate and reload it. To replicate without "
+                         "verification instead, apply `tls: off`. See docs/how-to/tls.md."
+                 : spec->tls.certificate[0] ? "Fix the files on that node. Holdfast loads them "
+                                              "without a restart. See docs/how-to/tls.md."
+                                            : "See docs/how-to/tls.md.");
+    return warning;
+}
+
+/* One warning of each kind for an instance and all its replicas. A server that clients reject comes
+ * first. */
 static void warn_instance(struct hf_host *host, uint16_t root, json_t *warnings)
 {
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_instance_spec *spec = &state->spec.instances[root];
-    uint16_t members[HF_MEMBERS_MAX];
+    struct hf_tls_members all = hf_tls_members_of(
+        host, ((struct certificates *)HF_STATE(host, certificates))->minimums, root);
     json_t *expiry = NULL;
     json_t *problem = NULL;
-    for (unsigned k = 0, count = hf_copy_members(state, root, members); k < count; k++) {
-        const json_t *report = report_of(host, members[k]);
-        if (!report)
-            continue;
-        const char *node = state->spec.nodes[state->instances[members[k]].owner].name;
-        expiry = expiry ? expiry : warn_expiry(host, report, spec->name, node, warnings);
-        if (!problem && spec->tls.mode && json_object_get(report, "problem"))
-            problem =
-                hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE, "TLS of %s is incomplete on %s: %s",
-                           spec->name, node, hf_json_text(report, "problem"));
-        uint16_t other = problem ? HF_INSTANCE_NONE : find_distrust(host, root, report);
-        if (other != HF_INSTANCE_NONE)
-            problem =
-                hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE,
-                           "TLS of %s is incomplete on %s: certificate.ca lacks the authority "
-                           "of the certificate on %s, so replicas do not verify the primary",
-                           spec->name, state->spec.nodes[state->instances[other].owner].name, node);
+    for (unsigned k = 0; k < all.view.count && !problem; k++) {
+        if (hf_tls_is_untrusted(&all.view, all.view.reports[k], false))
+            problem = warn_problem(state, &all, k, warnings);
+    }
+    for (unsigned k = 0; k < all.view.count; k++) {
+        expiry = expiry ? expiry
+                        : warn_expiry(host, all.view.reports[k], spec->name,
+                                      node_of(state, all.members[k]), warnings);
+        problem = problem ? problem : warn_problem(state, &all, k, warnings);
     }
     if (expiry) {
         (void)json_object_set_new(expiry, "instance", json_string(spec->name));
@@ -325,10 +387,6 @@ static void warn_instance(struct hf_host *host, uint16_t root, json_t *warnings)
                                     ? "Replace the file and its key on each possible owner. "
                                       "Holdfast loads them without a restart."
                                     : "Replace the file and its key, and reload the server.");
-    }
-    if (problem) {
-        (void)json_object_set_new(problem, "instance", json_string(spec->name));
-        hf_warning_hint(problem, "See docs/how-to/tls.md.");
     }
 }
 
@@ -353,6 +411,7 @@ static int on_open(struct hf_host *host)
     struct certificates *all = HF_STATE(host, certificates);
     all->authority.host = host;
     all->results = json_object();
+    all->minimums = hf_tls_minimums_load(host);
     return 0;
 }
 
@@ -360,9 +419,10 @@ static void on_close(struct hf_host *host)
 {
     struct certificates *all = HF_STATE(host, certificates);
     json_decref(all->results);
+    json_decref(all->minimums);
     json_decref(all->authority.offered);
     json_decref(all->authority.console);
-    all->results = all->authority.offered = all->authority.console = NULL;
+    all->results = all->minimums = all->authority.offered = all->authority.console = NULL;
 }
 
 const struct hf_module hf_certificates_module = {

@@ -1,4 +1,6 @@
 module_sources += files(
   'authority.c',
   'certificates.c',
+  'policy.c',
+  'verification.c',
 )

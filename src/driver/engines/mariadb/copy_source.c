@@ -72,17 +72,21 @@ static enum hf_source_said open_port(const struct hf_driver_request *request, bo
     (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
     (void)mysql_options(*ret, MYSQL_OPT_LOCAL_INFILE, &no_files);
     hf_mariadb_tls_client(request, *ret);
+    bool encrypts = hf_tls_policy(request, request->copy.source).encrypts;
     bool in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
                                  port, NULL, CLIENT_REMEMBER_OPTIONS);
     /* Connector/C 3.4 uses TLS if the primary offers it, but also rejects one that does not. */
     if (!in && mysql_errno(*ret) == CR_SSL_CONNECTION_ERROR &&
-        !((*ret)->server_capabilities & CLIENT_SSL) &&
-        hf_tls_policy(request, request->copy.source).verify == HF_VERIFY_NOTHING) {
+        !((*ret)->server_capabilities & CLIENT_SSL) && !encrypts) {
         hf_mariadb_without_tls(*ret);
         in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL, port,
                                 NULL, 0);
     }
     explicit_bzero(&login, sizeof(login));
+    if (in && encrypts && !mysql_get_ssl_cipher(*ret)) { /* older libraries continue without it */
+        hf_error_set(error, "the server does not offer TLS");
+        return HF_SOURCE_SILENT;
+    }
     if (in)
         return HF_SOURCE_ADMITS;
     bool denied = hf_mariadb_is_denied(mysql_errno(*ret));

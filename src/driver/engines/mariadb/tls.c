@@ -1,8 +1,8 @@
 /*
  * tls.c - gives MariaDB its certificate, and sets up TLS for the connections of a replica.
  *
- * FLUSH SSL loads a renewed certificate, but the name of its file is fixed at the start. A change
- * of that name is therefore listed as a pending restart. `tls: required` is
+ * FLUSH SSL loads a renewed certificate, but MariaDB fixes the name of its file at the start. A
+ * change of that name is therefore listed as a pending restart. `tls: required` is
  * require_secure_transport, which is turned on only while the server offers TLS.
  */
 #include "driver/engines/mariadb/tls.h"
@@ -78,6 +78,20 @@ static bool apply_required(const struct hf_driver_request *request, const json_t
     return false;
 }
 
+/* Only MySQL can do that. The next installation then makes it load the file. */
+static bool switch_file(const struct hf_driver_request *request, struct hf_mariadb *own,
+                        uint64_t until_ms)
+{
+    struct hf_tls_path path = hf_tls_server_file(request);
+    char statement[2 * sizeof(path.text) + 64];
+    if (hf_dialect(request)->kind != HF_ENGINE_MYSQL)
+        return false;
+    (void)hf_tls_remove(request);
+    hf_cut(statement, sizeof(statement), "SET GLOBAL ssl_cert = '%s', GLOBAL ssl_key = '%s'",
+           path.text, path.text);
+    return hf_mariadb_do(own, request, statement, until_ms);
+}
+
 bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t *options,
                            struct hf_mariadb *own, uint64_t until_ms, struct hf_driver_reply *reply)
 {
@@ -87,6 +101,10 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
         return false;
     memcpy(path, own->value, sizeof(path));
     bool has_ours = strcmp(path, hf_tls_server_file(request).text) == 0;
+    if (!has_ours && provides(request, options) && switch_file(request, own, until_ms)) {
+        has_ours = true;
+        hf_cut(path, sizeof(path), "%s", hf_tls_server_file(request).text);
+    }
     if (has_ours != provides(request, options))
         hf_server_add_pending("ssl_cert", reply);
     /* After a failed flush, the file is issued again, so that the next check repeats the flush. */
@@ -105,6 +123,12 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
                "the server has no certificate from the cluster%s until its next restart",
                request->tls.required && !path[0] ? " and may accept clients without TLS" : "");
     hf_tls_describe(request, path, served);
+    if (served->verify == HF_VERIFY_ISSUER && request->engine.copied && !served->problem[0] &&
+        hf_dialect(request)->kind != HF_ENGINE_MYSQL)
+        hf_cut(served->problem, sizeof(served->problem),
+               "%s is not valid for %s, so MariaDB replicas would also accept a server without "
+               "TLS; add that address to the certificate",
+               served->file, request->tls.verified);
     if (has_ours && hf_mariadb_do(own, request, "SELECT IFNULL(@@ssl_cipher, '')", until_ms))
         hf_tls_check_ciphers(request, own->value, served);
     return apply_required(request, options, own, until_ms);
@@ -140,7 +164,7 @@ void hf_mariadb_tls_replication(const struct hf_driver_request *request, MYSQL *
         !verifies && source && offered && mysql_get_server_version(source) >= VERIFIES_BY_PASSWORD;
     const char *word = hf_dialect(request)->kind == HF_ENGINE_MYSQL ? "SOURCE" : "MASTER";
     hf_strbuf_addf(out, ", %s_SSL = %d, %s_SSL_CA = '%s', %s_SSL_VERIFY_SERVER_CERT = %d", word,
-                   verifies || offered, word, verifies ? policy.authorities.text : "", word,
+                   policy.encrypts || offered, word, verifies ? policy.authorities.text : "", word,
                    policy.verify == HF_VERIFY_FULL || by_password);
 }
 

@@ -260,7 +260,7 @@ static bool add_statement(struct hf_mariadb_start *start, struct hf_mariadb *own
     hf_mariadb_quote(login.password, out);
     hf_strbuf_add(out, " DATA DIRECTORY = ");
     hf_mariadb_quote(hf_ship_path("%s/" HF_COPY_MAKING, request->engine.data).text, out);
-    hf_strbuf_add(out, verifies ? " REQUIRE SSL" : "");
+    hf_strbuf_add(out, policy.encrypts ? " REQUIRE SSL" : "");
     explicit_bzero(&login, sizeof(login));
     return hf_strbuf_ok(out) || hf_start_fail(start, 0, "out of memory");
 }

@@ -114,6 +114,8 @@ int hf_postgresql_conninfo_at(const struct hf_driver_request *request, const cha
     if (tls.verify != HF_VERIFY_NOTHING)
         hf_strbuf_addf(&out, "sslmode=verify-%s sslrootcert=%s ",
                        tls.verify == HF_VERIFY_FULL ? "full" : "ca", tls.authorities.text);
+    else if (tls.encrypts)
+        hf_strbuf_add(&out, "sslmode=require ");
     hf_strbuf_add(&out, "user='");
     if (request->copy.credentials[0] || request->copy.replicated)
         r = add_login(request, &out, error);
@@ -300,10 +302,12 @@ bool hf_postgresql_is_attached(const struct hf_driver_request *request)
 bool hf_postgresql_tls_is_outdated(const struct hf_driver_request *request)
 {
     char text[TEXT_MAX];
-    enum hf_verify verify = hf_tls_policy(request, request->copy.source).verify;
+    struct hf_tls_policy tls = hf_tls_policy(request, request->copy.source);
+    enum hf_verify verify = tls.verify;
     read_settings(request, text);
     return hf_postgresql_is_attached(request) &&
-           ((verify == HF_VERIFY_FULL) != (strstr(text, " sslmode=verify-full ") != NULL) ||
+           (tls.encrypts != (strstr(text, " sslmode=") != NULL) ||
+            (verify == HF_VERIFY_FULL) != (strstr(text, " sslmode=verify-full ") != NULL) ||
             (verify == HF_VERIFY_ISSUER) != (strstr(text, " sslmode=verify-ca ") != NULL));
 }
 

@@ -3,7 +3,8 @@
  *
  * The settings are in the profile, so a reload applies them. ALTER SYSTEM overrides them, which is
  * reported. `tls: required` is a pair of rules at the top of pg_hba.conf. They lock everyone out of
- * a server without TLS, so they are added only while it offers TLS, and `ssl = off` is then reset.
+ * a server without TLS, so they are added only while it offers TLS. ALTER SYSTEM SET ssl = off
+ * would cut off the replicas and verifying clients, so it is reset.
  */
 #include "driver/engines/postgresql/tls.h"
 
@@ -97,6 +98,20 @@ static void reset_ssl_off(const struct hf_driver_request *request, struct hf_con
         (void)hf_postgresql_signal(request, SIGHUP);
 }
 
+/* pg_basebackup cannot leave a file out. */
+static void check_key_in_data(const struct hf_driver_request *request, struct hf_connection *own,
+                              uint64_t until_ms, struct hf_driver_served *ret)
+{
+    static const char key[] = "SELECT name FROM current_setting('ssl_key_file') name WHERE name !~ "
+                              "'^(/|[.][.]/|$)' AND (pg_stat_file(name, true)).size > 0";
+    if (request->engine.copied && !ret->problem[0] && hf_postgresql_own_ask(own, key, until_ms) &&
+        own->value[0])
+        hf_cut(ret->problem, sizeof(ret->problem),
+               "a new replica would receive the private key %s in clear text; set `tls: on`, or "
+               "move that file out of the data directory",
+               own->value);
+}
+
 bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_connection *own,
                              uint64_t until_ms, struct hf_driver_served *ret)
 {
@@ -110,7 +125,7 @@ bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_
     if (!hf_postgresql_own_ask(own, "SHOW hba_file", until_ms))
         return false;
     update_rules(request, own->value, path[0], ret);
-    if (request->tls.required && !path[0])
+    if (request->tls.on && !path[0])
         reset_ssl_off(request, own, until_ms);
     if (request->tls.on && !ret->problem[0] && strcmp(path, ours.text) != 0 &&
         hf_theirs_access(request->engine.user, ours.text, R_OK) == 0)
@@ -119,6 +134,8 @@ bool hf_postgresql_tls_check(const struct hf_driver_request *request, struct hf_
                "server that was started manually",
                path[0] ? "the server uses another certificate" : "the server does not offer TLS");
     hf_tls_describe(request, path, ret);
+    if (!path[0])
+        check_key_in_data(request, own, until_ms, ret);
     if (path[0] && hf_postgresql_own_ask(own, "SHOW ssl_ciphers", until_ms))
         hf_tls_check_ciphers(request, own->value, ret);
     return true;

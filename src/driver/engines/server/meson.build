@@ -30,6 +30,8 @@ driver_sources += files(
   'start.c',
   'stop.c',
   'tls.c',
+  'tls_files.c',
+  'tls_policy.c',
   'transfer.c',
   'version.c',
   'watch.c',

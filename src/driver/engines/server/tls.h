@@ -10,9 +10,15 @@
 #include "driver/engines/server/server.h"
 
 /* holdfastd writes three digits to this file: whether `tls` is on, an enum hf_verify, and whether
- * the other site can be verified. The primary's hf_driver_served.issuer follows. A replica reads
- * the file for each connection, because its driver request can be older than a change of `tls`. */
+ * the other site can be verified. HF_TLS_ENCRYPTS can follow, and then the primary's
+ * HF_TLS_AUTHORITY_FILE. A replica reads the file for each connection, because its driver request
+ * can be older than a change of `tls`. */
 #define HF_TLS_POLICY_FILE HF_SERVER_RUN "/%s.tls"
+#define HF_TLS_ENCRYPTS "E"
+
+/* The PEM certificates that verify a running server, if the cluster did not issue its own. */
+#define HF_TLS_AUTHORITY_FILE HF_SERVER_RUN "/%s.authority"
+#define HF_TLS_AUTHORITY_MAX 16384U
 
 struct hf_tls_path {
     char text[HF_DRIVER_PATH_MAX];
@@ -25,8 +31,8 @@ struct hf_tls_path hf_tls_server_file(const struct hf_driver_request *request);
  * on. Holdfast does not replace such a certificate, unless `certificate.file` is set. */
 bool hf_tls_is_own(const struct hf_driver_request *request, const char *path);
 
-/* Creates or renews that file. If certificate.file is unusable, the server keeps its last copy of
- * it or gets an issued certificate, and ret->problem says why. Returns 1 if the file has changed,
+/* Creates or renews that file. If clients would reject certificate.file, the server gets the last
+ * good one or an issued certificate, and ret->problem says why. Returns 1 if the file has changed,
  * 0, or a negative errno. */
 int hf_tls_install(const struct hf_driver_request *request, struct hf_driver_served *ret);
 /* Returns whether there was such a file. */
@@ -44,11 +50,16 @@ void hf_tls_check_ciphers(const struct hf_driver_request *request, const char *l
 /* Adds a line if certificate.file, .key or .ca would not work on this node. */
 void hf_tls_examine(const struct hf_driver_request *request, struct hf_strbuf *out);
 
+/* For a node that does not run the server. Keeps good files for a later start, and adds a line if
+ * clients would reject the server here. */
+void hf_tls_prepare(const struct hf_driver_request *request, struct hf_strbuf *out);
+
 /* Writes the file with the authorities that a replica trusts. Does nothing with `tls: off`. */
 void hf_tls_trust(const struct hf_driver_request *request);
 
 struct hf_tls_policy {
     bool on;
+    bool encrypts; /* a connection without TLS must fail, even if nothing is verified */
     enum hf_verify verify;
     struct hf_tls_path authorities;
 };

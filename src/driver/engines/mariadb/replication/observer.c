@@ -110,9 +110,10 @@ static void begin_login(struct hf_channel *channel)
     const unsigned no_files = 0;
     MYSQL *client = mysql_init(NULL);
     HF_ASSERT(client);
-    if (lacks_tls[member_of(channel)])
+    bool encrypts = hf_tls_policy(channel->request, "").encrypts;
+    if (lacks_tls[member_of(channel)] && !encrypts)
         hf_mariadb_without_tls(client);
-    else if (needs_tls || hf_tls_policy(channel->request, "").verify != HF_VERIFY_NOTHING)
+    else if (needs_tls || encrypts)
         hf_mariadb_tls_client(channel->request, client);
     (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
     session->login = hf_mariadb_login_begin(client, channel);

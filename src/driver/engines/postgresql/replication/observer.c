@@ -105,15 +105,13 @@ static bool begin_login(const struct hf_channel *channel, struct hf_connection *
                         bool as_replica)
 {
     const struct hf_credentials *login = channel->login;
-    struct hf_tls_policy tls = {.verify = HF_VERIFY_NOTHING};
+    struct hf_tls_policy tls = hf_tls_policy(channel->request, "");
     char port[8];
     hf_cut(port, sizeof(port), "%u", channel->port);
-    if (as_replica)
-        tls = hf_tls_policy(channel->request, "");
-    const char *mode = tls.verify == HF_VERIFY_NOTHING ? NULL
+    const char *mode = tls.verify == HF_VERIFY_NOTHING ? (tls.encrypts ? "require" : NULL)
                        : tls.verify == HF_VERIFY_FULL  ? "verify-full"
                                                        : "verify-ca";
-    const char *authorities = mode ? tls.authorities.text : NULL;
+    const char *authorities = tls.verify != HF_VERIFY_NOTHING ? tls.authorities.text : NULL;
     const char *replication = as_replica ? "true" : NULL;
     const char *const names[] = {"host",    "port",        "user",        "password",
                                  "dbname",  "gssencmode",  "options",     "application_name",
@@ -136,6 +134,9 @@ static enum hf_contact result_of(struct hf_channel *channel, enum hf_answer answ
     channel->wait.events = connection->wants == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
     if (answer != HF_ANSWER_ERROR)
         return answer == HF_ANSWER_YES ? HF_CONTACT_ANSWERED : HF_CONTACT_PENDING;
+    /* A server that cannot be verified has still answered. libpq gives that no code. */
+    if (strstr(connection->text, "certificate") || strstr(connection->text, "does not support SSL"))
+        return HF_CONTACT_REJECTED;
     /* 57P01: the session was terminated, so a new one is worth trying at once. */
     return connection->sqlstate[0] && strcmp(connection->sqlstate, "57P01") != 0
                ? HF_CONTACT_REJECTED
