@@ -9,6 +9,7 @@ unit_tests = {
   'base/test_cut': [base],
   'base/test_durable_file': [base],
   'base/test_encoding': [base],
+  'base/test_environment': [base],
   'base/test_file': [base],
   'base/test_finding': [base, jansson],
   'base/test_name': [base],

@@ -8,6 +8,7 @@ base_sources = files(
   'durable_file.c',
   'encoding.c',
   'engine.c',
+  'environment.c',
   'error.c',
   'file.c',
   'finding.c',

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/environment.h"
 #include "cli/exits.h"
 #include "cli/result.h"
 #include "cli/verbs.h"
@@ -68,6 +69,9 @@ static int run(int argc, char **argv)
         return verb_help(2, help);
     if (argc < 2)
         return verb_help(1, help);
+    /* The drill's client stands for an application, which the caller configures. */
+    if (strcmp(verb->name, "drill") != 0)
+        hf_environment_clean();
     return verb->run(argc - 1, argv + 1);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "base/environment.h"
 #include "daemon/arguments.h"
 #include "daemon/daemon.h"
 #include "daemon/join/join.h"
@@ -54,7 +55,8 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "--new-path") == 0)
         return new_path(argv[2]);
     hf_join_child_main(argv[0]);
-    /* Workers connect as a database's user. libpq gives up TLS if that user cannot read $HOME. */
+    hf_environment_clean();
+    /* Workers connect as a database's user, who cannot read root's files. */
     (void)unsetenv("HOME");
     while ((option = getopt_long(argc, argv, "hv", options, NULL)) != -1) {
         switch (option) {

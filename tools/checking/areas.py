@@ -28,7 +28,7 @@ AREAS = {
     "applications": ("poolers guard strings", "poolers_hold_every_planned_move"),
     "alerts": ("alerts", "alerts_tell_a_cable_and_a_broken_way_but_no_drain"),
     "monitoring": ("watched web", "haproxy_follows_the_instance"),
-    "security": ("keys roles tls*", "key_is_renewed who_may_do_what tls_switch_postgresql"),
+    "security": ("environment keys roles tls*", "key_is_renewed who_may_do_what tls_switch_postgresql"),
     "systemd": ("systemd_*", ""),
     "upgrade": ("upgrade released* patch", "rolling_upgrade"),
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/environment.h"
 #include "base/file.h"
 #include "base/strbuf.h"
 #include "driver/pooler/inside.h"
@@ -59,12 +60,15 @@ static bool fail(struct hf_console *console, const char *message)
 
 static PGconn *begin(const json_t *login)
 {
-    /* libpq takes the one in the home folder when there is none. A later value counts. */
-    const char *keys[KEYS_MAX] = {"dbname", "application_name", "gssencmode", "passfile"};
-    const char *values[KEYS_MAX] = {"pgbouncer", "holdfast", "disable", "/dev/null/none"};
+    const char *keys[KEYS_MAX] = {"dbname", "application_name", "gssencmode", "passfile",
+                                  HF_LIBPQ_TLS_KEYS};
+    const char *values[KEYS_MAX] = {"pgbouncer", "holdfast", "disable", HF_NO_FILE,
+                                    HF_LIBPQ_TLS_VALUES};
     const char *key = NULL;
     json_t *value = NULL;
-    unsigned count = 4;
+    unsigned count = 0;
+    while (keys[count])
+        count++;
     json_object_foreach((json_t *)(uintptr_t)login, key, value)
     {
         if (count + 1 >= KEYS_MAX)

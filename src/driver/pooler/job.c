@@ -117,19 +117,6 @@ static json_t *new_answer(const char *label)
                      "findings");
 }
 
-/* What an administrator's shell has set must not make validate see more than the daemon will. */
-static void forget_environment(void)
-{
-    for (size_t k = 0; environ && environ[k];) {
-        char name[64];
-        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(environ[k], "="), environ[k]);
-        if (strncmp(name, "PG", 2) == 0 && getenv(name) && unsetenv(name) == 0)
-            k = 0;
-        else
-            k++;
-    }
-}
-
 struct running {
     struct hf_job *job;
     pthread_t thread;
@@ -183,7 +170,6 @@ json_t *hf_poolers_do(const json_t *task)
     uint64_t until_ms = hf_monotonic_ms() + hf_json_count(task, "within_ms");
     struct running *all = calloc(count + 1, sizeof(*all));
     json_t *answers = all ? json_array() : NULL;
-    forget_environment();
     for (size_t p = 0; answers && p < count; p++)
         start(&all[p], task, p, until_ms);
     for (size_t p = 0; answers && p < count; p++)

@@ -12,10 +12,12 @@
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/environment.h"
 #include "driver/ship/ship.h"
 
 #define LAST_BYTES 600
 #define LAST_LINES 4
+#define SHELL "/bin/sh" /* runs only the commands from cluster.yaml */
 
 struct hf_program hf_ship_tool(const struct hf_ship *ship, enum hf_engine_kind kind, unsigned major,
                                const char *name)
@@ -29,13 +31,21 @@ struct hf_program hf_ship_tool(const struct hf_ship *ship, enum hf_engine_kind k
     return current.installed ? current : recorded;
 }
 
+static const char *ignore_login_file(void *unused)
+{
+    (void)unused;
+    return setenv(HF_MYSQL_LOGIN_VARIABLE, HF_NO_FILE, 1) < 0 ? "cannot set its environment" : NULL;
+}
+
 pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program)
 {
     size_t count = json_array_size(program->argv);
     const char **argv = calloc(count + 1, sizeof(*argv));
     for (size_t a = 0; argv && a < count; a++)
         argv[a] = json_string_value(json_array_get(program->argv, a));
+    bool users_command = argv && argv[0] && strcmp(argv[0], SHELL) == 0;
     const struct hf_child_spec spec = {.argv = argv,
+                                       .prepare = users_command ? NULL : ignore_login_file,
                                        .directory = program->folder ? program->folder : "/",
                                        .in = program->in ? program->in : HF_CHILD_NULL,
                                        .out = program->out ? program->out : program->errors,
@@ -115,7 +125,7 @@ int hf_ship_shell(struct hf_ship *ship, const char *key, const char *folder,
     if (!line.length || !hf_strbuf_ok(&line))
         return hf_ship_fail(ship, "backup.%s is not set in cluster.yaml", key);
     return run_as(ship, hf_ship_path("backup.%s", key).text, folder,
-                  json_pack("[s, s, s]", "/bin/sh", "-c", line.data));
+                  json_pack("[s, s, s]", SHELL, "-c", line.data));
 }
 
 void hf_ship_quote(const char *text, struct hf_strbuf *out)

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/environment.h"
 #include "base/file.h"
 #include "driver/process/process.h"
 
@@ -17,9 +18,6 @@ static void pass_over(void *context, const char *notice)
     (void)context;
     (void)notice;
 }
-
-/* libpq takes the one in the home folder when there is none, and warns when it is no file. */
-static const char no_password_file[] = "/dev/null/none";
 
 void hf_connection_init(struct hf_connection *connection)
 {
@@ -84,9 +82,8 @@ static enum hf_answer begin(struct hf_connection *connection, const char *direct
                                                 : HF_SESSION_OPTIONS
                               " -cdefault_transaction_isolation=read\\ committed";
     const char *sender = connection->as_sender ? "database" : NULL;
-    const char *const values[] = {directory, number,           user,       database, "disable",
-                                  "disable", no_password_file, "holdfast", options,  sender,
-                                  NULL};
+    const char *const values[] = {directory,  number,     user,    database, "disable", "disable",
+                                  HF_NO_FILE, "holdfast", options, sender,   NULL};
     connection->pg =
         connection->conninfo
             ? PQconnectStartParams((const char *const[]){"dbname", "replication", NULL},

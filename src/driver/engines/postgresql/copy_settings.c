@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/environment.h"
 #include "driver/engines/postgresql/copy_fetch.h"
 #include "driver/engines/postgresql/copy_link.h"
 #include "driver/engines/postgresql/copy_member.h"
@@ -108,6 +109,7 @@ int hf_postgresql_conninfo_at(const struct hf_driver_request *request, const cha
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     int r = 0;
     hf_strbuf_init(&out);
+    hf_strbuf_add(&out, HF_LIBPQ_TLS_CONNINFO " ");
     struct hf_tls_policy tls = hf_tls_policy(request, address);
     hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable ", host,
                    own_port ? request->copy.site_port : request->engine.port);

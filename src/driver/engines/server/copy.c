@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
+#include "base/environment.h"
 #include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
@@ -415,7 +416,8 @@ static int begin(const struct hf_driver_request *request, const struct hf_server
     (void)snprintf(gid, sizeof(gid), "--regid=%u", user.gid);
     (void)snprintf(home, sizeof(home), "HOME=%s", user.home);
     const char *const first[] = {SETPRIV, uid, gid, "--init-groups", "--pdeathsig=KILL", "--"};
-    const char *const environment[] = {"PATH=" HF_PROCESS_PATH, "LC_ALL=C", home, NULL};
+    const char *const environment[] = {"PATH=" HF_PROCESS_PATH, "LC_ALL=C", home,
+                                       HF_MYSQL_LOGIN_VARIABLE "=" HF_NO_FILE, NULL};
     memcpy(argv, first, sizeof(first));
     for (size_t a = 0; a <= command->count; a++)
         argv[sizeof(first) / sizeof(first[0]) + a] = a < command->count ? command->argv[a] : NULL;

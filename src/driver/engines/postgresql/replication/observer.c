@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/environment.h"
 #include "base/file.h"
 #include "driver/engines/postgresql/copy_repair.h"
 #include "driver/engines/server/copy_member.h"
@@ -115,12 +116,14 @@ static bool begin_login(const struct hf_channel *channel, struct hf_connection *
                                                        : "verify-ca";
     const char *authorities = mode ? tls.authorities.text : NULL;
     const char *replication = as_replica ? "true" : NULL;
-    const char *const names[] = {"host",    "port",        "user",        "password",
-                                 "dbname",  "gssencmode",  "options",     "application_name",
-                                 "sslmode", "sslrootcert", "replication", NULL};
-    const char *const values[] = {channel->host, port,        login->login, login->password,
-                                  "postgres",    "disable",   options,      "holdfast",
-                                  mode,          authorities, replication,  NULL};
+    const char *const names[] = {
+        HF_LIBPQ_TLS_KEYS, "passfile",    "host",        "port",    "user",
+        "password",        "dbname",      "gssencmode",  "options", "application_name",
+        "sslmode",         "sslrootcert", "replication", NULL};
+    const char *const values[] = {
+        HF_LIBPQ_TLS_VALUES, HF_NO_FILE, channel->host, port,       login->login, login->password,
+        "postgres",          "disable",  options,       "holdfast", mode,         authorities,
+        replication,         NULL};
     connection->pg = PQconnectStartParams(names, values, 0);
     connection->wants = PGRES_POLLING_WRITING;
     connection->state = HF_CONNECTION_OPENING;

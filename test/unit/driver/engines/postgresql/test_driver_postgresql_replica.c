@@ -154,6 +154,33 @@ static void a_bad_login_keeps_the_working_connection(void **unused)
     assert_int_equal(number(&replica, "pid FROM pg_stat_wal_receiver"), receiver);
 }
 
+/* Each of these files made libpq give up TLS, which the primary here requires. */
+static void the_home_directory_does_not_affect_replication(void **unused)
+{
+    static const char script[] =
+        "cd $0 && for n in server other; do openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$n "
+        "-keyout $n.key -out $n.crt 2>/dev/null; done && chown postgres *.key && "
+        "sed -i 's/^host /hostssl /' pg_hba.conf && mkdir $1/.postgresql && "
+        "cp other.crt $1/.postgresql/root.crt && cp other.crt $1/.postgresql/postgresql.crt && "
+        "install -m 644 other.key $1/.postgresql/postgresql.key";
+    struct hf_process_user user;
+    (void)unused;
+    assert_int_equal(hf_process_find_user(primary.engine.user, &user), 0);
+    assert_int_equal(mount("tmpfs", user.home, "tmpfs", 0, "mode=755"), 0);
+    run((const char *const[]){"sh", "-c", script, primary.engine.data, user.home, NULL});
+    sql(&primary, "ALTER SYSTEM SET ssl = on");
+    sql(&primary, "SELECT pg_reload_conf()");
+    UNTIL(strcmp(sql(&primary, "SHOW ssl"), "on") == 0);
+    start(&replica);
+    insert_rows();
+    watch(&replica);
+    UNTIL(next()->streams && last.copies.source_serves);
+    assert_string_equal(
+        sql(&primary, "SELECT bool_and(ssl) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"),
+        "t");
+    assert_int_equal(umount2(user.home, MNT_DETACH), 0);
+}
+
 static void what_a_promotion_loses_is_listed(void **unused)
 {
     (void)unused;
@@ -280,6 +307,7 @@ static int tests(void)
         TEST(time_in_transit_counts_as_lag),
         TEST(a_standby_that_accepts_no_session_is_promoted),
         TEST(a_bad_login_keeps_the_working_connection),
+        TEST(the_home_directory_does_not_affect_replication),
         TEST(what_a_promotion_loses_is_listed),
         TEST(the_age_of_a_prepared_transaction_is_reported),
         TEST(a_stuck_consumer_does_not_block_a_stop),
