@@ -1,7 +1,9 @@
 tls_sources = files(
   'authority.c',
   'certificate.c',
+  'chain.c',
   'pem.c',
+  'pin.c',
   'signature.c',
 )
 tls_lib = static_library('holdfast-tls', tls_sources, include_directories: includes,

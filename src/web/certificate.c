@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "daemon/control/verbs.h"
 #include "web/address.h"
+#include "web/supplied.h"
 
 #define NODE_FILE "/etc/holdfast/node"
 
@@ -89,11 +90,30 @@ static bool load(SSL_CTX *tls, const char *certificate, const char *key_path,
     return fits;
 }
 
-static bool is_valid(const SSL_CTX *tls)
+static SSL_CTX *new_context(struct hf_error *error)
 {
-    const X509 *certificate = SSL_CTX_get0_certificate(tls);
-    return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
-           X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+    SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
+    if (!tls) {
+        hf_error_set(error, "cannot initialize TLS: %s", openssl_says());
+        return NULL;
+    }
+    (void)SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
+    (void)SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION);
+#ifdef SSL_OP_IGNORE_UNEXPECTED_EOF /* OpenSSL 1.1 always ignores it */
+    (void)SSL_CTX_set_options(tls, SSL_OP_IGNORE_UNEXPECTED_EOF);
+#endif
+    (void)SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
+    (void)SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
+    return tls;
+}
+
+SSL_CTX *hf_web_tls_load(const char *certificate, const char *key, struct hf_error *error)
+{
+    SSL_CTX *tls = new_context(error);
+    if (!tls || load(tls, certificate, key, error))
+        return tls;
+    SSL_CTX_free(tls);
+    return NULL;
 }
 
 /* ---- Its own ---- */
@@ -279,35 +299,34 @@ uint64_t hf_web_tls_files(const struct hf_web_settings *settings, const char *st
         settings->certificate[0] ? settings->certificate : own.text, settings->key, NULL});
 }
 
-SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
+static SSL_CTX *use_supplied(const struct hf_web_settings *settings, const char *state,
+                             bool *ret_rejected, struct hf_error *error)
+{
+    SSL_CTX *tls = hf_web_supplied(settings, state, error);
+    *ret_rejected = error->text[0] != '\0';
+    if (*ret_rejected)
+        return tls;
+    int r = hf_web_supplied_keep(tls, settings, state);
+    if (r < 0)
+        hf_error_set(error, "cannot save a copy of the certificate in %s: %s", state, strerror(-r));
+    else if (!is_for(tls, stated_host(settings->name).text))
+        hf_error_set(error, "certificate %s is not valid for %s; browsers will reject it",
+                     settings->certificate, stated_host(settings->name).text);
+    return tls;
+}
+
+SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state, bool *ret_rejected,
                     struct hf_error *error)
 {
-    const char *stated = settings->certificate;
-    SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
-    if (!tls) {
-        hf_error_set(error, "cannot initialize TLS: %s", openssl_says());
-        return NULL;
-    }
-    (void)SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-    (void)SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION);
-#ifdef SSL_OP_IGNORE_UNEXPECTED_EOF /* OpenSSL 1.1 always ignores it */
-    (void)SSL_CTX_set_options(tls, SSL_OP_IGNORE_UNEXPECTED_EOF);
-#endif
-    (void)SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
-    (void)SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
-    if (stated[0] ? !load(tls, stated, settings->key[0] ? settings->key : stated, error)
-                  : !use_own(tls, settings, state, error)) {
-        SSL_CTX_free(tls);
-        return NULL;
-    }
-    if (stated[0] && !is_valid(tls))
-        hf_error_set(error,
-                     "certificate %s has expired or is not valid yet; browsers will reject it",
-                     stated);
-    else if (stated[0] && !is_for(tls, stated_host(settings->name).text))
-        hf_error_set(error, "certificate %s is not valid for %s; browsers will reject it", stated,
-                     stated_host(settings->name).text);
-    return tls;
+    *ret_rejected = false;
+    if (settings->certificate[0])
+        return use_supplied(settings, state, ret_rejected, error);
+    (void)hf_web_supplied_keep(NULL, settings, state);
+    SSL_CTX *tls = new_context(error);
+    if (!tls || use_own(tls, settings, state, error))
+        return tls;
+    SSL_CTX_free(tls);
+    return NULL;
 }
 
 void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out)

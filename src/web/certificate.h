@@ -15,9 +15,13 @@
 /* A self-signed certificate is replaced so long before it expires. */
 #define HF_WEB_RENEW_MS (60 * HF_DAY_MS)
 
-/* state: the folder for its own. NULL: error says why. Else error may have something to be told. */
-SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
+/* state: the folder for its own. NULL: error says why. Else error may have something to be told.
+ * ret_rejected: the files in web.yaml are not good (supplied.h). */
+SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state, bool *ret_rejected,
                     struct hf_error *error);
+
+/* A context with these files, or NULL. Pass the same pointer twice for a file that has both. */
+SSL_CTX *hf_web_tls_load(const char *certificate, const char *key, struct hf_error *error);
 
 /* Changes when one of the files that hf_web_tls reads does. */
 uint64_t hf_web_tls_files(const struct hf_web_settings *settings, const char *state);

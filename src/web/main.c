@@ -85,7 +85,7 @@ static void announce(struct hf_web *web, const char *run)
     char path[PATH_MAX];
     struct hf_strbuf HF_STRBUF_CLEANUP fingerprint;
     hf_strbuf_init(&fingerprint);
-    if (web->tls && !web->settings.certificate[0])
+    if (web->tls)
         hf_web_fingerprint(web->tls, &fingerprint);
     json_decref(web->announced);
     web->announced =
@@ -108,6 +108,8 @@ struct tls_watch {
     struct hf_web *web;
     const struct places *places;
     uint64_t files;
+    bool rejected; /* time or the removal of the last good copy can change that */
+    struct hf_error logged;
 };
 
 /* Open connections keep the old certificate. So do new ones, while the new files are unusable. */
@@ -118,17 +120,23 @@ static void reload_tls(evutil_socket_t fd, short what, void *argument)
     struct hf_error error = {""};
     uint64_t files = hf_web_tls_files(&web->settings, watch->places->state);
     (void)fd, (void)what;
-    if (files == watch->files)
+    bool changed = files != watch->files;
+    if (!changed && !watch->rejected)
         return;
     watch->files = files;
-    SSL_CTX *tls = hf_web_tls(&web->settings, watch->places->state, &error);
-    if (error.text[0])
+    SSL_CTX *tls = hf_web_tls(&web->settings, watch->places->state, &watch->rejected, &error);
+    changed |= strcmp(error.text, watch->logged.text) != 0;
+    watch->logged = error;
+    if (changed && error.text[0])
         hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
-    if (!tls)
-        return;
-    SSL_CTX_free(web->tls);
-    web->tls = tls;
-    announce(web, watch->places->run);
+    if (tls && changed) {
+        SSL_CTX_free(web->tls);
+        web->tls = tls;
+    } else {
+        SSL_CTX_free(tls);
+    }
+    if (changed) /* holdfastd watches this file, and then checks the certificate too */
+        announce(web, watch->places->run);
 }
 
 static bool open_ports(struct hf_web *web, struct hf_error *error)
@@ -149,16 +157,18 @@ static int run(struct hf_web *web, const struct places *places)
     struct hf_error error = {""};
     struct rlimit files;
     const struct hf_web_settings *settings = &web->settings;
-    struct tls_watch watch = {web, places, 0};
+    struct tls_watch watch = {.web = web, .places = places};
     (void)signal(SIGPIPE, SIG_IGN);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)
         (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     int r = hf_web_settings_read(places->settings, &web->settings, &error);
     watch.files = hf_web_tls_files(settings, places->state);
-    if (r < 0 || (settings->port && !(web->tls = hf_web_tls(settings, places->state, &error)))) {
+    if (r < 0 || (settings->port &&
+                  !(web->tls = hf_web_tls(settings, places->state, &watch.rejected, &error)))) {
         hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
         return EXIT_SETTINGS;
     }
+    watch.logged = error;
     if (error.text[0])
         hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
     if (!(web->loop = event_base_new()) || !open_ports(web, &error)) {

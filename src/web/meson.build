@@ -28,6 +28,7 @@ web_sources = files(
   'serve.c',
   'settings.c',
   'stream.c',
+  'supplied.c',
   'visit.c',
 )
 web_dependencies = [web_address, roles, config, event, openssl, tls]

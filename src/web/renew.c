@@ -2,7 +2,7 @@
  * renew.c - issues the console's certificate from the cluster's authority.
  *
  * The key stays the same, so the running service never finds a mismatched pair. The file ends with
- * the CA certificate, so a client that trusts a copy of it keeps working after a renewal.
+ * a CA certificate, so a client that trusts a copy of it keeps working after a renewal.
  */
 #include "web/renew.h"
 
@@ -10,25 +10,27 @@
 
 #include "base/ca.h"
 #include "base/clock.h"
+#include "base/encoding.h"
+#include "tls/pin.h"
 #include "web/certificate.h"
+#include "web/supplied.h"
 
-static json_t *describe(const char *path, const X509 *certificate)
+static json_t *describe_supplied(const struct hf_web_settings *settings, const char *state)
 {
-    if (!certificate)
-        return NULL;
-    return json_pack("{s:s, s:I, s:I}", "file", path, "expires_ms",
-                     (json_int_t)hf_certificate_expiry_ms(certificate), "renew_ms",
-                     (json_int_t)hf_certificate_warning_ms(certificate));
-}
-
-static json_t *describe_file(const char *path)
-{
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
-    hf_strbuf_init(&text);
-    (void)hf_pem_read_file(path, &text);
-    hf_x509_list *all = hf_pem_certificates(text.data);
-    json_t *result = describe(path, sk_X509_value(all, 0));
-    hf_x509_list_free(all);
+    struct hf_error problem;
+    SSL_CTX *tls = hf_web_supplied(settings, state, &problem);
+    hf_encoding_clean(problem.text);
+    json_t *result = json_pack("{s:s, s:s*}", "file", settings->certificate, "problem",
+                               problem.text[0] ? problem.text : NULL);
+    if (tls) {
+        const X509 *certificate = SSL_CTX_get0_certificate(tls);
+        (void)json_object_update_new(
+            result, json_pack("{s:I, s:I, s:s}", "expires_ms",
+                              (json_int_t)hf_certificate_expiry_ms(certificate), "renew_ms",
+                              (json_int_t)hf_certificate_warning_ms(certificate), "pin",
+                              hf_pin_of(hf_web_chain_end(tls)).text));
+    }
+    SSL_CTX_free(tls);
     return result;
 }
 
@@ -57,7 +59,7 @@ json_t *hf_web_renew(const struct hf_authority *authority, const struct hf_web_s
     if (!settings->port)
         return json_object();
     if (settings->certificate[0])
-        return describe_file(settings->certificate);
+        return describe_supplied(settings, state);
     hf_web_find_names(settings, &names);
     hf_web_own_read(state, &own, &text);
     struct hf_certificate_order order = {.common_name = names.host,
@@ -66,17 +68,18 @@ json_t *hf_web_renew(const struct hf_authority *authority, const struct hf_web_s
                                              lifetime_ms ? lifetime_ms : HF_WEB_LIFETIME_MS,
                                          .key = own.key};
     uint64_t renew_ms = own.certificate ? kept_until_ms(own.certificate, &names) : 0;
+    struct hf_pin pin = hf_pin_of(renew_ms > hf_wall_ms() ? own.certificate : NULL);
     if (own.certificate && !renew_ms)
         renew_ms = hf_authority_renewal_ms(authority, &order, text.data);
     if (renew_ms <= hf_wall_ms()) {
         order.names = names.all;
         hf_strbuf_clear(&text);
         hf_authority_issue(authority, order, &text);
-        if (sk_X509_num(authority->chain) > 0)
-            hf_pem_add_certificate(authority->certificate, &text);
         bool stored = hf_web_own_store(state, &own, &text) == 0;
         renew_ms = stored ? hf_authority_renewal_ms(authority, &order, text.data) : 0;
     }
     hf_web_own_release(&own);
-    return renew_ms ? json_pack("{s:I}", "renew_ms", (json_int_t)renew_ms) : NULL;
+    return renew_ms ? json_pack("{s:I, s:s*}", "renew_ms", (json_int_t)renew_ms, "pin",
+                                pin.text[0] ? pin.text : NULL)
+                    : NULL;
 }

@@ -4,6 +4,7 @@
 Skips (77) without root: it runs in a network of its own. With a real cluster: test/lab/scenarios/web.py.
 """
 
+import hashlib
 import http.client
 import json
 import os
@@ -21,6 +22,7 @@ from pathlib import Path
 import jsonschema
 
 sys.dont_write_bytecode = True
+from certificates import issue  # noqa: E402
 from double import SESSION, Daemon, WebTest, refusal, wait_until  # noqa: E402
 from patroni_checks import PatroniChecks  # noqa: E402, F401
 
@@ -398,6 +400,77 @@ class Settings(WebTest):
         self.assertIn("no private key", self.refuses(f"certificate: {self.at}/a.crt"))
         self.start(f"certificate: {self.at}/a.crt\nkey: {self.at}/a.key")
         self.assertEqual(self.certificate(), ssl.PEM_cert_to_DER_cert((self.at / "a.crt").read_text()))
+
+
+class Renewal(WebTest):
+    """The files that web.yaml names are replaced while the service runs."""
+    NAMES = "DNS:db1.example.com,DNS:*.example.org,IP:127.0.0.1"
+
+    def setUp(self):
+        super().setUp()
+        issue(self.at, "root", names=None)
+        self.issuer = issue(self.at, "issuer", "root", names=None)
+        self.settings = f"certificate: {self.at}/served.pem"
+        self.first = self.new("first")
+        self.put(self.first, self.issuer, self.key("first"))
+        self.start(self.settings)
+
+    def new(self, name, names=NAMES, **more):
+        return issue(self.at, name, "issuer", names, **more)
+
+    def key(self, name):
+        return (self.at / f"{name}.key").read_text()
+
+    def put(self, *parts):
+        (self.at / "next.pem").write_text("".join(parts))
+        (self.at / "next.pem").rename(self.at / "served.pem")
+
+    def presents(self, certificate):
+        return self.connect().getpeercert(binary_form=True) == ssl.PEM_cert_to_DER_cert(certificate)
+
+    def expect_kept(self, reason, *parts):
+        before = len(self.log())
+        self.put(*parts)
+        wait_until(lambda: reason in self.log()[before:], f"the log says '{reason}'")
+        self.assertTrue(self.presents(self.first), reason)
+
+    def test_a_bad_certificate_is_not_loaded(self):
+        for reason, options in (("has expired", {"seconds": (-7200, -3600)}),
+                                ("not yet valid", {"seconds": (3600, 7200)}),
+                                ("purpose", {"more": "extendedKeyUsage = clientAuth\n"}),
+                                ("for db1.example.com", {"names": "DNS:*.example.org,IP:127.0.0.1"}),
+                                ("for *.example.org", {"names": "DNS:db1.example.com,IP:127.0.0.1"}),
+                                ("for 127.0.0.1", {"names": "DNS:db1.example.com,DNS:*.example.org"})):
+            self.expect_kept(reason, self.new("second", **options), self.issuer, self.key("second"))
+        good, key = self.new("second", names=self.NAMES.replace("db1.", "*.") + ",DNS:more"), self.key("second")
+        self.expect_kept("does not match", good, self.issuer, self.key("first"))
+        self.expect_kept("not a PEM certificate", key, good, self.issuer[:200])
+        self.expect_kept("no intermediate", key, good)
+        self.expect_kept("issuer", key, good, (self.at / "root.pem").read_text())
+        self.put(good, self.issuer, key)
+        wait_until(lambda: self.presents(good), "the good certificate is loaded")
+
+    def test_the_last_good_one_outlasts_a_restart(self):
+        self.assertEqual((self.at / "last-good.pem").stat().st_mode & 0o777, 0o600)
+        self.put("")
+        self.start(self.settings)
+        self.assertTrue(self.presents(self.first))
+        announced = json.loads((self.at / "address").read_text())["fingerprint"]
+        self.assertEqual(announced, hashlib.sha256(ssl.PEM_cert_to_DER_cert(self.first)).digest().hex(":").upper())
+        self.assertIn("No such file", self.refuses("certificate: /none"))
+        self.start()
+        self.assertFalse((self.at / "last-good.pem").exists())
+
+    def test_names_can_be_dropped_on_purpose(self):
+        fewer = self.new("second", names="DNS:db1.example.com")
+        self.expect_kept("not valid for", fewer, self.issuer, self.key("second"))
+        (self.at / "last-good.pem").unlink()
+        wait_until(lambda: self.presents(fewer), "the certificate is loaded")
+
+    def test_a_certificate_is_loaded_once_it_is_valid(self):
+        early = self.new("second", seconds=(8, 7200))
+        self.expect_kept("not yet valid", early, self.issuer, self.key("second"))
+        wait_until(lambda: self.presents(early), "the certificate is loaded")
 
 
 class Limits(WebTest):

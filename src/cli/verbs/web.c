@@ -9,7 +9,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/ca.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/output/time_text.h"
@@ -142,8 +141,8 @@ static int tell_link(const struct wish *wish, const json_t *web, const char *url
                   hf_time_period(hf_json_int(data, "lasts_s") * 1000).text);
     if (print_of[0] && strspn(print_of, "0123456789ABCDEF:") == strlen(print_of))
         (void)fprintf(stderr,
-                      "The browser warns unless it trusts " HF_CA_FILE ". The SHA-256 "
-                      "fingerprint of this node's certificate is\n"
+                      "If the browser warns about the certificate, continue only if its SHA-256 "
+                      "fingerprint is\n"
                       "  %s\n",
                       print_of);
     return print(hf_json_text(data, "link"));

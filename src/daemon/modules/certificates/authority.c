@@ -15,9 +15,12 @@
 
 #include "base/ca.h"
 #include "base/file.h"
+#include "daemon/modules/certificates/certificates.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/status/warning.h"
 #include "group/corosync_conf.h"
 #include "tls/authority.h"
+#include "tls/pin.h"
 
 #define TASK_MS 30000U
 #define RETRY_MS 30000U
@@ -31,7 +34,7 @@ static void console_done(void *user, int status, const char *output)
     uint64_t now_ms = hf_host_wall_ms(authority->host);
     json_auto_t *result = hf_task_json(status, output);
     uint64_t renew_ms = hf_json_uint(result, "renew_ms");
-    bool foreign = json_object_get(result, "file") != NULL;
+    bool foreign = json_object_get(result, "file") || json_object_get(result, "pin");
     if (!result || authority->error || (renew_ms && renew_ms <= now_ms))
         authority->next_ms = now_ms + RETRY_MS;
     else if (renew_ms && renew_ms < authority->next_ms)
@@ -82,7 +85,8 @@ bool hf_node_authority_tick(struct hf_node_authority *authority)
                                        HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_OFFERED,
                                        HF_COROSYNC_KEY_PATH HF_COROSYNC_KEY_NEXT, CHAIN_FILE, NULL};
     static const char *const console[] = {HF_CA_FILE, "/etc/holdfast/web.yaml",
-                                          "/var/lib/holdfast-web/certificate.pem", NULL};
+                                          "/var/lib/holdfast-web/certificate.pem",
+                                          "/run/holdfast-web/address", NULL};
     struct hf_host *host = authority->host;
     struct hf_node_authority now = {.keys = hf_file_changes(keys),
                                     .console_files = hf_file_changes(console),
@@ -123,4 +127,36 @@ void hf_node_authority_take(struct hf_node_authority *authority, json_t *message
     json_decref(authority->offered);
     authority->offered = json_incref(chain);
     authority->next_ms = 0;
+}
+
+void hf_console_warn(const json_t *console, const char *node, json_t *warnings)
+{
+    if (!json_object_get(console, "problem"))
+        return;
+    json_t *warning = hf_warning(warnings, HF_WARNING_TLS_INCOMPLETE,
+                                 "the console's certificate on %s is unusable: %s", node,
+                                 hf_json_text(console, "problem"));
+    (void)json_object_set_new(warning, "node", json_string(node));
+    hf_warning_hint(warning, "Fix the files that /etc/holdfast/web.yaml names. Until then, "
+                             "holdfast-web presents the last good certificate, if it has one. If "
+                             "the change is intended, delete /var/lib/holdfast-web/last-good.pem.");
+}
+
+static void add_pin(const char *pin, char *pins, size_t size)
+{
+    size_t used = strlen(pins);
+    if (strlen(pin) == HF_PIN_LENGTH && !strstr(pins, pin) && used + HF_PIN_LENGTH + 1 < size)
+        (void)snprintf(pins + used, size - used, "%s%s", used ? " " : "", pin);
+}
+
+void hf_console_pins(struct hf_host *host, char *ret, size_t size)
+{
+    struct hf_authority authority;
+    ret[0] = '\0';
+    if (hf_authority_open(HF_COROSYNC_KEY_PATH, &authority) == 0)
+        add_pin(hf_pin_of(authority.certificate).text, ret, size);
+    hf_authority_close(&authority);
+    for (unsigned n = 0; n < hf_core_state(host->core)->node_end; n++)
+        add_pin(hf_json_text(json_object_get(hf_report_all(host)[n], "console_tls"), "pin"), ret,
+                size);
 }

@@ -11,7 +11,7 @@ struct hf_node_authority {
     uint64_t lifetime_ms;
     uint64_t next_ms; /* wall clock: the next run */
     json_t *offered;  /* another node's cross-certificates, not stored yet */
-    json_t *console;  /* the report about the administrator's console certificate, or NULL */
+    json_t *console;  /* about a console certificate that the cluster has not issued, or NULL */
     int error;        /* of the last run */
 };
 
@@ -21,5 +21,8 @@ bool hf_node_authority_tick(struct hf_node_authority *authority);
 /* Sends this node's cross-certificates, which a node that joins after a key renewal lacks. */
 void hf_node_authority_offer(const struct hf_node_authority *authority);
 void hf_node_authority_take(struct hf_node_authority *authority, json_t *message);
+
+/* Warns if a node's report says that the files in its web.yaml are unusable. */
+void hf_console_warn(const json_t *console, const char *node, json_t *warnings);
 
 #endif

@@ -345,6 +345,8 @@ static void on_warn(struct hf_host *host, json_t *warnings)
         if (warning)
             hf_warning_hint(warning,
                             "Replace the file and its key. holdfast-web loads them automatically.");
+        hf_console_warn(json_object_get(hf_report_all(host)[n], "console_tls"),
+                        state->spec.nodes[n].name, warnings);
     }
 }
 

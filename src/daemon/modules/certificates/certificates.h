@@ -11,4 +11,8 @@ uint64_t hf_certificates_round(struct hf_host *host, uint16_t instance);
 void hf_certificates_note(struct hf_host *host, uint16_t instance,
                           const struct hf_driver_served *served);
 
+/* The fingerprints (tls/pin.h) that verify the nodes' consoles, separated by spaces: the cluster's
+ * authority, and as many others as fit. */
+void hf_console_pins(struct hf_host *host, char *ret, size_t size);
+
 #endif
