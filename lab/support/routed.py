@@ -20,7 +20,7 @@ def routed(lab: Lab, *options: str) -> Iterator[GuardHost]:
     host = GuardHost(f"{build}/src/guard/holdfast-guard", network.client_argv(lab.name, []))
     try:
         nodes = ",".join(node.address() for node in lab.nodes)
-        done = host.guard("setup", "orders", "--nodes", nodes, "--trust-nodes", *options,
+        done = host.guard("setup", "orders", "--nodes", nodes, *options,
                           stdin=web.api_token(lab["db1"], "root", "--role", "view"))
         expect(done.returncode == 0, f"setup succeeds: {done}")
         yield host

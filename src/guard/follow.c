@@ -20,6 +20,7 @@
 #include "base/encoding.h"
 #include "base/file.h"
 #include "base/json.h"
+#include "guard/verify.h"
 
 #define ASK_EVERY_MS 5000
 #define ASK_SOON_MS 1000  /* without a stream */
@@ -82,9 +83,7 @@ static bool secure(CURL *curl, const char *certificates, const char *token)
     CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
 #endif
     return code == CURLE_OK && curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
-           curl_easy_setopt(curl, CURLOPT_CAINFO, certificates) == CURLE_OK &&
-           curl_easy_setopt(curl, CURLOPT_CAPATH, NULL) == CURLE_OK &&
-           curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
+           hf_guard_verify(curl, certificates) &&
            curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token) == CURLE_OK;
 }
@@ -139,7 +138,6 @@ static bool ask(struct hf_guard_follow *f, unsigned n)
 {
     struct hf_guard_node *node = &f->nodes[n];
     node->stirred = false;
-    node->fault[0] = '\0';
     node->asks_routes = now_ms() < node->rejected_until_ms;
     node->ask = request(f, n, node->asks_routes ? "/routes" : "/api/v1/status", &node->why_not);
     if (!node->ask) {
@@ -147,7 +145,6 @@ static bool ask(struct hf_guard_follow *f, unsigned n)
         return false;
     }
     (void)curl_easy_setopt(node->ask, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)curl_easy_setopt(node->ask, CURLOPT_ERRORBUFFER, node->fault);
     (void)curl_easy_setopt(node->ask, CURLOPT_TIMEOUT_MS, ANSWER_MS);
     return true;
 }
@@ -177,9 +174,9 @@ static void explain(const struct hf_guard_follow *f, struct hf_guard_node *node,
         hf_error_set(
             &node->why_not,
             "the node's certificate cannot be verified with %s, has expired, or does not "
-            "match the host name (%s). Each node keeps its certificate and its authority in "
-            "/var/lib/holdfast-web/certificate.pem",
-            f->settings->certificates, node->fault);
+            "match the host name. To trust the nodes' current certificates, pipe a new token into "
+            "`holdfast-guard setup --trust-nodes`",
+            f->settings->certificates);
     else if (code == CURLE_SSL_CACERT_BADFILE)
         hf_error_set(&node->why_not, "cannot read PEM certificates from %s",
                      f->settings->certificates);
@@ -264,7 +261,7 @@ static bool take_ended(struct hf_guard_follow *f)
     int left = 0;
     for (const CURLMsg *ended; (ended = curl_multi_info_read(f->all, &left));) {
         const CURL *curl = ended->easy_handle;
-        CURLcode code = ended->data.result;
+        CURLcode code = hf_guard_verify_result(ended->data.result, f->settings->certificates);
         for (unsigned n = 0; n < f->settings->node_count; n++) {
             struct hf_guard_node *node = &f->nodes[n];
             if (curl == node->ask) {

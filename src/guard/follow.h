@@ -14,7 +14,6 @@
 struct hf_guard_node {
     CURL *ask, *stream; /* NULL: not under way */
     struct hf_strbuf answer;
-    char fault[CURL_ERROR_SIZE];
     int64_t ask_ms, stream_ms; /* when next */
     bool stirred;              /* an event has come since it was asked */
     bool amid_line, behind;

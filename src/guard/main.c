@@ -23,8 +23,9 @@ static const char help[] =
     "  --file-only     with check: do not contact the cluster or systemd\n"
     "  --nodes LIST    with setup: the addresses of all nodes, separated by commas\n"
     "  --port PORT     with setup: the local write port; the read port is the next one\n"
-    "  --certificates FILE  with setup: the nodes' certificates, or their CA\n"
-    "  --trust-nodes   with setup: accept the certificates that the nodes present now\n"
+    "  --certificates FILE  with setup: trust these, instead of the token's fingerprints\n"
+    "  --trust-nodes   with setup: replace the stored certificates; if the token has no\n"
+    "                  fingerprints, accept those that the nodes present, unverified\n"
     "  --file FILE     configuration file (" FILE_PATH ")\n"
     "  --state DIR     directory for persistent state (" STATE_PATH ")\n"
     "  --run DIR       directory for the lock and status files (" RUN_PATH ")\n";

@@ -15,8 +15,9 @@ guard_sources = files(
   'setup.c',
   'systemd.c',
   'trust.c',
+  'verify.c',
 )
-guard_dependencies = [config, jansson, dependency('libcurl', version: '>= 7.74')]
+guard_dependencies = [config, jansson, tls, dependency('libcurl', version: '>= 7.74')]
 guard_lib = static_library('holdfast-guard', guard_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: guard_dependencies)
 guard = declare_dependency(link_with: guard_lib, dependencies: guard_dependencies)

@@ -22,6 +22,7 @@
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define CERTIFICATES_MAX (1U << 20)
 #define TRIAL ".trial"
+#define FETCHED "# holdfast-guard setup replaces this file, unless you remove this line.\n"
 
 struct setup {
     struct hf_guard *guard;
@@ -29,6 +30,7 @@ struct setup {
     char directory[PATH_MAX / 2];                 /* of guard.yaml */
     char token[PATH_MAX], certificates[PATH_MAX]; /* the temporary names */
     struct hf_strbuf yaml;                        /* empty if guard.yaml exists */
+    bool replaces_certificates;
 };
 
 __attribute__((format(printf, 2, 3))) static int fail(int code, const char *format, ...)
@@ -82,13 +84,10 @@ static int check_options(const struct hf_guard_options *o, bool exists)
         return HF_EXIT_OK;
     if (!o->instance || !o->nodes || !only(o->instance, PLAIN) || !only(o->nodes, PLAIN ",:[]"))
         return fail(HF_EXIT_USAGE, "setup needs an instance and the nodes, for example: setup "
-                                   "orders --nodes 10.0.0.11,10.0.0.12,10.0.0.13 --trust-nodes");
+                                   "orders --nodes 10.0.0.11,10.0.0.12,10.0.0.13");
     if (o->port &&
         (!only(o->port, "0123456789") || strtoul(o->port, NULL, 10) - 1 >= UINT16_MAX - 1))
         return fail(HF_EXIT_USAGE, "--port must be a number from 1 to 65534");
-    if (!o->certificates && !o->trust_nodes)
-        return fail(HF_EXIT_USAGE, "setup needs the nodes' certificates: use --certificates FILE, "
-                                   "or --trust-nodes to accept those that the nodes present now");
     return HF_EXIT_OK;
 }
 
@@ -119,20 +118,53 @@ static int load(const struct setup *s)
     return fail(HF_EXIT_FILE, "%s", errors.items[0].text);
 }
 
-static int try_certificates(const struct setup *s)
+/* A file that the administrator has written stays as it is. */
+static bool may_replace(const char *path)
+{
+    static char text[CERTIFICATES_MAX];
+    int r = hf_file_text(path, text, sizeof(text));
+    return r == -ENOENT || (r >= 0 && strncmp(text, FETCHED, strlen(FETCHED)) == 0);
+}
+
+static int fetch_certificates(const struct setup *s, const char *pins)
 {
     const struct hf_guard_settings *settings = &s->guard->settings;
     struct hf_strbuf HF_STRBUF_CLEANUP pem;
     struct hf_error error;
     hf_strbuf_init(&pem);
-    if (s->options->trust_nodes) {
-        for (unsigned n = 0; n < settings->node_count; n++)
-            if (!hf_guard_certificate_fetch(settings->nodes[n], &pem, &error))
-                return fail(HF_EXIT_UNREACHABLE, "%s", error.text);
-        return store(s->certificates, pem.data, 0644);
+    hf_strbuf_add(&pem, pins[0] ? FETCHED : "");
+    for (unsigned n = 0; n < settings->node_count; n++) {
+        enum hf_guard_fetched fetched =
+            hf_guard_certificate_fetch(settings->nodes[n], pins, &pem, &error);
+        if (fetched != HF_FETCHED_TRUSTED)
+            return fail(fetched == HF_FETCHED_UNKNOWN ? HF_EXIT_CHECK_FAILED : HF_EXIT_UNREACHABLE,
+                        "%s", error.text);
     }
-    const char *path = s->options->certificates ? s->options->certificates : settings->certificates;
-    return copy(path, s->certificates, 0644);
+    return store(s->certificates, pem.data, 0644);
+}
+
+static int try_certificates(struct setup *s)
+{
+    const struct hf_guard_options *o = s->options;
+    const char *present = s->guard->settings.certificates;
+    struct hf_strbuf HF_STRBUF_CLEANUP pins;
+    char token[HF_GUARD_TOKEN_MAX];
+    hf_strbuf_init(&pins);
+    if (hf_guard_token(s->token, token, NULL))
+        hf_guard_token_pins(token, &pins);
+    bool is_new = s->yaml.length > 0;
+    bool fetches = o->trust_nodes || (pins.length && (is_new || may_replace(present)));
+    s->replaces_certificates = o->certificates || fetches;
+    if (o->certificates)
+        return copy(o->certificates, s->certificates, 0644);
+    if (fetches)
+        return fetch_certificates(s, pins.data);
+    if (is_new)
+        return fail(HF_EXIT_USAGE,
+                    "the token has no fingerprint of the nodes' certificates. Create it on a node "
+                    "that runs Holdfast 0.4.0 or later, or use --certificates FILE, or "
+                    "--trust-nodes to accept the certificates that the nodes present now");
+    return copy(present, s->certificates, 0644);
 }
 
 static int try_token(const struct setup *s)
@@ -247,7 +279,7 @@ static int install(const struct setup *s, const json_t *routes)
     const struct hf_guard_settings *settings = &s->guard->settings;
     json_auto_t *proxies = hf_guard_proxies(settings, routes);
     int code = copy(s->token, settings->token_file, 0600);
-    if (!code && (s->options->certificates || s->options->trust_nodes))
+    if (!code && s->replaces_certificates)
         code = copy(s->certificates, settings->certificates, 0644);
     if (!code && s->yaml.length)
         code = store(s->options->file, s->yaml.data, 0644);

@@ -67,8 +67,8 @@ ALIKE = {
     "holdfast patch report": (LAB + "patch.py", '"patch", "report"'),
     "systemctl enable --now holdfast-web": ("lab/support/web.py", "systemctl enable --now holdfast-web"),
     "holdfast web token --role view > token": (LAB + "web.py", '"--role", "view"'),
-    "ssh db1 holdfast web token --role view | holdfast-guard setup orders --nodes 10.77.0.11,10.77.0.12,10.77.0.13 "
-    "--trust-nodes": ("lab/support/routed.py", '"setup", "orders", "--nodes", nodes, "--trust-nodes"'),
+    "ssh db1 holdfast web token --role view | holdfast-guard setup orders --nodes 10.77.0.11,10.77.0.12,10.77.0.13":
+        ("lab/support/routed.py", '"setup", "orders", "--nodes", nodes'),
     "holdfast status": ("lab/support/cluster.py", '"status"'),
     "holdfast why msgbox": (LAB + "engines.py", '"why"'),
     "holdfast history": (LAB + "roles.py", '"history"'),

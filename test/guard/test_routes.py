@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_routes.py HOLDFAST-GUARD: routes through a real HAProxy under a real systemd, with mock nodes."""
 
+import base64
 import json
 import socket
 import sys
@@ -11,13 +12,16 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "databases"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "web"))
 
 import test_guard                                                                                   # noqa: E402
+from certificates import issue, pin                                                                 # noqa: E402
 from named_servers import HOSTS, PORT, Server, Session, enter_namespace, powered_off, reached       # noqa: E402
 from test_guard import GuardHost, is_possible, soon                                                 # noqa: E402
 
 WRITE, READ = PORT, PORT + 1
 HAPROXY = "holdfast-guard-haproxy"
+OLD_CA, NEW_CA, NEWEST_CA = "Holdfast-CA-old", "Holdfast-CA-new", "Holdfast-CA-newest"
 
 
 class Node(test_guard.Node):
@@ -45,6 +49,22 @@ class NewNode(Node):
             self.socket.context.load_cert_chain(f"{test_guard.KEYS}/good.pem", f"{test_guard.KEYS}/good.key")
         self.connections -= 1
         return super().get_request()
+
+
+def chain(name, issuer, *rest, **options):
+    """Issues a node's certificate, and appends those that the node sends with it."""
+    text = issue(test_guard.KEYS, name, issuer, **options) + "".join(map(pem, rest))
+    Path(test_guard.KEYS, f"{name}.pem").write_text(text)
+    return name
+
+
+def pem(name):
+    return Path(test_guard.KEYS, f"{name}.pem").read_text()
+
+
+def token_for(*trusted):
+    body = json.dumps(["id", "root", "???>>>", "view", 0, 1, " ".join(pin(test_guard.KEYS, one) for one in trusted)])
+    return f"hf1.{base64.urlsafe_b64encode(body.encode()).decode().rstrip('=')}.seal"
 
 
 class Routes(unittest.TestCase):
@@ -216,6 +236,62 @@ class Routes(unittest.TestCase):
         self.assertEqual((done.returncode, self.host.read("nodes.pem"), node.asked), (3, "", []))
         self.assertIn("provisional certificate", done.stderr)
 
+    def nodes_with(self, token, *keys):
+        nodes = [Node(key) for key in keys]
+        for node in nodes:
+            self.addCleanup(node.end)
+            node.token = token
+        return nodes, ("--nodes", ",".join(node.name for node in nodes))
+
+    def renew(self, node, key):
+        node.socket.context.load_cert_chain(f"{test_guard.KEYS}/{key}.pem", f"{test_guard.KEYS}/{key}.key")
+
+    def test_the_token_names_the_certificates(self):
+        token = token_for(OLD_CA, "good", "company")
+        own = chain("own", "company", "company")
+        nodes, option = self.nodes_with(token, chain("a", OLD_CA, OLD_CA), chain("b", OLD_CA, OLD_CA), "good", own)
+        done = self.setup("orders", *option, token=f"\ufeff {token}\r")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual(self.host.read("nodes.pem").split("\n", 1)[1], pem(OLD_CA) + pem("good") + pem("company"))
+
+        self.renew(nodes[0], chain("renewed", OLD_CA, OLD_CA))
+        self.renew(nodes[1], chain("crossed", NEWEST_CA, "second-cross", "cross", OLD_CA))
+        self.renew(nodes[3], chain("own-renewed", "company", "company"))
+        done = self.host.guard("check")
+        self.assertEqual(done.returncode, 0, done.stdout)
+
+        self.renew(nodes[0], "crossed")
+        token = token_for(NEWEST_CA, "good", "company")
+        for node in nodes:
+            node.token = token
+        done = self.setup(token=token)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual(self.host.read("nodes.pem").split("\n", 1)[1],
+                         pem("second-cross") + pem("good") + pem("company"))
+        for key, status in (("renewed", 9), (chain("plain", NEWEST_CA, NEWEST_CA), 0)):     # the retired CA; no chain
+            self.renew(nodes[0], key)
+            self.assertEqual(self.host.guard("check").returncode, status, key)
+
+        self.host.put("nodes.pem", edited := pem(NEWEST_CA) + pem("good") + pem("company"))
+        self.assertEqual((self.setup(token=token).returncode, self.host.read("nodes.pem")), (0, edited))
+
+    def test_the_token_goes_to_no_other_server(self):
+        token = token_for(OLD_CA)
+        for key in ("bad", chain("borrowed", "company", OLD_CA), chain("other", NEW_CA, NEW_CA),
+                    chain("misnamed", OLD_CA, OLD_CA, names="IP:127.0.0.9"),
+                    chain("expired", OLD_CA, OLD_CA, seconds=(-7200, -3600)),
+                    chain("by-a-node", chain("node", OLD_CA), "node", OLD_CA)):
+            (node,), option = self.nodes_with(token, key)
+            for more in ((), ("--trust-nodes",)) if key != "other" else (("--trust-nodes",),):
+                done = self.setup("orders", *option, *more, token=token)
+                self.assertEqual((done.returncode, node.asked, self.host.read("nodes.pem")), (9, [], ""), done.stderr)
+
+    def test_setup_with_fingerprints_waits_for_the_issued_certificate(self):
+        node = NewNode(connections=3)
+        self.addCleanup(node.end)
+        node.token = token_for("good")
+        self.assertEqual(self.setup("orders", "--nodes", node.name, token=node.token).returncode, 0)
+
     def test_what_setup_refuses(self):
         host, nodes = self.host, ("--nodes", self.node.name)
         host.put("other.pem", Path(test_guard.KEYS, "bad.pem").read_text())
@@ -250,4 +326,9 @@ if __name__ == "__main__":
         test_guard.certificate("good")
         test_guard.certificate("bad")
         test_guard.certificate("provisional", "/O=Holdfast (provisional)")
+        for authority in (OLD_CA, NEW_CA, NEWEST_CA, "company-root"):
+            issue(test_guard.KEYS, authority, names=None)
+        issue(test_guard.KEYS, "company", "company-root", names=None)
+        issue(test_guard.KEYS, "cross", OLD_CA, names=None, key=NEW_CA)
+        issue(test_guard.KEYS, "second-cross", NEW_CA, names=None, key=NEWEST_CA)
         unittest.main(verbosity=2, buffer=True)

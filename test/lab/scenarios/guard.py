@@ -7,6 +7,7 @@ from holdfast_lab import network
 from support import REPOSITORY, database
 from support.answers import has_line
 from support.guard_host import SLEEPS, GuardHost
+from support.tls import Authority
 from support.web import address, api_token, start_web, stop_web
 from support.world import expect, wait_until
 
@@ -47,12 +48,47 @@ def _set_up(world, host):
     token = api_token(world.node("db1"), "root", "--role", "view")
     host.put("guard.yaml", GUARD.replace("NODES", str([address(node.name) for node in world.lab.nodes])))
     host.start(worker=WORKER, inbox=SLEEPS)
-    done = host.guard("setup", "--trust-nodes", stdin=token)
+    done = host.guard("setup", stdin=token)
     expect(done.returncode == 0, f"setup succeeds just after the first start of holdfast-web: {done}")
     host.put("nodes.pem", world.in_node("db1", "cat /etc/holdfast/ca.crt").out)     # This verifies the nodes too.
     done = host.guard("check", "--json")
     expect(done.returncode == 0 and not json.loads(done.stdout)["findings"], f"check is content: {done}")
     _wait_status(host, "instances", name="msgbox", serves=True, owner="db2")
+
+
+def _console_warning(world):
+    return next((one for one in world.cluster.status()["warnings"] if one["code"] == "tls-incomplete"), None)
+
+
+def _certificates(world, host):
+    """db3 gets a company's certificate, which is then renewed badly, and the cluster gets a new authority."""
+    company, node = Authority(world.folder), world.node("db3")
+    company.install(world, "db3", [address("db3")], ("db3",))
+    node.run("cd /etc/company && cat company.crt >>server.crt")
+    node.put("certificate: /etc/company/server.crt\nkey: /etc/company/server.key\n", "/etc/holdfast/web.yaml", 0o644)
+    node.run("systemctl restart holdfast-web")
+    wait_until(lambda: node.run("ls /var/lib/holdfast-web/last-good.pem", check=False).rc == 0, SOON_S, "it is loaded")
+    company.install(world, "db3", ["10.77.0.99"], ("db3",))
+    node.run("cd /etc/company && cat company.crt >>server.crt")
+    wait_until(lambda: address("db3") in (_console_warning(world) or {}).get("text", ""), SOON_S, "status warns")
+    expect(_console_warning(world)["node"] == "db3", "the warning names the node")
+
+    retired = host.read("nodes.pem")
+    host.run("rm", "/mnt/nodes.pem")
+    for _ in range(2):
+        world.cluster.run("db1", "key", "renew")
+    done = host.guard("setup", stdin=api_token(world.node("db1"), "root", "--role", "view"))
+    expect(done.returncode == 0, f"setup verifies all nodes just after the renewal: {done}")
+    expect(retired not in host.read("nodes.pem"), "the retired CA is not trusted")
+    issued = world.in_node("db1", "cat /var/lib/holdfast-web/certificate.pem").out
+
+    company.install(world, "db3", [address("db3")], ("db3",))
+    node.run("cd /etc/company && cat company.crt >>server.crt")
+    wait_until(lambda: not _console_warning(world), SOON_S, "the warning ends")
+    expect(host.guard("check").returncode == 0, "the guard trusts the renewed certificate")
+    world.in_node("db1", "holdfast-web --renew 0")
+    expect(world.in_node("db1", "cat /var/lib/holdfast-web/certificate.pem").out == issued, "nothing is issued again")
+    node.run("rm /etc/holdfast/web.yaml")
 
 
 def _works_again(world, host, old_pid):
@@ -88,6 +124,8 @@ def _outages(world, host):
     _works_again(world, host, pid)
     done = host.guard("status")
     expect(done.returncode == 0 and has_line(done.stdout, "msgbox", owner), f"it tells: {done}")
+    world.lab.power_on(before["owner"])
+    world.cluster.wait_members(3)
 
 
 def test_guard_follows_the_cluster(world):
@@ -101,6 +139,7 @@ def test_guard_follows_the_cluster(world):
     try:
         _set_up(world, host)
         _outages(world, host)
+        _certificates(world, host)
     finally:
         print(host.read("log"), flush=True)
         host.end()

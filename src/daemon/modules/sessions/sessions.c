@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "daemon/module/module.h"
+#include "daemon/modules/certificates/certificates.h"
 #include "daemon/modules/sessions/ended.h"
 #include "daemon/words/reply.h"
 #include "group/corosync_conf.h"
@@ -158,6 +159,12 @@ static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s)
                                    (json_int_t)ticket->until_ms));
 }
 
+static json_t *make_token(struct hf_host *host, struct hf_ticket *ticket, uint32_t lasts_s)
+{
+    hf_console_pins(host, ticket->pins, sizeof(ticket->pins));
+    return begin(ticket, lasts_s);
+}
+
 /* At the per-user limit, replaces that user's oldest link, so that other users keep theirs. */
 static struct link *slot_for(struct link *links, const char *account)
 {
@@ -297,7 +304,7 @@ static void on_command(struct hf_host *host, uint64_t connection,
     else if (request->verb == HF_CONTROL_WEB_LINK)
         hf_host_answer(host, connection, make_link(sessions, &ticket, request->lasts_s));
     else
-        hf_host_answer(host, connection, begin(&ticket, request->lasts_s));
+        hf_host_answer(host, connection, make_token(host, &ticket, request->lasts_s));
 }
 
 static int on_open(struct hf_host *host)

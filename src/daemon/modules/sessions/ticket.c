@@ -43,6 +43,10 @@ bool hf_ticket_write(const struct hf_ticket *ticket, const uint8_t *key, size_t 
     char body[BODY_MAX];
     json_t *json = json_pack("[s, s, s, s, I, I]", ticket->id, ticket->account, ticket->name,
                              ticket->role, (json_int_t)ticket->round, (json_int_t)ticket->until_ms);
+    size_t used = json ? json_dumpb(json, NULL, 0, JSON_COMPACT) + strlen(",\"\"") : BODY_MAX;
+    if (ticket->pins[0] && used < BODY_MAX) /* with a very long name, the last pins are cut off */
+        (void)json_array_append_new(json,
+                                    json_sprintf("%.*s", (int)(BODY_MAX - used), ticket->pins));
     size_t length = json ? json_dumpb(json, body, sizeof(body), JSON_COMPACT) : 0;
     json_decref(json);
     if (length == 0 || length > sizeof(body) || sodium_init() < 0)

@@ -3,6 +3,7 @@
  *
  *     hf1.BODY.SEAL      JSON, and its HMAC by a key derived from the cluster's; both base64url
  *
+ * The body is an array. Every release ignores elements after the sixth, and accepts 700 bytes.
  * No node stores it, so it outlives the node that made it. A new key of the cluster ends all.
  */
 #ifndef HF_DAEMON_MODULES_SESSIONS_TICKET_H
@@ -14,6 +15,7 @@
 
 #define HF_TICKET_TEXT_MAX 1024u /* bytes, its NUL included */
 #define HF_TICKET_ID_TEXT 33u
+#define HF_TICKET_PINS_MAX 432u /* the authority and 16 nodes */
 
 struct hf_ticket {
     char id[HF_TICKET_ID_TEXT];
@@ -22,6 +24,8 @@ struct hf_ticket {
     char role[16];     /* the most that it gives */
     uint64_t round;    /* among the logouts: ended.h */
     uint64_t until_ms; /* wall clock */
+    /* Of an API token: whom holdfast-guard may trust. No node reads it back. */
+    char pins[HF_TICKET_PINS_MAX];
 };
 
 /* 128 bits that nobody can guess, in hex. */

@@ -53,6 +53,25 @@ static void test_only_what_was_written_is_read(void **state)
     }
 }
 
+/* The reader is that of the releases, so they accept such a token too. */
+static void test_fingerprints_never_make_a_token_unreadable(void **state)
+{
+    struct hf_ticket ticket = ticket_of("anna", 5, 7), read;
+    char plain[HF_TICKET_TEXT_MAX], text[HF_TICKET_TEXT_MAX];
+    (void)state;
+    for (int long_names = 0; long_names < 2; long_names++) {
+        if (long_names)
+            memset(ticket.account, '"', sizeof(ticket.account) - 1);
+        ticket.pins[0] = '\0';
+        assert_true(hf_ticket_write(&ticket, key, sizeof(key), plain));
+        memset(ticket.pins, 'x', sizeof(ticket.pins) - 1);
+        assert_true(hf_ticket_write(&ticket, key, sizeof(key), text));
+        assert_true(strlen(text) > strlen(plain) + 400);
+        assert_true(hf_ticket_read(text, key, sizeof(key), &read));
+        assert_string_equal(read.account, ticket.account);
+    }
+}
+
 static void test_a_person_is_known_also_under_sudo(void **state)
 {
     static const struct {
@@ -146,6 +165,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_what_was_written_is_read),
+        cmocka_unit_test(test_fingerprints_never_make_a_token_unreadable),
         cmocka_unit_test(test_a_person_is_known_also_under_sudo),
         cmocka_unit_test(test_a_logout_ends_what_was_before_it_whatever_clocks_say),
         cmocka_unit_test(test_what_has_expired_makes_room),
