@@ -70,11 +70,11 @@ function wayOut({ self, nodes }) {
         return null;
     return note("warn", h("b", null, `If ${self.name} fails, this page will lose its connection. `),
         `The browser cannot reach ${listed(shut.map(peer => peer.name))}. It probably does not trust `,
-        `${verb(shut, "its certificate", "their certificates")} yet. Import `, h("code", null, "/etc/holdfast/ca.crt"),
-        " into the browser, or open ",
+        `${verb(shut, "its certificate", "their certificates")} yet. Open `,
         shut.slice(0, LINKS_MOST).map(({ name, url }, n) => [n > 0 && " or ",
             h("a", { href: `${url}/liveness`, target: "_blank", rel: "noopener" }, name)]),
-        " and accept the certificate. Otherwise, check the firewall and that holdfast-web is running there. ",
+        " and accept the certificate if it has the fingerprint that ", h("code", null, "holdfast web login"),
+        " prints on that node. Otherwise, check the firewall and that holdfast-web is running there. ",
         button("Try again", explore));
 }
 

@@ -250,6 +250,7 @@ void hf_endpoint_lines(const struct hf_endpoint *list, size_t count, enum hf_dri
                            e->instance->name, why);
     }
     if (driver == HF_DRIVER_JAVASCRIPT && out->length && hf_endpoint_ca(list))
-        hf_strbuf_addf(notes, "Start Node.js with NODE_EXTRA_CA_CERTS=%s\n", hf_endpoint_ca(list));
+        hf_strbuf_addf(notes, "In the program, set ssl.ca to the contents of %s\n",
+                       hf_endpoint_ca(list));
     hf_strbuf_add(notes, listed ? LIST_ADVICE : "");
 }

@@ -1,4 +1,5 @@
 // node client.js USER: pg, with the settings of `holdfast databases --javascript`.
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import pg from "pg";
 
@@ -8,7 +9,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   try {
     if (line.startsWith("connect ")) {
       await client?.end();
-      client = new pg.Client({ ...JSON.parse(text), user: process.argv[2] });
+      const settings = JSON.parse(text);
+      if (settings.ssl)
+        settings.ssl.ca = readFileSync(process.env.CA_FILE);
+      client = new pg.Client({ ...settings, user: process.argv[2] });
       client.on("error", () => {}); // of an idle connection; the next query tells
       await client.connect();
       console.log("ok");

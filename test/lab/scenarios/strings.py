@@ -68,7 +68,7 @@ class Client:
         argv = argv.get(driver, [sys.executable, CLIENTS / "client.py", driver])
         self.process = world.lab.client_popen([*argv, self.engine["user"]], stdin=subprocess.PIPE,
                                               stdout=subprocess.PIPE, text=True,
-                                              env={**os.environ, "NODE_EXTRA_CA_CERTS": self.ca})
+                                              env={**os.environ, "CA_FILE": self.ca})
 
     def printed(self, world, *more, stdin=""):
         return world.cluster.run("db1", "databases", "--instance", self.instance, f"--{self.driver}", *more,
