@@ -179,6 +179,7 @@ unit_tests = {
   'driver/engines/test_idle': [driver],
   'driver/engines/test_driver_availability': [driver],
   'driver/engines/test_driver_guards': [driver],
+  'driver/test_driver_login_file': [driver],
   'driver/heartbeat/test_driver_heartbeat': [driver],
   'driver/heartbeat/test_driver_heartbeat_place': [driver],
   'driver/measure/test_driver_usage': [driver],

@@ -22,7 +22,8 @@
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define CERTIFICATES_MAX (1U << 20)
 #define TRIAL ".trial"
-#define FETCHED "# holdfast-guard setup replaces this file, unless you remove this line.\n"
+#define FETCHED "#from-token:"
+#define FETCHED_LINE FETCHED " holdfast-guard setup replaces this file if it has this line.\n"
 
 struct setup {
     struct hf_guard *guard;
@@ -132,7 +133,7 @@ static int fetch_certificates(const struct setup *s, const char *pins)
     struct hf_strbuf HF_STRBUF_CLEANUP pem;
     struct hf_error error;
     hf_strbuf_init(&pem);
-    hf_strbuf_add(&pem, pins[0] ? FETCHED : "");
+    hf_strbuf_add(&pem, pins[0] ? FETCHED_LINE : "");
     for (unsigned n = 0; n < settings->node_count; n++) {
         enum hf_guard_fetched fetched =
             hf_guard_certificate_fetch(settings->nodes[n], pins, &pem, &error);
