@@ -270,7 +270,7 @@ struct hf_pooler_spec {
     char user[HF_NAME_MAX];     /* one of its admin_users */
     char passfile[HF_PATH_MAX]; /* on each node; the password stays there. "" = there is none */
     uint8_t sslmode;            /* enum hf_sslmode */
-    char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = libpq's */
+    char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = none */
     char routes[512]; /* "instance = host:port" lines: the proxies that it uses; format 4 */
 };
 
