@@ -61,7 +61,10 @@ def _console_warning(world):
 
 
 def _certificates(world, host):
-    """db3 gets a company's certificate, which is then renewed badly, and the cluster gets a new authority."""
+    """db2 has the self-signed certificate of 0.2.0, and db3 a company's that is renewed badly. The CA changes twice."""
+    world.in_node("db2", "cd /var/lib/holdfast-web && openssl req -x509 -key key.pem -days 800 -subj /CN=db2 "
+                         f"-addext subjectAltName=IP:{address('db2')} -out old.pem && chmod 644 old.pem && "
+                         "cp -p old.pem new.pem && mv new.pem certificate.pem")
     company, node = Authority(world.folder), world.node("db3")
     company.install(world, "db3", [address("db3")], ("db3",))
     node.run("cd /etc/company && cat company.crt >>server.crt")
@@ -80,6 +83,7 @@ def _certificates(world, host):
     done = host.guard("setup", stdin=api_token(world.node("db1"), "root", "--role", "view"))
     expect(done.returncode == 0, f"setup verifies all nodes just after the renewal: {done}")
     expect(retired not in host.read("nodes.pem"), "the retired CA is not trusted")
+    expect(world.in_node("db2", "cat /var/lib/holdfast-web/old.pem").out in host.read("nodes.pem"), "db2's is stored")
     issued = world.in_node("db1", "cat /var/lib/holdfast-web/certificate.pem").out
 
     company.install(world, "db3", [address("db3")], ("db3",))
@@ -89,6 +93,7 @@ def _certificates(world, host):
     world.in_node("db1", "holdfast-web --renew 0")
     expect(world.in_node("db1", "cat /var/lib/holdfast-web/certificate.pem").out == issued, "nothing is issued again")
     node.run("rm /etc/holdfast/web.yaml")
+    world.in_node("db2", "rm /var/lib/holdfast-web/certificate.pem")
 
 
 def _works_again(world, host, old_pid):
