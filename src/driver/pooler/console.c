@@ -67,8 +67,10 @@ static PGconn *begin(const json_t *login)
     const char *key = NULL;
     json_t *value = NULL;
     unsigned count = 0;
-    while (keys[count])
-        count++;
+    /* An existing pooler that is verified without sslrootcert depends on libpq's own file. */
+    bool verifies = strstr(hf_json_text(login, "sslmode"), "verify") != NULL;
+    for (; keys[count]; count++)
+        values[count] = verifies && strcmp(keys[count], "sslrootcert") == 0 ? NULL : values[count];
     json_object_foreach((json_t *)(uintptr_t)login, key, value)
     {
         if (count + 1 >= KEYS_MAX)
