@@ -173,7 +173,14 @@ static void keep_message(int errors, int status)
     ssize_t length = pread(errors, text, MESSAGE_MAX, end > MESSAGE_MAX ? end - MESSAGE_MAX : 0);
     text[length > 0 ? length : 0] = '\0';
     hf_error_set(&last_error, "rclone exited with status %d", status);
+    bool plain =
+        strstr(text, "not look like a TLS handshake") || strstr(text, "HTTP response to HTTPS");
+    bool secure =
+        strstr(text, "HTTP request to an HTTPS server") || strstr(text, "sent to HTTPS port");
     permanent = hf_rclone_explain(text, &last_error);
+    if (plain || secure)
+        hf_error_set(&last_error, "the endpoint expects %s; correct the scheme or port of its URL",
+                     plain ? "http://" : "https://");
 }
 
 bool hf_rclone_is_outage(int error)
