@@ -48,9 +48,9 @@ static void drop_file(const char *path)
 
 void hf_leave_finish(const char *state_dir, const char *node_path)
 {
-    static const char *const journal[] = {"journal.db",     "journal.db-wal",   "journal.db-shm",
-                                          "stopped",        HF_JOURNAL_BALLAST, "running",
-                                          HF_ALERTING_FILE, HF_FORCED_FILE};
+    static const char *const journal[] = {"journal.db",     "journal.db-wal",    "journal.db-shm",
+                                          "stopped",        HF_JOURNAL_BALLAST,  "running",
+                                          HF_ALERTING_FILE, HF_ALERT_TESTS_FILE, HF_FORCED_FILE};
     char path[4096];
     systemctl("disable", "holdfastd", "corosync");
     (void)hf_corosync_key_forget(HF_COROSYNC_KEY_PATH);

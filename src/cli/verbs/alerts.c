@@ -1,6 +1,7 @@
 /* holdfast alerts [test]: open troubles and what waits to be sent; a message by each way. */
 #include <string.h>
 
+#include "base/error.h"
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/options.h"
@@ -16,12 +17,29 @@ static void add_line(const struct hf_terminal *terminal, struct hf_strbuf *out, 
     hf_terminal_wrap(terminal, out, hf_terminal_columns(begin), 4, text);
 }
 
+static void show_failed_tests(json_t *tests, const struct hf_terminal *terminal,
+                              struct hf_strbuf *out)
+{
+    const char *node = NULL;
+    json_t *test = NULL;
+    json_object_foreach(tests, node, test)
+    {
+        if (!json_is_false(json_object_get(test, "ok")))
+            continue;
+        struct hf_error line;
+        hf_error_set(&line, "the last test from %s failed: %s", node, hf_json_text(test, "text"));
+        hf_strbuf_addf(out, "%*s", WAY_COLUMNS, "");
+        hf_terminal_wrap(terminal, out, WAY_COLUMNS, WAY_COLUMNS, line.text);
+    }
+}
+
 static void show_way(const json_t *way, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     const json_t *failure = json_object_get(way, "failure");
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     hf_strbuf_addf(out, "  %-9s%s\n", hf_json_text(way, "way"), hf_json_text(way, "to"));
+    show_failed_tests(json_object_get(way, "tests"), terminal, out);
     if (!json_is_object(failure))
         return;
     hf_strbuf_addf(&text, "delivery from %s is failing: %s", hf_json_text(failure, "node"),

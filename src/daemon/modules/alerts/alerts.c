@@ -102,6 +102,8 @@ static void delivered(struct hf_alerting *alerting, unsigned way, bool ok, const
         hf_log_at(hf_warning_if(!ok), "alert by %s: %s%s", hf_way_word(way), text,
                   ok ? "" : "; will retry");
     alerting->failing[way] = !ok;
+    if (ok)
+        hf_alert_tests_delivered(alerting->host, way, text);
     drain_loopback(alerting);
 }
 
@@ -301,9 +303,17 @@ bool hf_alerts_leave(struct hf_host *host)
     return hf_boottime_ms() >= alerting->leave_by_ms;
 }
 
+static int on_open(struct hf_host *host)
+{
+    hf_alert_tests_load(host);
+    return 0;
+}
+
 static void on_close(struct hf_host *host)
 {
     struct alerts *alerts = HF_STATE(host, alerts);
+    json_decref(alerts->tests);
+    alerts->tests = NULL;
     if (!alerts->active)
         return;
     json_auto_t *all = hf_voice_unkept(alerts->active->voice);
@@ -337,8 +347,9 @@ static void on_tick(struct hf_host *host)
 
 static void on_report(struct hf_host *host, json_t *report)
 {
-    (void)host;
+    struct alerts *alerts = HF_STATE(host, alerts);
     (void)json_object_set_new(report, "alerts", json_true()); /* this version supports them */
+    (void)json_object_set_new(report, "alert_tests", json_deep_copy(alerts->tests));
 }
 
 static void on_status(struct hf_host *host, json_t *status)
@@ -362,6 +373,7 @@ const struct hf_module hf_alerts_module = {
     .always_split = true,
     .disconnected = on_members,
     .commands = HF_COMMAND(ALERTS) | HF_COMMAND(TEST_ALERTS),
+    .open = on_open,
     .close = on_close,
     .tick = on_tick,
     .stepped = on_stepped,

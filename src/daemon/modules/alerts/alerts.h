@@ -5,6 +5,7 @@
 #include "daemon/module/module.h"
 
 #define HF_ALERTING_FILE "alerts.json" /* in the state directory */
+#define HF_ALERT_TESTS_FILE "alert-tests.json"
 
 /* Whether the daemon can exit. It waits up to HF_VOICE_CARRY_MS for an alert that is being
  * delivered, which would otherwise be sent twice. Ask again each second. */

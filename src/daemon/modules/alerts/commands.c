@@ -64,9 +64,10 @@ static json_t *way_json(struct hf_host *host, unsigned way)
                         hf_json_node(&hf_core_state(host->core)->spec, (uint8_t)backlog.node),
                         "text", hf_control_text(backlog.why))
             : json_null();
-    return json_pack("{s:s, s:o, s:i, s:I, s:o}", "way", hf_way_word(way), "to",
+    return json_pack("{s:s, s:o, s:i, s:I, s:o, s:o}", "way", hf_way_word(way), "to",
                      target_json(host, way), "waiting", (int)backlog.count, "dropped",
-                     (json_int_t)backlog.dropped, "failure", failure);
+                     (json_int_t)backlog.dropped, "failure", failure, "tests",
+                     hf_alert_tests_json(host, way));
 }
 
 static void add_incidents(const struct hf_book *book, json_t *list)
@@ -196,6 +197,7 @@ static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const ch
     struct hf_alert_test *test = &alerting->test;
     (void)json_object_update_new(json_object_get(test->results, hf_way_word(way)),
                                  json_pack("{s:b, s:o}", "ok", ok, "text", hf_control_text(text)));
+    hf_alert_tests_record(host, way, test->of[way], ok, text);
     alerting->checks[way].again_ms = 0;
     if (--test->left)
         return;
@@ -230,13 +232,14 @@ void hf_alerting_test(struct hf_host *host, uint64_t connection)
     hf_alerting_desk(host, &desk);
     json_t *letter = hf_letter_test(&desk, hf_control_user(host->control, connection));
     alerting->test =
-        (struct hf_alert_test){connection, (unsigned)__builtin_popcount(ways), json_object()};
+        (struct hf_alert_test){connection, (unsigned)__builtin_popcount(ways), json_object(), {0}};
     for (unsigned way = 0; way < HF_WAYS; way++) {
         if (!(ways >> way & 1))
             continue;
         (void)json_object_set_new(
             alerting->test.results, hf_way_word(way),
             json_pack("{s:s, s:o}", "way", hf_way_word(way), "to", target_json(host, way)));
+        alerting->test.of[way] = hf_alert_settings_hash(host, way);
         hf_alert_job_start(alerting, way, letter, tested);
     }
     json_decref(letter);

@@ -21,9 +21,10 @@ struct hf_alert_job {
 };
 
 struct hf_alert_test {
-    uint64_t connection; /* 0 = no test is running */
-    unsigned left;       /* destinations still pending */
-    json_t *results;     /* by destination */
+    uint64_t connection;  /* 0 = no test is running */
+    unsigned left;        /* destinations still pending */
+    json_t *results;      /* by destination */
+    uint64_t of[HF_WAYS]; /* hf_alert_settings_hash when the test began */
 };
 
 /* The last check of a destination on this node. */
@@ -58,6 +59,7 @@ struct hf_alerting {
 struct alerts {
     struct hf_host *host;
     struct hf_alerting *active; /* NULL unless alerts are configured */
+    json_t *tests;              /* the last test from this node, by destination (tests.c) */
     bool writing, regrouped;
 };
 
@@ -76,5 +78,15 @@ void hf_alert_resend_tick(struct hf_alerting *alerting, bool quorate, uint64_t n
 void hf_alert_checks_tick(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
 void hf_alert_checks_local(const struct hf_alerting *alerting, json_t *warnings);
 void hf_alert_checks_warn(const struct hf_alerting *alerting, json_t *warnings);
+
+uint64_t hf_alert_settings_hash(struct hf_host *host, unsigned way);
+void hf_alert_tests_load(struct hf_host *host);
+void hf_alert_tests_record(struct hf_host *host, unsigned way, uint64_t of, bool ok,
+                           const char *text);
+/* A delivered alert supersedes a failed test from this node. */
+void hf_alert_tests_delivered(struct hf_host *host, unsigned way, const char *text);
+/* By node: {"ok", "text", "time_ms"}, or null if the node has not tested the current settings. A
+ * node that is down or runs an older version is left out. */
+json_t *hf_alert_tests_json(struct hf_host *host, unsigned way);
 
 #endif

@@ -11,6 +11,7 @@ module_sources += files(
   'resend.c',
   'rule.c',
   'signs.c',
+  'tests.c',
   'voice.c',
   'voice_word.c',
 )
