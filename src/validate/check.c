@@ -7,7 +7,7 @@
 #include "base/encoding.h"
 #include "validate/rules.h"
 
-#define CHECKS_MAX 160u
+#define CHECKS_MAX 192u
 
 const char *hf_result_word(enum hf_result result)
 {

@@ -55,6 +55,16 @@ static void put_examined_too(json_t *facts, const struct hf_facts_source *source
     put(facts, "examined", hf_facts_examined(source, spec, 1, 2));
 }
 
+static void put_connections(json_t *facts, const struct hf_facts_source *source,
+                            const struct hf_spec *spec)
+{
+    char name[256];
+    hf_facts_self(source, spec, name, sizeof(name));
+    unsigned self = hf_spec_find_node(spec, name);
+    if (source->connections && self != HF_NODE_NONE)
+        put(facts, "connections", source->connections(source->user, spec, self, source->until_ms));
+}
+
 static void put_stated_poolers(json_t *facts, const struct hf_facts_source *source,
                                const struct hf_spec *spec)
 {
@@ -115,6 +125,7 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
                                       {.put = put_examined},
                                       {.put = put_examined_too},
                                       {.put = put_dependents},
+                                      {.put = put_connections},
                                       {0},
                                       {0}};
     size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) - 2 : 0;

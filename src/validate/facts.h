@@ -67,10 +67,17 @@ struct hf_facts_source {
                    uint64_t until_ms, char *ret, size_t size);
 
     /* What speaks against an instance's engine on this node: under "settings", "places", "durable",
-     * "files", "lacks", "login" and "rights" a list of texts each, where it could be looked at;
-     * under "states" what must be alike. Changes nothing. until_ms: as above. NULL: nothing is
-     * looked at. */
+     * "files", "lacks", "login", "rights" and "access" a list of texts each, where it could be
+     * looked at; under "states" what must be alike. Changes nothing. until_ms: as above. NULL:
+     * nothing is looked at. */
     json_t *(*engine)(void *user, const struct hf_instance_spec *instance, uint64_t until_ms);
+
+    /* By instance, a list with each "host" and "port" of its connection string, the "result"
+     * ("reached", "open", "failed" or "skipped") and a "text". "tls" says whether the certificate
+     * was to be verified. In a list of hosts, "node" names the host. An address that the string
+     * lacks is "unlisted". self: this node. until_ms: as above. NULL: nothing is tried. */
+    json_t *(*connections)(void *user, const struct hf_spec *spec, unsigned self,
+                           uint64_t until_ms);
 
     /* Whether a file system of that type takes mount options: 0; 1 = not, and why; negative: it
      * cannot be told. No disk is touched. NULL: nothing is asked. */
@@ -89,7 +96,8 @@ struct hf_facts_source {
     json_t *(*poolers)(void *user, const struct hf_spec *spec);
 
     /* The backup repository: the identifiers of its "keys", a file that is "exposed" to other
-     * users, a "fault", and the "write_fault" of a test file, which is "" after a success.
+     * users, a "fault", and the "write_fault" of a test file, which is "" after a success. So is
+     * "read_back_fault", if the file was also to be read and deleted.
      * until_ms: as above. NULL: it is not asked. */
     json_t *(*repository)(void *user, const struct hf_spec *spec, uint64_t until_ms);
 

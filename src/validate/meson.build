@@ -29,6 +29,7 @@ validate_sources = files(
   'rules.c',
   'rules_addresses.c',
   'rules_capacity.c',
+  'rules_clients.c',
   'rules_copies.c',
   'rules_engine.c',
   'rules_examined.c',

@@ -2,10 +2,14 @@
 #include "validate/readiness.h"
 
 #include "base/stated.h"
+#include "base/strbuf.h"
 #include "validate/family.h"
 #include "validate/rules.h"
 
 #define EDIT "With `holdfast config edit`, "
+#define AGAIN                                                                                      \
+    "Run `holdfast validate` again, as root or with the role operate, when all nodes are up and "  \
+    "run this version, and all instances and replicas are online."
 
 struct readiness {
     struct hf_run run;
@@ -17,6 +21,10 @@ static const char *const essential[] = {
     "identity.remove-ipc", "system.holdfastd", "system.corosync", "system.other-manager",
     "system.engine-unit",  "system.watchdog",  "engine.durable",
 };
+
+/* These checks try what production depends on, so they must also have run. */
+static const char *const attempts[] = {"engine.connection", "engine.access",
+                                       "storage.backup-write"};
 
 /* Takes over text and fix. */
 static void add(struct readiness *r, json_t *list, const char *code,
@@ -44,17 +52,48 @@ static void require_no_warning(struct readiness *r, const char *warning_code, co
 
 /* ---- The checks ---- */
 
-static bool is_essential(const struct hf_check *check)
+static bool is_among(const struct hf_check *check, const char *const *ids, size_t count)
 {
-    for (size_t k = 0; k < sizeof(essential) / sizeof(essential[0]); k++)
-        if (strcmp(check->id, essential[k]) == 0)
+    for (size_t k = 0; k < count; k++)
+        if (strcmp(check->id, ids[k]) == 0)
             return true;
     return false;
 }
 
+/* Otherwise require_all_checked says that nothing was tried. */
+static bool is_in_force(const struct readiness *r)
+{
+    return r->run.in->status && r->run.in->configured && !r->run.in->from_file;
+}
+
+/* require_all_checked has already named a node without facts. */
+static bool is_unchecked(const struct readiness *r, const char *node)
+{
+    uint8_t n = node[0] ? hf_spec_find_node(r->run.spec, node) : HF_NODE_NONE;
+    return n != HF_NODE_NONE && !r->run.in->facts[n];
+}
+
+static void require_attempt(struct readiness *r, const struct hf_outcome *outcome)
+{
+    for (const struct hf_seen *seen = outcome->seen; seen < outcome->seen + outcome->n_seen; seen++)
+        if (seen->result == HF_RESULT_NOT_RUN && !seen->inapplicable &&
+            !is_unchecked(r, seen->node)) {
+            add(r, r->missing, "not-checked", NULL,
+                json_sprintf("%s was not run: %s%s%s", outcome->check->id, seen->node,
+                             seen->node[0] ? ": " : "", seen->text),
+                json_string(AGAIN));
+            return;
+        }
+}
+
 static void require_check(struct readiness *r, const struct hf_outcome *outcome)
 {
-    if (outcome->result < (is_essential(outcome->check) ? HF_RESULT_WARNING : HF_RESULT_FAIL))
+    const struct hf_check *check = outcome->check;
+    bool attempt = is_among(check, attempts, sizeof(attempts) / sizeof(attempts[0]));
+    bool strict = attempt || is_among(check, essential, sizeof(essential) / sizeof(essential[0]));
+    if (attempt && is_in_force(r))
+        require_attempt(r, outcome);
+    if (outcome->result < (strict ? HF_RESULT_WARNING : HF_RESULT_FAIL))
         return;
     const struct hf_seen *seen = outcome->seen;
     while (seen->result != outcome->result)
@@ -75,6 +114,11 @@ static void require_all_checked(struct readiness *r)
                         "root on one of its nodes."));
         return;
     }
+    if (input->from_file)
+        add(r, r->missing, "not-checked", NULL,
+            json_string("connections, access rules and alerts are tried only for the "
+                        "configuration in force"),
+            json_string("Apply the file, then run `holdfast validate` without a file."));
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         if (input->spec->nodes[n].name[0] && !input->facts[n])
             add(r, r->missing, "not-checked", NULL,
@@ -96,10 +140,66 @@ static void require_votes(struct readiness *r)
                         "and a `witness`."));
 }
 
+/* One successful test shows that the destination works. A failure counts on every node. */
+static void require_test(struct readiness *r, const char *way, const json_t *tests)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP untested;
+    bool any = false;
+    hf_strbuf_init(&untested);
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const char *node = r->run.spec->nodes[n].name;
+        const json_t *test = json_object_get(tests, node);
+        if (!node[0] || (!test && is_unchecked(r, node)))
+            continue;
+        any |= !json_is_null(test);
+        if (!test)
+            add(r, r->missing, "not-checked", NULL,
+                json_sprintf("node %s has not reported its last test alert", node),
+                json_string(AGAIN));
+        else if (json_is_null(test))
+            hf_strbuf_addf(&untested, "%s%s", untested.length ? ", " : "", node);
+        else if (!json_is_true(hf_fact(test, "ok")))
+            add(r, r->missing, "alerts", NULL,
+                json_sprintf("the last test alert by %s from %s failed: %s", way, node,
+                             hf_fact_text(test, "text")),
+                json_sprintf("Fix that cause, then run `holdfast alerts test` on %s.", node));
+    }
+    r->run.failed |= !hf_strbuf_ok(&untested);
+    if (untested.length)
+        add(r, any ? r->notes : r->missing, "alerts", NULL,
+            json_sprintf("alerts by %s were not tested with the current settings on %s", way,
+                         untested.data),
+            json_string("Run `holdfast alerts test` on each of these nodes."));
+}
+
+/* The queue outlives a restart of the daemons, but the cause of a failed delivery does not. */
+static void require_delivery(struct readiness *r, const char *way, const json_t *state)
+{
+    const char *cause = hf_fact_text(state, "failure.text");
+    if (hf_fact_number(state, "waiting", 0))
+        add(r, r->missing, "alerts", NULL,
+            cause[0] ? json_sprintf("the last delivery by %s from %s failed: %s", way,
+                                    hf_fact_text(state, "failure.node"), cause)
+                     : json_sprintf("an alert has not been delivered by %s yet", way),
+            json_string("Run `holdfast alerts` for details. The nodes retry every 30 s."));
+}
+
+static void require_destination(struct readiness *r, const char *way, const char *setting)
+{
+    const json_t *state = hf_fact_find(r->run.in->alerts, "ways", "way", way);
+    if (!setting[0] || !is_in_force(r))
+        return;
+    require_test(r, way, hf_fact(state, "tests"));
+    require_delivery(r, way, state);
+}
+
 static void require_alerts(struct readiness *r)
 {
     const struct hf_alerts_spec *alerts = &r->run.spec->cluster.alerts;
     require_no_warning(r, "alerts-way", "alerts", NULL);
+    require_destination(r, "webhook", alerts->webhook);
+    require_destination(r, "mail", alerts->mail);
+    require_destination(r, "command", alerts->command);
     if (!alerts->webhook[0] && !alerts->mail[0] && !alerts->command[0])
         add(r, r->missing, "alerts", NULL, json_string("no alerts are configured"),
             json_string(EDIT "set `alerts.webhook`, `alerts.mail` or `alerts.command`. Then run "
@@ -155,6 +255,11 @@ static void require_server_checked(struct readiness *r, const struct hf_instance
 /* For an engine without the key `tls`, the driver reports the setting that a node lacks. */
 static void require_own_tls(struct readiness *r, const struct hf_instance_spec *instance)
 {
+    add(r, r->notes, "own-access", instance,
+        json_sprintf("Holdfast does not try the connection strings or logins of %s",
+                     hf_engine(instance->engine.type)->name),
+        json_sprintf("Connect to instance %s from a client, and review its logins.",
+                     instance->name));
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         const char *setting = hf_stated(&r->run, instance, n, HF_STATED_TLS, HF_STATED_MISSING);
         if (!setting)

@@ -149,9 +149,14 @@ void hf_rule_shipping_folder(struct hf_run *run);
 void hf_rule_shipping_repository(struct hf_run *run);
 void hf_rule_shipping_write(struct hf_run *run);
 
-/* rules_guards.c: rows of the tables of storage and engines. */
+/* rules_guards.c: rows of the tables of network, storage and engines. */
+void hf_rule_plain_http(struct hf_run *run);
 void hf_rule_mount_owner(struct hf_run *run);
 void hf_rule_secrets(struct hf_run *run);
+
+/* rules_clients.c: rows of the table of engines. */
+void hf_rule_connection(struct hf_run *run);
+void hf_rule_access(struct hf_run *run);
 
 /* rules_neighbours.c: rows of the table of system. */
 hf_node_fn hf_rule_needrestart, hf_rule_unattended, hf_rule_pooler, hf_rule_start_limit;

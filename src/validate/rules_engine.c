@@ -459,6 +459,16 @@ const struct hf_check hf_checks_engine[] = {
     {"engine.durable", "No setting disables durable commits",
      "Without durable commits, a failover can lose committed transactions.", HF_REMOVE_SETTING,
      .run = hf_rule_engine_durable},
+    {"engine.connection", "Clients can connect with the strings from `holdfast databases`",
+     "A server can be healthy while its clients are refused or reject its certificate.",
+     "Fix the reported cause. The name must resolve, the server must listen at that address, and "
+     "its certificate must be valid for the host and issued by an authority in the CA file.",
+     .run = hf_rule_connection},
+    {"engine.access", "No server admits clients from the network without a password",
+     "Anyone who can reach such a server can log in. Replicas count too, because they serve reads "
+     "and can become the primary.",
+     "Run the fix that the finding names, or require a password in that rule or account.",
+     .run = hf_rule_access},
     {"engine.secrets", "cluster.yaml contains no database passwords or other secrets",
      "A secret in cluster.yaml is copied to every node's journal and event logs and to the witness "
      "disk, and remains in earlier configuration versions.",

@@ -1,7 +1,10 @@
 /* What lets somebody do or see more than they were given. */
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/secret.h"
+#include "config/address.h"
 #include "validate/rules.h"
 
 /* A database whose data is the whole disk must own it. */
@@ -45,6 +48,32 @@ void hf_rule_mount_owner(struct hf_run *run)
         hf_each_disk(run, one_top);
     else
         hf_no_need(run, "no database has its data directory below a mount point");
+}
+
+/* Only the host is shown, because the rest of a URL can be a secret. */
+static bool warn_plain(struct hf_run *run, const char *key, const char *url)
+{
+    char host[256];
+    if (strncasecmp(url, "http://", strlen("http://")) != 0)
+        return false;
+    url += strlen("http://");
+    const char *at = memrchr(url, '@', strcspn(url, "/?#"));
+    url = at ? at + 1 : url;
+    bool ipv6 = url[0] == '[';
+    (void)snprintf(host, sizeof(host), "%.*s", (int)strcspn(url + ipv6, ipv6 ? "]" : ":/?#"),
+                   url + ipv6);
+    if (strcasecmp(host, "localhost") == 0 || hf_config_address_is_loopback(host))
+        return false;
+    hf_saw(run, HF_RESULT_WARNING, "", "%s uses plain HTTP to %s", key, host);
+    return true;
+}
+
+void hf_rule_plain_http(struct hf_run *run)
+{
+    bool plain = warn_plain(run, "backup.endpoint", run->spec->cluster.shipping.endpoint);
+    plain |= warn_plain(run, "alerts.webhook", run->spec->cluster.alerts.webhook);
+    if (!plain)
+        hf_saw(run, HF_RESULT_PASS, "", "no URL uses plain HTTP to another host");
 }
 
 void hf_rule_secrets(struct hf_run *run)

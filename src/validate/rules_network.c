@@ -453,5 +453,9 @@ const struct hf_check hf_checks_network[] = {
      "Clients cannot connect after a failover to a node that blocks the server's port.",
      "Open the server's TCP port in the firewall of every possible owner.",
      .owner = hf_rule_firewall_engine, .section = "firewall"},
+    {"network.plain-http", "The backup endpoint and the webhook use HTTPS",
+     "With plain HTTP, anyone on the network path can read or change the requests, including the "
+     "webhook's token.",
+     "Use an https:// URL.", .run = hf_rule_plain_http},
 };
 HF_TABLE_OF(network);

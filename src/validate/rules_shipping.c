@@ -77,9 +77,16 @@ static void one_write(struct hf_run *run, unsigned n, const json_t *facts)
 {
     const char *node = hf_node_name(run, n);
     const char *fault = hf_fact_text(facts, "repository.write_fault");
-    if (fault[0])
+    const char *later = hf_fact_text(facts, "repository.read_back_fault");
+    if (fault[0]) {
         hf_saw(run, HF_RESULT_FAIL, node, "%s", fault);
-    else
+        hf_advise(run, "%s", run->out->check->advice);
+    } else if (later[0]) {
+        hf_saw(run, HF_RESULT_WARNING, node, "%s", later);
+        hf_advise(run,
+                  "Let that node write, read and delete files in the repository. A restore reads "
+                  "them, and Holdfast deletes expired backups.");
+    } else
         hf_saw(run, HF_RESULT_PASS, node, "%s is writable", run->spec->cluster.shipping.folder);
 }
 

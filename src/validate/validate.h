@@ -46,6 +46,7 @@ struct hf_validate_input {
     const json_t *facts[HF_NODES_MAX]; /* by slot; NULL = none: see missing */
     const char *missing[HF_NODES_MAX]; /* why there are none; NULL = "the node was not queried" */
     const json_t *status;              /* answer of the daemon's `status`; NULL = no cluster runs */
+    const json_t *alerts;              /* answer of its `alerts`; NULL = none */
     json_int_t now_ms;                 /* wall clock of who asks, ms since 1970 */
 };
 

@@ -29,6 +29,19 @@ OLD_LOGS = 5000
 REFUSALS = 25       # more than one rclone process accepts
 
 
+def try_repository(case):
+    """The facts about the repository that a daemon collects for `holdfast validate`."""
+    case.db.cli("backup", "--list")     # writes the file
+    text = (ROOT / "cluster.yaml").read_text().replace("192.0.2.", "127.0.0.")
+    done = subprocess.run([case.holdfast, "inspect", "facts", "-"], capture_output=True, text=True, check=True,
+                          input=f"{text}\n# holdfast: this configuration is in force\n")
+    return json.loads(done.stdout)["repository"]
+
+
+def stored_files():
+    return {path: path.stat().st_mtime_ns for path in STORE.rglob("*") if path.is_file()}
+
+
 class Bucket(Case):
     def repository(self):
         self.store = Store(ROOT, 8080)
@@ -122,6 +135,24 @@ class BucketPostgres(Outages, LargeArchive, Bucket):
         self.assertIn("AccessDenied", self.validate("backup-write"))
         self.assertIn("AccessDenied", self.job("backlog")["access_fault"])
 
+    def test_validate_reads_back_and_deletes(self):
+        self.db.back_up()
+        before = stored_files()
+        facts = try_repository(self)
+        self.assertEqual((facts["write_fault"], facts["read_back_fault"], stored_files()), ("", "", before))
+        for pattern, words in ((r"GET .*/\.validate", "cannot read back.*AccessDenied"), ("DELETE", "cannot delete")):
+            self.fail_at(pattern, status=403)
+            facts = try_repository(self)
+            self.assertEqual(facts["write_fault"], "")
+            self.assertRegex(facts["read_back_fault"], words)
+
+    def test_advice_fits_the_cause(self):
+        shutil.rmtree(STORE)
+        self.assertIn("the bucket does not exist", missing := self.validate("repository"))
+        self.db.shipping["endpoint"] = "https://127.0.0.1:8080"
+        self.assertIn("the endpoint expects http://", scheme := self.validate("repository"))
+        self.assertNotIn("install", (missing + scheme).lower())
+
     def test_old_rclone_is_found(self):
         (old := ROOT / "rclone").write_text("#!/bin/sh\necho rclone v1.53.3-DEV\n")
         old.chmod(0o755)
@@ -207,6 +238,13 @@ class WebDAV(Case):
 
 class Directory(LargeArchive, Case):
     remote = False
+
+    def test_validate_writes_as_the_archiving_user(self):
+        self.db.back_up()
+        self.assertEqual(try_repository(self)["read_back_fault"], "")
+        self.assertEqual(list(STORE.rglob("*.validate*")), [])
+        shutil.chown(HOME, "root")
+        self.assertIn("user postgres cannot write", try_repository(self)["read_back_fault"])
 
     def test_archiver_sees_the_file_of_another_node(self):
         self.db.back_up()

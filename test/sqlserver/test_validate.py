@@ -251,7 +251,7 @@ class Validate(unittest.TestCase):
             fixes = {item["code"]: item["fix"] for item in readiness["missing"]}
             self.assertEqual("network.forceencryption: 1" in fixes.get("tls", ""), expected, fixes)
             self.assertNotIn("backups", fixes)
-            self.assertEqual([note["code"] for note in readiness["notes"]], ["own-backups"])
+            self.assertEqual([note["code"] for note in readiness["notes"]], ["own-access", "own-backups"])
 
     def test_a_year_is_no_version(self):
         for year, said in ((2022, "Use 16."), (2019, "Use 15."), (2021, "as 16 for 2022")):

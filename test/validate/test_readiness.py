@@ -31,6 +31,14 @@ class Readiness(unittest.TestCase):
         self.backups = {"name": "msgbox", "bases": 1, "base_ms": 1700000000000, "fault": None}
         self.status["shipping"] = {"instances": [self.backups]}
         self.all_facts, self.facts = self.facts, self.facts[:3]
+        self.file = self.path("cluster.yaml")
+        self.tests = {f"db{n}": {"ok": True, "text": "HTTP 200"} for n in (1, 2, 3, 4)}
+        self.alerts = {"ways": [{"way": "webhook", "waiting": 0, "failure": None, "tests": self.tests}]}
+        for one in self.facts:
+            one["repository"] = {"keys": ["abc"], "write_fault": "", "read_back_fault": ""}
+            one["examined"]["msgbox"]["access"] = []
+            one["connections"]["msgbox"] = [{"host": f"10.77.0.1{n}", "node": f"db{n}", "port": 5432, "tls": True,
+                                             "result": "reached"} for n in (1, 2, 3)]
 
     def run_on(self, text, *args):
         """The nodes' Corosync configuration is made to match the nodes of the text."""
@@ -39,14 +47,17 @@ class Readiness(unittest.TestCase):
             conf = one["corosync"]["conf"]
             conf["nodes"] = [{**node, "ring0_addr": f"10.77.0.1{node['nodeid']}", "ring1_addr": ""}
                              for node in conf["nodes"] if f"  {node['name']}:" in text]
-            one.update(repository={"keys": ["abc"]}, poolers=[], local_data={"msgbox": {"type": "ext4", "mount": "/"}})
+            one.update(poolers=[], local_data={"msgbox": {"type": "ext4", "mount": "/"}})
         self.addCleanup((folder := tempfile.TemporaryDirectory()).cleanup)
         self.folder = folder
-        return self.in_cluster(*args, status=self.status, export={"text": text}, facts=self.gathered(facts))
+        in_force = self.file not in args
+        return self.in_cluster(*args, status=self.status, facts=self.gathered(facts),
+                               export={"text": text} if in_force else None,
+                               alerts=self.alerts if in_force and "alerts:" in text and "--only" not in args else None)
 
-    def missing(self, text=READY):
-        code, out, err = self.run_on(text, "--json")
-        self.assertIn(code, (0, FAILED), err)
+    def missing(self, text=READY, *args):
+        self.code, out, err = self.run_on(text, *args, "--json")
+        self.assertIn(self.code, (0, FAILED), err)
         self.readiness = json.loads(out)["readiness"]
         self.assertEqual(self.readiness["ready"], not self.readiness["missing"])
         return {item["code"]: f"{item['text']} {item['fix']}" for item in self.readiness["missing"]}
@@ -91,6 +102,85 @@ class Readiness(unittest.TestCase):
         for warning, code in (("tls-incomplete", "tls"), ("certificate-expires", "tls"), ("alerts-way", "alerts")):
             self.status["warnings"] = [{"code": warning, "instance": "msgbox", "text": "cause", "hint": "fix"}]
             self.assertEqual(self.missing(), {code: "cause fix"})
+
+    def expect_only(self, code, words):
+        """The finding blocks the verdict, and leaves the exit code alone."""
+        missing = self.missing()
+        self.assertEqual((list(missing), self.code), ([code], 0), missing)
+        self.assertRegex(missing[code], words)
+
+    def test_connection(self):
+        attempt = self.facts[1]["connections"]["msgbox"][2]
+        attempt.update(result="failed", text="certificate has expired")
+        self.expect_only("engine.connection", "db2: .*10.77.0.13, port 5432: certificate has expired")
+        attempt.update(result="skipped")
+        self.assertEqual(self.missing(), {})
+        for one in self.facts:
+            one["connections"]["msgbox"][2]["result"] = "skipped"
+        self.expect_only("engine.connection", "10.77.0.13: no node has that address")
+
+    def test_only_the_owner_of_a_shared_disk_listens(self):
+        self.facts[2]["connections"]["msgbox"][2].update(result="failed", text="refused")
+        self.assertNotIn("engine.connection", self.missing(YAML.read_text()))
+        self.facts[0]["connections"]["msgbox"][0].update(result="failed", text="refused")
+        self.assertIn("10.77.0.11", self.missing(YAML.read_text())["engine.connection"])
+
+    def test_access_rules_of_a_replica(self):
+        self.facts[2]["examined"]["msgbox"]["access"] = ["line 9 admits everyone"]
+        self.expect_only("engine.access", "db3: instance msgbox: line 9 admits everyone")
+        self.facts[2]["examined"]["msgbox"]["access"] = []
+        self.facts[2]["connections"]["msgbox"].append(
+            {"host": "10.77.0.13", "unlisted": True, "result": "open", "text": "postgres"})
+        self.expect_only("engine.access", "postgres logged in at 10.77.0.13 without a password")
+
+    def test_repository_that_cannot_be_read_back(self):
+        self.facts[1]["repository"]["read_back_fault"] = "cannot delete the test file"
+        self.expect_only("storage.backup-write", "db2: cannot delete the test file")
+
+    def test_what_an_older_node_does_not_try(self):
+        node = self.facts[1]
+        for facts, key, words in ((node, "connections", "engine.connection was not run: db2"),
+                                  (node["examined"]["msgbox"], "access", "engine.access was not run: db2"),
+                                  (node["repository"], "write_fault", "storage.backup-write was not run: db2"),
+                                  (self.tests, "db2", "db2 has not reported its last test alert")):
+            with self.subTest(key):
+                value = facts.pop(key)
+                self.expect_only("not-checked", words)
+                facts[key] = value
+        self.alerts = [{"ok": False, "error": {"code": "not-permitted"}}]
+        self.expect_only("not-checked", "has not reported its last test alert")
+
+    def test_a_file_is_not_tried(self):
+        self.file.write_text(READY)
+        self.assertIn("without a file", self.missing(READY, self.file)["not-checked"])
+
+    def test_alerts(self):
+        self.tests["db3"] = {"ok": False, "text": "HTTP 404"}
+        self.expect_only("alerts", "from db3 failed: HTTP 404.*`holdfast alerts test` on db3")
+        self.tests.update(db2=None, db3=None)
+        self.assertEqual(self.missing(), {})
+        self.assertIn("on db2, db3", self.readiness["notes"][0]["text"])
+        self.tests["db1"] = None
+        self.expect_only("alerts", "not tested with the current settings on db1, db2, db3")
+        self.tests["db1"] = {"ok": True}
+        self.alerts["ways"][0]["waiting"] = 1
+        self.expect_only("alerts", "has not been delivered")
+        self.alerts["ways"][0]["failure"] = {"node": "db2", "text": "HTTP 500"}
+        self.expect_only("alerts", "delivery by webhook from db2 failed: HTTP 500")
+
+    def test_plain_http_is_a_warning(self):
+        def found(text):
+            answer = json.loads(self.run_on(text, "--json")[1])
+            self.assertTrue(answer["readiness"]["ready"])
+            return [seen["text"] for seen in check(answer, "network.plain-http")["seen"] if seen["result"] == "warning"]
+        for url, host in (("HTTP://localhost:s3cret@example.org:80/s3cret", "example.org"),
+                          ("http://127.0.0.1.example.org", "127.0.0.1.example.org"),
+                          ("http://[2001:db8::1]:80", "2001:db8::1"), ("http://[::1]:80/a", None),
+                          ("http://127.0.0.2/a", None), ("http://LocalHost:9093?a", None)):
+            self.assertEqual(found(READY.replace("https://example.org/hook", url)),
+                             [f"alerts.webhook uses plain HTTP to {host}"] if host else [])
+        self.assertEqual(found(READY.replace(KEY, f"{KEY}, endpoint: 'http://10.77.9.1:9000'")),
+                         ["backup.endpoint uses plain HTTP to 10.77.9.1"])
 
     def test_own_backup_tool_is_a_note(self):
         self.backups.update(bases=0, base_ms=0)

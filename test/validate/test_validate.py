@@ -96,7 +96,7 @@ class Validate(unittest.TestCase):
         self.assertIn("           fix: Set the same MTU", out)
         self.assertNotIn("storage", out)
         self.assertNotIn("\033", out)
-        self.assertIn("18 checks: 17 passed, 1 failed, 0 with warnings, 0 not run", out)
+        self.assertIn("19 checks: 18 passed, 1 failed, 0 with warnings, 0 not run", out)
 
     def test_packets_of_corosync_do_not_fit(self):
         for facts in self.facts:

@@ -152,12 +152,25 @@ bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *prog
     return asked;
 }
 
+void hf_validate_ask_alerts(struct hf_validate_source *source)
+{
+    json_auto_t *request = json_pack("{s:s}", "verb", "alerts");
+    json_auto_t *reply = NULL;
+    const struct hf_alerts_spec *alerts = &source->spec->cluster.alerts;
+    struct hf_error error;
+    if (source->input.from_file || !(alerts->webhook[0] || alerts->mail[0] || alerts->command[0]))
+        return;
+    if (source->status && request && hf_control_call(request, &reply, &error) == 0)
+        source->input.alerts = source->alerts = json_incref(json_object_get(reply, "data"));
+}
+
 void hf_validate_release(struct hf_validate_source *source)
 {
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         json_decref(source->facts[n]);
     json_decref(source->answers);
     json_decref(source->status);
+    json_decref(source->alerts);
     free(source->spec);
     free(source->text);
 }

@@ -63,8 +63,10 @@ static void examine(const struct hf_driver_request *request, enum hf_examination
     struct hf_strbuf HF_STRBUF_CLEANUP lines;
     hf_strbuf_init(&lines);
     uint64_t now_ms = hf_monotonic_ms();
-    uint64_t most_ms =
-        now_ms + (what == HF_EXAMINE_CHECKS || what == HF_EXAMINE_SETTINGS ? LONG_MS : EACH_MS);
+    uint64_t most_ms = now_ms + (what == HF_EXAMINE_CHECKS || what == HF_EXAMINE_SETTINGS ||
+                                         what == HF_EXAMINE_ACCESS
+                                     ? LONG_MS
+                                     : EACH_MS);
     uint64_t end_ms = until_ms && until_ms < most_ms ? until_ms : most_ms;
     if (now_ms >= end_ms || hf_engine_examine(request, what, end_ms, &lines) != 0)
         return;
@@ -106,7 +108,7 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
         [HF_EXAMINE_DURABLE] = "durable",   [HF_EXAMINE_FILES] = "files",
         [HF_EXAMINE_LACKS] = "lacks",       [HF_EXAMINE_STATES] = "states",
         [HF_EXAMINE_LOGIN] = "login",       [HF_EXAMINE_RIGHTS] = "rights",
-        [HF_EXAMINE_CHECKS] = "checks"};
+        [HF_EXAMINE_CHECKS] = "checks",     [HF_EXAMINE_ACCESS] = "access"};
     struct hf_driver_request request;
     const struct hf_facts_request *asked = user;
     json_t *said = json_object();
@@ -116,7 +118,7 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
     for (unsigned what = 0; what < sizeof(words) / sizeof(words[0]); what++) {
         if (what == HF_EXAMINE_CHECKS) /* these have sessions of their own, and may count them */
             hf_engine_examine_together(&request, false);
-        if (words[what])
+        if (words[what] && (what != HF_EXAMINE_ACCESS || hf_facts_in_force(asked)))
             examine(&request, (enum hf_examination)what, until_ms, said, words[what]);
     }
     hf_engine_examine_together(&request, false);

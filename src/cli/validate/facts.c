@@ -205,6 +205,11 @@ static int timings(void *user, const struct hf_cluster_spec *cluster, char *why,
     return 1;
 }
 
+bool hf_facts_in_force(const struct hf_facts_request *request)
+{
+    return request->text && strstr(request->text, HF_EXAMINE_IN_FORCE);
+}
+
 json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
 {
     struct hf_facts_source source = {.root = "",
@@ -218,6 +223,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .agent = agent_is,
                                      .outlet = outlet,
                                      .engine = hf_engine_here,
+                                     .connections = hf_connections_here,
                                      .mounts = mounts,
                                      .timings = timings,
                                      .others = hf_others_here,

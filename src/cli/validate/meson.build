@@ -1,5 +1,6 @@
 cli_sources += files(
   'cluster.c',
+  'connections_here.c',
   'disks_here.c',
   'engine_here.c',
   'facts.c',

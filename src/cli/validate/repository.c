@@ -21,15 +21,20 @@ static void check_write(const json_t *order, json_t *facts)
     const char *folder = hf_access_folder();
     const char *home = hf_json_text(order, "home");
     bool remote = hf_ship_is_remote(folder);
+    bool whole = hf_json_bool(order, "read_back");
     json_t *archived = remote ? NULL : json_object_get(order, "archived");
     if (!folder[0] || hf_ship_mounted(folder, &error) < 0)
         return;
-    int r = hf_repo_check_write(NULL, remote || access(home, F_OK) == 0 ? home : folder, &error);
+    int r =
+        hf_repo_check_write(NULL, remote || access(home, F_OK) == 0 ? home : folder, whole, &error);
     for (void *at = json_object_iter(archived); r == 0 && at;
          at = json_object_iter_next(archived, at))
         r = hf_repo_check_write(hf_json_text(json_object_iter_value(at), "user"),
-                                hf_ship_path("%s/%s", home, json_object_iter_key(at)).text, &error);
+                                hf_ship_path("%s/%s", home, json_object_iter_key(at)).text, whole,
+                                &error);
     hf_ship_set_text(facts, "write_fault", r < 0 ? error.text : "");
+    if (whole && r >= 0)
+        hf_ship_set_text(facts, "read_back_fault", r ? error.text : "");
 }
 
 /* Runs in a child, which is killed with its rclone at the deadline. */
@@ -61,11 +66,11 @@ static int probe(void *user, int fd)
 json_t *hf_repository_here(void *user, const struct hf_spec *spec, uint64_t until_ms)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
-    (void)user;
     hf_strbuf_init(&out);
     if (geteuid() != 0)
         return NULL;
     json_auto_t *order = hf_order_cluster(spec);
+    (void)json_object_set_new(order, "read_back", json_boolean(hf_facts_in_force(user)));
     const struct hf_child_spec child = {
         .run = probe, .user = order, .fd = HF_CHILD_PIPE, .flags = HF_CHILD_GROUP | HF_CHILD_TIED};
     if (hf_child_run(&child, until_ms, &out) == -ETIMEDOUT)

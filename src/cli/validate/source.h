@@ -17,7 +17,7 @@ struct hf_validate_source {
     struct hf_spec *spec;
     json_t *facts[HF_NODES_MAX]; /* owned; input points to them */
     json_t *answers;             /* of the daemons: facts, or why a node has none */
-    json_t *status;
+    json_t *status, *alerts;
     bool storage_only; /* the nodes need read no other facts */
     bool alone;        /* a daemon runs here, and the other nodes could not be asked */
 };
@@ -36,6 +36,9 @@ void hf_validate_release(struct hf_validate_source *source);
  * could not be asked, and nothing was taken. */
 bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *progress,
                      struct hf_error *error);
+
+/* Adds the daemon's answer to `alerts`, if it gives one. Sends no alert. */
+void hf_validate_ask_alerts(struct hf_validate_source *source);
 
 /* validate --storage (trial.c): has the disks of instances that are offline tried, and
  * adds what was seen to the facts. only: of this instance; NULL = of all. An exit code. */
@@ -67,6 +70,13 @@ struct hf_facts_request {
     const struct hf_spec *spec;
     const char *text;
 };
+
+/* Whether a daemon has said that the configuration is in force, and not a proposal. */
+bool hf_facts_in_force(const struct hf_facts_request *request);
+
+/* hf_facts_source.connections for this node (connections_here.c); user: such a request. */
+json_t *hf_connections_here(void *user, const struct hf_spec *spec, unsigned self,
+                            uint64_t until_ms);
 
 /* What speaks against an instance's engine here (engine_here.c), as facts.h wants it; user: a
  * struct hf_facts_request with those arguments. */

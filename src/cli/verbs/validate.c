@@ -135,6 +135,7 @@ static int validate(const struct hf_options *options, struct hf_validate_source 
     hf_progress_end(progress);
     report.outcomes = outcomes;
     if (ran && !options->only) {
+        hf_validate_ask_alerts(source);
         report.readiness = hf_readiness(report.input, outcomes, report.n_outcomes);
         ran = report.readiness != NULL;
     }

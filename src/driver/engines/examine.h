@@ -22,6 +22,7 @@ enum hf_examination {
     HF_EXAMINE_LOGIN,    /* HF_LOGS_IN: what is wrong with the way in which this node keeps it? */
     HF_EXAMINE_RIGHTS,   /* and what does the server that runs here deny to that login? */
     HF_EXAMINE_CHECKS,   /* which of the request's checks does that server fail? */
+    HF_EXAMINE_ACCESS,   /* whom does that server admit from the network without a password? */
 };
 
 /* How a comment of the configuration begins by which a daemon tells `holdfast inspect facts` what
@@ -33,6 +34,10 @@ enum hf_examination {
 #define HF_EXAMINE_STORAGE "# holdfast: the facts of storage only\n"
 /* A first line that requests logs instead of facts. A JSON query follows (cli/diagnose). */
 #define HF_EXAMINE_LOGS "#holdfast-logs:"
+
+/* A comment by which a daemon says that the configuration is in force. Only then do the nodes
+ * connect to its addresses. */
+#define HF_EXAMINE_IN_FORCE "\n# holdfast: this configuration is in force\n"
 
 /* Not by the daemon's own looks, to which every line is a fault. */
 static inline bool hf_examined_for_people(const struct hf_driver_request *request)
@@ -51,5 +56,23 @@ int hf_engine_examine(const struct hf_driver_request *request, enum hf_examinati
 /* The examinations between on and off are of this one instance, and may share a session with its
  * server. */
 void hf_engine_examine_together(const struct hf_driver_request *request, bool on);
+
+/* One host of a connection string. */
+struct hf_connect_target {
+    const char *string; /* as `holdfast databases` prints it */
+    const char *host;
+    uint16_t port;
+    const char *ca;        /* NULL = the string does not ask for TLS */
+    const char *superuser; /* engine.user */
+    const char *local;     /* the host's IP address if this node has it, or NULL */
+    bool other_node;       /* the address belongs to the cluster, but not to this node */
+};
+
+enum hf_connect_result {
+    HF_CONNECT_SKIPPED, /* the node that has the address must try it */
+    HF_CONNECT_FAILED,
+    HF_CONNECT_REACHED, /* the server began authentication, after any TLS handshake */
+    HF_CONNECT_OPEN,    /* the server accepted a login without a password */
+};
 
 #endif

@@ -49,6 +49,11 @@ struct hf_engine_driver {
     void (*inspect)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     int (*examine)(const struct hf_driver_request *request, enum hf_examination what,
                    uint64_t until_ms, struct hf_strbuf *out);
+    /* Connects as a client without a password; optional. It blocks, so the caller runs it in a
+     * child with a deadline and an empty environment. ret_text gets the cause of a failure, or the
+     * user that has logged in. */
+    enum hf_connect_result (*connect)(const struct hf_connect_target *target,
+                                      struct hf_error *ret_text);
     void (*together)(bool on); /* as hf_engine_examine_together; NULL = it saves nothing */
     bool (*is_installed)(const struct hf_driver_request *request);
     uint16_t (*data_version)(const struct hf_driver_request *request);

@@ -13,36 +13,59 @@ struct test_file {
     const char *directory;
     struct hf_ship_path name;
     int result;
+    bool whole;
+    const char *step; /* that has failed after the write, or NULL */
+    struct hf_ship_path cause;
 };
+
+static void note_failure(struct test_file *file, const char *step, int error)
+{
+    if (!error || !file->whole || file->step)
+        return;
+    file->step = step;
+    file->cause = hf_ship_path("%s", hf_repo_strerror(error));
+}
 
 static int write_test_file(void *argument)
 {
     struct test_file *file = argument;
-    json_auto_t *empty = json_object();
-    file->result = hf_repo_write(empty, file->directory, file->name.text, true, NULL);
-    if (file->result == 0)
-        (void)hf_repo_unlink(hf_ship_path("%s/%s", file->directory, file->name.text).text);
+    struct hf_ship_path path = hf_ship_path("%s/%s", file->directory, file->name.text);
+    json_auto_t *written = json_pack("{s:I}", "time_ms", (json_int_t)hf_wall_ms());
+    file->result = hf_repo_write(written, file->directory, file->name.text, true, NULL);
+    if (file->result < 0)
+        return 0;
+    json_auto_t *found = file->whole ? hf_repo_fetch(NULL, path.text) : NULL;
+    note_failure(file, "read back", !found ? errno : json_equal(found, written) ? 0 : EBADMSG);
+    note_failure(file, "delete", -hf_repo_unlink(path.text));
     return 0;
 }
 
 /* A missing user is not an error, because the node may not be meant to run the instance. */
-int hf_repo_check_write(const char *user, const char *directory, struct hf_error *error)
+int hf_repo_check_write(const char *user, const char *directory, bool whole, struct hf_error *error)
 {
     struct utsname host = {0};
     struct stat found;
     bool local = !hf_ship_is_remote(directory);
     (void)uname(&host);
-    struct test_file file = {.directory = directory,
-                             .name = hf_ship_path(".check.%s", host.nodename)};
+    /* The names differ, because the daemon's check can run at the same time as a whole one. */
+    struct test_file file = {
+        .directory = directory,
+        .name = hf_ship_path(".%s.%s", whole ? "validate" : "check", host.nodename),
+        .whole = whole};
     /* The tidy job creates an instance's directory as root, and then changes its owner. */
-    if (user && local && (stat(directory, &found) < 0 ? errno == ENOENT : found.st_uid == 0))
+    int r = user && local ? stat(directory, &found) : 1;
+    bool roots = r == 0 && found.st_uid == 0;
+    if ((r < 0 && errno == ENOENT) || (roots && !whole))
         return 0;
     (void)(user ? hf_repo_as(user, directory, write_test_file, &file) : write_test_file(&file));
+    struct hf_ship_path who = hf_ship_path("user %s ", user ? user : "root");
     if (file.result < 0)
-        hf_error_set(error, "%scannot write to %s: %s",
-                     local ? hf_ship_path("user %s ", user ? user : "root").text : "", directory,
+        hf_error_set(error, "%scannot write to %s: %s", local ? who.text : "", directory,
                      hf_repo_strerror(-file.result));
-    return file.result;
+    if (file.step)
+        hf_error_set(error, "%scannot %s the test file %s/%s: %s", local ? who.text : "", file.step,
+                     directory, file.name.text, file.cause.text);
+    return file.step || (roots && file.result < 0) ? 1 : file.result;
 }
 
 int hf_archive_check(struct hf_ship *ship)
@@ -63,7 +86,7 @@ int hf_archive_check(struct hf_ship *ship)
         return 0;
     int r = hf_owner_check(ship);
     if (r == 0)
-        r = hf_repo_check_write(ship->user, ship->home, &ship->error) < 0 ? -EIO : 0;
+        r = hf_repo_check_write(ship->user, ship->home, false, &ship->error) < 0 ? -EIO : 0;
     if (r < 0 && r != -EPERM) /* the primary reports that another cluster is the owner */
         return r;
     int fd = remote ? open(stamp.text, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;

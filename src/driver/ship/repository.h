@@ -47,8 +47,11 @@ void hf_repo_remove_drafts(const char *directory, time_t age_s);
 /* hf_theirs_do for a directory. For a remote path it just calls work, which may start programs. */
 int hf_repo_as(const char *user, const char *path, int (*work)(void *argument), void *argument);
 
-/* Writes and removes a small file. Returns 0 or a negative errno. */
-int hf_repo_check_write(const char *user, const char *directory, struct hf_error *error);
+/* Writes and removes a small file. Returns 0 or a negative errno. With `whole`, it also reads the
+ * file back, and returns 1 with an error if that or the removal fails, or if the user cannot
+ * write to a directory that root still owns. */
+int hf_repo_check_write(const char *user, const char *directory, bool whole,
+                        struct hf_error *error);
 
 /* ---- Transfers of one file; all return 0 or a negative errno ---- */
 

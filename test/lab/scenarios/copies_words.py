@@ -15,8 +15,9 @@ def _codes(status):
 
 def _nothing_fails(family):
     done = family.attempt("validate", "--only", "engine,network.virtual-address", "--json")
-    summary = data_of(done)["summary"]
-    expect(summary["pass"] and not summary["fail"] and not summary["warning"], f"no check fails or warns: {done.out}")
+    found = {check["id"] for check in data_of(done)["checks"] if check["result"] in ("fail", "warning")}
+    expect(data_of(done)["summary"]["pass"] and found == {"engine.access"},
+           f"only the lab's trust rule is reported: {done.out}")
 
 
 def _wait_plan(family, promotion, replica):

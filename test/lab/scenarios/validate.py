@@ -31,6 +31,7 @@ TRUE_HERE = {
     "system.watchdog": "this scenario's nodes have none",
     "system.scheduling": "three kernels share this machine's processors",
     "quorum.round-trip": "three kernels share this machine's processors",
+    "engine.access": "the lab's clients have no passwords",
     "capacity.known": "test/lab/cluster.yaml states none",
 }
 
@@ -109,11 +110,13 @@ def test_validate_finds_nothing_wrong(world):
     if TOLERANT in world.yaml:      # Its failover delay is too long for the default recovery time target.
         strange.pop("quorum.patience", None)
     expect(not strange, f"every warning has its reason: {json.dumps(strange, indent=1)}")
+    verdict = _verdict(world, "db2", answer, "engine.access")
+    expect(verdict["result"] == "warning", f"the lab's trust rule is found: {verdict}")
     for check in ("network.reach", "network.mtu", "storage.present", "storage.identity",
                   "storage.reservations", "storage.mounted", "network.virtual-address",
                   "identity.engine-uid", "engine.version", "engine.libc", "engine.data-version",
                   "quorum.conf-alike", "quorum.conf-nodes", "quorum.key-alike", "quorum.token",
-                  "quorum.links", "system.cgroup"):
+                  "quorum.links", "system.cgroup", "engine.connection"):
         verdict = _verdict(world, "db2", answer, check)
         expect(verdict["result"] == "pass", f"{check} was looked at and passes: {verdict}")
 

@@ -25,6 +25,11 @@ struct fault {
 
 static const struct fault faults[] = {
     {"inventory.complete", WARN, 2, "root", "false", NULL},
+    {"engine.connection", WARN, 0, "connections>msgbox>0>result", "\"failed\"", NULL},
+    {"engine.connection", NOT_RUN, 0, "connections>msgbox>0>result", NULL, NULL},
+    {"engine.connection", NOT_RUN, 2, "connections", NULL, NULL},
+    {"engine.access", WARN, 0, "connections>msgbox>0>result", "\"open\"", NULL},
+    {"engine.access", WARN, 1, "examined>main>access", "[\"line 1 is trust\"]", NULL},
     {"inventory.age", WARN, 3, "clock>time_ms", "1799900000000", "system.clock-agree"},
     {"inventory.holdfast", WARN, 1, "holdfast", "\"0.2.0\"", NULL},
     {"inventory.kernel", WARN, 2, "system>kernel", "\"6.1.0-21-amd64\"", NULL},
@@ -238,6 +243,8 @@ static const struct mistake mistakes[] = {
      "data: /srv/main/data, settings: {work_mem: 1MB, Fsync: off}}", NULL},
     {"engine.checks", WARN, "    address: 10.77.0.102\n",
      "    address: 10.77.0.102\n    health: {checks: [{name: one, query: SELECT 1}]}\n", NULL},
+    {"network.plain-http", WARN,
+     "instances:", "alerts: {webhook: 'http://example.org/a'}\ninstances:", NULL},
     {"engine.secrets", WARN, "data: /srv/main/data}",
      "data: /srv/main/data, settings: {primary_conninfo: 'host=a password=b'}}", NULL},
     {"engine.memory", WARN, "data: /srv/main/data}",

@@ -80,6 +80,7 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
         return first_configuration(spec, (uint8_t)(host->node.id - 1));
     if (!known || (!proposed[0] && hf_config_write(spec, &text) < 0))
         return NULL;
+    hf_strbuf_add(&text, proposed[0] ? "" : HF_EXAMINE_IN_FORCE);
     add_needs(host, &text);
     return hf_strbuf_ok(&text) ? strdup(text.data) : NULL;
 }

@@ -16,6 +16,7 @@
 #include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
+#include "driver/engines/mariadb/exposure.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/apparmor.h"
 #include "driver/engines/server/needs.h"
@@ -274,6 +275,8 @@ int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examinat
         return 0;
     case HF_EXAMINE_CHECKS:
         return hf_mariadb_try_checks(request, until_ms, out);
+    case HF_EXAMINE_ACCESS:
+        return hf_mariadb_open_accounts(request, until_ms, out);
     case HF_EXAMINE_STATES:
     case HF_EXAMINE_LOGIN:
     case HF_EXAMINE_RIGHTS:

@@ -6,6 +6,7 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/mariadb/exposure.h"
 #include "driver/engines/mariadb/replication/observer.h"
 #include "driver/engines/mariadb/settle.h"
 #include "driver/engines/mariadb/shipper.h"
@@ -44,7 +45,7 @@ static const char *promotion_obstacle(const struct hf_driver_request *request)
     .check_manual = hf_mariadb_check_manual,                                                       \
     .programs = (const char *const[]){"mariadbd", "mysqld", NULL}, .copies = copies,               \
     .promote = hf_mariadb_promote, .promotion_obstacle = promotion_obstacle,                       \
-    .inspect = hf_server_inspect, .examine = hf_mariadb_examine,                                   \
+    .inspect = hf_server_inspect, .examine = hf_mariadb_examine, .connect = hf_mariadb_connect,    \
     .is_installed = hf_mariadb_is_installed, .shipper = &hf_mariadb_shipper,                       \
     .series = hf_mariadb_series, .check_series = hf_mariadb_check_series,                          \
     .settle = hf_mariadb_settle, .align = hf_mysqld_request_alignment,                             \

@@ -46,6 +46,7 @@ driver_sources += files(
   'definitions.c',
   'dialect.c',
   'examine.c',
+  'exposure.c',
   'log.c',
   'login.c',
   'manual.c',

@@ -16,6 +16,7 @@
 #include "driver/disk/mark.h"
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/postgresql/exposure.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/postgresql/preload.h"
 #include "driver/engines/server/needs.h"
@@ -416,6 +417,8 @@ int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_exami
         return serves(request, until_ms, out);
     case HF_EXAMINE_CHECKS:
         return hf_postgresql_try_checks(request, until_ms, out);
+    case HF_EXAMINE_ACCESS:
+        return hf_postgresql_open_rules(request, ask_server, until_ms, out);
     case HF_EXAMINE_STATES:
     case HF_EXAMINE_LOGIN:
     case HF_EXAMINE_RIGHTS:

@@ -45,6 +45,7 @@ driver_sources += files(
   'copy_truncate.c',
   'copy_upkeep.c',
   'examine.c',
+  'exposure.c',
   'files.c',
   'log.c',
   'manual.c',

@@ -1,5 +1,6 @@
 /* What PostgreSQL can be asked. */
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/exposure.h"
 #include "driver/engines/server/copy_previous.h"
 
 #include <errno.h>
@@ -53,6 +54,7 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .promotion_obstacle = promotion_obstacle,
     .inspect = hf_server_inspect,
     .examine = hf_postgresql_examine,
+    .connect = hf_postgresql_connect,
     .together = hf_postgresql_together,
     .is_installed = hf_postgresql_is_installed,
     .data_version = hf_postgresql_data_version,

@@ -50,6 +50,8 @@ int hf_sqlserver_examine(const struct hf_driver_request *request, enum hf_examin
         return 0;
     case HF_EXAMINE_RIGHTS:
         return hf_sqlserver_rights(request, until_ms, out);
+    case HF_EXAMINE_ACCESS:
+        return -EOPNOTSUPP;
     }
     return -EINVAL;
 }
