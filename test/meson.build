@@ -464,6 +464,11 @@ foreach repository : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
     args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository],
     suite: repository == 'RemotePostgres' ? ['full'] : [])
 endforeach
+foreach store : ['DirectoryPostgres', 'DirectoryMariaDB', 'BucketPostgres', 'BucketMariaDB']
+  test('authentication_' + store.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_authentication.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
+    suite: store == 'DirectoryPostgres' ? [] : ['full'])
+endforeach
 foreach part : ['Settings', 'PostgresJobs', 'MariaDBJobs']
   test('backup_' + part.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
     args: [files('backup/test_jobs.py'), holdfast.full_path(), holdfast_ship.full_path(), part])

@@ -50,7 +50,8 @@ class Standalone:
         self.root, self.holdfast, self.shipping = root, holdfast, shipping
         self.data = root / "server/data"
         self.process: subprocess.Popen[bytes] | None = None
-        self.extra: dict[str, Any] = {"encoded": True, "cluster_id": "1", "address": "192.0.2.1"}
+        self.extra: dict[str, Any] = {"encoded": True, "authenticated": True, "cluster_id": "1",
+                                      "address": "192.0.2.1"}
         self.restores = 0
         for path in (self.data.parent, SOCKETS):
             path.mkdir(parents=True, exist_ok=True)

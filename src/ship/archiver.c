@@ -23,7 +23,7 @@ void hf_archiver_publish(const struct hf_ship *ship)
     struct hf_ship_path draft = hf_scratch_path(ship->home, "XXXXXX");
     if (ship->by_commands)
         return;
-    json_auto_t *settings = json_pack("{s:o}", "access", hf_access_export());
+    json_auto_t *settings = json_pack("{s:o}", "access", hf_access_export(ship->home));
     for (const char *const *key = HF_ARGV("encoded", "cluster_id", "address", "addresses", "site");
          *key; key++)
         (void)json_object_set(settings, *key, json_object_get(ship->order, *key));
@@ -65,6 +65,14 @@ static bool is_being_created(const struct hf_ship *ship)
            (errno == ENOENT || home.st_uid == 0);
 }
 
+/* Version 0.3.0 has written the settings, and provided no key for tags. */
+static bool lacks_tag_keys(const char *path)
+{
+    json_auto_t *settings = hf_ship_read(NULL, path);
+    const json_t *access = json_object_get(settings, "access");
+    return hf_json_text(access, "key")[0] && !json_object_get(access, "tag_keys");
+}
+
 /* Shortly after the server has started, the jobs create a new archive's directories, and replace
  * settings that may be from the server's last time on this node. */
 static void wait_for_jobs(struct hf_ship *ship, const char *settings)
@@ -73,9 +81,9 @@ static void wait_for_jobs(struct hf_ship *ship, const char *settings)
     uint64_t started_ms = modified_ms("postmaster.opts");
     if (hf_ship_mounted(ship->folder, &ship->error) < 0)
         return;
-    while (hf_left_ms(until_ms) &&
-           (is_being_created(ship) || (needs_settings(ship) && modified_ms(settings) < started_ms &&
-                                       hf_wall_ms() < started_ms + WAIT_MS)))
+    while (hf_left_ms(until_ms) && (is_being_created(ship) || lacks_tag_keys(settings) ||
+                                    (needs_settings(ship) && modified_ms(settings) < started_ms &&
+                                     hf_wall_ms() < started_ms + WAIT_MS)))
         hf_process_sleep(hf_monotonic_ms() + POLL_MS);
 }
 

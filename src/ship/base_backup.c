@@ -129,7 +129,7 @@ static int check_files(struct hf_ship *ship, const char *draft, json_t *base)
 }
 
 static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t *before,
-                const char *draft)
+                const char *draft, const char *path)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     json_auto_t *base = json_object();
@@ -144,9 +144,14 @@ static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
     hf_ship_set_text(base, "bindir", hf_json_text(ship->order, "bindir"));
     hf_ship_set_text(base, "first", hf_json_text(before, "file"));
     hf_ship_set_number(base, "time_ms", hf_wall_ms());
-    json_auto_t *bases = check_files(ship, draft, base) == 0 ? hf_store_bases(ship) : NULL;
-    if (!bases || hf_owner_renew(ship) < 0)
+    if (check_files(ship, draft, base) < 0 || hf_owner_renew(ship) < 0 ||
+        (hf_auth_seals(ship) && hf_auth_seal(ship) < 0))
         return -EIO;
+    json_auto_t *bases = hf_store_bases(ship);
+    if (!bases)
+        return -EIO;
+    if (hf_auth_seals(ship))
+        (void)json_object_set(base, HF_AUTH_SEALED, json_true());
     const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
     hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
     if (hf_owner_id(ship)[0])
@@ -155,7 +160,9 @@ static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
     (void)json_array_append(bases, base);
     hf_lineage_assign(shipper, bases);
     (void)json_object_del(base, "path");
-    return hf_repo_write(base, draft, HF_SHIP_BASE, false, &ship->error);
+    json_auto_t *manifest =
+        hf_auth_sign(base, hf_ship_path("%s/" HF_SHIP_BASE, path).text, &ship->error);
+    return manifest ? hf_repo_write(manifest, draft, HF_SHIP_BASE, false, &ship->error) : -ENOKEY;
 }
 
 /* A backup that fills the directory would stop the archiving. */
@@ -197,7 +204,7 @@ int hf_base_backup_take(struct hf_ship *ship, struct hf_delegate *delegate, cons
     if (check_space(ship) < 0)
         return -EIO;
     bool waited = hf_repo_wait_for_store(true);
-    int r = fill(ship, delegate, now, draft.text);
+    int r = fill(ship, delegate, now, draft.text, path.text);
     hf_ship_stage("", 0, NULL);
     (void)hf_repo_wait_for_store(waited);
     if (r == 0 && renames && (r = hf_durable_file_rename(draft.text, path.text)) < 0)

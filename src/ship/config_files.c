@@ -16,7 +16,7 @@
 #include "base/durable_file.h"
 #include "ship/jobs.h"
 
-#define DIRECTORY "config"
+#define DIRECTORY HF_ARCHIVE_CONFIG
 #define VERSION "%015" PRIu64 ".json"
 
 static json_t *list_versions(const struct hf_ship *ship)
@@ -72,6 +72,23 @@ static int store(struct hf_ship *ship, uint64_t time_ms, const char *text)
     return r;
 }
 
+/* The time of the last version, or 0. It looks only at tags, so that it needs no request to a
+ * remote repository. A forged version from the future must not move the times of the later ones. */
+static uint64_t last_version_ms(const struct hf_ship *ship, const json_t *files, bool *ret_tagged)
+{
+    for (size_t n = json_array_size(files); n-- > 0;) {
+        const char *file = json_string_value(json_array_get(files, n));
+        if (!time_of(files, n))
+            continue;
+        *ret_tagged =
+            hf_archive_check_tag(hf_ship_path("%s/" DIRECTORY "/%s", ship->home, file).text) ==
+            HF_TRUST_FULL;
+        if (*ret_tagged || time_of(files, n) <= hf_wall_ms() + HF_SHIP_SKEW_MS)
+            return time_of(files, n);
+    }
+    return 0;
+}
+
 /* With the recipient in it, the checksum of a version does not help to guess a password. */
 int hf_config_files_archive(struct hf_ship *ship, uint64_t since_ms)
 {
@@ -84,28 +101,42 @@ int hf_config_files_archive(struct hf_ship *ship, uint64_t since_ms)
         return 0;
     if (shipper->point(ship, point) < 0 || shipper->config_files(ship, files) < 0)
         return hf_ship_fail(ship, "cannot archive the configuration files: %s", ship->error.text);
-    json_auto_t *names = list_versions(ship);
+    hf_archive_forget();
+    json_auto_t *names = hf_repo_names(ship->user, hf_ship_path("%s/" DIRECTORY, ship->home).text);
     if (!names && errno == EREMOTEIO)
         return hf_store_fail(ship, ship->home);
-    uint64_t last_ms = time_of(names, json_array_size(names) - 1);
+    bool tagged = false;
+    uint64_t last_ms = last_version_ms(ship, names, &tagged);
     uint64_t now_ms = hf_wall_ms();
     json_auto_t *version = json_pack("{s:s, s:O, s:s*}", "database", hf_store_identity(point).text,
                                      "files", files, "recipient", hf_access_recipient(NULL));
     char *text = json_dumps(version, JSON_COMPACT | JSON_SORT_KEYS);
     int r = text ? 0 : hf_ship_fail(ship, "cannot archive the configuration files");
     if (text && (last_ms || json_object_size(files)) &&
-        (last_ms < since_ms || !is_stored(ship, last_ms, version, text)))
+        (last_ms < since_ms || !tagged || !is_stored(ship, last_ms, version, text)))
         r = store(ship, now_ms > last_ms ? now_ms : last_ms + 1, text);
     free(text);
     return r;
 }
 
-void hf_config_files_expire(const struct hf_ship *ship, const json_t *oldest_base)
+void hf_config_files_expire(const struct hf_ship *ship, const json_t *bases)
 {
+    uint64_t oldest_ms = UINT64_MAX;
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        const json_t *base = json_array_get(bases, b);
+        if (json_object_get(base, "kept") && began_ms(base) < oldest_ms)
+            oldest_ms = began_ms(base);
+    }
+    if (oldest_ms == UINT64_MAX)
+        return;
     struct hf_ship_path directory = hf_ship_path("%s/" DIRECTORY, ship->home);
     json_auto_t *files = hf_repo_names(NULL, directory.text), *expired = json_array();
-    for (size_t n = 0; n < json_array_size(files) && time_of(files, n) < began_ms(oldest_base); n++)
-        (void)json_array_append(expired, json_array_get(files, n));
+    for (size_t n = 0; n < json_array_size(files) && time_of(files, n) < oldest_ms; n++) {
+        const char *file = json_string_value(json_array_get(files, n));
+        if (file && hf_archive_trust(ship, hf_ship_path("%s/%s", directory.text, file).text) >
+                        HF_TRUST_REFUSED)
+            hf_ship_add(expired, "%s", file);
+    }
     (void)hf_repo_remove(directory.text, expired);
 }
 
@@ -157,6 +188,8 @@ static json_t *find_version(struct hf_ship *ship, const json_t *base, uint64_t u
 int hf_config_files_restore(struct hf_ship *ship, const char *base_path, uint64_t until_ms)
 {
     json_auto_t *base = hf_base_manifest(ship, base_path);
+    if (!base)
+        return -EIO;
     json_auto_t *version = find_version(ship, base, until_ms);
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
     json_t *files = json_object_get(version, "files");

@@ -26,9 +26,9 @@ static int write_file(struct hf_ship *ship, const char *draft, const char *path)
     hf_ship_close(&from);
     if (r == 0)
         r = hf_repo_rename(draft, path);
-    return r < 0 && r != -ENOKEY
-               ? hf_ship_fail(ship, "cannot write %s: %s", path, hf_repo_strerror(-r))
-               : r;
+    if (r == 0)
+        return hf_auth_write_tag(path, text, strlen(text), &ship->error);
+    return r != -ENOKEY ? hf_ship_fail(ship, "cannot write %s: %s", path, hf_repo_strerror(-r)) : r;
 }
 
 static int record_writer(struct hf_ship *ship, const char *history)

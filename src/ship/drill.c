@@ -44,7 +44,8 @@ static const char *choose(const struct hf_ship *ship, const json_t *marks)
     for (size_t m = json_array_size(marks); m-- > 0;) {
         json_t *mark = json_array_get(marks, m), *cut;
         const char *name;
-        bool fit = hf_json_is(mark, "by", "the schedule");
+        bool fit =
+            hf_json_is(mark, "by", "the schedule") && hf_json_int(mark, "trust") >= HF_TRUST_OLDER;
         json_object_foreach(json_object_get(mark, "instances"), name, cut)
         {
             fit &=

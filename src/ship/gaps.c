@@ -33,8 +33,7 @@ static bool is_retained(const struct hf_ship *ship, const json_t *base)
 
 static json_t *read_joined(const struct hf_ship *ship, const json_t *bases)
 {
-    json_auto_t *stored =
-        hf_repo_read(ship->user, hf_ship_path("%s/" HF_SHIP_JOINED, ship->home).text);
+    json_auto_t *stored = hf_auth_read(ship, HF_SHIP_JOINED);
     json_t *joined = json_object();
     for (size_t b = 0; b < json_array_size(bases); b++) {
         const char *name = name_of(json_array_get(bases, b));
@@ -83,7 +82,7 @@ static int join(struct hf_ship *ship, const json_t *cuts, const json_t *former, 
     (void)json_object_set_new(joined, name_of(former),
                               json_pack("{s:s*, s:O}", "file", lost ? missing.text : NULL, "tried",
                                         json_object_get(base, "line")));
-    return hf_repo_write(joined, ship->home, HF_SHIP_JOINED, true, &ship->error);
+    return hf_auth_write(joined, ship->home, HF_SHIP_JOINED, true, &ship->error);
 }
 
 /* An earlier primary may have failed before it closed its own gap, or even before it archived the

@@ -9,7 +9,6 @@
 #include "driver/ship/base.h"
 #include "driver/ship/progress.h"
 
-#define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's part of the folder, NAME.json each */
 #define HF_SHIP_CLOCK "retention.json" /* in an instance's directory */
 #define HF_SHIP_RESTORE_MS 86400000U   /* for which a restore's marker suspends retention */
 #define HF_SHIP_SKEW_MS 300000         /* tolerated between the clocks of nodes */
@@ -180,7 +179,8 @@ int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode);
 int hf_store_make_home(struct hf_ship *ship); /* the instance's directory; as root */
 
 /* The oldest first. home: the cluster's part of the folder. A mark that cannot be read fails it,
- * unless unread is given, which gets the file's name then. */
+ * unless unread is given, which gets the file's name then. Each has its "trust"; a refused one is
+ * omitted, and also added to unread. */
 json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread);
 json_t *hf_store_mark(struct hf_ship *ship, const char *name);
 
@@ -222,13 +222,14 @@ enum hf_log_state { HF_LOG_COMPLETE, HF_LOG_PENDING, HF_LOG_DAMAGED };
 struct hf_verifier {
     struct hf_ship *ship;
     enum hf_verify_mode mode;
-    bool lazy;                /* a restore checks the checksums later, while it downloads */
-    const char *archived;     /* the last log file that the server has archived; may be NULL */
-    json_t *last;             /* the result of the last pass, with "full_ms"; may be NULL */
-    json_t *damaged;          /* every problem found, by the file's path relative to ship->home */
-    struct hf_ship_path file; /* the damaged file found last */
-    const char *problem;      /* for example "is missing" */
-    uint64_t log_bytes;       /* set by hf_verify_log */
+    bool lazy;                 /* a restore checks the checksums later, while it downloads */
+    const char *archived;      /* the last log file that the server has archived; may be NULL */
+    json_t *last;              /* the result of the last pass, with "full_ms"; may be NULL */
+    json_t *damaged;           /* every problem found, by the file's path relative to ship->home */
+    struct hf_ship_path file;  /* the damaged file found last */
+    const char *problem;       /* for example "is missing" */
+    uint64_t log_bytes;        /* set by hf_verify_log, */
+    struct hf_ship_path older; /* as is this: a log file without a tag, or "" */
 };
 
 #define HF_VERIFIER_CLEANUP __attribute__((cleanup(hf_verifier_free)))
@@ -265,6 +266,21 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 /* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
 void hf_verify_save_report(struct hf_verifier *v);
 
+/* ---- trust.c ---- */
+
+/* Like hf_auth_judge, for a restore point. home: the cluster's directory. */
+int hf_trust_mark(const struct hf_ship *ship, const char *home, const char *path, json_t *mark);
+
+/* These report the files in ship->home that this process has ignored: as a warning of a restore, in
+ * the error of a failed restore, which the function returns, or in v->damaged. */
+void hf_trust_warn_refused(struct hf_ship *ship);
+int hf_trust_explain(struct hf_ship *ship);
+void hf_trust_report(struct hf_verifier *v);
+
+/* With encryption, sets "unauthenticated" to the names of the base backups without a valid tag, and
+ * "refused" to the number of ignored files. */
+void hf_trust_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret);
+
 /* ---- gaps.c, as the engine's user ---- */
 
 /* Lets the primary supply the log before its first base backup. cuts: of all restore points. */
@@ -279,7 +295,7 @@ void hf_gaps_report(struct hf_verifier *v, const json_t *bases);
 /* Stores the server's configuration files if they have changed, or were last stored before
  * since_ms. Needs a connection to the server. */
 int hf_config_files_archive(struct hf_ship *ship, uint64_t since_ms);
-void hf_config_files_expire(const struct hf_ship *ship, const json_t *oldest_base);
+void hf_config_files_expire(const struct hf_ship *ship, const json_t *bases); /* with "kept" */
 
 /* Updates the files in into/data from those of the base backup to those of until_ms. */
 int hf_config_files_restore(struct hf_ship *ship, const char *base_path, uint64_t until_ms);

@@ -36,6 +36,7 @@ ship_lib_sources = files(
   'take_over.c',
   'tested.c',
   'tidy.c',
+  'trust.c',
   'verify.c',
 )
 ship_dependencies = [words, driver]

@@ -165,8 +165,11 @@ static int read_archive(struct archive *archive, uint64_t target_ms)
     struct hf_ship *ship = &archive->ship;
     struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
     hf_archive_forget();
-    archive->scanned = hf_repo_read(ship->user, hf_ship_path("%s/" SCANNED, ship->home).text);
-    archive->joined = hf_repo_read(ship->user, hf_ship_path("%s/" HF_SHIP_JOINED, ship->home).text);
+    struct hf_ship_path scanned = hf_ship_path("%s/" SCANNED, ship->home);
+    archive->scanned = hf_repo_read(ship->user, scanned.text);
+    if (hf_auth_check(archive->scanned, scanned.text) != HF_TRUST_FULL)
+        json_object_clear(archive->scanned);
+    archive->joined = hf_auth_read(ship, HF_SHIP_JOINED);
     archive->shipper = hf_store_shipper(ship);
     archive->bases = hf_store_bases(ship);
     if (!archive->shipper || !archive->bases)
@@ -371,7 +374,7 @@ bool hf_range_update(struct hf_ship *ship, json_t *ret)
                               json_object_get(base, "scan"));
     }
     if (json_object_size(scanned) && !json_equal(scanned, archive.scanned))
-        (void)hf_repo_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
+        (void)hf_auth_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
     const json_t *history = json_object_get(base, "history");
     return hf_json_bool(base, "blocked") || hf_json_bool(history, "outlives") ||
            (hf_json_bool(history, "ambiguous") && !json_object_get(base, "cluster_id"));
@@ -405,6 +408,7 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
         (void)(why && json_object_set(list, "lacks_keys", why));
     }
     hf_tested_describe(&archive.ship, newest, list);
+    hf_trust_describe(&archive.ship, archive.bases, list);
     return list;
 }
 

@@ -71,15 +71,27 @@ static void free_tasks(json_t **tasks)
     json_decref(*tasks);
 }
 
-static void warn_corrupt(json_t *task, const json_t *base)
+/* older: a log file without a tag, or "". */
+static void collect_warnings(const struct hf_ship *ship, json_t *task, const json_t *base,
+                             const char *older)
 {
     json_t *warnings = json_array();
-    (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
+    struct hf_ship warned = *ship;
+    warned.warnings = warnings;
     if (json_object_get(base, "corrupt"))
-        hf_ship_warn(&(struct hf_ship){.warnings = warnings}, "base-corrupt",
+        hf_ship_warn(&warned, "base-corrupt",
                      "the database had corrupt pages in %s when this base backup was taken. Check "
                      "those tables.",
                      hf_json_text(base, "corrupt"));
+    if (json_object_get(task, "older_mark"))
+        hf_auth_warn(&warned, hf_json_text(task, "older_mark"));
+    if (hf_json_int(base, "trust") == HF_TRUST_OLDER)
+        hf_auth_warn(&warned, hf_json_text(base, "path"));
+    if (older[0])
+        hf_auth_warn(&warned, older);
+    hf_trust_warn_refused(&warned);
+    /* Last, because those of a forged cut could otherwise stand in for the ones above. */
+    (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
     (void)json_object_set_new(task, "warnings", warnings);
 }
 
@@ -96,8 +108,10 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (ship->by_commands && !hf_json_text(ship->order, "fetch")[0])
         return hf_ship_fail(
             ship, "the log was archived with `backup: commands`, but backup.fetch is not set");
-    if (!hf_store_has_bases(ship))
+    if (!hf_store_has_bases(ship)) {
+        collect_warnings(ship, task, NULL, "");
         return 0;
+    }
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
     hf_verifier_init(&verifier, ship,
                      hf_json_bool(ship->order, "quick") ? HF_VERIFY_QUICK : HF_VERIFY_RESTORE);
@@ -128,7 +142,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         hf_restore_scan(ship, base, cut) < 0)
         return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
-    warn_corrupt(task, base);
+    collect_warnings(ship, task, base, verifier.older.text);
     hf_ship_set_number(task, "log_bytes", verifier.log_bytes);
     hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;
@@ -140,6 +154,12 @@ static int plan(struct hf_ship *ship, json_t *mark, const char *into, json_t *ta
     json_t *cuts = json_object_get(mark, "instances"), *cut;
     json_int_t port = hf_json_int(ship->order, "port");
     const char *name;
+    struct hf_error cause;
+    struct hf_ship_path path =
+        hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", ship->home, hf_json_text(mark, "name"));
+    if (hf_json_int(mark, "trust") == HF_TRUST_NO_KEY &&
+        hf_access_check_key(hf_auth_key_of(mark).text, &cause) < 0)
+        return hf_ship_fail(ship, "the backup of %s %s", path.text, cause.text);
     for (size_t n = 0; (name = json_string_value(json_array_get(only, n))) != NULL; n++) {
         const char *why = hf_json_text(json_object_get(mark, "left_out"), name);
         if (!json_object_get(cuts, name))
@@ -155,6 +175,8 @@ static int plan(struct hf_ship *ship, json_t *mark, const char *into, json_t *ta
                                  hf_order_marked(ship->order, name, cut), "cut", cut, "into",
                                  json_sprintf("%s/%s", into, name), "port", port ? port++ : 0);
         (void)json_array_append_new(tasks, task);
+        if (hf_json_int(mark, "trust") == HF_TRUST_OLDER)
+            hf_ship_set_text(task, "older_mark", path.text);
         hf_ship_init(&one, json_object_get(task, "order"));
         if (strlen(hf_json_text(task, "into")) > SOCKET_FOLDER_MAX)
             return hf_ship_fail(
@@ -267,13 +289,10 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
 }
 
 /* Checks an external base backup, and reports what could not be verified. */
-static int finish_verification(struct hf_ship *ship, const json_t *task, json_t *ret)
+static int finish_verification(struct hf_ship *ship, const json_t *task)
 {
     const json_t *cut = json_object_get(task, "cut");
     const char *limit = NULL;
-    ship->warnings = json_array();
-    (void)json_object_set_new(ret, "warnings", ship->warnings);
-    (void)json_array_extend(ship->warnings, json_object_get(task, "warnings"));
     if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
         return hf_ship_fail(ship, "the base backup from backup.unpack failed verification: %s",
                             ship->error.text);
@@ -370,6 +389,9 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     bool stages = hf_json_bool(ship->order, "stages");
     json_t *answers = json_array();
     (void)json_object_set_new(ret, "answers", answers);
+    ship->warnings = json_array();
+    (void)json_object_set_new(ret, "warnings", ship->warnings);
+    (void)json_array_extend(ship->warnings, json_object_get(task, "warnings"));
     __attribute__((cleanup(hf_ship_monitor_stop))) struct hf_ship_monitor monitor = {
         .report = hf_restore_report, .user = ship};
     hf_ship_monitor_start(&monitor);
@@ -377,7 +399,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
                 hf_json_uint(task, "bytes") - hf_json_uint(task, "log_bytes"), ship->into);
     (void)hf_repo_wait_for_store(true);
     int r = unpack(ship, shipper, task);
-    if (r < 0 || (r = finish_verification(ship, task, ret)) < 0)
+    if (r < 0 || (r = finish_verification(ship, task)) < 0)
         return r;
     begin_stage(ship, "replaying the archived log", 0, NULL);
     if ((r = shipper->recover(ship, cut)) == 0 && !stages &&
@@ -485,7 +507,7 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret)
     json_auto_t *mark = hf_range_target(cluster);
     __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
     if (!mark || plan(cluster, mark, "", tasks) < 0)
-        return -EIO;
+        return hf_trust_explain(cluster);
     json_t *task = json_array_get(tasks, 0);
     (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
     hf_ship_init(&ship, json_object_get(task, "order"));
@@ -514,8 +536,9 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
     if (r == 0 && (!dry_run || json_object_get(ship->order, "into")))
         r = find_scratch(ship, hf_json_text(ship->order, "into"), into);
     (void)umask(0022);
-    if (r < 0 || (r = plan(ship, mark, into, tasks)) < 0 ||
-        (!dry_run && (r = make_scratch(ship, into, tasks)) < 0))
+    if (!mark || (r == 0 && plan(ship, mark, into, tasks) < 0))
+        return hf_trust_explain(ship);
+    if (r < 0 || (!dry_run && (r = make_scratch(ship, into, tasks)) < 0))
         return r;
     (void)fflush(NULL);
     for (size_t t = 0; !dry_run && t < json_array_size(tasks); t++) {

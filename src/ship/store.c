@@ -88,9 +88,14 @@ int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
     return 0;
 }
 
-static json_t *read_mark(const char *home, const char *file)
+/* errno is EKEYREJECTED for a refused restore point. */
+static json_t *read_mark(const struct hf_ship *ship, const char *home, const char *file)
 {
-    json_t *mark = hf_repo_read(NULL, hf_ship_path("%s/" HF_SHIP_MARKS "/%s", home, file).text);
+    struct hf_ship_path path = hf_ship_path("%s/" HF_SHIP_MARKS "/%s", home, file);
+    json_auto_t *mark = hf_repo_read(NULL, path.text);
+    if (!mark)
+        return NULL;
+    json_auto_t *stored = json_deep_copy(mark);
     bool sound = json_object_size(json_object_get(mark, "instances")) > 0 &&
                  hf_mark_name_is(hf_json_text(mark, "name")) &&
                  strcmp(hf_ship_path("%s.json", hf_json_text(mark, "name")).text, file) == 0;
@@ -101,18 +106,23 @@ static json_t *read_mark(const char *home, const char *file)
         sound &= hf_name_is(name) && hf_json_int(cut, "position") > 0;
         (void)json_object_set(cut, "marked_ms", json_object_get(mark, "time_ms"));
     }
-    if (!mark || sound)
-        return mark;
-    json_decref(mark);
-    errno = EBADMSG;
-    return NULL;
+    int trust = sound ? hf_trust_mark(ship, home, path.text, stored) : -EBADMSG;
+    if (trust <= HF_TRUST_REFUSED) {
+        errno = trust < 0 ? -trust : EKEYREJECTED;
+        return NULL;
+    }
+    hf_ship_set_number(mark, "trust", (uint64_t)trust);
+    return json_incref(mark);
 }
 
 json_t *hf_store_mark(struct hf_ship *ship, const char *name)
 {
-    json_t *mark = hf_mark_name_is(name) ? read_mark(ship->home, hf_ship_path("%s.json", name).text)
-                                         : (errno = ENOENT, NULL);
-    if (!mark && errno != ENOENT)
+    json_t *mark = hf_mark_name_is(name)
+                       ? read_mark(ship, ship->home, hf_ship_path("%s.json", name).text)
+                       : (errno = ENOENT, NULL);
+    if (!mark && errno == EKEYREJECTED)
+        (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json " HF_AUTH_REFUSED, ship->home, name);
+    else if (!mark && errno != ENOENT)
         (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json cannot be read: %s", ship->home,
                            name,
                            errno == EBADMSG ? "the file is damaged" : hf_repo_strerror(errno));
@@ -168,7 +178,7 @@ json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)
     marks = json_array();
     for (size_t n = 0; n < json_array_size(names); n++) {
         const char *file = json_string_value(json_array_get(names, n));
-        json_t *mark = read_mark(home, file);
+        json_t *mark = read_mark(ship, home, file);
         if (mark) {
             insert_by_time(marks, mark);
         } else if (errno == EREMOTEIO) {
@@ -176,7 +186,7 @@ json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread)
             return NULL;
         } else if (errno != ENOENT && unread) {
             hf_ship_add(unread, "%s/%s", folder.text, file);
-        } else if (errno != ENOENT) {
+        } else if (errno != ENOENT && errno != EKEYREJECTED) {
             (void)hf_ship_fail(ship, "cannot read restore point file %s/%s; repair or remove it",
                                folder.text, file);
             return NULL;
@@ -197,7 +207,7 @@ json_t *hf_store_bases(struct hf_ship *ship)
     for (size_t n = 0; n < json_array_size(names); n++) {
         struct hf_ship_path path =
             hf_ship_path("%s/%s", folder.text, json_string_value(json_array_get(names, n)));
-        json_t *base = hf_base_manifest(ship, path.text);
+        json_t *base = hf_base_describe(ship, path.text);
         if (base) {
             insert_by_time(bases, base);
         } else if (errno != ENOENT && errno != ENOTDIR && errno != EBADMSG) {
@@ -305,17 +315,19 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
                     hf_json_text(order, "unpack"));
     if (shipper && (base || !own))
         shipper->by_hand(&ship, cut, base, lines);
-    return json_pack("{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O}", "name", name,
-                     "type", hf_ship_string(hf_json_text(cut, "type")), "at",
-                     hf_ship_string(hf_json_text(cut, "at")), "file",
-                     hf_ship_string(hf_json_text(cut, "file")), "frozen_ms",
-                     (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
-                     !own   ? "backup.unpack"
-                     : base ? hf_json_text(base, "path")
-                            : NULL,
-                     "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines,
-                     "damaged", damaged, "missing", missing, "restorable",
-                     damaged || (own && !base) ? json_false() : shipped);
+    bool authenticated = hf_json_int(base, "trust") == HF_TRUST_FULL && !verifier.older.text[0];
+    return json_pack(
+        "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O, s:o*}", "name", name,
+        "type", hf_ship_string(hf_json_text(cut, "type")), "at",
+        hf_ship_string(hf_json_text(cut, "at")), "file", hf_ship_string(hf_json_text(cut, "file")),
+        "frozen_ms", (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
+        !own   ? "backup.unpack"
+        : base ? hf_json_text(base, "path")
+               : NULL,
+        "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines, "damaged",
+        damaged, "missing", missing, "restorable",
+        damaged || (own && !base) ? json_false() : shipped, "authenticated",
+        hf_access_encrypts() && !ship.by_commands ? json_boolean(authenticated) : NULL);
 }
 
 bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known)
@@ -330,8 +342,13 @@ static json_t *describe(const json_t *cluster, json_t *mark, json_t *known)
     const char *name;
     json_object_foreach(json_object_get(mark, "instances"), name, cut)
     {
-        (void)json_array_append_new(list, describe_cut(cluster, name, cut, known));
+        json_t *one = describe_cut(cluster, name, cut, known);
+        if (json_object_get(mark, "trust") && hf_json_int(mark, "trust") != HF_TRUST_FULL)
+            (void)json_object_set(one, "authenticated", json_false());
+        (void)json_array_append_new(list, one);
     }
+    (void)json_object_del(json, "mac");
+    (void)json_object_del(json, "trust");
     (void)json_object_set_new(json, "instances", list);
     return json;
 }
@@ -395,7 +412,7 @@ int hf_job_record(struct hf_ship *ship, json_t *ret)
     if ((r = check_restorable(ship, described)) < 0)
         return r;
     (void)json_object_set(mark, "cluster_id", json_object_get(ship->order, "cluster_id"));
-    r = hf_repo_write(mark, folder.text, hf_ship_path("%s.json", name).text, false, &ship->error);
+    r = hf_auth_write(mark, folder.text, hf_ship_path("%s.json", name).text, false, &ship->error);
     if (r == -EEXIST)
         return hf_ship_fail(ship, "restore point %s already exists; choose another name", name);
     return r < 0 ? r : json_object_update(ret, described);

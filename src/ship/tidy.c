@@ -43,6 +43,19 @@ static bool is_ours(const struct hf_ship *ship, const json_t *mark)
            json_object_get(json_object_get(mark, "instances"), ship->name);
 }
 
+/* A restore point does not replace one that is more trusted. */
+static bool has_newest(const json_t *found, const char *name, json_int_t trust)
+{
+    return json_object_get(found, hf_ship_path("%s %d", name, HF_TRUST_FULL).text) ||
+           json_object_get(found, hf_ship_path("%s %d", name, (int)trust).text);
+}
+
+static void note_newest(json_t *found, const char *name, json_int_t trust)
+{
+    if (!has_newest(found, name, trust))
+        (void)json_object_set(found, hf_ship_path("%s %d", name, (int)trust).text, json_true());
+}
+
 /* Removes the restore points from before since_ms, except each instance's newest archived and
  * newest restorable one. Returns this instance's cuts in those that remain, the newest first, or
  * NULL. */
@@ -57,12 +70,13 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
     for (size_t m = json_array_size(marks); m-- > 0;) {
         json_t *mark = json_array_get(marks, m), *instances = json_object_get(mark, "instances");
         size_t before = json_object_size(seen) + json_object_size(good);
-        json_object_foreach(instances, name, cut)
+        json_int_t trust = hf_json_int(mark, "trust");
+        json_object_foreach(trust >= HF_TRUST_OLDER ? instances : NULL, name, cut)
         {
             if (hf_json_bool(cut, "shipped"))
-                (void)json_object_set(seen, name, cut);
-            if (!json_object_get(good, name) && hf_store_restorable(cluster, name, cut, known))
-                (void)json_object_set(good, name, cut);
+                note_newest(seen, name, trust);
+            if (!has_newest(good, name, trust) && hf_store_restorable(cluster, name, cut, known))
+                note_newest(good, name, trust);
         }
         if (hf_json_uint(mark, "time_ms") < since_ms &&
             json_object_size(seen) + json_object_size(good) == before && is_ours(ship, mark)) {
@@ -94,8 +108,12 @@ static int remove_logs(struct hf_ship *ship, const json_t *bases, const json_t *
     hf_repo_remove_drafts(directory, DRAFT_S);
     for (size_t f = 0; f < json_array_size(files); f++) {
         const char *file = json_string_value(json_array_get(files, f));
-        if (file && (!hf_retention_keeps(shipper, spans, file) ||
-                     (shipper->is_orphan && shipper->is_orphan(ship, bases, file))))
+        if (!file || (hf_retention_keeps(shipper, spans, file) &&
+                      !(shipper->is_orphan && shipper->is_orphan(ship, bases, file))))
+            continue;
+        /* A refused file may be genuine, for example in a directory of another name. */
+        if (hf_archive_trust(ship, hf_ship_path("%s/log/%s", ship->home, file).text) >
+            HF_TRUST_REFUSED)
             hf_ship_add(expired, "%s", file);
     }
     int r = hf_repo_remove(directory, expired);
@@ -136,6 +154,31 @@ static void pin_intact(json_t *bases, uint64_t since_ms)
     }
 }
 
+/* Sets "kept", and returns the spans of log or NULL. A base backup replaces none that is more
+ * trusted, so a forged manifest can only make retention keep more. */
+static json_t *choose_kept(struct hf_ship *ship, const json_t *bases, const json_t *cuts,
+                           uint64_t since_ms)
+{
+    json_auto_t *spans = json_array();
+    size_t count = 0;
+    for (int least = HF_TRUST_FULL; least > HF_TRUST_REFUSED; least--) {
+        json_auto_t *trusted = json_array();
+        for (size_t b = 0; b < json_array_size(bases); b++)
+            if (hf_json_int(json_array_get(bases, b), "trust") >= least)
+                (void)json_array_append(trusted, json_array_get(bases, b));
+        if (json_array_size(trusted) == count)
+            continue;
+        count = json_array_size(trusted);
+        if (pin_others(ship, trusted) < 0)
+            return NULL;
+        hf_retention_correct_dates(trusted, hf_wall_ms());
+        pin_intact(trusted, since_ms);
+        json_auto_t *more = hf_retention(trusted, cuts, since_ms);
+        (void)json_array_extend(spans, more);
+    }
+    return json_incref(spans);
+}
+
 static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
     struct hf_ship *ship = verifier->ship;
@@ -147,21 +190,15 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
         if (hf_verify_base(verifier, base) && hf_verify_log(verifier, base, base) == HF_LOG_DAMAGED)
             hf_ship_set_text(base, "damaged", verifier->file.text);
     }
-    if (pin_others(ship, bases) < 0)
+    json_auto_t *spans = choose_kept(ship, bases, cuts, since_ms);
+    if (!spans)
         return -EIO;
-    hf_retention_correct_dates(bases, hf_wall_ms());
-    pin_intact(bases, since_ms);
-    json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     hf_base_backup_remove_unfinished(ship, bases);
     for (size_t b = 0; b < json_array_size(bases); b++)
         if (!json_object_get(json_array_get(bases, b), "kept") &&
             hf_base_backup_remove(ship, hf_json_text(json_array_get(bases, b), "path")) < 0)
             return -EIO;
-    size_t oldest = 0;
-    while (oldest < json_array_size(bases) &&
-           !json_object_get(json_array_get(bases, oldest), "kept"))
-        oldest++;
-    hf_config_files_expire(ship, json_array_get(bases, oldest));
+    hf_config_files_expire(ship, bases);
     int r =
         remove_logs(ship, bases, spans, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS, ship->home).text);
     return r < 0 ? r : remove_logs(ship, bases, spans, hf_ship_path("%s/log", ship->home).text);
@@ -221,6 +258,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
             (void)hf_verify_log(verifier, base, json_array_get(cuts, c));
         checked = base;
     }
+    hf_trust_report(verifier);
     const char *file;
     json_t *list = json_array(), *problem;
     json_object_foreach(verifier->damaged, file, problem)
@@ -236,11 +274,15 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
 }
 
-/* After encryption was turned on, or the key was replaced instead of added to. */
-static bool has_wrong_key(const json_t *base)
+/* After encryption was turned on, the key was replaced instead of added to, or the last node was
+ * upgraded to a version that authenticates its files. */
+static bool needs_protection(const struct hf_ship *ship, const json_t *base)
 {
     const char *key = hf_json_text(base, "key");
-    return hf_access_key_id().text[0] && (!key[0] || hf_access_check_key(key, NULL) < 0);
+    return hf_access_key_id().text[0] &&
+           (!key[0] || hf_access_check_key(key, NULL) < 0 ||
+            (hf_auth_seals(ship) &&
+             (hf_json_int(base, "trust") != HF_TRUST_FULL || !hf_json_bool(base, HF_AUTH_SEALED))));
 }
 
 /* Returns when the next base backup is due, from now. */
@@ -264,7 +306,7 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
     /* `latest` begins at the last base backup, which must therefore be of the current history. */
     if (newest != json_array_get(bases, json_array_size(bases) - 1) ||
-        json_object_get(newest, "damaged") || has_wrong_key(newest) ||
+        json_object_get(newest, "damaged") || needs_protection(ship, newest) ||
         made_ms > now_ms + HF_SHIP_SKEW_MS || hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
         return 0;
@@ -376,6 +418,7 @@ static int connect_as_writer(struct hf_ship *ship, const struct hf_shipper *ship
     ship->reconnects = true; /* the session is idle during a backup or a verification */
     if (shipper->put)
         hf_archiver_publish(ship);
+    hf_auth_note_writers(ship);
     hf_repo_save_listing(ship->home);
     return make_writable(ship, "log") < 0 || make_writable(ship, "base") < 0 ||
                    hf_owner_renew(ship) < 0

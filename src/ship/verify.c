@@ -171,8 +171,11 @@ static const char *check_log(struct hf_verifier *v, const char *name, struct sta
     struct hf_stored stored;
     bool encoded = hf_archive_find(v->ship, HF_ARCHIVE_LOG, name, &stored);
     struct hf_ship_path file = hf_ship_path("log/%s", stored.file);
-    if (find(v, file.text, ret))
+    if (find(v, file.text, ret) ||
+        (!encoded && hf_archive_trust(v->ship, path_of(v, file.text).text) < HF_TRUST_OLDER))
         return MISSING;
+    if (hf_access_encrypts() && stored.trust != HF_TRUST_FULL && !v->older.text[0])
+        v->older = path_of(v, file.text);
     bool stray = !hf_store_shipper(v->ship)->sequence(name, &(json_int_t){0});
     const char *problem = stray ? NULL : NOT_ENCODED;
     if (encoded)
@@ -273,6 +276,7 @@ enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const
     const struct hf_shipper *shipper = hf_store_shipper(v->ship);
     json_auto_t *names = json_array();
     v->log_bytes = 0;
+    v->older.text[0] = '\0';
     if (!shipper || v->ship->by_commands)
         return HF_LOG_COMPLETE;
     shipper->needs(point, base ? hf_json_text(base, "first") : hf_json_text(point, "file"), names);

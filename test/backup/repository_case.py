@@ -1,5 +1,6 @@
 """The server, the repository and the assertions that the tests of test_repository.py share."""
 
+import hmac
 import json
 import os
 import re
@@ -27,6 +28,26 @@ COUNT = "SELECT count(*) FROM d.t"
 
 def new_key():
     return subprocess.run(["age-keygen"], capture_output=True, text=True, check=True).stdout
+
+
+def tag(path, text="", scope=None):
+    """Computes a tag with the last key, as docs/reference/files.md defines it."""
+    name = path.relative_to(STORE)
+    secret = re.findall(r"AGE-SECRET-KEY-\w+", KEY.read_text())[-1]
+    key = hmac.digest(secret.encode(), f"holdfast\n{scope or '/'.join(name.parts[:2])}".encode(), "sha256").hex()
+    return hmac.digest(key.encode(), f"{name}\n{text}".encode(), "sha256").hex()[:32]
+
+
+def tagged(path, **options):
+    """The path of a log file with its tag renewed."""
+    head, tail = re.split(r"(?<=_)[0-9a-f]{32}(?=-)", path.name)
+    return path.with_name(head + tag(path.with_name(head + tail), **options) + tail)
+
+
+def write_signed(path, document):
+    document = {name: value for name, value in document.items() if name != "mac"}
+    key = re.findall(r"age1(.{8})", KEY.read_text())[-1]
+    path.write_text(json.dumps({"mac": f"{key}:{tag(path, json.dumps(document, indent=1))}", **document}, indent=1))
 
 
 def flip(path):

@@ -23,7 +23,7 @@ from contextlib import suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
-from repository_case import COUNT, HOME, KEY, ROOT, SECRET, STORE, Case, flip, new_key  # noqa: E402
+from repository_case import COUNT, HOME, KEY, ROOT, SECRET, STORE, Case, flip, new_key, write_signed  # noqa: E402
 from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E402
 
 
@@ -165,7 +165,7 @@ class Timelines:
 
     def edit_manifest(self, base, **fields):
         manifest = base.parent / "holdfast.json"
-        manifest.write_text(json.dumps({**json.loads(manifest.read_text()), **fields}))
+        write_signed(manifest, {**json.loads(manifest.read_text()), **fields})
 
     def test_base_backup_whose_end_is_not_archived_is_not_used(self):
         self.db.back_up()
@@ -425,7 +425,7 @@ class DirectoryPostgres(Common, Timelines, Case):
         self.insert()
         self.job("flush")
         (marks := STORE / "demo/holdfast.marks").mkdir()
-        (marks / "latest.json").write_text(json.dumps({"name": "latest", "instances": {"a": cut}}))
+        write_signed(marks / "latest.json", {"name": "latest", "instances": {"a": cut}})
         self.refused("latest", "ambiguous", "@latest", "mark:latest")
         self.expect("@latest", 1)
         done = self.db.restore("mark:latest", f"--query={COUNT}")

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
-from repository_case import HOME, ROOT, STORE, Case  # noqa: E402
+from repository_case import HOME, ROOT, STORE, Case, tagged  # noqa: E402
 from support.s3_imitation import Store  # noqa: E402
 from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E402
 
@@ -69,9 +69,9 @@ class LargeArchive:
         """Puts many log files between two base backups."""
         self.db.back_up()
         rest = max((HOME / "log").glob("*-c-*")).name[24:].split("-")
-        rest[1], rest[3] = str(time.time_ns() // 10**6), "1"
+        rest[1], rest[3] = str(time.time_ns() // 10**6) + rest[1][13:], "1"
         for number in range(OLD_LOGS):
-            (HOME / f"log/00000001{1 + number // 4096:08X}{number % 4096:08X}{'-'.join(rest)}").write_text("x")
+            tagged(HOME / f"log/00000001{1 + number // 4096:08X}{number % 4096:08X}{'-'.join(rest)}").write_text("x")
         self.db.run(Postgres.bindir / "pg_ctl", "stop", "-D", self.db.data)
         self.db.stop()
         self.db.run(Postgres.bindir / "pg_resetwal", "-l", "000000010000000900000001", self.db.data)
@@ -213,7 +213,7 @@ class Directory(LargeArchive, Case):
         first, second = (f"000000010000000A0000000{n}.00000028.backup" for n in (1, 2))
         self.put(first)
         stored, = (HOME / "log").glob(f"{first}*")
-        self.db.run("cp", stored, str(stored).replace(first, second))
+        self.db.run("cp", stored, tagged(Path(str(stored).replace(first, second))))
         self.assertIn("different contents", self.put(second, check=False).stderr)
 
     def test_names_of_many_parts_sort_in_their_order(self):

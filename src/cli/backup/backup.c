@@ -99,6 +99,15 @@ static void show(const json_t *instance, bool remote, struct hf_strbuf *out)
         hf_strbuf_addf(
             out, "  warning:      the database and its newest backup have corrupt pages in %s\n",
             hf_json_text(instance, "corrupt"));
+    const json_t *older = json_object_get(instance, "unauthenticated");
+    if (json_array_size(older))
+        hf_strbuf_addf(out, "  warning:      unauthenticated base backups: %zu, the newest is %s\n",
+                       json_array_size(older),
+                       json_string_value(json_array_get(older, json_array_size(older) - 1)));
+    if (hf_json_int(instance, "refused"))
+        hf_strbuf_addf(out,
+                       "  warning:      files that failed authentication and are ignored: %d\n",
+                       (int)hf_json_int(instance, "refused"));
     const char *lacks_keys = hf_json_text(instance, "lacks_keys");
     if (lacks_keys[0])
         hf_strbuf_addf(out, "  warning:      a base backup has no keys: %s\n", lacks_keys);

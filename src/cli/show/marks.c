@@ -139,6 +139,11 @@ static const char *lack_of(const json_t *instance)
                                                 : "archive status unknown";
 }
 
+static bool is_unauthenticated(const json_t *instance)
+{
+    return !lack_of(instance) && json_is_false(json_object_get(instance, "authenticated"));
+}
+
 static void show_left_out(const json_t *mark, struct hf_strbuf *out)
 {
     const char *name;
@@ -160,6 +165,9 @@ void hf_show_mark(const json_t *mark, bool by_hand, struct hf_strbuf *out)
         hf_strbuf_addf(out, "%s: at %s, commits paused for %s; %s\n", hf_json_text(one, "name"),
                        hf_json_text(one, "at"), hf_time_took(hf_json_int(one, "frozen_ms")).text,
                        lack_of(one) ? lack_of(one) : "log archived");
+        if (is_unauthenticated(one))
+            hf_strbuf_add(out, "  unauthenticated: anyone with write access to the repository "
+                               "could have written this backup\n");
         if (hf_json_text(one, "damaged")[0])
             hf_strbuf_addf(out, "  missing or damaged: %s\n", hf_json_text(one, "damaged"));
         add_list("  prepared transactions just after the restore point: ",
@@ -180,11 +188,13 @@ static void add_row(struct hf_table *table, const json_t *mark)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP names, HF_STRBUF_CLEANUP lacks;
     const json_t *one;
+    const char *archived = "yes";
     hf_strbuf_init(&names);
     hf_strbuf_init(&lacks);
     EACH(one, json_object_get(mark, "instances"))
     {
         hf_strbuf_addf(&names, "%s%s", at ? ", " : "", hf_json_text(one, "name"));
+        archived = is_unauthenticated(one) ? "yes (unauthenticated)" : archived;
         if (lack_of(one))
             hf_strbuf_addf(&lacks, "%s%s: %s", lacks.length ? "; " : "", hf_json_text(one, "name"),
                            lack_of(one));
@@ -193,7 +203,7 @@ static void add_row(struct hf_table *table, const json_t *mark)
     hf_table_cell(table, HF_PLAIN, hf_time_stamp(hf_json_int(mark, "time_ms")).text);
     hf_table_cell(table, HF_PLAIN, hf_json_text(mark, "by"));
     hf_table_cell(table, HF_PLAIN, names.data);
-    hf_table_cell(table, lacks.length ? HF_RED : HF_PLAIN, lacks.length ? lacks.data : "yes");
+    hf_table_cell(table, lacks.length ? HF_RED : HF_PLAIN, lacks.length ? lacks.data : archived);
 }
 
 void hf_show_marks(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)

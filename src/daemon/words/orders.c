@@ -185,6 +185,11 @@ void hf_order_add_writer(const struct hf_state *state, uint16_t instance, json_t
     if (instance == HF_INSTANCE_NONE)
         return;
     const struct hf_copies_spec *copies = &state->spec.instances[instance].copies;
+    /* The other site may share the directory. It has an identity once it uses format 5. */
+    uint64_t partner = state->instances[instance].copy.site_partner;
+    if (state->format >= HF_FORMAT_FIFTH &&
+        (!copies->site[0] || (partner && partner != HF_SITE_ANONYMOUS)))
+        (void)json_object_set(order, "authenticated", json_true());
     (void)json_object_set_new(
         order, "site",
         json_sprintf("%s%s%s", copies->site, copies->site_more[0] ? "," : "", copies->site_more));

@@ -37,7 +37,8 @@ json_t *hf_order_cluster(const struct hf_spec *spec);
 json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *part);
 
 /* Once every node can read them, adds "encoded" (the layout to write), "cluster_id", the cluster's
- * "addresses", and those of the instance's other "site". instance may be HF_INSTANCE_NONE. */
+ * "addresses", and those of the instance's other "site". instance may be HF_INSTANCE_NONE.
+ * "authenticated" means that all of the instance's writers add tags (driver/ship/auth.h). */
 void hf_order_add_writer(const struct hf_state *state, uint16_t instance, json_t *order);
 
 /* program: the path of holdfast-ship. member: whose server and data are meant. */

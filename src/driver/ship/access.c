@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/cut.h"
 #include "base/file.h"
 
 #define FILE_MAX 65536U
@@ -17,7 +18,8 @@
 #define PUBLIC_KEY "age1"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-/* "folder", "key" (the path), "config", "identities", "recipients", and a fault for each file. */
+/* "folder", "key" (the path), "config", "identities", "recipients", and a fault for each file.
+ * "tag_keys" has the keys for tags that were derived so far, by "ID CLUSTER/NAME". */
 static json_t *loaded;
 
 static char *trim(char *text)
@@ -188,7 +190,7 @@ void hf_access_load(const json_t *order)
     const char *folder = hf_json_text(order, "folder");
     const char *key = hf_json_text(order, "key");
     json_decref(loaded);
-    loaded = json_pack("{s:s, s:s}", "folder", folder, "key", key);
+    loaded = json_pack("{s:s, s:s, s:{}}", "folder", folder, "key", key, "tag_keys");
     if (hf_ship_is_remote(folder) && load_credentials(order, &error) < 0)
         hf_ship_set_text(loaded, "config_fault", error.text);
     if (key[0] && load_keys(key, &error) < 0)
@@ -236,11 +238,13 @@ static const json_t *recipients(struct hf_error *error)
     return json_object_get(loaded, "recipients");
 }
 
-json_t *hf_access_export(void)
+json_t *hf_access_export(const char *home)
 {
-    struct hf_error ignored;
-    (void)recipients(&ignored);
-    json_t *exported = loaded ? json_copy(loaded) : json_object();
+    json_auto_t *ids = hf_access_key_ids(NULL);
+    json_object_clear(json_object_get(loaded, "tag_keys"));
+    for (size_t n = 0; n < json_array_size(ids); n++)
+        (void)hf_access_tag_key(json_string_value(json_array_get(ids, n)), home);
+    json_t *exported = loaded ? json_deep_copy(loaded) : json_object();
     (void)json_object_del(exported, "identities");
     return exported;
 }
@@ -310,6 +314,45 @@ int hf_access_check_key(const char *id, struct hf_error *error)
     hf_error_set(error, "is encrypted for the public key " PUBLIC_KEY "%s..., but %s", id,
                  cause.text);
     return -ENOKEY;
+}
+
+const char *hf_access_relative(const char *path)
+{
+    size_t length = strlen(hf_access_folder());
+    if (!length || strncmp(path, hf_access_folder(), length) != 0 || path[length] != '/')
+        return "";
+    return path + length + strspn(path + length, "/");
+}
+
+/* age-keygen prints the recipients in the order of the identities. */
+static struct hf_ship_digest derive_tag_key(const char *id, const char *scope)
+{
+    const json_t *all = recipients(NULL);
+    const char *line = hf_json_text(loaded, "identities");
+    for (size_t n = 0; line[0] && n < json_array_size(all); n++) {
+        int length = (int)strcspn(line, "\n");
+        if (strcmp(id_of(json_string_value(json_array_get(all, n))).text, id) == 0)
+            return hf_ship_hmac(hf_ship_path("%.*s", length, line).text, "holdfast", scope,
+                                strlen(scope));
+        line += length + 1;
+    }
+    return (struct hf_ship_digest){""};
+}
+
+struct hf_ship_digest hf_access_tag_key(const char *id, const char *path)
+{
+    struct hf_ship_digest key = {""};
+    const char *relative = hf_access_relative(path);
+    const char *slash = strchr(relative, '/');
+    if (!slash || !hf_access_encrypts())
+        return key;
+    struct hf_ship_path name =
+        hf_ship_path("%s %.*s", id, (int)(strchrnul(slash + 1, '/') - relative), relative);
+    json_t *keys = json_object_get(loaded, "tag_keys");
+    if (name.text[0] && !json_object_get(keys, name.text))
+        hf_ship_set_text(keys, name.text, derive_tag_key(id, name.text + strlen(id) + 1).hex);
+    hf_cut(key.hex, sizeof(key.hex), "%s", hf_json_text(keys, name.text));
+    return key;
 }
 
 int hf_access_descriptor(const void *data, size_t length)

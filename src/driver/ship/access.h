@@ -19,8 +19,9 @@
  * needed, so that backups can be listed without the key. */
 void hf_access_load(const json_t *order);
 
-/* What the server's archiver needs, without the private keys; and its import in that process. */
-json_t *hf_access_export(void);
+/* What the archiver of the instance in `home` needs, and its import in that process. It has the
+ * instance's keys for tags, but no private key. */
+json_t *hf_access_export(const char *home);
 void hf_access_import(const json_t *exported);
 
 const char *hf_access_folder(void);
@@ -45,6 +46,13 @@ json_t *hf_access_key_ids(struct hf_error *error);
 
 /* Fails with -ENOKEY unless the identifier is "" or that of a key in the file. */
 int hf_access_check_key(const char *id, struct hf_error *error);
+
+/* A path without the repository's location, such as "prod/orders/log"; "" for any other path. */
+const char *hf_access_relative(const char *path);
+
+/* The key for the tags (auth.h) of a path, derived from the key with that identifier; "" if this
+ * process lacks it. It depends on the path's first two names, so each instance has its own. */
+struct hf_ship_digest hf_access_tag_key(const char *id, const char *path);
 
 /* A file in memory with these contents, or -1. */
 int hf_access_descriptor(const void *data, size_t length);

@@ -8,14 +8,19 @@
  * CONTENT and CHECKSUM begin the SHA-256 of the original and of the stored file, and BYTES is the
  * stored size. No writer can therefore replace a file with other data, and a listing answers most
  * questions. The functions take NAME unless they say otherwise.
+ *
+ * With encryption, CLOSED_MS is followed by _MORE_TAG, which version 0.3.0 skips. MORE continues
+ * CHECKSUM, and TAG (auth.h) covers the path without TAG. The functions ignore refused files.
  */
 #ifndef HF_DRIVER_SHIP_ARCHIVE_H
 #define HF_DRIVER_SHIP_ARCHIVE_H
 
 #include "driver/ship/access.h"
+#include "driver/ship/auth.h"
 #include "driver/ship/repository.h"
 
 #define HF_ARCHIVE_LOG "log"
+#define HF_ARCHIVE_CONFIG "config"
 #define HF_ARCHIVE_SUM_LENGTH 16
 #define HF_ARCHIVE_NOTE_MAX 32
 #define HF_ARCHIVE_BATCH 16U                /* files for one rclone process, */
@@ -29,10 +34,12 @@
 
 struct hf_stored {
     char file[NAME_MAX + 1]; /* the name in the directory */
-    char content[HF_ARCHIVE_SUM_LENGTH + 1], checksum[HF_ARCHIVE_SUM_LENGTH + 1];
+    char content[HF_ARCHIVE_SUM_LENGTH + 1], checksum[2 * HF_ARCHIVE_SUM_LENGTH + 1];
     char note[HF_ARCHIVE_NOTE_MAX], key[HF_KEY_ID_LENGTH + 1];
+    char tag[HF_AUTH_TAG_LENGTH + 1];
     uint64_t closed_ms, bytes;
-    bool twice; /* a later file has the same NAME and other content */
+    enum hf_trust trust; /* set by hf_archive_find for an encoded file */
+    bool twice;          /* a later file has the same NAME and other content */
 };
 
 /* ---- archive_index.c ---- */
@@ -40,6 +47,11 @@ struct hf_stored {
 /* Parses a name in the directory. Returns false for a plain file. */
 bool hf_archive_parse(const char *file, struct hf_stored *ret);
 struct hf_ship_path hf_archive_name_of(const char *file);
+
+/* For the path of a plain or encoded file: an hf_trust, or a negative errno. The first function
+ * looks only at the tag, and returns HF_TRUST_OLDER if there is none. */
+enum hf_trust hf_archive_check_tag(const char *path);
+int hf_archive_trust(const struct hf_ship *ship, const char *path);
 
 /* The directory is read once. This makes the next call read it again. */
 void hf_archive_forget(void);

@@ -1,4 +1,5 @@
 /* archive_index.c - finds archived files by their original names. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,16 @@
 #include "driver/ship/stream.h"
 
 enum { NAME, CLOSED_MS, CONTENT, BYTES, CHECKSUM, NOTE, KEY, FIELDS };
+
+static void parse_tag(const char *field, struct hf_stored *ret)
+{
+    const char *more = strchr(field, '_');
+    if (!more || strlen(more) != HF_ARCHIVE_SUM_LENGTH + HF_AUTH_TAG_LENGTH + 2 ||
+        strrchr(more, '_') != more + 1 + HF_ARCHIVE_SUM_LENGTH)
+        return;
+    memcpy(ret->checksum + HF_ARCHIVE_SUM_LENGTH, more + 1, HF_ARCHIVE_SUM_LENGTH);
+    memcpy(ret->tag, more + HF_ARCHIVE_SUM_LENGTH + 2, HF_AUTH_TAG_LENGTH);
+}
 
 bool hf_archive_parse(const char *file, struct hf_stored *ret)
 {
@@ -35,7 +46,42 @@ bool hf_archive_parse(const char *file, struct hf_stored *ret)
     hf_cut(ret->checksum, sizeof(ret->checksum), "%s", fields[CHECKSUM]);
     hf_cut(ret->note, sizeof(ret->note), "%s", fields[NOTE]);
     hf_cut(ret->key, sizeof(ret->key), "%s", encrypted ? fields[KEY] : "");
+    if (encrypted)
+        parse_tag(fields[CLOSED_MS], ret);
     return true;
+}
+
+enum hf_trust hf_archive_check_tag(const char *path)
+{
+    struct hf_stored stored;
+    if (!hf_access_encrypts())
+        return HF_TRUST_FULL;
+    if (!hf_archive_parse(basename(path), &stored) || !stored.tag[0])
+        return HF_TRUST_OLDER;
+    const char *end = strchr(strchr(basename(path), '-') + 1, '-');
+    struct hf_ship_path covered =
+        hf_ship_path("%.*s%s", (int)(end - path) - HF_AUTH_TAG_LENGTH, path, end);
+    return hf_auth_compare(stored.tag, stored.key, covered.text, NULL, 0);
+}
+
+/* No reader asks for such a file, for example a README or a draft of rclone. */
+static bool is_stray(const char *file)
+{
+    struct hf_stored stored;
+    return !hf_archive_parse(file, &stored) &&
+           (!isxdigit((unsigned char)file[0]) || strstr(file, ".zst"));
+}
+
+int hf_archive_trust(const struct hf_ship *ship, const char *path)
+{
+    int trust = (int)hf_archive_check_tag(path);
+    if (trust == HF_TRUST_OLDER && is_stray(basename(path)))
+        return HF_TRUST_REFUSED;
+    if (trust == HF_TRUST_OLDER)
+        trust = hf_auth_admit(ship->user, ship->home, path, NULL);
+    if (trust == HF_TRUST_REFUSED)
+        hf_auth_refuse(path);
+    return trust;
 }
 
 struct hf_ship_path hf_archive_name_of(const char *file)
@@ -70,9 +116,17 @@ static bool is_unfinished(const struct hf_listed *file, const struct hf_stored *
     return hf_ship_is_remote(file->path) && (uint64_t)file->bytes < stored->bytes;
 }
 
-/* The earliest file counts. A repeated upload replaces one that has the wrong size. */
-bool hf_archive_find(const struct hf_ship *ship, const char *directory, const char *name,
-                     struct hf_stored *ret)
+/* A file whose key this node lacks may be forged, and then must not spoil a genuine one. */
+static bool conflict(const struct hf_stored *a, const struct hf_stored *b)
+{
+    return strcmp(a->content, b->content) != 0 &&
+           (a->trust == HF_TRUST_NO_KEY) == (b->trust == HF_TRUST_NO_KEY);
+}
+
+/* The earliest of the most trusted files counts. A repeated upload replaces one that has the wrong
+ * size. Returns 1, 0 or a negative errno. */
+static int find(const struct hf_ship *ship, const char *directory, const char *name,
+                struct hf_stored *ret)
 {
     struct hf_listing listing;
     const struct hf_listed *found = NULL;
@@ -85,13 +139,29 @@ bool hf_archive_find(const struct hf_ship *ship, const char *directory, const ch
         struct hf_stored other;
         if (!hf_archive_parse(basename(file->path), &other) || is_unfinished(file, &other))
             continue;
-        if (!found || !is_whole(ship, found, ret)) {
+        int trust = hf_archive_trust(ship, file->path);
+        if (trust < 0 && !found)
+            return trust;
+        if (trust <= HF_TRUST_REFUSED)
+            continue;
+        other.trust = (enum hf_trust)trust;
+        bool replaces = !found || !is_whole(ship, found, ret);
+        if (!replaces && is_whole(ship, file, &other)) {
+            other.twice = ret->twice = ret->twice || conflict(ret, &other);
+            replaces = other.trust > ret->trust;
+        }
+        if (replaces) {
             *ret = other;
             found = file;
-        } else if (strcmp(other.content, ret->content) != 0 && is_whole(ship, file, &other))
-            ret->twice = true;
+        }
     }
-    return found;
+    return found != NULL;
+}
+
+bool hf_archive_find(const struct hf_ship *ship, const char *directory, const char *name,
+                     struct hf_stored *ret)
+{
+    return find(ship, directory, name, ret) > 0;
 }
 
 static int add_names(const struct hf_ship *ship, const char *directory, const char *from,
@@ -106,7 +176,12 @@ static int add_names(const struct hf_ship *ship, const char *directory, const ch
         const char *file = listing.files[n].path + strlen(path.text);
         bool encoded = hf_archive_parse(file, &stored);
         stored.file[strcspn(stored.file, encoded ? "-/" : "/")] = '\0';
-        if (file[0] != '.' && !(encoded && is_unfinished(&listing.files[n], &stored)))
+        if (file[0] == '.' || (encoded && is_unfinished(&listing.files[n], &stored)))
+            continue;
+        int trust = hf_archive_trust(ship, listing.files[n].path);
+        if (trust < 0)
+            return trust;
+        if (trust != HF_TRUST_REFUSED)
             (void)json_object_set(set, stored.file, json_true());
     }
     return r;
@@ -140,11 +215,12 @@ bool hf_archive_has(const struct hf_ship *ship, const char *name)
     errno = ENOENT;
     if (!name[0]) /* as a prefix, it would list the whole archive */
         return false;
-    if (hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored))
-        return true;
-    int r = hf_listing_prefix(ship->user, path.text, &listing);
+    int r = find(ship, HF_ARCHIVE_LOG, name, &stored);
+    if (r == 0 && (r = hf_listing_prefix(ship->user, path.text, &listing)) == 0 && listing.count &&
+        strcmp(listing.files[0].path, path.text) == 0)
+        r = hf_archive_trust(ship, path.text);
     errno = r < 0 ? -r : ENOENT;
-    return listing.count && strcmp(listing.files[0].path, path.text) == 0;
+    return r > 0;
 }
 
 int hf_archive_expect(struct hf_ship *ship, const char *name)

@@ -123,9 +123,11 @@ static int decode_file(struct hf_ship *ship, const char *directory, const struct
                        int fd)
 {
     struct hf_ship_path failed;
-    json_auto_t *parts = json_pack("[{s:o, s:I, s:s}]", "path",
-                                   json_sprintf("%s/%s/%s", ship->home, directory, stored->file),
-                                   "bytes", (json_int_t)stored->bytes, "sha256", stored->checksum);
+    struct hf_ship_path path = hf_ship_path("%s/%s/%s", ship->home, directory, stored->file);
+    json_auto_t *parts = json_pack("[{s:s, s:I, s:s}]", "path", path.text, "bytes",
+                                   (json_int_t)stored->bytes, "sha256", stored->checksum);
+    if (stored->trust == HF_TRUST_OLDER)
+        hf_auth_warn(ship, path.text);
     return parts ? hf_archive_decode(ship, parts, stored->key, fd, &failed) : -ENOMEM;
 }
 
@@ -140,9 +142,17 @@ static int open_plain(struct hf_ship *ship, const char *directory, const char *n
     else if (hf_repo_stat(NULL, path.text, &found) == 0)
         errno = ENOENT;
     int r = fd < 0 ? -errno : fd;
-    if (r < 0)
-        (void)hf_ship_fail(ship, "cannot read %s: %s", path.text, hf_repo_strerror(-r));
-    return r;
+    int trust = r < 0 ? r : hf_archive_trust(ship, path.text);
+    if (trust == HF_TRUST_OLDER)
+        hf_auth_warn(ship, path.text);
+    if (trust >= HF_TRUST_OLDER)
+        return fd;
+    hf_ship_close(&fd);
+    if (trust < 0)
+        (void)hf_ship_fail(ship, "cannot read %s: %s", path.text, hf_repo_strerror(-trust));
+    else
+        (void)hf_ship_fail(ship, "%s " HF_AUTH_REFUSED, path.text);
+    return trust < 0 ? trust : -ENOENT;
 }
 
 static int copy_plain(struct hf_ship *ship, const char *directory, const char *name, int fd)

@@ -49,13 +49,45 @@ bool hf_archive_encodes(const struct hf_ship *ship)
 }
 
 struct entry {
-    const char *path, *name;
+    const char *path, *directory, *name;
     struct stat found;
     struct hf_archive_summary summary;
     int threads;
     struct hf_ship_path file; /* the results of encode */
     uint64_t bytes;
 };
+
+static int name_file(struct hf_ship *ship, struct entry *entry, const char *content,
+                     const char *checksum)
+{
+    bool encrypted = hf_access_encrypts();
+    struct hf_ship_path key = hf_access_key_id();
+    uint64_t closed_ms = (uint64_t)entry->found.st_mtim.tv_sec * 1000 +
+                         (uint64_t)entry->found.st_mtim.tv_nsec / 1000000;
+    struct hf_ship_path head =
+        hf_ship_path("%s-%013" PRIu64, entry->name,
+                     closed_ms > entry->summary.latest_ms ? closed_ms : entry->summary.latest_ms);
+    struct hf_ship_path tail =
+        hf_ship_path("-%.*s-%" PRIu64 "-%.*s-%s%s%s%s", HF_ARCHIVE_SUM_LENGTH, content,
+                     entry->bytes, HF_ARCHIVE_SUM_LENGTH, checksum, entry->summary.note,
+                     encrypted ? "-" : "", key.text, hf_stream_suffix(encrypted));
+    struct hf_ship_digest tag = {""};
+    if (encrypted) {
+        head = hf_ship_path("%s_%.*s_", head.text, HF_ARCHIVE_SUM_LENGTH,
+                            checksum + HF_ARCHIVE_SUM_LENGTH);
+        tag = hf_auth_tag(
+            key.text,
+            hf_ship_path("%s/%s/%s%s", ship->home, entry->directory, head.text, tail.text).text,
+            NULL, 0);
+    }
+    entry->file = hf_ship_path("%s%s%s", head.text, tag.hex, tail.text);
+    if (!encrypted || tag.hex[0])
+        return 0;
+    (void)hf_ship_fail(ship,
+                       "holdfastd has not provided the key to authenticate %s; check that it runs",
+                       entry->name);
+    return -ENOKEY;
+}
 
 static int encode(struct hf_ship *ship, struct entry *entry, const char *draft)
 {
@@ -72,16 +104,11 @@ static int encode(struct hf_ship *ship, struct entry *entry, const char *draft)
     r = in.hash && out.hash ? hf_stream_encode(&stream, entry->threads, &ship->error) : -ENOMEM;
     int closed = hf_repo_close(&target, r == 0);
     hf_ship_close(&in.fd);
-    uint64_t closed_ms = (uint64_t)entry->found.st_mtim.tv_sec * 1000 +
-                         (uint64_t)entry->found.st_mtim.tv_nsec / 1000000;
+    struct hf_ship_digest content = hf_ship_hash_end(in.hash);
+    struct hf_ship_digest checksum = hf_ship_hash_end(out.hash);
     entry->bytes = out.bytes;
-    entry->file = hf_ship_path(
-        "%s-%013" PRIu64 "-%.*s-%" PRIu64 "-%.*s-%s%s%s%s", entry->name,
-        closed_ms > entry->summary.latest_ms ? closed_ms : entry->summary.latest_ms,
-        HF_ARCHIVE_SUM_LENGTH, hf_ship_hash_end(in.hash).hex, out.bytes, HF_ARCHIVE_SUM_LENGTH,
-        hf_ship_hash_end(out.hash).hex, entry->summary.note, stream.encrypted ? "-" : "",
-        hf_access_key_id().text, hf_stream_suffix(stream.encrypted));
-    return closed < 0 ? closed : r;
+    r = closed < 0 ? closed : r;
+    return r < 0 ? r : name_file(ship, entry, content.hex, checksum.hex);
 }
 
 /* `into` is the archive's directory, or a local one for an upload. */
@@ -130,7 +157,8 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
         return errno == ENOENT ? 0
                                : hf_ship_fail(ship, "cannot read %s/%s: %s", ship->home, directory,
                                               hf_repo_strerror(errno));
-    if (encoded && (uint64_t)found.st_size != stored.bytes)
+    if (encoded ? (uint64_t)found.st_size != stored.bytes
+                : hf_archive_trust(ship, path.text) == HF_TRUST_REFUSED)
         return 0;
     if (encoded && was_in_last_batch(ship, entry, stored.file))
         return 1;
@@ -157,9 +185,11 @@ static int is_stored(struct hf_ship *ship, const char *directory, const struct e
     return compare(ship, directory, entry);
 }
 
-static int load_entry(struct hf_ship *ship, const json_t *pair, struct entry *ret)
+static int load_entry(struct hf_ship *ship, const char *directory, const json_t *pair,
+                      struct entry *ret)
 {
     *ret = (struct entry){.path = json_string_value(json_array_get(pair, 0)),
+                          .directory = directory,
                           .name = json_string_value(json_array_get(pair, 1)),
                           .summary = {HF_NOTE_ORDINARY, 0},
                           .threads = CORES};
@@ -244,7 +274,7 @@ static int put_batch(struct hf_ship *ship, const char *directory, const json_t *
         return hf_ship_fail(ship, "cannot write to " HF_REPO_RUN ": %s", strerror(errno));
     for (; batch.count < json_array_size(files) && batch.count < HF_ARCHIVE_BATCH; batch.count++) {
         struct entry *entry = &batch.entries[batch.count];
-        if (load_entry(ship, json_array_get(files, batch.count), entry) < 0 ||
+        if (load_entry(ship, directory, json_array_get(files, batch.count), entry) < 0 ||
             (batch.count && compare(ship, directory, entry) != 0))
             break;
     }
@@ -264,7 +294,7 @@ int hf_archive_put(struct hf_ship *ship, const char *directory, const json_t *fi
 {
     struct hf_ship_path target = hf_ship_path("%s/%s", ship->home, directory);
     struct entry entry;
-    int r = load_entry(ship, json_array_get(files, 0), &entry);
+    int r = load_entry(ship, directory, json_array_get(files, 0), &entry);
     if (r == 0)
         r = hf_owner_renew(ship);
     if (r == 0 && !hf_archive_encodes(ship))

@@ -206,7 +206,7 @@ int hf_base_export_parts(struct hf_ship *ship, const char *directory, json_t *ma
         json_object_size(json_object_get(manifest, "checksums")) <= INLINE_PARTS)
         return 0;
     bool waited = hf_repo_wait_for_store(true);
-    int r = hf_repo_write(manifest, directory, PART_LIST, true, &ship->error);
+    int r = hf_auth_write(manifest, directory, PART_LIST, true, &ship->error);
     (void)hf_repo_wait_for_store(waited);
     (void)json_object_del(manifest, "streams");
     (void)json_object_del(manifest, "checksums");
@@ -219,6 +219,8 @@ int hf_base_import_parts(struct hf_ship *ship, const char *directory, json_t *ma
         return 0;
     struct hf_ship_path path = hf_ship_path("%s/" PART_LIST, directory);
     json_auto_t *whole = hf_repo_fetch(NULL, path.text);
+    if (whole && hf_auth_check(whole, path.text) != HF_TRUST_FULL)
+        return hf_ship_fail(ship, "%s " HF_AUTH_REFUSED, path.text);
     if (!whole || json_object_update_missing(manifest, whole) < 0)
         return hf_ship_fail(ship, "cannot read %s: %s", path.text, hf_repo_strerror(errno));
     (void)hf_repo_unlink(path.text);
@@ -227,12 +229,39 @@ int hf_base_import_parts(struct hf_ship *ship, const char *directory, json_t *ma
 
 /* ---- Reading ---- */
 
-json_t *hf_base_manifest(const struct hf_ship *ship, const char *path)
+json_t *hf_base_describe(const struct hf_ship *ship, const char *path)
 {
-    json_t *manifest = hf_repo_read(ship->user, hf_ship_path("%s/" HF_SHIP_BASE, path).text);
+    struct hf_ship_path file = hf_ship_path("%s/" HF_SHIP_BASE, path);
+    json_auto_t *manifest = hf_repo_read(ship->user, file.text);
+    if (!manifest)
+        return NULL;
+    struct hf_ship_path key = hf_auth_key_of(manifest);
+    int trust = hf_auth_judge(ship, manifest, file.text);
+    if (trust <= HF_TRUST_REFUSED) {
+        errno = trust < 0 ? -trust : EBADMSG;
+        return NULL;
+    }
+    if (trust == HF_TRUST_NO_KEY)
+        hf_ship_set_text(manifest, "key", key.text);
+    hf_ship_set_number(manifest, "trust", (uint64_t)trust);
+    hf_ship_set_text(manifest, "path", path);
+    return json_incref(manifest);
+}
+
+json_t *hf_base_manifest(struct hf_ship *ship, const char *path)
+{
+    struct hf_error cause = {HF_AUTH_REFUSED};
+    json_auto_t *manifest = hf_base_describe(ship, path);
+    if (hf_json_int(manifest, "trust") == HF_TRUST_OLDER)
+        hf_auth_warn(ship, path);
+    if (hf_json_int(manifest, "trust") >= HF_TRUST_OLDER)
+        return json_incref(manifest);
     if (manifest)
-        hf_ship_set_text(manifest, "path", path);
-    return manifest;
+        (void)hf_access_check_key(hf_json_text(manifest, "key"), &cause);
+    else if (errno != EBADMSG)
+        hf_error_set(&cause, "cannot be read: %s", hf_repo_strerror(errno));
+    (void)hf_ship_fail(ship, "%s/" HF_SHIP_BASE " %s", path, cause.text);
+    return NULL;
 }
 
 static int decode(struct hf_ship *ship, const json_t *manifest, const char *name, int fd)

@@ -34,8 +34,12 @@ void hf_base_note_corrupt(json_t *manifest, const char *file);
 int hf_base_export_parts(struct hf_ship *ship, const char *directory, json_t *manifest);
 int hf_base_import_parts(struct hf_ship *ship, const char *directory, json_t *manifest);
 
-/* The manifest of a stored backup, with its "path"; NULL with errno. */
-json_t *hf_base_manifest(const struct hf_ship *ship, const char *path);
+/* The manifest of a stored backup, with its "path" and "trust" (auth.h); NULL with errno, which is
+ * EBADMSG if it is damaged or refused. If this node lacks the key of its tag, "key" is that key. */
+json_t *hf_base_describe(const struct hf_ship *ship, const char *path);
+
+/* The same for reading the backup, which needs that key. NULL with an error. */
+json_t *hf_base_manifest(struct hf_ship *ship, const char *path);
 
 /* Feeds a stream to a program that runs in `directory`, and takes over argv. Returns -EBADMSG if
  * the stream is damaged. */

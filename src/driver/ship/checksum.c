@@ -26,15 +26,35 @@ void hf_ship_hash_add(struct hf_ship_hash *hash, const void *data, size_t size)
         (void)gnutls_hash((gnutls_hash_hd_t)hash, data, size);
 }
 
+static struct hf_ship_digest in_hex(const uint8_t bytes[DIGEST_BYTES])
+{
+    struct hf_ship_digest digest = {""};
+    for (size_t b = 0; b < DIGEST_BYTES; b++) {
+        digest.hex[2 * b] = "0123456789abcdef"[bytes[b] >> 4];
+        digest.hex[2 * b + 1] = "0123456789abcdef"[bytes[b] & 15];
+    }
+    return digest;
+}
+
 struct hf_ship_digest hf_ship_hash_end(struct hf_ship_hash *hash)
 {
     uint8_t bytes[DIGEST_BYTES];
-    struct hf_ship_digest digest = {""};
-    if (hash)
-        gnutls_hash_deinit((gnutls_hash_hd_t)hash, bytes);
-    for (size_t b = 0; hash && b < DIGEST_BYTES; b++)
-        (void)snprintf(digest.hex + 2 * b, 3, "%02x", bytes[b]);
-    return digest;
+    if (!hash)
+        return (struct hf_ship_digest){""};
+    gnutls_hash_deinit((gnutls_hash_hd_t)hash, bytes);
+    return in_hex(bytes);
+}
+
+struct hf_ship_digest hf_ship_hmac(const char *key, const char *line, const void *data, size_t size)
+{
+    uint8_t bytes[DIGEST_BYTES];
+    gnutls_hmac_hd_t hmac;
+    if (gnutls_hmac_init(&hmac, GNUTLS_MAC_SHA256, key, strlen(key)) < 0)
+        return (struct hf_ship_digest){""};
+    bool failed = gnutls_hmac(hmac, line, strlen(line)) < 0 || gnutls_hmac(hmac, "\n", 1) < 0 ||
+                  (size && gnutls_hmac(hmac, data, size) < 0);
+    gnutls_hmac_deinit(hmac, bytes);
+    return failed ? (struct hf_ship_digest){""} : in_hex(bytes);
 }
 
 struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size)

@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "driver/ship/auth.h"
 #include "driver/ship/listing.h"
 #include "driver/ship/rclone.h"
 
@@ -62,6 +63,7 @@ static json_t *synchronize(const char *root)
     if (r == 0) {
         drop_changeable(root, copy.text);
         r = hf_listing_run(HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**",
+                                   "--filter=- /" HF_AUTH_OLDER_FILE, /* large, and seldom needed */
                                    "--filter=+ *.json", "--filter=+ /backlog/*", "--filter=- *",
                                    "--transfers=16", hf_rclone_directory(root).text, copy.text),
                            NULL);

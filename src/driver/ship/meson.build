@@ -3,6 +3,8 @@ driver_sources += files(
   'archive_index.c',
   'archive_read.c',
   'archive_write.c',
+  'auth.c',
+  'auth_older.c',
   'base.c',
   'catalog.c',
   'check.c',

@@ -25,8 +25,9 @@
 #include "base/program.h"
 #include "base/strbuf.h"
 
-#define HF_SHIP_JOINED "joined.json" /* in an instance's directory; see ship/gaps.c */
-#define HF_SHIP_SWITCH_S 60          /* a log file with something in it is finished after so long */
+#define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's directory, NAME.json each */
+#define HF_SHIP_JOINED "joined.json"   /* in an instance's directory; see ship/gaps.c */
+#define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
 
 #define HF_SHIP_ENVIRONMENT                                                                        \
     ((const char *const[]){"PATH=/usr/local/bin:/usr/bin:/bin", "TZ=UTC", "HOME=/nonexistent",     \
@@ -296,6 +297,10 @@ struct hf_ship_hash *hf_ship_hash_new(void);
 void hf_ship_hash_add(struct hf_ship_hash *hash, const void *data, size_t size);
 struct hf_ship_digest hf_ship_hash_end(struct hf_ship_hash *hash);
 struct hf_ship_digest hf_ship_digest_of(const void *data, size_t size);
+
+/* The HMAC-SHA256 of a line, a newline and the data; "" after an error. */
+struct hf_ship_digest hf_ship_hmac(const char *key, const char *line, const void *data,
+                                   size_t size);
 
 /* Returns "bytes" and "sha256" of a file, or NULL with errno. */
 json_t *hf_ship_checksum(const char *path);

@@ -256,7 +256,7 @@ def test_bucket_third_primary_closes_the_first_gap(world):
             life.holdfast("backup")
         _wait_one_range(life)
         supplied = [name for name in bucket.names("orders/log")
-                    if name.startswith(f"{line}.") and int(name.split("-")[1]) > began_ms]
+                    if name.startswith(f"{line}.") and int(name.split("-")[1][:13]) > began_ms]
         expect(supplied, "the second primary has continued the first one's log")
         for name in supplied:
             bucket.rclone("deletefile", bucket.remote(f"orders/log/{name}"))

@@ -136,6 +136,8 @@ int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
     json_auto_t *manifest = hf_base_manifest(ship, base);
     const json_t *streams = json_object_get(manifest, "streams");
     const struct hf_mariadb_dialect *dialect = hf_ship_dialect(ship);
+    if (!manifest)
+        return -EIO;
     if (!streams) {
         int r =
             hf_ship_run(ship, ship->into,

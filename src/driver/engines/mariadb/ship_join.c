@@ -250,6 +250,6 @@ int hf_mariadb_join(struct hf_ship *ship, const json_t *end, const json_t *base,
     (void)json_object_set_new(joined, basename(hf_json_text(end, "path")),
                               json_pack("{s:s, s:O}", "file", name_for(&join, final).text,
                                         "until_ms", json_object_get(base, "time_ms")));
-    int r = hf_repo_write(joined, ship->home, HF_SHIP_JOINED, true, &ship->error);
+    int r = hf_auth_write(joined, ship->home, HF_SHIP_JOINED, true, &ship->error);
     return r < 0 ? r : archive(&join, final);
 }

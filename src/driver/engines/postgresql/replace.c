@@ -80,6 +80,8 @@ static char *read_map(struct hf_ship *ship, const char *base)
     static char map[1U << 18];
     struct hf_server_command tar = {0};
     json_auto_t *manifest = hf_base_manifest(ship, base);
+    if (!manifest)
+        return NULL;
     if (json_object_get(manifest, "tablespace_map")) {
         hf_cut(map, sizeof(map), "%s", hf_json_text(manifest, "tablespace_map"));
         return map;

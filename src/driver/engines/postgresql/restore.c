@@ -157,7 +157,7 @@ int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
     json_auto_t *names = streams ? hf_ship_sorted_keys(streams) : hf_ship_names(NULL, base);
     hf_strbuf_init(&map);
     if (!manifest)
-        return hf_ship_fail(ship, "cannot read %s: %s", base, hf_repo_strerror(errno));
+        return -EIO;
     int r = untar(ship, manifest, "base.tar", hf_ship_path("%s/data", ship->into).text);
     if (r == 0 && !streams)
         r = hf_postgresql_verify_unpacked(ship, base);

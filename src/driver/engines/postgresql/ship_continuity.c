@@ -147,7 +147,9 @@ int hf_postgresql_put(struct hf_ship *ship, const char *path)
     r = strstr(name, ".history") ? hf_postgresql_untag_history(ship->user, path) : 0;
     if (r < 0)
         return hf_ship_fail(ship, "%s: %s", path, strerror(-r));
-    if (!hf_archive_encodes(ship) || is_plain(ship, name)) {
+    /* The comparison with a plain file writes an unencrypted draft, so a forged one must not count.
+     */
+    if (!hf_archive_encodes(ship) || (is_plain(ship, name) && hf_archive_has(ship, name))) {
         r = hf_ship_put(path, hf_ship_path("%s/log", ship->home).text, name, &ship->error);
         hf_archive_forget();
         if (r != -EEXIST || !system || !may_share_name(ship, name, system))

@@ -1,0 +1,81 @@
+/*
+ * auth.h - proves that the cluster wrote a file of an encrypted repository.
+ *
+ * A tag is an HMAC-SHA256 of the file's path below the repository and of its contents. Its key
+ * derives from an age secret key (access.h). README.md explains where each tag is stored.
+ */
+#ifndef HF_DRIVER_SHIP_AUTH_H
+#define HF_DRIVER_SHIP_AUTH_H
+
+#include "driver/ship/ship.h"
+
+#define HF_AUTH_TAG_LENGTH 32
+#define HF_AUTH_OLDER_FILE "unauthenticated.json" /* in an instance's directory */
+#define HF_AUTH_SEALED "sealed" /* in a manifest: files without a tag must be in that file */
+#define HF_AUTH_REFUSED "was not written by this cluster, or was changed or renamed"
+
+enum hf_trust {
+    HF_TRUST_REFUSED, /* readers ignore the file */
+    HF_TRUST_NO_KEY,  /* this node lacks the tag's key; the file is listed, but cannot be read */
+    HF_TRUST_OLDER,   /* has no tag; a restore reads it with a warning */
+    HF_TRUST_FULL,    /* has a valid tag, or the repository is not encrypted */
+};
+
+/* ---- auth.c ---- */
+
+/* The tag for a key identifier; "" if this process lacks that key. */
+struct hf_ship_digest hf_auth_tag(const char *key, const char *path, const void *data, size_t size);
+
+/* Compares a stored tag with that. The result is never HF_TRUST_OLDER. */
+enum hf_trust hf_auth_compare(const char *tag, const char *key, const char *path, const void *data,
+                              size_t size);
+
+/* A copy of a document for that path, with the field "mac" if the repository is encrypted. NULL
+ * with an error. */
+json_t *hf_auth_sign(const json_t *document, const char *path, struct hf_error *error);
+
+/* The identifier of the key in a document's "mac"; "" if it has none. */
+struct hf_ship_path hf_auth_key_of(const json_t *document);
+
+/* Removes "mac" from a document and checks it. Returns HF_TRUST_OLDER if there was none. */
+enum hf_trust hf_auth_check(json_t *document, const char *path);
+
+/* hf_repo_write for a signed document. */
+int hf_auth_write(const json_t *document, const char *directory, const char *name, bool replace,
+                  struct hf_error *error);
+
+/* For any other encrypted file. `data` is its contents before the encryption, and the tag is in
+ * PATH.mac. The second function fails with -EBADMSG if the tag is missing or wrong. Both succeed
+ * without an effect if the repository is not encrypted. */
+int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf_error *error);
+int hf_auth_check_tag(const char *path, const void *data, size_t size, struct hf_error *error);
+
+/* Remembers a file that a reader has ignored. The second function returns the paths of all such
+ * files, as the keys of a borrowed object. */
+void hf_auth_refuse(const char *path);
+json_t *hf_auth_refused(void);
+
+/* Adds the warning `backup-unauthenticated` to a restore, at most once. */
+void hf_auth_warn(struct hf_ship *ship, const char *path);
+
+/* ---- auth_older.c; the first two return an hf_trust or a negative errno ---- */
+
+/* Judges a file without a tag by the record of the instance in `home`. document: its contents if it
+ * is a document, otherwise NULL. user: who reads a directory; NULL = the caller. */
+int hf_auth_admit(const char *user, const char *home, const char *path, const json_t *document);
+
+/* hf_auth_check and hf_auth_admit for a document of this instance. */
+int hf_auth_judge(const struct hf_ship *ship, json_t *document, const char *path);
+
+/* A document in the instance's directory; NULL if it is missing or must not be used. */
+json_t *hf_auth_read(const struct hf_ship *ship, const char *name);
+
+/* Whether all writers add tags, so that a new base backup gets HF_AUTH_SEALED. */
+bool hf_auth_seals(const struct hf_ship *ship);
+
+/* As the engine's user. The first notes on this node if files may be written without a tag now. The
+ * second precedes a sealed manifest, and records the files without a tag if that is due. */
+void hf_auth_note_writers(const struct hf_ship *ship);
+int hf_auth_seal(struct hf_ship *ship);
+
+#endif

@@ -1,0 +1,375 @@
+#!/usr/bin/python3
+"""A restore from an encrypted repository accepts only files that the cluster wrote. Needs root, but no cluster.
+
+    test_authentication.py HOLDFAST HOLDFAST_SHIP [TEST...]
+"""
+
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lab"))
+from repository_case import COUNT, HOME, KEY, ROOT, SOURCE, STORE, Case, flip, new_key, tagged  # noqa: E402
+from support.standalone import MariaDB, Postgres, isolate, wait_until  # noqa: E402
+from test_transfers import Bucket  # noqa: E402
+
+MARKS = STORE / "demo/holdfast.marks"
+RECORD = HOME / "unauthenticated.json"
+OLDER, IGNORED = "backup-unauthenticated", "files-refused"
+REFUSED = "was not written by this cluster"
+
+
+def edit(path, **fields):
+    """Changes a document without the key. None removes a field."""
+    document = {**json.loads(path.read_text()), **fields}
+    path.write_text(json.dumps({name: value for name, value in document.items()
+                                if name not in fields or value is not None}, indent=1))
+
+
+def strip(path):
+    """Makes a file look like one of version 0.3.0."""
+    if path.suffix == ".json":
+        edit(path, mac=None, sealed=None)
+        return path
+    return path.rename(path.with_name(re.sub(r"_\w{16}_\w{32}-", "-", path.name)))
+
+
+def encrypt_again(path):
+    """Writes a well-formed file beside the original, with the public key and the original's tag."""
+    public = re.search(r"age1\w+", KEY.read_text())[0]
+    data = subprocess.run(f"age -d -i {KEY} < {path} | age -r {public}", shell=True, capture_output=True,
+                          check=True).stdout
+    digest = hashlib.sha256(data).hexdigest()
+    name, time, content, _, _, *rest = path.name.split("-")
+    forged = path.with_name("-".join([name, f"{time[:14]}{digest[16:32]}{time[30:]}", content, str(len(data)),
+                                      digest[:16], *rest]))
+    forged.write_bytes(data)
+    return forged
+
+
+class Common:
+    def outcome(self, target="latest", *more):
+        """The number of restored rows, and the codes of the warnings."""
+        done = self.db.restore(target, f"--query={COUNT}", *more)
+        self.assertEqual(done.returncode, 0, done)
+        report, = json.loads(done.stdout)["instances"]
+        shutil.rmtree(report["folder"])
+        return int(report["answers"][0]["rows"][0][0]), [warning["code"] for warning in report["warnings"]]
+
+    def planned(self, target="latest", *more):
+        """The name of the base backup, and the codes of the warnings."""
+        done = self.db.restore(target, "--dry-run", *more)
+        self.assertEqual(done.returncode, 0, done)
+        report, = json.loads(done.stdout)["instances"]
+        return Path(report["base"]).name, [warning["code"] for warning in report["warnings"]]
+
+    def listed(self):
+        report, = json.loads(self.db.cli("backup", "--list", "--json").stdout)["instances"]
+        return report["unauthenticated"], report["refused"]
+
+    def commit(self):
+        """Returns the log file with a new row."""
+        self.insert()
+        self.job("flush")
+        return max((HOME / "log").glob("*-c-*"))
+
+    def back_up(self):
+        """Returns the directory of a new base backup."""
+        self.db.back_up()
+        return self.bases()[-1].parent
+
+    def copy_base(self, base, name, **fields):
+        subprocess.run(["cp", "-a", base, base.with_name(name)], check=True)
+        edit(base.with_name(name) / "holdfast.json", **fields)
+        return base.with_name(name)
+
+    def mark(self, name, base):
+        """Records a restore point at the end of a base backup."""
+        cut = json.loads((base / "holdfast.json").read_text())
+        cut.update(type=self.db.kind, user=self.db.user, way="folder", shipped=True,
+                   at=f"{cut['position'] >> 32:X}/{cut['position'] & 0xffffffff:X}")
+        self.job("record", name="", home=self.db.order()["cluster_home"],
+                 mark={"name": name, "time_ms": cut["time_ms"], "by": "test", "instances": {"a": cut}})
+        return MARKS / f"{name}.json"
+
+    def marks(self):
+        """Whether each restore point is shown as authenticated."""
+        done = self.db.cli("marks", "--json")
+        return {mark["name"]: mark["instances"][0]["authenticated"] for mark in json.loads(done.stdout)["marks"]}
+
+    def older_repository(self):
+        """A base backup, a row and a restore point as version 0.3.0 writes them."""
+        self.db.extra["authenticated"] = False
+        base = self.back_up()
+        self.commit()
+        self.mark("old", base)
+        for path in [*HOME.glob("log/*.age"), *HOME.glob("config/*"), base / "holdfast.json", MARKS / "old.json"]:
+            strip(path)
+        for saved in Path("/run/holdfast/.repository").glob("*/*.catalog*"):
+            saved.unlink()
+        return base
+
+    def test_stripped_replaced_or_moved_log_is_ignored(self):
+        base = self.back_up()
+        middle, last = self.commit(), self.commit()
+        self.assertEqual(tagged(last), last)
+        forged = encrypt_again(last)
+        self.assertEqual(self.outcome(), (2, [IGNORED]))
+        kept = shutil.move(last, ROOT)
+        self.assertEqual(self.outcome(), (1, [IGNORED]))
+        for other in (tagged(forged, scope="demo/b"), tagged(forged, scope="other/a")):
+            forged = forged.rename(other)
+            self.assertEqual(self.planned(), (base.name, [IGNORED]))
+        forged = strip(forged)
+        self.assertEqual(self.outcome(), (1, [IGNORED]))
+        self.assertEqual(self.listed(), ([], 1))
+        shutil.move(forged, last)       # other contents under the genuine name
+        self.refused("latest", last.name, "checksum")
+        shutil.move(kept, last)
+        shutil.chown(last, self.db.user)
+        middle.unlink()
+        renamed = middle.with_name(f"{middle.name.partition('-')[0]}-{last.name.partition('-')[2]}")
+        shutil.copy(last, renamed)
+        self.refused("latest", renamed.name, REFUSED)
+        problems = {Path(one["file"]).name: one["problem"] for one in self.job("tidy")["damaged"]}
+        self.assertIn(REFUSED, problems[renamed.name])
+
+    def test_added_or_changed_base_backup_is_ignored(self):
+        first = self.back_up()
+        self.commit()
+        second = self.back_up()
+        for fields in ({}, {"number": 9}, {"mac": None, "sealed": None}, {"mac": 1}, {"mac": ":"}):
+            forged = self.copy_base(second, "20990101-000000Z", **fields)
+            self.assertEqual(self.planned(), (second.name, [IGNORED]), fields)
+            shutil.rmtree(forged)
+        edit(second / "holdfast.json", bindir="/tmp")
+        self.assertEqual(self.planned(), (first.name, [IGNORED]))
+        self.assertEqual(self.outcome(), (1, [IGNORED]))
+        strip(second / "holdfast.json")
+        self.assertEqual(self.planned(), (first.name, [IGNORED]))
+        edit(first / "holdfast.json", mac=f"unknown0:{'0' * 32}", key="")
+        self.refused("latest", "age1unknown0")
+
+    def test_restore_points_are_authenticated(self):
+        path = self.mark("new", self.back_up())
+        self.assertEqual(self.marks(), {"new": True})
+        self.assertEqual(self.planned("new")[1], [])
+        genuine = path.read_text()
+        cut = json.loads(genuine)["instances"]["a"]
+        for fields in ({"mac": None}, {"by": "other"}, {"mac": None, "instances": {"b": {**cut, "user": "root"}}}):
+            edit(path, **fields)
+            self.refused("new", "new.json", REFUSED)
+            self.assertEqual(self.marks(), {})
+            path.write_text(genuine)
+        shutil.copy(path, MARKS / "other.json")
+        edit(MARKS / "other.json", name="other")
+        self.refused("other", REFUSED)
+        edit(path, mac=f"unknown0:{'0' * 32}")
+        self.refused("new", "age1unknown0")
+
+    def test_older_backups_are_restored_with_a_warning(self):
+        old = self.older_repository()
+        self.commit()       # A node of each version has archived.
+        target = self.now()
+        self.commit()
+        self.assertEqual(self.job("tidy")["bases"], 1)
+        self.assertEqual(self.outcome(), (3, [OLDER]))
+        self.db.extra["authenticated"] = True
+        result = self.job("tidy")
+        self.assertEqual((result["bases"], result["damaged"]), (2, []))
+        self.job("flush")
+        self.assertEqual(self.outcome(), (3, []))
+        self.assertEqual(self.outcome(target), (2, [OLDER]))
+        self.assertEqual(self.planned("old"), (old.name, [OLDER]))
+        self.assertEqual((self.marks(), self.listed()), ({"old": False}, ([old.name], 0)))
+        self.assertIn("unauthenticated", self.db.cli("marks").stdout)
+        self.assertIn(old.name, self.db.cli("backup", "--list").stdout)
+
+        # The record survives a rotation of the key.
+        with KEY.open("a") as file:
+            file.write(key := new_key())
+        self.job("look")
+        self.back_up()
+        self.assertEqual(json.loads(RECORD.read_text())["mac"][:8], re.search("age1(.{8})", key)[1])
+        self.assertEqual(self.planned(target), (old.name, [OLDER]))
+
+    def test_files_that_only_look_older_are_refused(self):
+        old = self.older_repository()
+        self.db.extra["authenticated"] = True
+        new = self.back_up()
+        self.copy_base(old, "20200101-000000Z", time_ms=1, number=0)
+        shutil.copy(MARKS / "old.json", MARKS / "added.json")
+        edit(MARKS / "added.json", name="added")
+        for _ in range(2):      # A further base backup does not add them to the record.
+            self.assertEqual((self.marks(), self.listed()), ({"old": False}, ([old.name], 1)))
+            new = self.back_up()
+        edit(RECORD, files={})
+        self.refused("old", REFUSED)
+        RECORD.unlink()
+        self.refused("old", REFUSED)
+        self.assertEqual(self.planned()[0], new.name)
+        self.back_up()
+        self.assertEqual((self.marks(), self.listed()[0], json.loads(RECORD.read_text())["files"]), ({}, [], {}))
+
+    def test_repository_without_any_tag_is_not_restored_silently(self):
+        base = self.back_up()
+        self.commit()
+        for path in [*HOME.glob("log/*.age"), base / "holdfast.json"]:
+            strip(path)
+        self.refused("latest", REFUSED)
+        RECORD.unlink()
+        self.assertEqual(self.outcome(), (1, [OLDER]))
+
+    def test_forged_documents_do_not_expire_genuine_backups(self):
+        for sealed in (False, True):
+            self.db.extra["authenticated"] = sealed
+            base = self.back_up()
+            self.commit()
+            mark = self.mark(f"genuine{sealed:d}", base)
+            genuine = [mark, *base.iterdir(), max(HOME.glob("log/*-c-*"))]
+            for number, mac in enumerate((None, f"unknown0:{'0' * 32}")):
+                self.copy_base(base, f"2099010{number}-00000{sealed:d}Z", mac=mac, number=50 + number, time_ms=1)
+                shutil.copy(mark, MARKS / f"forged{number}.json")
+                edit(MARKS / f"forged{number}.json", mac=mac, name=f"forged{number}", number=9)
+            self.job("tidy", keep_ms=1)
+            self.assertEqual([path for path in genuine if not path.exists()], [])
+            for forged in HOME.glob("base/2099*"):
+                shutil.rmtree(forged)
+
+    def test_backups_from_a_time_without_encryption_are_recorded(self):
+        self.back_up()
+        del self.db.shipping["encryption_key"]
+        self.job("look")
+        plain = self.back_up()
+        self.commit()
+        target = self.now()
+        self.commit()
+        self.db.shipping["encryption_key"] = str(KEY)
+        self.job("look")
+        result = self.job("tidy")
+        self.assertEqual((result["bases"], result["damaged"]), (3, []))
+        self.job("flush")
+        self.assertEqual(self.planned(target), (plain.name, [OLDER]))
+        self.assertEqual(self.outcome(), (2, []))
+
+
+class Postgresql(Common):
+    def test_forged_configuration_file_is_not_restored(self):
+        self.back_up()
+        self.sql("ALTER SYSTEM SET work_mem = '77MB'")
+        self.job("look")
+        version = max(HOME.glob("config/*"))
+        self.commit()
+        for codes, restored in (([], True), ([IGNORED], False)):
+            done = self.db.restore("latest")
+            report, = json.loads(done.stdout)["instances"]
+            self.assertEqual([warning["code"] for warning in report["warnings"]], codes)
+            self.assertEqual("77MB" in Path(report["folder"], "data/postgresql.auto.conf").read_text(), restored)
+            version = strip(version)
+
+    def test_forged_history_does_not_lead_to_another_timeline(self):
+        self.back_up()
+        self.commit()
+        self.promote()
+        self.commit()
+        self.assertEqual(self.outcome(), (2, []))
+        strip(*HOME.glob("log/*.history*"))
+        self.assertIn(IGNORED, self.planned()[1])
+
+    def test_archiver_has_only_the_tag_key_of_its_instance(self):
+        self.mark("new", self.back_up())
+        self.job("tidy")
+        settings, = Path("/run/holdfast/.repository").glob("*/*.settings")
+        self.assertNotIn("AGE-SECRET", settings.read_text())
+        access = json.loads(settings.read_text())["access"]
+        self.assertEqual([name.split()[1] for name in access.pop("tag_keys")], ["demo/a"])
+
+        # With the settings of version 0.3.0, the archiver waits for new ones.
+        edit(settings, access=access)
+        self.insert()
+        self.sql("SELECT pg_switch_wal()")
+        sleeps = ["pgrep", "--ns", str(os.getpid()), "--nslist=mnt", "--runstates=S", "--exact", "holdfast-ship"]
+        wait_until(lambda: subprocess.run(sleeps, capture_output=True, check=False).stdout, "the archiver has begun")
+        self.job("look")
+        self.job("flush")
+        self.assertEqual(self.outcome(), (1, []))
+
+
+class DirectoryPostgres(Postgresql, Case):
+    remote = False
+
+    def test_added_plain_log_is_neither_restored_nor_compared(self):
+        self.back_up()
+        self.insert()
+        name = self.sql("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+        shutil.copy(self.db.data / "pg_wal" / name, HOME / "log")
+        shutil.chown(HOME / "log" / name, self.db.user)
+        self.assertEqual(self.outcome(), (0, [IGNORED]))
+        self.commit()
+        self.assertEqual(self.outcome(), (2, [IGNORED]))
+
+    def test_manual_checks_files_without_holdfast(self):
+        base = self.back_up()
+        log = self.commit()
+        self.job("configuration", text="cluster: demo\n")
+        page = (SOURCE / "docs/how-to/restore-without-holdfast.md").read_text()
+        function, downloaded, saved = re.findall(r"```sh\n(.*?)```", page.partition("## Check auth")[2], re.DOTALL)[:3]
+        (work := ROOT / "manual").mkdir()
+        shutil.copy(KEY, work)
+        shutil.copytree(base, work / "base")
+        shutil.copytree(HOME / "log", work / "stored")
+        shutil.copy(STORE / "demo/cluster.yaml.age.mac", work)
+        (work / "cluster.yaml").write_text("cluster: demo\n")
+
+        def complaints():
+            done = subprocess.run(["bash", "-c", f"REPO={HOME}; BASE={base.name}\n{function}{downloaded}"
+                                   + saved.replace("prod", "demo")], cwd=work, capture_output=True, text=True,
+                                  check=False)
+            self.assertEqual(done.stderr, "")
+            return [line.split()[-1] for line in done.stdout.splitlines()]
+        self.assertEqual(complaints(), [])
+        flip(work / "base/base.tar.zst.age")
+        forged = encrypt_again(work / "stored" / log.name)
+        flip(work / "stored" / log.name)
+        (work / "cluster.yaml").write_text("cluster: other\n")
+        self.assertCountEqual(complaints(), ["base/base.tar.zst.age", f"stored/{forged.name}", f"stored/{log.name}",
+                                             "cluster.yaml"])
+        edit(work / "base/holdfast.json", number=7)
+        self.assertIn("base/holdfast.json", complaints())
+
+
+class DirectoryMariaDB(Common, Case):
+    engine = MariaDB
+    remote = False
+
+
+class BucketPostgres(Postgresql, Bucket):
+    def test_archiving_beside_older_files_does_not_read_the_record(self):
+        self.older_repository()
+        self.db.extra["authenticated"] = True
+        self.back_up()
+        self.job("look")
+        del self.store.requests[:]
+        name = self.commit().name
+        self.job("look")
+        self.assertEqual([url for _, url in self.store.requests if RECORD.name in url], [])
+        self.assertEqual([method for method, url in self.store.requests if name in url], ["PUT"])
+
+
+class BucketMariaDB(Common, Bucket):
+    engine = MariaDB
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0 or not all(map(shutil.which, ("rclone", "age", "mariadb-backup", Postgres.bindir / "psql"))):
+        print("needs root, rclone, age, PostgreSQL and MariaDB")
+        sys.exit(77)
+    Case.holdfast = Path(sys.argv[1]).resolve()
+    isolate(Path(sys.argv[2]))
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
