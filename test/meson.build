@@ -210,6 +210,7 @@ unit_tests = {
   'plan/test_plan_heal': [plan],
   'plan/test_plan_twin': [plan],
   'ship/test_driver_ship': [cli],
+  'ship/test_authentication': [cli],
   'ship/test_repository': [cli],
   'tls/test_authority': [tls],
   'validate/test_validate': [validate],

@@ -266,20 +266,21 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 /* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
 void hf_verify_save_report(struct hf_verifier *v);
 
-/* ---- trust.c ---- */
+/* ---- authenticity.c ---- */
 
 /* Like hf_auth_judge, for a restore point. home: the cluster's directory. */
-int hf_trust_mark(const struct hf_ship *ship, const char *home, const char *path, json_t *mark);
+int hf_authenticity_mark(const struct hf_ship *ship, const char *home, const char *path,
+                         json_t *mark);
 
 /* These report the files in ship->home that this process has ignored: as a warning of a restore, in
  * the error of a failed restore, which the function returns, or in v->damaged. */
-void hf_trust_warn_refused(struct hf_ship *ship);
-int hf_trust_explain(struct hf_ship *ship);
-void hf_trust_report(struct hf_verifier *v);
+void hf_authenticity_warn_refused(struct hf_ship *ship);
+int hf_authenticity_explain(struct hf_ship *ship);
+void hf_authenticity_report(struct hf_verifier *v);
 
 /* With encryption, sets "unauthenticated" to the names of the base backups without a valid tag, and
  * "refused" to the number of ignored files. */
-void hf_trust_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret);
+void hf_authenticity_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret);
 
 /* ---- gaps.c, as the engine's user ---- */
 

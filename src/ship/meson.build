@@ -1,6 +1,7 @@
 ship_lib_sources = files(
   'align.c',
   'archiver.c',
+  'authenticity.c',
   'backlog.c',
   'base_backup.c',
   'clock.c',
@@ -36,7 +37,6 @@ ship_lib_sources = files(
   'take_over.c',
   'tested.c',
   'tidy.c',
-  'trust.c',
   'verify.c',
 )
 ship_dependencies = [words, driver]

@@ -408,7 +408,7 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
         (void)(why && json_object_set(list, "lacks_keys", why));
     }
     hf_tested_describe(&archive.ship, newest, list);
-    hf_trust_describe(&archive.ship, archive.bases, list);
+    hf_authenticity_describe(&archive.ship, archive.bases, list);
     return list;
 }
 

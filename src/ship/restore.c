@@ -89,7 +89,7 @@ static void collect_warnings(const struct hf_ship *ship, json_t *task, const jso
         hf_auth_warn(&warned, hf_json_text(base, "path"));
     if (older[0])
         hf_auth_warn(&warned, older);
-    hf_trust_warn_refused(&warned);
+    hf_authenticity_warn_refused(&warned);
     /* Last, because those of a forged cut could otherwise stand in for the ones above. */
     (void)json_array_extend(warnings, json_object_get(json_object_get(task, "cut"), "warnings"));
     (void)json_object_set_new(task, "warnings", warnings);
@@ -507,7 +507,7 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret)
     json_auto_t *mark = hf_range_target(cluster);
     __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
     if (!mark || plan(cluster, mark, "", tasks) < 0)
-        return hf_trust_explain(cluster);
+        return hf_authenticity_explain(cluster);
     json_t *task = json_array_get(tasks, 0);
     (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
     hf_ship_init(&ship, json_object_get(task, "order"));
@@ -537,7 +537,7 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
         r = find_scratch(ship, hf_json_text(ship->order, "into"), into);
     (void)umask(0022);
     if (!mark || (r == 0 && plan(ship, mark, into, tasks) < 0))
-        return hf_trust_explain(ship);
+        return hf_authenticity_explain(ship);
     if (r < 0 || (!dry_run && (r = make_scratch(ship, into, tasks)) < 0))
         return r;
     (void)fflush(NULL);

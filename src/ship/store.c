@@ -106,7 +106,7 @@ static json_t *read_mark(const struct hf_ship *ship, const char *home, const cha
         sound &= hf_name_is(name) && hf_json_int(cut, "position") > 0;
         (void)json_object_set(cut, "marked_ms", json_object_get(mark, "time_ms"));
     }
-    int trust = sound ? hf_trust_mark(ship, home, path.text, stored) : -EBADMSG;
+    int trust = sound ? hf_authenticity_mark(ship, home, path.text, stored) : -EBADMSG;
     if (trust <= HF_TRUST_REFUSED) {
         errno = trust < 0 ? -trust : EKEYREJECTED;
         return NULL;

@@ -71,7 +71,7 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
         json_t *mark = json_array_get(marks, m), *instances = json_object_get(mark, "instances");
         size_t before = json_object_size(seen) + json_object_size(good);
         json_int_t trust = hf_json_int(mark, "trust");
-        json_object_foreach(trust >= HF_TRUST_OLDER ? instances : NULL, name, cut)
+        json_object_foreach(instances, name, cut)
         {
             if (hf_json_bool(cut, "shipped"))
                 note_newest(seen, name, trust);
@@ -258,7 +258,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
             (void)hf_verify_log(verifier, base, json_array_get(cuts, c));
         checked = base;
     }
-    hf_trust_report(verifier);
+    hf_authenticity_report(verifier);
     const char *file;
     json_t *list = json_array(), *problem;
     json_object_foreach(verifier->damaged, file, problem)

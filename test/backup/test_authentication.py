@@ -242,6 +242,12 @@ class Common:
             for forged in HOME.glob("base/2099*"):
                 shutil.rmtree(forged)
 
+    def test_node_without_the_key_keeps_the_newest_backup(self):
+        base = self.back_up()
+        files = [self.mark("last", base), *base.iterdir(), self.commit()]
+        self.db.attempt("tidy", keep_ms=1, key=str(ROOT / "missing"))
+        self.assertEqual([path for path in files if not path.exists()], [])
+
     def test_backups_from_a_time_without_encryption_are_recorded(self):
         self.back_up()
         del self.db.shipping["encryption_key"]

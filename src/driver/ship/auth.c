@@ -115,16 +115,22 @@ int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf
                : -ENOKEY;
 }
 
-int hf_auth_check_tag(const char *path, const void *data, size_t size, struct hf_error *error)
+int hf_auth_check_tag(const char *path, const char *name, const void *data, size_t size,
+                      struct hf_error *error)
 {
     if (!hf_access_encrypts())
         return 0;
     json_auto_t *stored = hf_repo_fetch(NULL, hf_ship_path("%s." MAC, path).text);
-    if (!stored && errno != ENOENT && errno != EBADMSG) {
+    if (!stored && errno == ENOENT) {
+        hf_error_set(error, "%s is unauthenticated, because it has no tag", path);
+        return -ENODATA;
+    }
+    if (!stored && errno != EBADMSG) {
         hf_error_set(error, "cannot read %s." MAC ": %s", path, hf_repo_strerror(errno));
         return -EIO;
     }
-    if (compare_mac(stored, path, data, size) == HF_TRUST_FULL)
+    struct hf_ship_path written = hf_ship_path("%s/%s", hf_access_folder(), name);
+    if (compare_mac(stored, written.text, data, size) == HF_TRUST_FULL)
         return 0;
     hf_error_set(error, "%s " HF_AUTH_REFUSED, path);
     return -EBADMSG;

@@ -1,4 +1,5 @@
-/* trust.c - applies driver/ship/auth.h to restore points, and reports the results of its checks. */
+/* authenticity.c - applies driver/ship/auth.h to restore points, and reports the results of its
+ * checks. */
 #include <string.h>
 
 #include "base/match.h"
@@ -15,7 +16,8 @@ static int admit_by(const char *home, json_t *instances, const char *path, const
 }
 
 /* A forged restore point can name any instance, so the configured instances judge it too. */
-int hf_trust_mark(const struct hf_ship *ship, const char *home, const char *path, json_t *mark)
+int hf_authenticity_mark(const struct hf_ship *ship, const char *home, const char *path,
+                         json_t *mark)
 {
     json_auto_t *instances = json_copy(json_object_get(mark, "instances"));
     int trust = (int)hf_auth_check(mark, path);
@@ -34,7 +36,7 @@ static const char *first_refused(const char *directory)
     return NULL;
 }
 
-void hf_trust_warn_refused(struct hf_ship *ship)
+void hf_authenticity_warn_refused(struct hf_ship *ship)
 {
     json_decref(hf_access_encrypts() ? hf_archive_names(ship, HF_ARCHIVE_CONFIG) : NULL);
     if (first_refused(ship->home))
@@ -45,7 +47,7 @@ void hf_trust_warn_refused(struct hf_ship *ship)
                      first_refused(ship->home));
 }
 
-int hf_trust_explain(struct hf_ship *ship)
+int hf_authenticity_explain(struct hf_ship *ship)
 {
     const char *path = first_refused(ship->home);
     return path && !strstr(ship->error.text, path)
@@ -54,7 +56,7 @@ int hf_trust_explain(struct hf_ship *ship)
                : -EIO;
 }
 
-void hf_trust_report(struct hf_verifier *v)
+void hf_authenticity_report(struct hf_verifier *v)
 {
     json_t *all = hf_auth_refused();
     json_decref(hf_access_encrypts() ? hf_archive_names(v->ship, HF_ARCHIVE_CONFIG) : NULL);
@@ -64,7 +66,7 @@ void hf_trust_report(struct hf_verifier *v)
                              HF_AUTH_REFUSED);
 }
 
-void hf_trust_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret)
+void hf_authenticity_describe(const struct hf_ship *ship, const json_t *bases, json_t *ret)
 {
     json_t *all = hf_auth_refused();
     json_auto_t *names = json_array();

@@ -1,0 +1,108 @@
+/* The parts of the authentication of backups that test/backup/test_authentication.py cannot reach.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/child.h"
+#include "core/format.h"
+#include "core/replication/site.h"
+#include "daemon/words/orders.h"
+#include "ship/jobs.h"
+#include "unit/skip.h"
+
+static struct hf_ship_path root;
+
+static int make_root(void **state)
+{
+    (void)state;
+    root = hf_ship_path("/tmp/holdfast-auth.XXXXXX");
+    return !mkdtemp(root.text) || mkdir(hf_ship_path("%s/prod", root.text).text, 0700) < 0;
+}
+
+static int remove_root(void **state)
+{
+    (void)state;
+    return hf_ship_remove(root.text);
+}
+
+static void load(const char *folder)
+{
+    struct hf_ship_path key = hf_ship_path("%s/key", root.text);
+    const struct hf_child_spec spec = {.argv = HF_ARGV("age-keygen", "-o", key.text),
+                                       .environment = HF_SHIP_ENVIRONMENT,
+                                       .err = HF_CHILD_NULL};
+    if (stat(key.text, &(struct stat){0}) < 0 && hf_child_run(&spec, HF_CHILD_FOREVER, NULL) != 0)
+        skip_because("needs age");
+    json_auto_t *order = json_pack("{s:s, s:s}", "folder", folder, "key", key.text);
+    hf_access_load(order);
+}
+
+static void a_saved_file_is_bound_to_its_name_and_contents(void **state)
+{
+    struct hf_ship_path path = hf_ship_path("%s/prod/cluster.yaml.age", root.text);
+    const char *name = "prod/cluster.yaml.age";
+    (void)state;
+    load(root.text);
+    assert_int_equal(hf_auth_check_tag(path.text, name, "a", 1, NULL), -ENODATA);
+    assert_int_equal(hf_auth_write_tag(path.text, "a", 1, NULL), 0);
+    load(hf_ship_path("%s/prod", root.text).text); /* as an administrator may name it */
+    assert_int_equal(hf_auth_check_tag(path.text, name, "a", 1, NULL), 0);
+    assert_int_equal(hf_auth_check_tag(path.text, name, "b", 1, NULL), -EBADMSG);
+    assert_int_equal(hf_auth_check_tag(path.text, "test/cluster.yaml.age", "a", 1, NULL), -EBADMSG);
+}
+
+/* The primary would otherwise put its own tag on a list that someone else has written. */
+static void the_part_list_of_a_replica_needs_a_tag(void **state)
+{
+    struct hf_ship ship = {0};
+    struct hf_ship_path directory = hf_ship_path("%s/prod", root.text);
+    json_auto_t *parts = json_pack("{s:{}}", "streams");
+    json_auto_t *manifest = json_object();
+    (void)state;
+    load(root.text);
+    assert_int_equal(hf_repo_write(parts, directory.text, "parts.json", true, NULL), 0);
+    assert_true(hf_base_import_parts(&ship, directory.text, manifest) < 0);
+    assert_int_equal(hf_auth_write(parts, directory.text, "parts.json", true, NULL), 0);
+    assert_int_equal(hf_base_import_parts(&ship, directory.text, manifest), 0);
+    assert_true(json_equal(manifest, parts));
+}
+
+static void a_directory_is_sealed_only_after_both_sites_are_upgraded(void **state)
+{
+    static const struct {
+        const char *site;
+        uint64_t partner;
+        uint16_t format;
+        bool seals;
+    } cases[] = {{"", 0, HF_FORMAT_FOURTH, false},
+                 {"", 0, HF_FORMAT_FIFTH, true},
+                 {"192.0.2.7", 0, HF_FORMAT_FIFTH, false},
+                 {"192.0.2.7", HF_SITE_ANONYMOUS, HF_FORMAT_FIFTH, false},
+                 {"192.0.2.7", 77, HF_FORMAT_FIFTH, true}};
+    static struct hf_state cluster;
+    (void)state;
+    for (size_t n = 0; n < sizeof(cases) / sizeof(cases[0]); n++) {
+        json_auto_t *order = json_object();
+        cluster.format = cases[n].format;
+        cluster.instances[0].copy.site_partner = cases[n].partner;
+        memcpy(cluster.spec.instances[0].copies.site, cases[n].site, strlen(cases[n].site) + 1);
+        hf_order_add_writer(&cluster, 0, order);
+        assert_int_equal(hf_json_bool(order, "authenticated"), cases[n].seals);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_saved_file_is_bound_to_its_name_and_contents),
+        cmocka_unit_test(the_part_list_of_a_replica_needs_a_tag),
+        cmocka_unit_test(a_directory_is_sealed_only_after_both_sites_are_upgraded),
+    };
+    return cmocka_run_group_tests(tests, make_root, remove_root);
+}
