@@ -330,7 +330,7 @@ class DirectoryPostgres(Postgresql, Case):
         shutil.copy(KEY, work)
         shutil.copytree(base, work / "base")
         shutil.copytree(HOME / "log", work / "stored")
-        shutil.copy(STORE / "demo/cluster.yaml.age.mac", work)
+        shutil.copy(STORE / "demo/cluster.yaml.age.json", work)
         (work / "cluster.yaml").write_text("cluster: demo\n")
 
         def complaints():

@@ -111,7 +111,7 @@ int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf
         return 0;
     json_auto_t *mac = new_mac(path, data, size, error);
     return mac ? hf_repo_write(mac, hf_ship_path("%.*s", (int)(name - path - 1), path).text,
-                               hf_ship_path("%s." MAC, name).text, true, error)
+                               hf_ship_path("%s.json", name).text, true, error)
                : -ENOKEY;
 }
 
@@ -120,13 +120,13 @@ int hf_auth_check_tag(const char *path, const char *name, const void *data, size
 {
     if (!hf_access_encrypts())
         return 0;
-    json_auto_t *stored = hf_repo_fetch(NULL, hf_ship_path("%s." MAC, path).text);
+    json_auto_t *stored = hf_repo_fetch(NULL, hf_ship_path("%s.json", path).text);
     if (!stored && errno == ENOENT) {
         hf_error_set(error, "%s is unauthenticated, because it has no tag", path);
         return -ENODATA;
     }
     if (!stored && errno != EBADMSG) {
-        hf_error_set(error, "cannot read %s." MAC ": %s", path, hf_repo_strerror(errno));
+        hf_error_set(error, "cannot read %s.json: %s", path, hf_repo_strerror(errno));
         return -EIO;
     }
     struct hf_ship_path written = hf_ship_path("%s/%s", hf_access_folder(), name);

@@ -5,7 +5,7 @@ No acknowledged row may be lost, and only a drain or a power cut may restart a s
 
 from support import database, rolling
 from support.bucket import Bucket
-from support.marks import FOLDER, TABLE, Instance, Shipped, Writers, expect_consistent, mark
+from support.marks import FOLDER, TABLE, Instance, Shipped, Writers, causes_missing, expect_consistent, mark
 from support.mysqld import Mysqld
 from support.replicated import ADDRESS, DATA, DEADLINE_S
 from support.tls import Secured
@@ -65,7 +65,27 @@ def _expect_protected(orders):
         expect("holdfast_commit.so" in loaded, f"the server on {node} has loaded holdfast_commit")
 
 
-def _upgrade_postgresql(world, upgrade, orders, writers):
+def _expect_release_restores(shipped, writers, new, old):
+    """A node of the release restores the files of an upgraded primary."""
+    shipped.cluster.run(new, "backup", "orders", timeout=DEADLINE_S)
+    writers.wait_more()
+    point = mark(shipped, writers, "mixed", node=new)
+    shipped.world.in_node(old, "mkdir -p /srv/spare")
+    report = shipped.restore(point.name, node=old)
+    expect(causes_missing(report) == 0 and point.outside(report) == 0, f"the release restores the rows: {report}")
+
+
+def _expect_authenticated(shipped, bucket):
+    def codes(target):
+        return [warning["code"] for warning in shipped.restore(target)["instances"][0]["warnings"]]
+    wait_until(lambda: "unauthenticated.json" in bucket.names("orders"), DEADLINE_S, "the directory is sealed")
+    shipped.cluster.run("db3", "backup", "orders", timeout=DEADLINE_S)
+    expect(codes("before") == ["backup-unauthenticated"], "a backup of the release has a warning")
+    expect(codes("latest") == [], "a new backup has none")
+    expect(not shipped.warnings("backup-damaged"), "no file of the mixed cluster is refused")
+
+
+def _upgrade_postgresql(world, upgrade, orders, writers, shipped):
     """Each version is the primary of the other. The node of a primary is upgraded with a drain, and without one."""
     def verify(*restarted):
         orders.wait_healthy()
@@ -81,6 +101,7 @@ def _upgrade_postgresql(world, upgrade, orders, writers):
     orders.run("move", "orders", first)
     expect(orders.wait_healthy() == first, "the upgraded node has the primary")
     verify(old)
+    _expect_release_restores(shipped, writers, first, old)
 
     world.lab.power_off(first)
     second = orders.wait_healthy(1, but=first)
@@ -111,10 +132,11 @@ def test_release_0_3_with_tls_and_encrypted_backups_is_upgraded(world):
             stored = bucket.names("orders/log") + bucket.names(f"orders/base/{restored[0].rpartition('/')[2]}")
             data = [name for name in stored if not name.endswith(".json")]
             expect(data and all(name.endswith(".zst.age") for name in data), f"the release compresses: {stored}")
-            _upgrade_postgresql(world, upgrade, orders, writers)
+            _upgrade_postgresql(world, upgrade, orders, writers, shipped)
             after = mark(shipped, writers, "after")
         writers.expect_none_lost()
         _expect_restorable(shipped, before, restored, after)
+        _expect_authenticated(shipped, bucket)
         bucket.expect_encrypted(CANARY)
     upgrade.verify()
 
