@@ -157,6 +157,9 @@ static int fill(struct hf_ship *ship, struct hf_delegate *delegate, const json_t
     if (hf_owner_id(ship)[0])
         hf_ship_set_text(base, "cluster_id", hf_owner_id(ship));
     hf_ship_set_text(base, "path", draft);
+    for (size_t b = json_array_size(bases); b-- > 0;) /* a forged lineage must not get our tag */
+        if (hf_json_int(json_array_get(bases, b), "trust") == HF_TRUST_NO_KEY)
+            (void)json_array_remove(bases, b);
     (void)json_array_append(bases, base);
     hf_lineage_assign(shipper, bases);
     (void)json_object_del(base, "path");

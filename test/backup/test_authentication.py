@@ -242,6 +242,17 @@ class Common:
             for forged in HOME.glob("base/2099*"):
                 shutil.rmtree(forged)
 
+    def test_forged_manifest_does_not_spoil_the_next_one(self):
+        first = self.back_up()
+        lineage = json.loads((first / "holdfast.json").read_text())["lineage"]
+        self.copy_base(first, "20200101-000000Z", mac=f"unknown0:{'0' * 32}", number=2**63 - 1,
+                       lineage=["another database", *lineage])
+        self.assertEqual(self.job("tidy")["bases"], 3)
+        self.job("flush")
+        second = self.bases()[-1].parent
+        self.assertEqual(self.planned(), (second.name, []))
+        self.assertEqual(json.loads((second / "holdfast.json").read_text())["lineage"], lineage)
+
     def test_node_without_the_key_keeps_the_newest_backup(self):
         base = self.back_up()
         files = [self.mark("last", base), *base.iterdir(), self.commit()]
@@ -288,6 +299,26 @@ class Postgresql(Common):
         strip(*HOME.glob("log/*.history*"))
         self.assertIn(IGNORED, self.planned()[1])
 
+    def test_new_backup_does_not_need_an_older_history_file(self):
+        self.db.extra["authenticated"] = False
+        self.back_up()
+        self.promote()
+        self.older_repository()
+        self.db.extra["authenticated"] = True
+        self.back_up()
+        self.assertEqual(self.outcome(), (1, []))
+
+    def test_new_backup_does_not_need_a_former_key(self):
+        self.back_up()
+        self.promote()
+        self.commit()
+        with KEY.open("a") as file:
+            file.write(key := new_key())
+        self.job("look")
+        self.back_up()
+        KEY.write_text(key)
+        self.assertEqual(self.outcome(), (1, []))
+
     def test_archiver_has_only_the_tag_key_of_its_instance(self):
         self.mark("new", self.back_up())
         self.job("tidy")
@@ -319,6 +350,20 @@ class DirectoryPostgres(Postgresql, Case):
         self.assertEqual(self.outcome(), (0, [IGNORED]))
         self.commit()
         self.assertEqual(self.outcome(), (2, [IGNORED]))
+
+    def test_new_backup_does_not_need_a_plain_history_file(self):
+        del self.db.shipping["encryption_key"]
+        self.db.extra.update(encoded=False, authenticated=False)
+        self.db.back_up()
+        self.promote()
+        self.insert()
+        self.db.back_up()
+        self.db.shipping["encryption_key"] = str(KEY)
+        self.db.extra.update(encoded=True, authenticated=True)
+        self.job("look")
+        self.back_up()
+        self.assertEqual(self.outcome(), (1, []))
+        self.assertEqual(self.outcome("latest", "a", f"--base={sorted(HOME.glob('base/2*'))[1].name}"), (1, [OLDER]))
 
     def test_manual_checks_files_without_holdfast(self):
         base = self.back_up()

@@ -146,7 +146,8 @@ static bool was_in_last_batch(const struct hf_ship *ship, const struct entry *en
     return hf_json_is(versions, file, version_of(entry).text);
 }
 
-/* Returns 1 if the file is in the archive, 0 if not, or a negative errno. */
+/* Returns 1 if the file is in the archive with a tag of the current key, 0 if not, or a negative
+ * errno. */
 static int compare(struct hf_ship *ship, const char *directory, const struct entry *entry)
 {
     struct hf_stored stored;
@@ -169,7 +170,8 @@ static int compare(struct hf_ship *ship, const char *directory, const struct ent
                             hf_repo_strerror(errno));
     const char *theirs = encoded ? stored.content : hf_json_text(plain, "sha256");
     if (strncmp(hf_json_text(ours, "sha256"), theirs, strlen(theirs)) == 0)
-        return 1;
+        return !hf_access_encrypts() ||
+               (stored.tag[0] && strcmp(stored.key, hf_access_key_id().text) == 0);
     (void)hf_ship_fail(ship, "%s " HF_SHIP_EXISTS, path.text);
     return -EEXIST;
 }

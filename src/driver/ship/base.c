@@ -243,6 +243,9 @@ json_t *hf_base_describe(const struct hf_ship *ship, const char *path)
     }
     if (trust == HF_TRUST_NO_KEY)
         hf_ship_set_text(manifest, "key", key.text);
+    /* The next base backup continues this number, which a forged one must not make overflow. */
+    if (trust != HF_TRUST_FULL && hf_json_int(manifest, "number") > INT32_MAX)
+        hf_ship_set_number(manifest, "number", INT32_MAX);
     hf_ship_set_number(manifest, "trust", (uint64_t)trust);
     hf_ship_set_text(manifest, "path", path);
     return json_incref(manifest);

@@ -175,7 +175,8 @@ static void note_corruption(void *user, const char *message)
     hf_base_note_corrupt(user, hf_ship_path("%.*s", (int)strcspn(name, "\""), name).text);
 }
 
-/* Another history of this timeline in the archive means that the WAL there is not this server's. */
+/* Another history of this timeline in the archive means that the WAL there is not this server's.
+ * A history file never expires, so this also stores it again with the current key and a tag. */
 static int check_history(struct hf_ship *ship)
 {
     json_auto_t *point = json_object();

@@ -152,7 +152,8 @@ int hf_postgresql_put(struct hf_ship *ship, const char *path)
     if (!hf_archive_encodes(ship) || (is_plain(ship, name) && hf_archive_has(ship, name))) {
         r = hf_ship_put(path, hf_ship_path("%s/log", ship->home).text, name, &ship->error);
         hf_archive_forget();
-        if (r != -EEXIST || !system || !may_share_name(ship, name, system))
+        bool needs_tag = r == 0 && hf_archive_encodes(ship) && hf_access_encrypts();
+        if (!needs_tag && (r != -EEXIST || !system || !may_share_name(ship, name, system)))
             return r;
     }
     if (!system)
