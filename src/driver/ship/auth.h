@@ -45,9 +45,10 @@ int hf_auth_write(const json_t *document, const char *directory, const char *nam
                   struct hf_error *error);
 
 /* For any other encrypted file. `data` is its contents before the encryption, and the tag is in
- * PATH.json. Both succeed without an effect if the repository is not encrypted. The check fails with
- * -ENODATA if there is no tag, and -EBADMSG if it is wrong. name: the path from CLUSTER on, such as
- * "prod/cluster.yaml.age"; hf_access_relative gives it if the repository's location is known. */
+ * PATH.json. Both succeed without an effect if the repository is not encrypted. The check fails
+ * with -ENODATA if there is no tag, and -EBADMSG if it is wrong. name: the path from CLUSTER on,
+ * such as "prod/cluster.yaml.age"; hf_access_relative gives it if the repository's location is
+ * known. */
 int hf_auth_write_tag(const char *path, const void *data, size_t size, struct hf_error *error);
 int hf_auth_check_tag(const char *path, const char *name, const void *data, size_t size,
                       struct hf_error *error);

@@ -62,11 +62,12 @@ static json_t *synchronize(const char *root)
     int r = lock < 0 || flock(lock, LOCK_EX) < 0 ? -errno : 0;
     if (r == 0) {
         drop_changeable(root, copy.text);
-        r = hf_listing_run(HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**",
-                                   "--filter=- /" HF_AUTH_OLDER_FILE, /* large, and seldom needed */
-                                   "--filter=+ *.json", "--filter=+ /backlog/*", "--filter=- *",
-                                   "--transfers=16", hf_rclone_directory(root).text, copy.text),
-                           NULL);
+        r = hf_listing_run(
+            HF_ARGV("sync", "--filter=- /log/**", "--filter=- /config/**",
+                    ("--filter=- /" HF_AUTH_OLDER_FILE), /* large, and seldom needed */
+                    "--filter=+ *.json", "--filter=+ /backlog/*", "--filter=- *", "--transfers=16",
+                    hf_rclone_directory(root).text, copy.text),
+            NULL);
     }
     json_t *documents = r == 0 || r == -ENOENT ? json_object() : NULL;
     walk.documents = documents;
