@@ -215,6 +215,7 @@ unit_tests = {
   'plan/test_plan_heal': [plan],
   'plan/test_plan_twin': [plan],
   'ship/test_driver_ship': [cli],
+  'ship/test_authentication': [cli],
   'ship/test_repository': [cli],
   'tls/test_authority': [tls],
   'validate/test_validate': [validate],
@@ -469,6 +470,11 @@ foreach repository : ['RemotePostgres', 'DirectoryPostgres', 'RemoteMariaDB']
   test('repository_' + repository.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
     args: [files('backup/test_repository.py'), holdfast.full_path(), holdfast_ship.full_path(), repository],
     suite: repository == 'RemotePostgres' ? ['full'] : [])
+endforeach
+foreach store : ['DirectoryPostgres', 'DirectoryMariaDB', 'BucketPostgres', 'BucketMariaDB']
+  test('authentication_' + store.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_authentication.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
+    suite: store == 'DirectoryPostgres' ? [] : ['full'])
 endforeach
 foreach part : ['Settings', 'PostgresJobs', 'MariaDBJobs']
   test('backup_' + part.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,

@@ -1,6 +1,7 @@
 ship_lib_sources = files(
   'align.c',
   'archiver.c',
+  'authenticity.c',
   'backlog.c',
   'base_backup.c',
   'clock.c',
