@@ -20,7 +20,8 @@
 #define ORGANIZATION "Holdfast"
 #define KEY_MAX 4096U /* Corosync's limit */
 #define DIGEST_BYTES 32U
-#define CHAIN_MAX 7 /* Java accepts ten certificates from a server */
+#define CHAIN_MAX 7                         /* Java accepts ten certificates from a server */
+#define REBUILT "Holdfast: rebuilt cluster" /* the comment in a cross-certificate */
 
 struct path {
     char text[PATH_MAX];
@@ -199,24 +200,52 @@ int hf_authority_publish(const char *key_path, const char *path)
     return r;
 }
 
-int hf_authority_endorse(const char *key_path, const void *new_key, size_t length)
+static bool mark_rebuilt(X509 *cross, EVP_PKEY *signer)
+{
+    X509_EXTENSION *comment = X509V3_EXT_conf_nid(NULL, NULL, NID_netscape_comment, REBUILT);
+    bool marked = cross && comment && X509_add_ext(cross, comment, -1) == 1 &&
+                  X509_sign(cross, signer, EVP_sha256()) > 0;
+    X509_EXTENSION_free(comment);
+    return marked;
+}
+
+static bool is_rebuilt(const X509 *cross)
+{
+    return cross && X509_get_ext_by_NID(cross, NID_netscape_comment, -1) >= 0;
+}
+
+/* Replaces the cross-certificates with those that lead from the secret's authority to the signer's
+ * predecessors. */
+static int endorse(const char *key_path, const struct hf_authority *signer, const void *secret,
+                   size_t length, bool rebuilt)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
-    struct hf_authority authority;
     EVP_PKEY *key = NULL;
     hf_strbuf_init(&text);
-    int r = hf_authority_open(key_path, &authority);
-    if (r == 0) {
-        X509 *endorsed = derive(new_key, length, &authority, &key);
-        hf_pem_add_certificate(endorsed, &text);
-        hf_pem_add_certificate(authority.certificate, &text);
-        add_chain(authority.chain, &text);
-        r = store(chain_path(key_path).text, &text);
-        X509_free(endorsed);
-    }
+    X509 *endorsed = derive(secret, length, signer, &key);
+    int r = !rebuilt || mark_rebuilt(endorsed, signer->key) ? 0 : -EIO;
+    hf_pem_add_certificate(endorsed, &text);
+    hf_pem_add_certificate(signer->certificate, &text);
+    add_chain(signer->chain, &text);
+    X509_free(endorsed);
     EVP_PKEY_free(key);
+    return r < 0 ? r : store(chain_path(key_path).text, &text);
+}
+
+int hf_authority_endorse(const char *key_path, const void *new_key, size_t length)
+{
+    struct hf_authority authority;
+    int r = hf_authority_open(key_path, &authority);
+    if (r == 0)
+        r = endorse(key_path, &authority, new_key, length, false);
     hf_authority_close(&authority);
     return r;
+}
+
+/* A rebuild replaces the cross-certificates of the new cluster's own earlier renewals. */
+static int rank(hf_x509_list *chain)
+{
+    return sk_X509_num(chain) + (is_rebuilt(sk_X509_value(chain, 0)) ? 2 * CHAIN_MAX : 0);
 }
 
 int hf_authority_adopt(const char *key_path, const char *text)
@@ -226,11 +255,118 @@ int hf_authority_adopt(const char *key_path, const char *text)
     hf_strbuf_init(&out);
     int r = hf_authority_open(key_path, &authority);
     hf_x509_list *offered = r == 0 ? find_chain(authority.certificate, text) : NULL;
-    if (sk_X509_num(offered) > sk_X509_num(authority.chain)) {
+    if (rank(offered) > rank(authority.chain)) {
         add_chain(offered, &out);
         r = store(chain_path(key_path).text, &out);
     }
     hf_x509_list_free(offered);
     hf_authority_close(&authority);
     return r;
+}
+
+/* ---- Rebuilding a cluster ---- */
+
+int hf_authority_export(const char *key_path, struct hf_strbuf *out)
+{
+    struct hf_authority authority;
+    int r = hf_authority_open(key_path, &authority);
+    if (r == 0) {
+        hf_pem_add_key(authority.key, out);
+        hf_pem_add_certificate(authority.certificate, out);
+        add_chain(authority.chain, out);
+    }
+    hf_authority_close(&authority);
+    return r == 0 && !hf_strbuf_ok(out) ? -ENOMEM : r;
+}
+
+static int import(const char *text, struct hf_authority *ret)
+{
+    hf_x509_list *all = hf_pem_certificates(text);
+    *ret = (struct hf_authority){.key = hf_pem_key(text), .certificate = sk_X509_shift(all)};
+    hf_x509_list_free(all);
+    bool whole =
+        ret->key && ret->certificate && X509_check_private_key(ret->certificate, ret->key) == 1;
+    ERR_clear_error();
+    if (whole)
+        ret->chain = find_chain(ret->certificate, text);
+    return whole ? 0 : -EBADMSG;
+}
+
+bool hf_authority_is_exported(const char *key_path, const char *exported)
+{
+    struct hf_authority own;
+    EVP_PKEY *key = hf_pem_key(exported);
+    bool same = hf_authority_open(key_path, &own) == 0 && key &&
+                X509_check_private_key(own.certificate, key) == 1;
+    ERR_clear_error();
+    hf_authority_close(&own);
+    EVP_PKEY_free(key);
+    return same;
+}
+
+static bool descends_from(const struct hf_authority *authority, X509 *root)
+{
+    for (int n = 0; n < sk_X509_num(authority->chain); n += 2)
+        if (has_signed(root, sk_X509_value(authority->chain, n)))
+            return true;
+    return false;
+}
+
+int hf_authority_inherit(const char *key_path, const char *exported, bool with_signatures)
+{
+    struct hf_authority own;
+    struct hf_authority saved = {0};
+    char secret[KEY_MAX + 1];
+    if (hf_authority_is_exported(key_path, exported))
+        return hf_authority_adopt(key_path, exported);
+    int r = hf_authority_open(key_path, &own);
+    if (r == 0)
+        r = import(exported, &saved);
+    if (r == 0 && !descends_from(&own, saved.certificate)) {
+        int length = hf_file_text(key_path, secret, sizeof(secret));
+        r = length < 0 ? length
+                       : endorse(key_path, &saved, secret, (size_t)length, with_signatures);
+        explicit_bzero(secret, sizeof(secret));
+    }
+    hf_authority_close(&saved);
+    hf_authority_close(&own);
+    return r;
+}
+
+size_t hf_authority_sign(const char *key_path, const char *text,
+                         uint8_t ret[HF_AUTHORITY_SIGNATURE_MAX])
+{
+    struct hf_authority authority;
+    size_t length = HF_AUTHORITY_SIGNATURE_MAX;
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool done = hf_authority_open(key_path, &authority) == 0 && context &&
+                EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, authority.key) == 1 &&
+                EVP_DigestSign(context, ret, &length, (const uint8_t *)text, strlen(text)) == 1;
+    EVP_MD_CTX_free(context);
+    hf_authority_close(&authority);
+    return done ? length : 0;
+}
+
+static bool verifies(X509 *signer, const char *text, const uint8_t *signature, size_t length)
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool good =
+        context &&
+        EVP_DigestVerifyInit(context, NULL, EVP_sha256(), NULL, X509_get0_pubkey(signer)) == 1 &&
+        EVP_DigestVerify(context, signature, length, (const uint8_t *)text, strlen(text)) == 1;
+    EVP_MD_CTX_free(context);
+    ERR_clear_error();
+    return good;
+}
+
+bool hf_authority_inherited_signature(const char *key_path, const char *text,
+                                      const uint8_t *signature, size_t length)
+{
+    struct hf_authority authority;
+    bool good = false;
+    (void)hf_authority_open(key_path, &authority);
+    for (int n = 0; !good && is_rebuilt(sk_X509_value(authority.chain, n)); n += 2)
+        good = verifies(sk_X509_value(authority.chain, n + 1), text, signature, length);
+    hf_authority_close(&authority);
+    return good;
 }

@@ -39,4 +39,24 @@ int hf_authority_endorse(const char *key_path, const void *new_key, size_t lengt
 /* Stores another node's cross-certificates if they reach further back than this node's. */
 int hf_authority_adopt(const char *key_path, const char *text);
 
+/* ---- Rebuilding a cluster ---- */
+
+#define HF_AUTHORITY_SIGNATURE_MAX 72U
+
+/* Appends the authority's private key and certificates. They do not reveal the cluster key. */
+int hf_authority_export(const char *key_path, struct hf_strbuf *out);
+bool hf_authority_is_exported(const char *key_path, const char *exported);
+
+/* Lets an exported authority sign the present one, unless it already has. -EBADMSG: the text is no
+ * authority. with_signatures: hf_authority_inherited_signature accepts what it has signed. */
+int hf_authority_inherit(const char *key_path, const char *exported, bool with_signatures);
+
+/* Returns the signature's length, or 0. The text must not look like a certificate. */
+size_t hf_authority_sign(const char *key_path, const char *text,
+                         uint8_t ret[HF_AUTHORITY_SIGNATURE_MAX]);
+
+/* Whether a lost cluster has signed the text, and no cluster key was renewed since. */
+bool hf_authority_inherited_signature(const char *key_path, const char *text,
+                                      const uint8_t *signature, size_t length);
+
 #endif

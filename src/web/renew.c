@@ -72,8 +72,6 @@ json_t *hf_web_renew(const struct hf_authority *authority, const struct hf_web_s
         order.names = names.all;
         hf_strbuf_clear(&text);
         hf_authority_issue(authority, order, &text);
-        if (sk_X509_num(authority->chain) > 0)
-            hf_pem_add_certificate(authority->certificate, &text);
         bool stored = hf_web_own_store(state, &own, &text) == 0;
         renew_ms = stored ? hf_authority_renewal_ms(authority, &order, text.data) : 0;
     }

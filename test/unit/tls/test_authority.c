@@ -1,4 +1,5 @@
 /* The authority of a cluster key, across nodes and across renewals of that key. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -275,6 +276,79 @@ static void new_node_adopts_the_chain(void **state)
     assert_true(verifies());
 }
 
+/* Node TWO belongs to a new cluster, which has restored the backups of node ONE's. */
+static void rebuild(bool with_signatures)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP saved;
+    hf_strbuf_init(&saved);
+    assert_int_equal(hf_authority_export(ONE, &saved), 0);
+    assert_int_equal(hf_authority_inherit(TWO, saved.data, with_signatures), 0);
+}
+
+static void old_clients_trust_a_rebuilt_cluster(void **state)
+{
+    (void)state;
+    trust(ONE);
+    renew_key(ONE, "second key");
+    set_key(TWO, "new cluster");
+    issue(TWO);
+    assert_false(verifies());
+    rebuild(true);
+    assert_int_equal(renewal_ms(TWO, NAMES, LIFETIME_MS), 0);
+    issue(TWO);
+    assert_true(verifies());
+    trust(ONE);
+    assert_true(verifies());
+    trust(TWO);
+    assert_true(verifies());
+    issue(ONE);
+    assert_false(verifies());
+    assert_int_equal(hf_authority_inherit(TWO, trusted.data, true), -EBADMSG);
+}
+
+static void rebuilt_chain_replaces_that_of_earlier_renewals(void **state)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP own, inherited;
+    (void)state;
+    hf_strbuf_init(&own);
+    hf_strbuf_init(&inherited);
+    trust(ONE);
+    set_key(TWO, "new cluster");
+    renew_key(TWO, "renewed once");
+    renew_key(TWO, "renewed twice");
+    assert_int_equal(hf_pem_read_file("two/" HF_AUTHORITY_CHAIN, &own), 0);
+    rebuild(true);
+    assert_int_equal(hf_pem_read_file("two/" HF_AUTHORITY_CHAIN, &inherited), 0);
+    set_key(ONE, "renewed twice");
+    assert_int_equal(hf_authority_adopt(ONE, own.data), 0);
+    assert_int_equal(hf_authority_adopt(ONE, inherited.data), 0);
+    assert_int_equal(hf_authority_adopt(ONE, own.data), 0);
+    issue(ONE);
+    assert_true(verifies());
+}
+
+static void signatures_survive_a_rebuild_but_no_renewal(void **state)
+{
+    uint8_t signature[HF_AUTHORITY_SIGNATURE_MAX];
+    (void)state;
+    size_t length = hf_authority_sign(ONE, "token", signature);
+    assert_false(hf_authority_inherited_signature(ONE, "token", signature, length));
+    set_key(TWO, "new cluster");
+    rebuild(false);
+    assert_false(hf_authority_inherited_signature(TWO, "token", signature, length));
+    set_key(TWO, "another new cluster");
+    rebuild(true);
+    assert_true(hf_authority_inherited_signature(TWO, "token", signature, length));
+    assert_false(hf_authority_inherited_signature(TWO, "other", signature, length));
+    renew_key(TWO, "renewed");
+    rebuild(true);
+    assert_false(hf_authority_inherited_signature(TWO, "token", signature, length));
+    renew_key(ONE, "second key");
+    set_key(TWO, "third new cluster");
+    rebuild(true);
+    assert_false(hf_authority_inherited_signature(TWO, "token", signature, length));
+}
+
 int main(void)
 {
     static const char *const made[] = {
@@ -294,6 +368,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_clients_survive_seven_key_renewals, begin, end),
         cmocka_unit_test_setup_teardown(cancelled_renewal_changes_nothing, begin, end),
         cmocka_unit_test_setup_teardown(new_node_adopts_the_chain, begin, end),
+        cmocka_unit_test_setup_teardown(old_clients_trust_a_rebuilt_cluster, begin, end),
+        cmocka_unit_test_setup_teardown(rebuilt_chain_replaces_that_of_earlier_renewals, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(signatures_survive_a_rebuild_but_no_renewal, begin, end),
     };
     if (!mkdtemp(directory) || chdir(directory) < 0 || mkdir("one", 0700) < 0 ||
         mkdir("two", 0700) < 0)

@@ -58,6 +58,12 @@ static void published(void *user, int status, const char *output)
     if (status && abs(status) != authority->error)
         hf_log_warning("cannot write " HF_CA_FILE ": %s", strerror(abs(status)));
     authority->error = abs(status);
+    /* A restore stores the chain of a rebuilt cluster on one node only. The others do not
+     * repeat the offer. */
+    uint64_t chain = hf_file_changes(HF_ARGV(CHAIN_FILE));
+    if (authority->chain && chain != authority->chain && !authority->offered)
+        hf_node_authority_offer(authority);
+    authority->chain = chain;
     /* Otherwise a chain that an administrator deletes would return. next_ms is 0 if a longer one
      * has arrived meanwhile. */
     if (!status && authority->next_ms) {

@@ -7,7 +7,7 @@
 struct hf_node_authority {
     struct hf_host *host;
     struct hf_task *task;
-    uint64_t keys, console_files; /* hashes of the files' metadata */
+    uint64_t keys, chain, console_files; /* hashes of the files' metadata */
     uint64_t lifetime_ms;
     uint64_t next_ms; /* wall clock: the next run */
     json_t *offered;  /* another node's cross-certificates, not stored yet */
