@@ -6,6 +6,8 @@
  * are sent to all current and new members, which save them. A node that was down, or could not save
  * them, accepts a revoked session until it gets the list.
  */
+#include "daemon/modules/sessions/sessions.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -16,16 +18,17 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "daemon/module/module.h"
 #include "daemon/modules/sessions/ended.h"
 #include "daemon/words/reply.h"
 #include "group/corosync_conf.h"
+#include "tls/authority.h"
 
 #define LINKS 64u
 #define LINKS_EACH 8u
 #define LINK_MS 600000u
 #define SETTLE_S 2u /* other messages are more urgent after a membership change */
 #define KEY_MAX 4096u
+#define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 #define LOGIN_HINT "To get a new login link, run on a node: holdfast web login"
 
 struct link {
@@ -89,6 +92,20 @@ static void add_revoked(struct hf_sessions *sessions, const json_t *list)
         save(sessions);
 }
 
+json_t *hf_sessions_revoked(struct hf_host *host)
+{
+    const struct hf_sessions *sessions = HF_STATE(host, sessions);
+    return sessions->ended;
+}
+
+/* Sends the whole list, which might have been trimmed. */
+void hf_sessions_revoke(struct hf_host *host, const json_t *list)
+{
+    struct hf_sessions *sessions = HF_STATE(host, sessions);
+    add_revoked(sessions, list);
+    (void)hf_message_send(host, &hf_sessions_module, json_incref(sessions->ended));
+}
+
 static void on_members(struct hf_host *host)
 {
     struct hf_sessions *sessions = HF_STATE(host, sessions);
@@ -141,12 +158,26 @@ static json_t *fill_ticket(struct hf_sessions *sessions, uint64_t connection,
                : hf_control_error("token", "cannot generate random bytes for the token", NULL);
 }
 
-static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s)
+static bool sign(struct hf_ticket *ticket)
+{
+    char statement[HF_TICKET_TEXT_MAX];
+    uint8_t signature[HF_AUTHORITY_SIGNATURE_MAX];
+    _Static_assert(sodium_base64_ENCODED_LEN(sizeof(signature), BASE64) <=
+                       sizeof(ticket->signature),
+                   "the longest signature fits");
+    size_t length = hf_ticket_statement(ticket, statement)
+                        ? hf_authority_sign(HF_COROSYNC_KEY_PATH, statement, signature)
+                        : 0;
+    return length && sodium_bin2base64(ticket->signature, sizeof(ticket->signature), signature,
+                                       length, BASE64);
+}
+
+static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s, bool for_api)
 {
     struct key KEY_CLEANUP key;
     char text[HF_TICKET_TEXT_MAX];
     ticket->until_ms = hf_wall_ms() + (uint64_t)lasts_s * 1000;
-    if (!read_key(&key) || !hf_ticket_draw(ticket->id) ||
+    if (!read_key(&key) || !hf_ticket_draw(ticket->id) || (for_api && !sign(ticket)) ||
         !hf_ticket_write(ticket, key.bytes, (size_t)key.length, text))
         return hf_control_error("token", "cannot create a session",
                                 "Check that " HF_COROSYNC_KEY_PATH
@@ -198,7 +229,7 @@ static json_t *use_link(struct hf_sessions *sessions, const char *token)
         if (hf_ended_has(sessions->ended, &link.ticket))
             return hf_control_error("no-session", "this login link was revoked by a logout",
                                     LOGIN_HINT);
-        return begin(&link.ticket, link.lasts_s);
+        return begin(&link.ticket, link.lasts_s, false);
     }
     return hf_control_errorf("no-session", LOGIN_HINT,
                              "this login link was already used, is older than ten minutes, or was "
@@ -208,12 +239,28 @@ static json_t *use_link(struct hf_sessions *sessions, const char *token)
 
 /* ---- Using and revoking sessions ---- */
 
+/* An API token of the lost cluster that this one replaces. It gives only the role that a guard
+ * needs, because the holder of the backup key can sign one. */
+static bool read_inherited(const char *text, struct hf_ticket *ret)
+{
+    char statement[HF_TICKET_TEXT_MAX];
+    uint8_t signature[HF_AUTHORITY_SIGNATURE_MAX];
+    size_t length = 0;
+    if (!hf_ticket_peek(text, ret) || !ret->signature[0] || !hf_ticket_statement(ret, statement) ||
+        sodium_base642bin(signature, sizeof(signature), ret->signature, strlen(ret->signature),
+                          NULL, &length, NULL, BASE64) != 0)
+        return false;
+    (void)snprintf(ret->role, sizeof(ret->role), "%s", hf_role_word(HF_ROLE_VIEW));
+    return hf_authority_inherited_signature(HF_COROSYNC_KEY_PATH, statement, signature, length);
+}
+
 /* Returns an error text, or NULL if the session is valid. */
 static const char *verify(const struct hf_sessions *sessions, const char *text,
                           struct hf_ticket *ret)
 {
     struct key KEY_CLEANUP key;
-    if (!read_key(&key) || !hf_ticket_read(text, key.bytes, (size_t)key.length, ret))
+    if (!read_key(&key) ||
+        (!hf_ticket_read(text, key.bytes, (size_t)key.length, ret) && !read_inherited(text, ret)))
         return "this session is not valid for this cluster, or the cluster key has been renewed";
     if (ret->until_ms <= hf_wall_ms())
         return "this session has expired according to this node's clock";
@@ -244,12 +291,11 @@ static json_t *absent_nodes(const struct hf_sessions *sessions)
     return names;
 }
 
-/* Consumes entry. name "" means all users. Sends the whole list, which might have been trimmed. */
+/* Consumes entry. name "" means all users. */
 static json_t *end(struct hf_sessions *sessions, json_t *entry, const char *name)
 {
     json_t *list = json_pack("[o]", entry);
-    add_revoked(sessions, list);
-    (void)hf_message_send(sessions->host, &hf_sessions_module, json_incref(sessions->ended));
+    hf_sessions_revoke(sessions->host, list);
     json_decref(list);
     return hf_control_ok(json_pack("{s:o, s:o}", "name", hf_control_text(name[0] ? name : NULL),
                                    "not_told", absent_nodes(sessions)));
@@ -297,7 +343,7 @@ static void on_command(struct hf_host *host, uint64_t connection,
     else if (request->verb == HF_CONTROL_WEB_LINK)
         hf_host_answer(host, connection, make_link(sessions, &ticket, request->lasts_s));
     else
-        hf_host_answer(host, connection, begin(&ticket, request->lasts_s));
+        hf_host_answer(host, connection, begin(&ticket, request->lasts_s, true));
 }
 
 static int on_open(struct hf_host *host)

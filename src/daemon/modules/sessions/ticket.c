@@ -12,6 +12,7 @@
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 #define SEAL_TEXT sodium_base64_ENCODED_LEN(crypto_auth_BYTES, BASE64)
 #define BODY_MAX 700u
+#define SIGNATURE_FIELD 7
 
 _Static_assert(sizeof(PREFIX) + sodium_base64_ENCODED_LEN(BODY_MAX, BASE64) + SEAL_TEXT <=
                    HF_TICKET_TEXT_MAX,
@@ -37,12 +38,31 @@ static void seal(const char *text, size_t length, const uint8_t *key, size_t key
     (void)sodium_bin2base64(ret, SEAL_TEXT, mac, sizeof(mac), BASE64);
 }
 
+static json_t *fields_of(const struct hf_ticket *ticket)
+{
+    return json_pack("[s, s, s, s, I, I]", ticket->id, ticket->account, ticket->name, ticket->role,
+                     (json_int_t)ticket->round, (json_int_t)ticket->until_ms);
+}
+
+bool hf_ticket_statement(const struct hf_ticket *ticket, char ret[HF_TICKET_TEXT_MAX])
+{
+    json_auto_t *json = fields_of(ticket);
+    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+    bool whole =
+        text && (size_t)snprintf(ret, HF_TICKET_TEXT_MAX, PURPOSE " %s", text) < HF_TICKET_TEXT_MAX;
+    free(text);
+    return whole;
+}
+
 bool hf_ticket_write(const struct hf_ticket *ticket, const uint8_t *key, size_t key_length,
                      char ret[HF_TICKET_TEXT_MAX])
 {
     char body[BODY_MAX];
-    json_t *json = json_pack("[s, s, s, s, I, I]", ticket->id, ticket->account, ticket->name,
-                             ticket->role, (json_int_t)ticket->round, (json_int_t)ticket->until_ms);
+    json_t *json = fields_of(ticket);
+    if (ticket->signature[0]) { /* earlier versions ignore these elements */
+        (void)json_array_append_new(json, json_string("")); /* reserved for the guard */
+        (void)json_array_append_new(json, json_string(ticket->signature));
+    }
     size_t length = json ? json_dumpb(json, body, sizeof(body), JSON_COMPACT) : 0;
     json_decref(json);
     if (length == 0 || length > sizeof(body) || sodium_init() < 0)
@@ -72,6 +92,8 @@ static bool take_body(const char *text, size_t length, struct hf_ticket *ret)
         (void)snprintf(ret->account, sizeof(ret->account), "%s", account);
         (void)snprintf(ret->name, sizeof(ret->name), "%s", name);
         (void)snprintf(ret->role, sizeof(ret->role), "%s", role);
+        const char *signature = json_string_value(json_array_get(json, SIGNATURE_FIELD));
+        (void)snprintf(ret->signature, sizeof(ret->signature), "%s", signature ? signature : "");
     }
     json_decref(json);
     return whole;
@@ -88,4 +110,10 @@ bool hf_ticket_read(const char *text, const uint8_t *key, size_t key_length, str
     seal(text, (size_t)(dot - text), key, key_length, wanted);
     return sodium_memcmp(wanted, dot + 1, SEAL_TEXT) == 0 &&
            take_body(body, (size_t)(dot - body), ret);
+}
+
+bool hf_ticket_peek(const char *text, struct hf_ticket *ret)
+{
+    return strncmp(text, PREFIX, strlen(PREFIX)) == 0 &&
+           take_body(text + strlen(PREFIX), strcspn(text + strlen(PREFIX), "."), ret);
 }
