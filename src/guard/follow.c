@@ -26,6 +26,7 @@
 #define ASK_REST_MS 50    /* between two, however many events come */
 #define ASK_ROUTES_MS 200 /* holdfast-web caches the answer for so long */
 #define ANSWER_MS 5000L
+#define LOST_MS (ASK_EVERY_MS + ANSWER_MS)
 #define SILENT_S 6L /* a stream has a comment every two seconds */
 #define ANSWER_BYTES_MAX (32u << 20)
 #define OF_TOKENS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -97,7 +98,7 @@ static CURL *request(struct hf_guard_follow *f, unsigned n, const char *path,
     if (!hf_guard_token(f->settings->token_file, token, error))
         return NULL;
     if (hf_guard_stamp(0, token) != f->token_stamp)
-        f->decisions = 0;
+        f->decisions = f->identity = 0;
     f->token_stamp = hf_guard_stamp(0, token);
     (void)snprintf(url, sizeof(url), "https://%.255s%.32s", f->settings->nodes[n], path);
     CURL *curl = curl_easy_init();
@@ -205,10 +206,29 @@ static void keep_routes(struct hf_guard_follow *f, json_t *routes)
     f->routes = json_incref(routes);
 }
 
+/* A rebuilt cluster has another identity, and counts its decisions from zero. A test cluster looks
+ * the same, so it is followed only when the present cluster is silent. */
+static bool is_followed(struct hf_guard_follow *f, const json_t *routes)
+{
+    int64_t identity = hf_json_int(routes, "identity");
+    if (!identity ||
+        (f->settings->cluster[0] && !hf_json_is(routes, "cluster", f->settings->cluster)))
+        return true; /* trust.c decides */
+    bool same =
+        f->identity ? identity == f->identity : hf_json_int(routes, "decisions") >= f->decisions;
+    if (!same && now_ms() - f->identity_ms <= LOST_MS)
+        return false;
+    f->decisions = same ? f->decisions : 0;
+    f->identity = identity;
+    f->identity_ms = now_ms();
+    return true;
+}
+
 static void take_routes(struct hf_guard_follow *f, struct hf_guard_node *node, const json_t *answer)
 {
     json_t *routes = json_object_get(answer, "routes");
-    if (hf_guard_trust_routes(routes, f->settings->cluster, &f->decisions))
+    if (is_followed(f, routes) &&
+        hf_guard_trust_routes(routes, f->settings->cluster, &f->decisions))
         keep_routes(f, routes);
     node->ask_ms = now_ms() + ASK_ROUTES_MS;
 }
@@ -219,10 +239,13 @@ static void take_status(struct hf_guard_follow *f, struct hf_guard_node *node, C
     enum hf_guard_trust trust = HF_TRUST_NO;
     json_t *status = json_object_get(answer, "data");
     long http = 0;
-    if (code == CURLE_OK && hf_json_bool(answer, "ok"))
+    if (code != CURLE_OK || !hf_json_bool(answer, "ok"))
+        explain(f, node, code, answer);
+    else if (is_followed(f, json_object_get(status, "routes")))
         trust = hf_guard_trust(status, f->settings->cluster, &f->decisions, &node->why_not);
     else
-        explain(f, node, code, answer);
+        hf_error_set(&node->why_not, "the node belongs to a rebuilt cluster of the same name. The "
+                                     "guard follows it when the previous cluster does not respond");
     if (trust == HF_TRUST_YES) {
         json_decref(f->status);
         f->status = json_incref(status);
@@ -315,7 +338,7 @@ bool hf_guard_follow_trusted(const struct hf_guard_follow *f)
     bool any = false;
     for (unsigned n = 0; n < f->settings->node_count; n++)
         any |= f->nodes[n].trusted;
-    return any && now_ms() - f->heard_ms <= ASK_EVERY_MS + ANSWER_MS;
+    return any && now_ms() - f->heard_ms <= LOST_MS;
 }
 
 void hf_guard_follow_begin(struct hf_guard_follow *f)
@@ -327,7 +350,7 @@ void hf_guard_follow_begin(struct hf_guard_follow *f)
     f->all = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? curl_multi_init() : NULL;
     HF_ASSERT(f->all);
     (void)curl_multi_setopt(f->all, CURLMOPT_MAXCONNECTS, 2L * HF_GUARD_NODES_MAX);
-    f->heard_ms = now_ms();
+    f->heard_ms = f->identity_ms = now_ms();
     for (unsigned n = 0; n < f->settings->node_count; n++)
         hf_strbuf_init(&f->nodes[n].answer);
 }

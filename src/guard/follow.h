@@ -31,15 +31,16 @@ struct hf_guard_follow {
     struct hf_guard_node nodes[HF_GUARD_NODES_MAX];
     uint64_t token_stamp; /* decisions counts for this token */
     int64_t decisions;
-    json_t *status; /* the newest that was believed */
-    json_t *routes; /* likewise, from status or /routes */
+    int64_t identity, identity_ms; /* of the followed cluster, or 0; when it last answered */
+    json_t *status;                /* the newest that was believed */
+    json_t *routes;                /* likewise, from status or /routes */
     int64_t heard_ms;
 };
 
 /* The token in a file, as an editor may have saved it. */
 bool hf_guard_token(const char *path, char ret[static HF_GUARD_TOKEN_MAX], struct hf_error *error);
 
-/* follow begins as zeros, but for settings, listens, token_stamp and decisions. */
+/* follow begins as zeros, but for settings, listens, token_stamp, decisions and identity. */
 void hf_guard_follow_begin(struct hf_guard_follow *follow);
 void hf_guard_follow_end(struct hf_guard_follow *follow);
 

@@ -51,8 +51,10 @@ int hf_guard_remember(struct hf_guard *g)
     bool whole = true;
     for (unsigned u = 0; u < g->settings.count; u++)
         whole &= json_array_append_new(units, unit_json(g, u)) == 0;
-    json_t *all = json_pack("{s:I, s:I, s:o}", "token_stamp", (json_int_t)g->follow.token_stamp,
-                            "decisions", (json_int_t)g->follow.decisions, "units", units);
+    json_t *all =
+        json_pack("{s:I, s:I, s:I, s:o}", "token_stamp", (json_int_t)g->follow.token_stamp,
+                  "identity", (json_int_t)g->follow.identity, "decisions",
+                  (json_int_t)g->follow.decisions, "units", units);
     int r = 0;
     if (!whole || !json_equal(all, g->remembered)) {
         char *text = whole && all ? json_dumps(all, JSON_INDENT(1)) : NULL;
@@ -144,6 +146,7 @@ int hf_guard_recall(struct hf_guard *g)
     }
     g->remembered = all;
     g->follow.token_stamp = hf_json_uint(all, "token_stamp");
+    g->follow.identity = hf_json_int(all, "identity");
     g->follow.decisions = hf_json_int(all, "decisions");
     return take_all(g, json_object_get(all, "units"));
 }

@@ -25,7 +25,7 @@ class Node(test_guard.Node):
         now = self.now
         route = {"port": PORT, "address": None, "primary": now.get("primary", "db1")}
         return {"cluster": now["name"], "decisions": now["decisions"], "down": now.get("down", []),
-                "nodes": now.get("hosts", HOSTS),
+                "nodes": now.get("hosts", HOSTS), "identity": now.get("identity", 1),
                 "instances": {"orders": {**route, "replicas": now.get("replicas", ["db2", "db3"])},
                               "shared": {**route, "address": HOSTS["db3"]}}}
 
@@ -185,6 +185,24 @@ class Routes(unittest.TestCase):
         self.assertEqual((writer.node(), reached(WRITE)), ("db1", "db1"))
         host.systemctl("restart", HAPROXY)
         self.assertEqual(reached(WRITE), "db1")
+
+    def test_a_rebuilt_cluster(self):
+        rebuilt = Node("good")
+        self.addCleanup(rebuilt.end)
+        done = self.setup("orders", "--nodes", f"{self.node.name},{rebuilt.name}", "--trust-nodes")
+        self.assertEqual(done.returncode, 0, done)
+        self.leads_to("db1")
+        rebuilt.set(identity=2, decisions=5, primary="db2")
+        self.host.said("belongs to a rebuilt cluster")
+        self.host.systemctl("restart", "holdfast-guard")
+        self.host.said("belongs to a rebuilt cluster", 2)
+        rebuilt.set(decisions=900)
+        self.node.set(primary="db3")
+        self.leads_to("db3")
+        rebuilt.set(decisions=5)
+        self.node.set(name="lost")
+        self.leads_to("db2")
+        self.assertEqual(reached(WRITE), "db2")
 
     def test_a_key_renewal(self):
         writer, host = self.begin(), self.host

@@ -73,7 +73,7 @@ json_t *hf_status_routes_json(const struct hf_status_input *input)
         if (node->name[0] && !state->nodes[n].up)
             (void)json_array_append_new(down, json_string(node->name));
     }
-    return json_pack("{s:s, s:I, s:o, s:o, s:o}", "cluster", state->spec.cluster.name, "decisions",
-                     (json_int_t)state->index, "nodes", nodes, "down", down, "instances",
-                     instances);
+    return json_pack("{s:s, s:I, s:I, s:o, s:o, s:o}", "cluster", state->spec.cluster.name,
+                     "identity", (json_int_t)state->identity, "decisions", (json_int_t)state->index,
+                     "nodes", nodes, "down", down, "instances", instances);
 }
