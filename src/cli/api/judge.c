@@ -1,6 +1,7 @@
 /* What an action does to the verdict (plan/admit.h), as an answer instead of a question. */
 #include "base/json.h"
 #include "cli/api/api.h"
+#include "cli/api/removal.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_words.h"
 #include "daemon/words/reply.h"
@@ -56,6 +57,10 @@ json_t *hf_api_foretell(struct hf_api_command *command, const struct hf_api_clus
     json_t *admission = hf_admit_json(planned ? &plans : NULL);
     hf_admit_plans_free(&plans);
     hf_strbuf_add(&text, command->notes.data);
+    if (command->parsed.verb == HF_CONTROL_REMOVE) {
+        (void)json_object_set_new(data, "secrets", hf_removal_secrets_now(command->parsed.node));
+        hf_removal_show(json_object_get(data, "secrets"), command->parsed.node, &text);
+    }
     add_text(data, "text", &text);
     if (command->notes.length)
         add_text(data, "notes", &command->notes);
@@ -110,8 +115,13 @@ json_t *hf_api_admit(struct hf_api_command *command, json_t **ret_admission)
 
 json_t *hf_api_give(struct hf_api_command *command, json_t *admission)
 {
+    json_t *secrets = command->parsed.verb == HF_CONTROL_REMOVE
+                          ? hf_removal_secrets_now(command->parsed.node)
+                          : NULL;
     json_t *line = hf_api_pass(command->request);
     json_t *data = json_object_get(line, "data");
+    if (secrets)
+        (void)json_object_set_new(data, "secrets", secrets);
     if (admission)
         (void)json_object_set_new(data, "admission", admission);
     if (command->notes.length)

@@ -6,6 +6,7 @@ cli_sources += files(
   'foresee.c',
   'judge.c',
   'plan.c',
+  'removal.c',
   'secrets.c',
   'told.c',
 )

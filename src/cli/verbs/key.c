@@ -27,7 +27,9 @@ static int tell(const json_t *reply, bool json)
         "The certificate authority has changed too. Give the new " HF_CA_FILE " to TLS\n"
         "clients, and to any second site for its certificate.ca. The old file keeps working\n"
         "through seven renewals, but with it they still trust the old key.\n"
-        "MySqlConnector for .NET needs both files at first; see docs/how-to/tls.md.\n",
+        "MySqlConnector for .NET needs both files at first; see docs/how-to/tls.md.\n"
+        "A removed node has other secrets too, such as the backup key and the storage\n"
+        "credentials. To rotate them, see docs/how-to/replace-node.md.\n",
         nodes, nodes == 1 ? "" : "s");
     return hf_answer_print(&out);
 }

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/name.h"
 #include "cli/answer.h"
+#include "cli/api/removal.h"
 #include "cli/control_client.h"
 #include "cli/options.h"
 #include "cli/plan/admit.h"
@@ -99,7 +100,7 @@ static int ask(const struct hf_options *options, json_t **ret_reply)
     return hf_json_bool(*ret_reply, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret_reply);
 }
 
-static int tell_removed(const char *name, bool was_up)
+static int tell_removed(const char *name, bool was_up, const json_t *secrets)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
@@ -121,8 +122,8 @@ static int tell_removed(const char *name, bool was_up)
     hf_strbuf_add(&out,
                   "  Adding it again restores its role, capacity and 'owners' entries.\n"
                   "  Delete /var/lib/holdfast on that node: it still contains the configuration, "
-                  "including secrets.\n"
-                  "  To invalidate any remaining copy of the cluster key: holdfast key renew\n");
+                  "including secrets.\n");
+    hf_removal_show(secrets, name, &out);
     return hf_answer_print(&out);
 }
 
@@ -133,12 +134,15 @@ static int remove_node(const struct hf_options *options)
     int code = look(options->arguments[1], &was_up);
     if (code == HF_EXIT_OK)
         code = hf_admit(VERB, options);
+    json_auto_t *secrets =
+        code == HF_EXIT_OK ? hf_removal_secrets_now(options->arguments[1]) : NULL;
     if (code == HF_EXIT_OK)
         code = ask(options, &reply);
+    (void)json_object_set(json_object_get(reply, "data"), "secrets", secrets);
     if (code == HF_EXIT_OK && options->json)
         code = hf_answer_print_json(reply);
     else if (code == HF_EXIT_OK)
-        code = tell_removed(options->arguments[1], was_up);
+        code = tell_removed(options->arguments[1], was_up, secrets);
     json_decref(reply);
     return code;
 }

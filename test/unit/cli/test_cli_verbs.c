@@ -467,19 +467,21 @@ static void a_node_is_removed(void **unused)
                          "{\"name\":\"db2\",\"state\":\"down\"}]}}\n";
     const char *done = "{\"ok\":true,\"data\":{}}\n";
     const char *busy = "{\"ok\":false,\"error\":{\"code\":\"votes-busy\",\"text\":\"soon\"}}\n";
-    struct said said = run("node remove db1", ANSWERS(status, busy, done));
+    const char *config = "{\"ok\":true,\"data\":{\"text\":\"cluster: a\\n\"}}\n";
+    struct said said = run("node remove db1", ANSWERS(status, config, busy, done));
     assert_int_equal(said.code, HF_EXIT_OK);
     assert_non_null(strstr(said.out, "db1 was removed from the cluster.\n  The node will"));
     assert_non_null(strstr(said.out, "restores its role, capacity and 'owners' entries"));
     assert_non_null(strstr(said.out, "Delete /var/lib/holdfast"));
+    assert_non_null(strstr(said.out, "holdfast key renew"));
     assert_non_null(strstr(said.request, "{\"verb\":\"remove\",\"node\":\"db1\",\"force\":false,"));
-    said = run("node remove db2 --force", ANSWERS(status, done));
+    said = run("node remove db2 --force", ANSWERS(status, config, done));
     assert_int_equal(said.code, HF_EXIT_OK);
     assert_non_null(strstr(said.out, "systemctl disable --now holdfastd corosync"));
     assert_non_null(strstr(said.request, "\"force\":true"));
-    said =
-        run("node remove db1", ANSWERS(status, "{\"ok\":false,\"error\":{\"code\":"
-                                               "\"remove-runs\",\"text\":\"pg runs there\"}}\n"));
+    said = run("node remove db1", ANSWERS(status, config,
+                                          "{\"ok\":false,\"error\":{\"code\":"
+                                          "\"remove-runs\",\"text\":\"pg runs there\"}}\n"));
     assert_int_equal(said.code, HF_EXIT_REFUSED);
     assert_non_null(strstr(said.err, "pg runs there"));
 }
