@@ -17,6 +17,7 @@ unit_tests = {
   'cli/diagnose/test_log_time': [cli],
   'cli/diagnose/test_redact': [cli],
   'cli/test_force_preview': [cli],
+  'cli/test_removal': [cli],
   'cli/test_time_parse': [cli],
   'cli/setup/test_setup_journal': [cli],
   'cli/show/test_cli_show': [cli],
@@ -471,6 +472,11 @@ endforeach
 foreach store : ['BucketPostgres', 'BucketMariaDB', 'WebDAV', 'Directory']
   test('transfers_' + store.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
     args: [files('backup/test_transfers.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
+    suite: store == 'Directory' ? [] : ['full'])
+endforeach
+foreach store : ['Directory', 'Remote']
+  test('rebuild_' + store.to_lower(), python, depends: [holdfast, holdfast_ship], timeout: 900,
+    args: [files('backup/test_rebuild.py'), holdfast.full_path(), holdfast_ship.full_path(), store],
     suite: store == 'Directory' ? [] : ['full'])
 endforeach
 foreach engine : ['PostgresPasses', 'MariaDBPasses']

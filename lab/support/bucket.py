@@ -27,6 +27,7 @@ ADDRESS = "10.77.9.1:9000"
 BUCKET, PREFIX = "backups", "lab/site"
 URL = f"s3://{BUCKET}/{PREFIX}"
 CREDENTIALS, KEY, RCLONE_CONFIG = "/etc/holdfast/backup.credentials", "/etc/holdfast/backup.key", "/root/rclone.conf"
+EXPORT_OPTIONS = f"--from {URL} --endpoint http://{ADDRESS} --credentials {CREDENTIALS} --key {KEY}"
 ACCESS_KEY = "holdfast-lab"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}     # without the host's proxies and credentials
 AGE_HEADER = b"age-encryption.org/v1\n"

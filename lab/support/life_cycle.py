@@ -22,7 +22,7 @@ NODE = "db3"
 COMMAND_S = 600
 REST_S = 0.2
 NEW_VERSION = Path("/var/cache/holdfast-engines/postgresql-17-debian")
-NODE_STATE = "/etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /var/lib/holdfast/*"
+NODE_STATE = "/etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /etc/corosync/*.pem /var/lib/holdfast/*"
 EXAMPLE_TIME = "2026-12-28 14:03:07+01"
 
 
@@ -49,13 +49,17 @@ class LifeCycle:
     def holdfast(self, *argv: str) -> Any:
         return json.loads(self.cluster.run(NODE, *argv, "--json", timeout=COMMAND_S))
 
-    def follow(self, page: str, heading: str, target: str = "") -> None:
-        """Types the commands of a section, and confirms where they would ask."""
-        names = {"msgbox": self.name, "upgrade main": f"upgrade {self.name}", "/prod/": "/demo/", EXAMPLE_TIME: target}
+    def follow(self, page: str, heading: str, target: str = "", more: dict[str, str] | None = None) -> str:
+        """Types the commands of a section, and confirms where they would ask. Returns their output."""
+        names = {"msgbox": self.name, "upgrade main": f"upgrade {self.name}", "/prod/": "/demo/", EXAMPLE_TIME: target,
+                 **(more or {})}
+        output = ""
         for command in manual.commands(page, heading, names):
             asks = command.text.split()[1] in ("restore", "upgrade", "apply")
             done = self.world.in_node(NODE, command.text + " --yes" * asks, timeout=COMMAND_S)
             print(f"  # {command.text}\n{done.err}{done.out}", flush=True)
+            output += done.out
+        return output
 
     def rows(self) -> int:
         count, last = self.sql("SELECT concat(count(*), ' ', coalesce(max(s), 0)) FROM steps WHERE w = 0").split()
@@ -229,7 +233,8 @@ class LifeCycle:
         listed, = self.holdfast("backup", "--list", "--file", f"{FOLDER}/demo/cluster.yaml")["instances"]
         expect(listed["from_ms"] < listed["to_ms"] and listed["verified_ok"], f"no cluster is needed: {listed}")
         getattr(self.world, "form_cluster", self.cluster.init)()
-        self.follow("restore.md", "Rebuild a lost cluster")
+        output = self.follow("restore.md", "Rebuild a lost cluster")
+        expect("ca.crt" in output and "holdfast-guard setup" in output, "without encryption, steps remain")
         self.wait_healthy()
         expect(self.rows() >= archived, "every archived row is restored")
         with self.writing() as writers:

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "ship/jobs.h"
+#include "ship/configuration.h"
 
 #define NEXT_MS 5000
 
@@ -59,6 +59,7 @@ int hf_job_look(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     hf_repo_use_cache(NULL);
+    hf_take_over_note(ship, ret);
     int r = shipper ? look(ship, shipper, ret) : -ENOTSUP;
     /* With an external archive, the tidy job reports the faults of the backup directory. */
     if (r == 0 && hf_config_files_archive(ship, 0) < 0 && !ship->by_commands)

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "cli/exits.h"
 #include "driver/process/process.h"
-#include "ship/jobs.h"
+#include "ship/configuration.h"
 #include "ship/series.h"
 
 static const struct {
@@ -27,7 +27,8 @@ static const struct {
             {"installed", hf_job_installed}, {"configuration", hf_job_configuration},
             {"base", hf_job_base},           {"login", hf_job_login},
             {"series", hf_job_series},       {"take-over", hf_job_take_over},
-            {"tested", hf_job_tested},       {"align", hf_job_align}};
+            {"tested", hf_job_tested},       {"align", hf_job_align},
+            {"trust", hf_job_trust}};
 
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)
@@ -76,6 +77,8 @@ static int run(int (*job)(struct hf_ship *ship, json_t *ret))
     hf_ship_monitor_stop(&monitor);
     if (r < 0)
         hf_ship_set_text(last, "fault", ship.error.text);
+    if (r < 0 && job == hf_job_tidy)
+        hf_take_over_note(&ship, last);
     if (json_object_get(order, "request"))
         (void)json_object_set(last, "done", json_true());
     hf_job_say(last);

@@ -1,6 +1,7 @@
 ship_lib_sources = files(
   'align.c',
   'archiver.c',
+  'authority.c',
   'backlog.c',
   'base_backup.c',
   'clock.c',

@@ -5,7 +5,23 @@
  */
 #include <string.h>
 
-#include "ship/jobs.h"
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "ship/configuration.h"
+
+#define AWAITED_MS 1800000U /* for the administrator to check the restored data */
+
+void hf_take_over_note(struct hf_ship *ship, json_t *ret)
+{
+    struct stat record;
+    struct hf_error before = ship->error;
+    if (hf_theirs_stat(ship->user, hf_ship_path("%s/" HF_OWNER_RESTORED, ship->data).text,
+                       &record) == 0 &&
+        hf_wall_ms() < (uint64_t)record.st_mtime * 1000 + AWAITED_MS &&
+        hf_owner_check(ship) == -EPERM)
+        (void)json_object_set(ret, "awaits_take_over", json_true());
+    ship->error = before;
+}
 
 /* When the last log file that can have a commit was closed. */
 static uint64_t last_change_ms(struct hf_ship *ship, const json_t *names)
@@ -70,10 +86,14 @@ int hf_job_take_over(struct hf_ship *ship, json_t *ret)
     int r = hf_store_shipper(ship) ? hf_store_make_home(ship) : -EIO;
     if (r == 0)
         r = hf_owner_check(ship);
-    if (r == -EPERM)
+    bool foreign = r == -EPERM;
+    if (foreign)
         r = compare(ship, ret);
     if (r < 0 || hf_json_bool(request, "dry_run") ||
         (json_object_get(ret, "newer_ms") && !hf_json_bool(request, "confirmed")))
+        return r;
+    /* After a manual restore, this is the last chance: this cluster then saves its authority. */
+    if (foreign && hf_owner_restored_ms(ship) && (r = hf_saved_authority_inherit(ship, ret)) < 0)
         return r;
     /* Otherwise an instance that this cluster no longer has could hold on to cluster.yaml. */
     (void)hf_repo_unlink(

@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 
+#include "base/ca.h"
 #include "base/child.h"
 #include "cli/backup/backup.h"
 #include "cli/control_client.h"
@@ -170,6 +171,36 @@ static int start(struct hf_following *following, const json_t *plans)
                                            "that upgrade first. Nothing was changed");
 }
 
+/* A cluster that restores another's backups takes over the trust of that cluster's clients. */
+static void inherit_trust(struct hf_backup_cluster *cluster, const json_t *plans)
+{
+    json_auto_t *nodes =
+        json_pack("[s]", hf_json_text(json_object_get(cluster->status, "self"), "name"));
+    json_auto_t *request = json_object();
+    json_auto_t *found = json_object();
+    json_t *plan = NULL;
+    for (size_t p = 0; p < json_array_size(plans) && !hf_json_bool(found, "rebuilt"); p++) {
+        plan = json_array_get(plans, p);
+        const struct hf_backup_step step = {.word = "trust",
+                                            .instance = hf_json_text(plan, "name"),
+                                            .member = hf_json_text(plan, "primary"),
+                                            .nodes = nodes,
+                                            .request = request,
+                                            .quiet = true};
+        (void)hf_backup_run(cluster, &step, found);
+    }
+    if (json_object_get(found, "untrusted"))
+        warn(plan, "trust-pending",
+             json_sprintf(
+                 "this cluster has a new certificate authority, because %s. Copy " HF_CA_FILE
+                 " from a node to each client that verifies TLS, and to any second site. "
+                 "On each host with a guard, pipe the output of `holdfast web token --role "
+                 "view` into `holdfast-guard setup --trust-nodes`",
+                 hf_json_text(found, "untrusted")));
+    else if (hf_json_bool(found, "rebuilt"))
+        (void)json_object_set(plan, "trust_inherited", json_true());
+}
+
 /* Someone may have stopped the instance before repeating the command. */
 static int ensure_online(const struct hf_backup_cluster *cluster, const json_t *plan)
 {
@@ -270,6 +301,8 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
         const json_t *elsewhere = json_object_get(plan, "previous_elsewhere");
         for (size_t n = 0; n < json_array_size(elsewhere); n++)
             hf_strbuf_addf(out, "  previous data: %s\n", text_at(elsewhere, n));
+        if (hf_json_bool(plan, "trust_inherited"))
+            hf_strbuf_add(out, "  clients and guards keep their CA certificate and API token\n");
         if (!done) {
             show_plan(plan, out);
             hf_backup_show_loss(plan, out);
@@ -322,6 +355,8 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report)
     bool acts = needed && !cluster->options->dry_run;
     if (code == HF_EXIT_OK && acts)
         code = confirm(cluster, plans);
+    if (code == HF_EXIT_OK && acts && is_action(first, "restore"))
+        inherit_trust(cluster, plans);
     if (code == HF_EXIT_OK && acts && !resumed)
         code = start(&following, plans);
     if (code == HF_EXIT_OK && acts)

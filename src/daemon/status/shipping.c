@@ -106,6 +106,13 @@ static bool awaits_restart(const struct hf_status_input *input, uint16_t i)
     return false;
 }
 
+/* A rebuilt cluster archives only after `holdfast backup --take-over`, which is the next step. */
+static bool awaits_take_over(const struct hf_status_input *input, uint16_t i)
+{
+    const json_t *look = told_of(input, "look", i);
+    return hf_json_bool(look ? look : told_of(input, "tidy", i), "awaits_take_over");
+}
+
 static bool restart_explains_mark(const struct hf_status_input *input)
 {
     const struct hf_state *state = input->state;
@@ -255,16 +262,35 @@ static void warn_access(const struct hf_status_input *input, json_t *list, uint1
               "--only storage`.");
 }
 
+/* `status` shows the warnings from this index on, but no alert reports them. */
+static void expect_from(json_t *list, size_t first)
+{
+    for (size_t n = first; n < json_array_size(list); n++)
+        if (hf_warning_is(json_array_get(list, n), HF_WARNING_SHIPPING_FAILS) ||
+            hf_warning_is(json_array_get(list, n), HF_WARNING_BACKUP_FAILS) ||
+            hf_warning_is(json_array_get(list, n), HF_WARNING_ARCHIVE_BACKLOG) ||
+            hf_warning_is(json_array_get(list, n), HF_WARNING_SHIPPING_BEHIND))
+            (void)json_object_set(json_array_get(list, n), "expected", json_true());
+}
+
 void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
 {
     const struct hf_shipping_spec *spec = &input->state->spec.cluster.shipping;
     if (!input->shipping || !hf_status_current(input))
         return;
+    bool awaited = false;
     for (uint16_t i = 0; i < input->state->instance_end; i++) {
+        size_t first = json_array_size(list);
         warn_instance(input, list, i);
         warn_backlog(input, list, i);
         warn_access(input, list, i);
+        if (awaits_take_over(input, hf_copy_root(input->state, i))) {
+            expect_from(list, first);
+            awaited = true;
+        }
     }
+    if (awaited) /* restore points and drills need the repository too */
+        return;
     const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
     if (spec->mark_ms && hf_json_text(schedule, "fault")[0] && !restart_explains_mark(input))
         about(hf_warning(list, HF_WARNING_MARK_FAILED,

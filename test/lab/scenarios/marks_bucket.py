@@ -6,7 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support import database
-from support.bucket import CREDENTIALS, KEY, RCLONE_CONFIG, Bucket
+from support.bucket import CREDENTIALS, EXPORT_OPTIONS, KEY, Bucket
 from support.cluster import YAML
 from support.life_cycle import COMMAND_S, NODE, NODE_STATE, LifeCycle
 from support.marks import SERVED_S, SETTINGS, TABLE, Instance, Shipped, expect_consistent, mark, refused, steps_of
@@ -111,8 +111,7 @@ def _lose_and_rebuild(life, bucket):
         world.lab.power_on(node.name)
     _erase(world, life.instance.kind)
     bucket.distribute()
-    world.in_node(NODE, f"rclone --config {RCLONE_CONFIG} cat {bucket.remote('cluster.yaml.age')} | "
-                        f"age -d -i {KEY} > {YAML}")
+    world.in_node(NODE, f"holdfast export {EXPORT_OPTIONS} > {YAML}")
     listed, = life.holdfast("backup", "--list", "--file", YAML)["instances"]
     expect(listed["from_ms"] < listed["to_ms"], f"no cluster is needed: {listed}")
     world.form_cluster()

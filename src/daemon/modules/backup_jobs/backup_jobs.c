@@ -9,8 +9,10 @@
 #include "config/member_settings.h"
 #include "daemon/modules/backup_jobs/internal.h"
 #include "daemon/modules/backups/backups.h"
+#include "daemon/modules/sessions/sessions.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
+#include "group/corosync_conf.h"
 
 #define JOBS 16U
 #define LEASE_MS 40000U
@@ -29,6 +31,7 @@ struct backup_jobs {
     struct hf_host *host;
     struct job jobs[JOBS];
     struct hf_saved_configuration configuration;
+    struct hf_backup_key key;
 };
 
 static struct job *find(struct hf_host *host, int64_t id)
@@ -64,6 +67,12 @@ static void on_line(void *user, json_t *line)
     if (job->done)
         return;
     job->done = hf_json_bool(line, "done");
+    if (json_array_size(json_object_get(line, "revoked")))
+        hf_sessions_revoke(job->host, json_object_get(line, "revoked"));
+    if (job->done && hf_json_is(job->start, "job", "take-over")) {
+        struct backup_jobs *all = HF_STATE(job->host, backup_jobs);
+        hf_saved_configuration_forget(&all->configuration);
+    }
     (void)hf_message_send(job->host, &hf_backup_jobs_module,
                           json_pack("{s:O, s:s, s:O}", "id", json_object_get(job->start, "id"),
                                     "node", job->host->node.name, "output", line));
@@ -91,8 +100,8 @@ static void run(struct job *job)
     const char *word = hf_json_text(job->start, "job");
     uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
     json_auto_t *known =
-        json_pack("[s, s, s, s, s, s, s, s, s, s]", "tidy", "flush", "installed", "check", "base",
-                  "login", "series", "take-over", "tested", "align");
+        json_pack("[s, s, s, s, s, s, s, s, s, s, s]", "tidy", "flush", "installed", "check",
+                  "base", "login", "series", "take-over", "tested", "align", "trust");
     json_t *request = json_object_get(job->start, "request");
     if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
         fail(job, "the instance or the job is unknown", false);
@@ -113,6 +122,7 @@ static void run(struct job *job)
     }
     json_t *input = hf_order_member(state, member, hf_host_program(HF_BACKUP_PROGRAM),
                                     job->host->node.name, request);
+    (void)json_object_set_new(input, "cluster_key", json_string(HF_COROSYNC_KEY_PATH));
     if (strcmp(word, "series") == 0) {
         char settings[HF_SETTINGS_MAX];
         (void)hf_settings_merge(&state->spec, &state->spec.instances[member], settings);
@@ -200,7 +210,28 @@ static void on_tick(struct hf_host *host)
             release(job);
         else if (job->task && hf_json_is(job->start, "job", "base"))
             end_if_stopped(job);
-    hf_saved_configuration_tick(host, &all->configuration);
+    if (hf_backup_key_tick(&all->key))
+        hf_saved_configuration_tick(host, &all->configuration, &all->key);
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    const struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    hf_backup_key_report(&all->key, report);
+}
+
+static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    (void)node;
+    hf_backup_key_reported(&all->key, report);
+}
+
+static int on_open(struct hf_host *host)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    hf_backup_key_open(host, &all->key);
+    return 0;
 }
 
 static void on_close(struct hf_host *host)
@@ -208,15 +239,21 @@ static void on_close(struct hf_host *host)
     struct backup_jobs *all = HF_STATE(host, backup_jobs);
     for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
         release(job);
+    hf_saved_configuration_forget(&all->configuration);
+    json_decref(all->key.record);
 }
 
 const struct hf_module hf_backup_jobs_module = {
     .size = sizeof(struct backup_jobs),
+    .open = on_open,
     .close = on_close,
     .tick = on_tick,
     .members = on_members,
     .tag = "HFBJ",
     .message = on_message,
+    .report = on_report,
+    .reported = on_reported,
+    .warn = hf_backup_key_warn,
     .commands = HF_COMMAND(BACKUP_JOB),
     .command = on_command,
 };

@@ -1,4 +1,5 @@
 module_sources += files(
   'backup_jobs.c',
+  'backup_key.c',
   'configuration.c',
 )

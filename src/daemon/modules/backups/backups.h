@@ -7,4 +7,10 @@
 /* Reads the backups of an instance that runs here again, so that `status` shows a new one. */
 void hf_backups_refresh(struct hf_host *host, const char *name);
 
+/* The node on which the instance's current primary is online, or HF_NODE_NONE. */
+uint8_t hf_backups_node(struct hf_host *host, uint16_t instance);
+
+/* Whether this node runs the schedules. The first member that is not drained does. */
+bool hf_backups_runs_schedules(struct hf_host *host);
+
 #endif

@@ -3,6 +3,7 @@
 #define HF_DAEMON_MODULES_BACKUPS_INTERNAL_H
 
 #include "daemon/module/module.h"
+#include "daemon/modules/backups/backups.h"
 
 /* Receives each line, borrowed, and then NULL when the job has ended. */
 typedef void hf_backup_output_fn(void *user, json_t *line);
@@ -29,12 +30,6 @@ bool hf_backups_send(struct hf_host *host, json_t *message);
 void hf_backups_run(struct hf_host *host, struct hf_backup_job *job, const char *word,
                     json_t *input, uint64_t timeout_ms, hf_backup_output_fn *output, void *user);
 json_t *hf_backups_input(struct hf_host *host, uint16_t instance);
-
-/* The node on which the instance's current primary is online, or HF_NODE_NONE. */
-uint8_t hf_backups_node(struct hf_host *host, uint16_t instance);
-
-/* Whether this node runs the schedules. The first member that is not drained does. */
-bool hf_backups_runs_schedules(struct hf_host *host);
 
 #define HF_BACKUPS_NO_RESPONSE                                                                     \
     "holdfast-ship did not respond: it hung, was killed, or is not installed"
