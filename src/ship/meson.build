@@ -2,6 +2,7 @@ ship_lib_sources = files(
   'align.c',
   'archiver.c',
   'authenticity.c',
+  'authority.c',
   'backlog.c',
   'base_backup.c',
   'clock.c',
