@@ -23,7 +23,7 @@ static int load(struct hf_ship *ship, json_t **ret)
     hf_strbuf_init(&text);
     int r = hf_saved_read(ship, path_of(ship).text, &text);
     *ret = r == 0 ? json_loadb(text.data, text.length, 0, NULL) : NULL;
-    return r == 0 && !hf_json_text(*ret, "authority")[0] ? -EBADMSG : r;
+    return r == -ENODATA || (r == 0 && !hf_json_text(*ret, "authority")[0]) ? -EBADMSG : r;
 }
 
 static int store(struct hf_ship *ship, const char *authority, bool outdated)

@@ -57,6 +57,15 @@ static int collect(void *user, const void *data, size_t size)
     return hf_strbuf_ok(out) ? 0 : -ENOMEM;
 }
 
+/* CLUSTER/NAME, whichever directory the user has named as the repository. */
+static const char *name_of(const char *path)
+{
+    const char *name = basename(path) - 1;
+    while (name > path && !strchr("/:", name[-1]))
+        name--;
+    return name;
+}
+
 int hf_saved_read(struct hf_ship *ship, const char *path, struct hf_strbuf *out)
 {
     struct hf_transfer_file file;
@@ -75,7 +84,7 @@ int hf_saved_read(struct hf_ship *ship, const char *path, struct hf_strbuf *out)
                            hf_access_encrypts() ? ", or is encrypted with another key" : "");
     else if (r < 0 && r != -ENOKEY)
         (void)hf_ship_fail(ship, "cannot read %s: %s", path, hf_repo_strerror(-r));
-    return r;
+    return r < 0 ? r : hf_auth_check_tag(path, name_of(path), out->data, out->length, &ship->error);
 }
 
 /* ---- Saving ---- */

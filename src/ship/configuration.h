@@ -11,11 +11,12 @@
 /* ---- configuration.c ---- */
 
 /* A small text file of the cluster, which is encrypted if the repository is. An interrupted write
- * leaves only a draft. Reading fails with -ENOENT for a missing file, and -EBADMSG for damage. */
+ * leaves only a draft. Reading fails with -ENOENT for a missing file, and -EBADMSG for damage or a
+ * forgery. With -ENODATA, it has appended a text that has no tag, as from version 0.3.0. */
 int hf_saved_write(struct hf_ship *ship, const char *path, const char *text);
 int hf_saved_read(struct hf_ship *ship, const char *path, struct hf_strbuf *out);
 
-/* Appends the only saved cluster.yaml in or below ship->folder. */
+/* Appends the only saved cluster.yaml in or below ship->folder. Fails as hf_saved_read. */
 int hf_configuration_fetch(struct hf_ship *ship, struct hf_strbuf *out);
 
 /* ---- authority.c; the order has the path "cluster_key" ---- */

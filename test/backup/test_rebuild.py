@@ -67,6 +67,22 @@ class Directory(Case):
         self.expect_refusal(self.export("/prefix/test"), "not encrypted")
         self.assertEqual(self.export("/prefix/test", None).stdout, "cluster: test\n")
 
+    def test_files_of_another_writer_are_not_trusted(self):
+        self.save()
+        recipient = subprocess.run(["age-keygen", "-y", KEY], capture_output=True, text=True, check=True).stdout.strip()
+        files = {SAVED: json.dumps({**self.saved(), "revoked": []}), STORE / "demo/cluster.yaml.age": "other"}
+        for path, text in files.items():
+            subprocess.run(["age", "-r", recipient, "-o", path], input=text, text=True, check=True)
+        self.expect_refusal(self.export(), "not written by this cluster")
+        self.assertIn("untrusted", self.trust())
+        for path in files:
+            Path(f"{path}.json").unlink()
+        done = self.export()
+        self.assertEqual(done.stdout, "other")
+        self.assertIn("unauthenticated", done.stderr)
+        self.assertIn("untrusted", self.trust())
+        self.assertFalse(CHAIN.exists())
+
     def test_only_the_last_writer_saves_without_a_primary(self):
         self.save(no_primary=True)
         self.expect_refusal(self.export(), "has no saved")

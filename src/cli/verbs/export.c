@@ -1,4 +1,5 @@
 /* export.c - holdfast export: prints the running configuration, or the one in a repository. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,7 +42,11 @@ static int print_saved(const struct repository *from)
         return hf_answer_usage(VERB, "an option value is empty or invalid");
     hf_access_load(order);
     hf_ship_init(&ship, order);
-    if (hf_configuration_fetch(&ship, &out) < 0)
+    int r = hf_configuration_fetch(&ship, &out);
+    if (r == -ENODATA)
+        (void)fprintf(stderr, "holdfast " VERB ": warning: %s. Read it before you apply it\n",
+                      ship.error.text);
+    else if (r < 0)
         return hf_backup_fail(VERB, "%s", ship.error.text);
     return hf_answer_print(&out);
 }
