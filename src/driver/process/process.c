@@ -24,6 +24,7 @@
 #include "base/theirs.h"
 #include "driver/process/cgroup.h"
 
+#define NO_GROUP 65534U /* owns nothing */
 #define ENVIRONMENT_MAX 16
 #define FIRST_MS 1000u
 
@@ -128,12 +129,13 @@ void hf_process_be_ordinary(int oom_score_adj)
     (void)close(fd);
 }
 
-static int take_user(const struct hf_process_user *user)
+static int take_user(const struct hf_process_user *user, gid_t saved_gid)
 {
     /* The C library's wrappers tell other threads, which a forked child does not have. */
     if (setgroups((size_t)user->group_count, user->groups) < 0)
         return -1;
-    if (setresgid(user->gid, user->gid, user->gid) < 0)
+    if (setresgid(user->gid, user->gid, saved_gid) < 0 && /* a container may lack that group */
+        setresgid(user->gid, user->gid, user->gid) < 0)
         return -1;
     return setresuid(user->uid, user->uid, user->uid);
 }
@@ -171,7 +173,9 @@ static const char *prepare_engine(void *user)
         return "cannot join its cgroup";
     if (launch->spec->view && hf_view_enter(launch->spec->view) < 0)
         return "cannot mount its private directory";
-    return take_user(launch->spec->user) < 0 ? "cannot switch to the configured user" : NULL;
+    return take_user(launch->spec->user, launch->spec->user->gid) < 0
+               ? "cannot switch to the configured user"
+               : NULL;
 }
 
 /* Some kernels cannot start a process in a cgroup, and 6.10 and later kill it if the cgroup was
@@ -289,10 +293,21 @@ void hf_process_give_back(void)
 int hf_process_become(const struct hf_process_user *user)
 {
     int on_parent_death = parent_death_signal();
-    if (take_user(user) < 0)
+    if (take_user(user, NO_GROUP) < 0)
         return -errno;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
     return 0;
+}
+
+/* Linux lets no other process inspect one whose effective and real groups differ. */
+const char *hf_process_conceal(void *unused)
+{
+    gid_t real = 0, effective = 0, saved = 0;
+    (void)unused;
+    return getresgid(&real, &effective, &saved) == 0 &&
+                   (real != effective || syscall(SYS_setresgid, -1, saved, -1) == 0)
+               ? NULL
+               : "cannot change its group";
 }
 
 /* The kernel is asked directly: the C library would tell the other threads to change as well. */

@@ -10,6 +10,7 @@
 #include <zstd.h>
 
 #include "base/child.h"
+#include "driver/process/process.h"
 #include "driver/ship/access.h"
 
 #define BLOCK (1U << 17)
@@ -78,6 +79,7 @@ static int start_cipher(struct cipher *cipher, bool encrypt, struct hf_error *er
     const struct hf_child_spec spec = {
         .argv = HF_ARGV("age", encrypt ? "-e" : "-d", encrypt ? "-R" : "-i", HF_ACCESS_PATH),
         .environment = HF_SHIP_ENVIRONMENT,
+        .prepare = encrypt ? NULL : hf_process_conceal,
         .in = in[0],
         .out = out[1],
         .err = HF_CHILD_NULL,

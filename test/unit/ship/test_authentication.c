@@ -1,18 +1,24 @@
 /* The parts of the authentication of backups that test/backup/test_authentication.py cannot reach.
  */
+#include <fcntl.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "base/child.h"
+#include "base/file.h"
 #include "core/format.h"
 #include "core/replication/site.h"
 #include "daemon/words/orders.h"
+#include "driver/process/process.h"
+#include "driver/ship/stream.h"
 #include "ship/jobs.h"
 #include "unit/skip.h"
 
@@ -97,12 +103,56 @@ static void a_directory_is_sealed_only_after_both_sites_are_upgraded(void **stat
     }
 }
 
+/* Waits until age runs, and then ends the stream with the result of opening its key. */
+static ssize_t open_key_of_age(void *user, void *data, size_t size)
+{
+    char pid[32] = "";
+    char name[32] = "";
+    (void)data, (void)size;
+    (void)hf_file_text("/proc/thread-self/children", pid, sizeof(pid));
+    pid[strcspn(pid, " ")] = '\0';
+    while (hf_file_text(hf_ship_path("/proc/%s/comm", pid).text, name, sizeof(name)) > 0 &&
+           strcmp(name, "age\n") != 0)
+        (void)sched_yield();
+    *(int *)user =
+        open(hf_ship_path("/proc/%s/fd/3", pid).text, O_RDONLY | O_CLOEXEC) < 0 ? errno : 0;
+    return 0;
+}
+
+static int decrypt_as_user(void *user, int fd)
+{
+    struct hf_error error;
+    int result = ECHILD;
+    const struct hf_stream stream = {.read = open_key_of_age,
+                                     .source = &result,
+                                     .write = hf_stream_write_fd,
+                                     .target = &fd,
+                                     .encrypted = true};
+    if (hf_process_become(user) == 0)
+        (void)hf_stream_decode(&stream, &error);
+    _exit(result); /* the leak checker cannot inspect this process either */
+}
+
+static void the_database_user_cannot_read_the_key_from_age(void **state)
+{
+    struct hf_process_user user;
+    (void)state;
+    if (geteuid() != 0 || hf_process_find_user("daemon", &user) < 0 ||
+        access("/proc/thread-self/children", R_OK) < 0)
+        skip_because("needs root, the user daemon, and the list of a process's children");
+    load(root.text);
+    const struct hf_child_spec spec = {
+        .run = decrypt_as_user, .user = &user, .flags = HF_CHILD_NO_SIGPIPE};
+    assert_int_equal(hf_child_run(&spec, HF_CHILD_FOREVER, NULL), EACCES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_saved_file_is_bound_to_its_name_and_contents),
         cmocka_unit_test(the_part_list_of_a_replica_needs_a_tag),
         cmocka_unit_test(a_directory_is_sealed_only_after_both_sites_are_upgraded),
+        cmocka_unit_test(the_database_user_cannot_read_the_key_from_age),
     };
     return cmocka_run_group_tests(tests, make_root, remove_root);
 }
