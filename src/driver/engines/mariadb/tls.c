@@ -92,6 +92,20 @@ static bool switch_file(const struct hf_driver_request *request, struct hf_maria
     return hf_mariadb_do(own, request, statement, until_ms);
 }
 
+/* MySQL 8.4 sets up TLS and then rolls back if ssl_ca does not verify its own certificate, although
+ * it starts with such a certificate. Any other error would leave it without TLS. */
+static bool flush(const struct hf_driver_request *request, struct hf_mariadb *own,
+                  uint64_t until_ms)
+{
+    if (hf_mariadb_do(own, request, HF_SQL("FLUSH LOCAL SSL", "ALTER INSTANCE RELOAD TLS"),
+                      until_ms))
+        return true;
+    return strstr(own->text, "Invalid certificates") &&
+           hf_mariadb_do(own, request, "SELECT @@tls_certificates_enforced_validation", until_ms) &&
+           own->value[0] == '0' &&
+           hf_mariadb_do(own, request, "ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR", until_ms);
+}
+
 bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t *options,
                            struct hf_mariadb *own, uint64_t until_ms, struct hf_driver_reply *reply)
 {
@@ -107,13 +121,14 @@ bool hf_mariadb_tls_reload(const struct hf_driver_request *request, const json_t
     }
     if (has_ours != provides(request, options))
         hf_server_add_pending("ssl_cert", reply);
-    /* After a failed flush, the file is issued again, so that the next check repeats the flush. */
     bool changed = has_ours && hf_tls_install(request, served) > 0;
-    if (changed &&
-        !hf_mariadb_do(own, request, HF_SQL("FLUSH LOCAL SSL", "ALTER INSTANCE RELOAD TLS"),
-                       until_ms)) {
-        (void)hf_tls_remove(request);
-        return false;
+    if (changed && !flush(request, own, until_ms)) {
+        hf_cut(served->problem, sizeof(served->problem),
+               "the server cannot load its new certificate: %s",
+               own->text[0] ? own->text : "turn off tls_certificates_enforced_validation");
+        hf_tls_describe(request, path, served);
+        (void)hf_tls_remove(request); /* so that the next check repeats the flush */
+        return true;
     }
     if (changed) /* unblocks the hosts whose handshakes have failed with the old certificate */
         (void)hf_mariadb_do(own, request, "SET GLOBAL host_cache_size = @@host_cache_size",
