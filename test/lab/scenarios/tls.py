@@ -137,16 +137,18 @@ def test_tls_switch_postgresql(world):
 
 
 def test_tls_switch_mysql(world):
-    """MySQL loads its first certificate without a restart."""
+    """MySQL loads its first certificate and its renewals without a restart."""
     orders = Mysqld(world, "mysql-8.4", "    tls: off\n").begin()
     before = {node: member["generation"] for node, member in orders.members().items()}
-    orders.more = "    tls: on\n"
+    orders.more = "    tls: on\ntimings: {certificate_lifetime: 30s}\n"
     world.cluster.apply(orders.yaml())
     verifies = ("SELECT ssl_verify_server_certificate, service_state FROM performance_schema."
                 "replication_connection_configuration JOIN performance_schema.replication_connection_status")
     wait_until(lambda: all(orders.admin(node, verifies).split() == ["YES", "ON"] for node in orders.replicas()),
                DEADLINE_S, "the replicas verify the primary")
-    orders.wait_healthy()
+    expiry = "SHOW GLOBAL STATUS LIKE 'Ssl_server_not_after'"
+    first = orders.admin(orders.wait_healthy(), expiry)
+    wait_until(lambda: orders.admin(orders.primary(), expiry) != first, DEADLINE_S, "the certificate is renewed")
     expect({node: member["generation"] for node, member in orders.members().items()} == before, "nothing has restarted")
     expect("ssl_cert" not in orders.run("status"), "no restart is pending")
 
@@ -215,7 +217,8 @@ def _reboot(world, orders, node):
     generation = orders.members()[node]["generation"]
     world.lab[node].sync()
     world.lab.reset(node)
-    wait_until(lambda: orders.members()[node]["generation"] > generation, DEADLINE_S, "the member is restarted")
+    wait_until(lambda: orders.members().get(node, {}).get("generation", 0) > generation, DEADLINE_S,
+               "the member is restarted")
     world.cluster.wait_members(3)
     orders.wait_healthy()
 
@@ -325,8 +328,12 @@ def test_tls_from_the_servers_configuration_mariadb(world):
     company.install(world, "by-hand", [ADDRESS, *NODES])
     world.lab[primary].run(f"printf '[mysqld]\\nssl_cert = /etc/company/server.crt\\nrequire_secure_transport = on\\n"
                            f"ssl_key = /etc/company/server.key\\n' >> {DATA}/my.cnf")
+    wait_until(lambda: '"minimum":3' in world.lab[replica].run("cat /var/lib/holdfast/tls-minimums").out, DEADLINE_S,
+               "every member has reported a certificate that replicas can verify")
     orders.run("restart", f"orders@{primary}", "--force")
-    orders.wait_verification("nothing")
+    _wait_warning(orders, "set certificate.ca", "replicas cannot connect")
+    world.cluster.apply(orders.configure("certificate: {ca: /etc/company/company.crt}"), "db1", "--yes")
+    orders.wait_verification("full")
     wait_until(lambda: "ssl_cert" in orders.run("status"), DEADLINE_S, "status names the difference")
     orders.run("recopy", f"orders@{replica}", "--yes", "--force")
     orders.wait_healthy()

@@ -114,7 +114,7 @@ bool hf_tls_policy_text(struct hf_host *host, const struct hf_tls_view *view, ui
     const struct hf_tls_spec *tls = hf_spec_tls(&state->spec, &state->spec.instances[i]);
     const json_t *primary = last_report(host, hf_copy_leader(state, i));
     struct hf_tls_view all = *view;
-    if (tls->mode && !primary)
+    if (tls->mode && (!primary || hf_tls_is_outdated(view, primary)))
         return false;
     if (primary && !view->primary && all.count < HF_MEMBERS_MAX)
         all.reports[all.count++] = primary;

@@ -53,12 +53,17 @@ enum hf_strength hf_tls_strength_of(const struct hf_tls_view *view, const json_t
     return verify == 1 ? HF_STRENGTH_ISSUER : HF_STRENGTH_FULL;
 }
 
+bool hf_tls_is_outdated(const struct hf_tls_view *view, const json_t *report)
+{
+    return json_object_get(report, "config") && hf_json_uint(report, "config") != view->config;
+}
+
 enum hf_strength hf_tls_strength(const struct hf_tls_view *view)
 {
     enum hf_strength least = HF_STRENGTH_FULL;
     for (unsigned k = 0; k < view->count; k++) {
         enum hf_strength one = hf_tls_strength_of(view, view->reports[k]);
-        least = one < least ? one : least;
+        least = one < least && !hf_tls_is_outdated(view, view->reports[k]) ? one : least;
     }
     return least > view->minimum ? least : view->minimum;
 }

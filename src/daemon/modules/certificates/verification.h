@@ -33,6 +33,9 @@ uint32_t hf_tls_config(const struct hf_instance_spec *root);
 /* What a replica could verify of this server. */
 enum hf_strength hf_tls_strength_of(const struct hf_tls_view *view, const json_t *report);
 
+/* Whether the server was last checked under another TLS configuration. */
+bool hf_tls_is_outdated(const struct hf_tls_view *view, const json_t *report);
+
 /* What replicas must verify now, and the minimum from now on. */
 enum hf_strength hf_tls_strength(const struct hf_tls_view *view);
 enum hf_strength hf_tls_minimum(const struct hf_tls_view *view);

@@ -16,7 +16,7 @@
 #define ISSUED "{'config': 7, 'verify': 2, 'rejected': true, 'trusted': 'cc aa '}"
 #define NO_TLS "{'config': 7, 'verify': 0}"
 #define EXPIRING "{'config': 7, 'verify': 2, 'file': 'f', 'expires_ms': 5000}"
-#define STALE "{'config': 6, 'verify': 2}"
+#define STALE "{'config': 6, 'verify': 0}"
 #define OLD_GOOD "{'verify': 2, 'file': 'f', 'issuer': 'aa ', 'trusted': 'cc aa '}"
 
 static json_t *parsed;
