@@ -20,6 +20,7 @@ class Clients:
 
     def __init__(self, lab: str, engine: Engine, locate: Callable[[str], str]) -> None:
         self.lab, self.engine, self.locate, self.hosts = lab, engine, locate, [ADDRESS]
+        self.ca: str | None = None          # the file with which they verify the servers
         self.commits: list[Commit] = []
         self.served: list[Commit] = []      # those through the virtual IP address
         self.error = ""                     # the latest there
@@ -44,7 +45,7 @@ class Clients:
         while not stop.wait(pause_s):
             try:
                 host = next(hosts) if address == ADDRESS else self.locate(address)
-                with Session(self.lab, self.engine, host, "app", silence_s) as session:
+                with Session(self.lab, self.engine, host, "app", silence_s, self.ca) as session:
                     server = session.sql(self.engine.identity, timeout_s)[0]
                     while not stop.is_set():
                         with suppress(*(() if address == ADDRESS else (ReadOnly,))):

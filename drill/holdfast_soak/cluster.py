@@ -15,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from . import repository
+from . import certificates, repository
 from .clients import Clients
 from .commits import checksums
 from .expectation import NODES, usual_layout
@@ -49,16 +49,20 @@ ENGINE_KEYS = {"postgresql": "", "mariadb": f", settings: {{{MYSQLD_SETTINGS}, i
                "mysql": f", bindir: {MYSQL_PREFIX}/bin, settings: {{{MYSQLD_SETTINGS}, innodb_redo_log_capacity: 16M}}"}
 INSTALL = {"mariadb": "mariadb-install-db --no-defaults --innodb-log-file-size=16M --skip-test-db",
            "mysql": f"{MYSQL_PREFIX}/bin/mysqld --no-defaults --initialize-insecure --innodb-redo-log-capacity=16M"}
+MONITOR = "monitor"     # It has a limit, so that its sessions on a stalled server do not use up the clients' slots.
 MYSQLD_ACCOUNTS = ("CREATE DATABASE hf; CREATE USER app, dba; GRANT ALL ON hf.* TO app; "
-                   "GRANT ALL ON *.* TO dba WITH GRANT OPTION")
-POSTGRESQL_ACCOUNTS = "CREATE USER app; CREATE USER dba SUPERUSER; ALTER USER app SET log_min_messages = fatal"
+                   "GRANT ALL ON *.* TO dba WITH GRANT OPTION; "
+                   f"CREATE USER {MONITOR} WITH MAX_USER_CONNECTIONS 3; GRANT SELECT ON hf.* TO {MONITOR}")
+MONITOR_RIGHT = {"mariadb": "REPLICA MONITOR", "mysql": "REPLICATION CLIENT"}
+POSTGRESQL_ACCOUNTS = ("CREATE USER app; CREATE USER dba SUPERUSER; ALTER USER app SET log_min_messages = fatal; "
+                       f"CREATE USER {MONITOR} CONNECTION LIMIT 3 IN ROLE pg_monitor")
 
 Status = dict[str, Any]
 
 
 class SoakCluster:
     def __init__(self, name: str, folder: str, install: str | None, engine: Engine, shared: bool, zones: bool,
-                 pair: bool, backups: bool, timings: Timings) -> None:
+                 pair: bool, backups: bool, timings: Timings, own_certificates: bool = False) -> None:
         self.timings = timings
         self.layout = usual_layout(shared, pair)
         sites = places.split_sites("2+2+1" if engine is POSTGRESQL and not pair else "1+1+1") if zones else {}
@@ -70,6 +74,9 @@ class SoakCluster:
         self.lab, self.engine, self.folder = self.world.lab, engine, Path(folder)
         self.clients = Clients(name, engine, self._locate)
         self.repository = repository.Repository(self.world) if backups else None
+        self.own_certificates = own_certificates
+        self.company: certificates.Company | None = None
+        self.ca: str | None = None                  # the file that verifies the servers
         self.mount, self.data = (SHARED, f"{SHARED}/data") if shared else (DISK, DATA)
         self.tables = {"bulk": "id, n, pad"}        # with the columns of their checksums
         self.last_fault = dict.fromkeys(self.layout.nodes, 0.0)
@@ -83,6 +90,7 @@ class SoakCluster:
         self.world.bring_up()
         with self.lab, kept(self.lab, "soak"), self.repository.mounted() if self.repository else nullcontext():
             self._create_database()
+            self._provide_certificates()
             self.world.yaml += self.timings.yaml + self._configuration(self._start_receiver())
             self.apply()
             self._create_schema()
@@ -116,6 +124,14 @@ class SoakCluster:
             return bool(re.search(rf"-- {ADDRESS}\n +/32 host LOCAL", routes))
         return False
 
+    def _provide_certificates(self) -> None:
+        if not self.own_certificates:
+            self.ca = self.world.cluster.fetch_ca(str(self.folder))
+            return
+        self.company = certificates.Company(self.world, self.folder)
+        self.company.put(self.layout.nodes, self.company.good)
+        self.ca = self.clients.ca = str(self.company.authority.file)
+
     def _start_receiver(self) -> str:
         (self.folder / "taken").touch()
         self.lab.client_popen([sys.executable, "-IS", REPOSITORY / "test/alerts/receiver.py", RECEIVER, "0",
@@ -130,6 +146,8 @@ class SoakCluster:
                                     members=", ".join(self.layout.members))
         if not self.timings.default_limits:
             text = NO_QUARANTINE + text + NO_LIMITS
+        if self.company:
+            text += certificates.YAML
         if self.repository:
             text = f"{repository.YAML}{text}    backup: folder\n"
         if not self.layout.shared:
@@ -161,7 +179,7 @@ class SoakCluster:
             database.sql(self.lab, self._address(owner), POSTGRESQL_ACCOUNTS, DEADLINE_S)
         else:
             self.lab[owner].run(f"mariadb --no-defaults -S /run/holdfast/orders*/{self.engine.name}.sock "
-                                f"-e '{MYSQLD_ACCOUNTS}'")
+                                f"-e '{MYSQLD_ACCOUNTS}; GRANT {MONITOR_RIGHT[self.engine.name]} ON *.* TO {MONITOR}'")
         self.sql(*self.engine.schema, node=owner)
 
     def apply(self, more: str = "") -> None:

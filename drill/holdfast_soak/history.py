@@ -16,6 +16,7 @@ from .timings import Cause, Timings, doubling_s
 from support.writers import Commit
 
 Json = Mapping[str, Any]
+VERIFIED = "verify-full"
 
 
 def reason_of(record: Json) -> str | None:
@@ -52,6 +53,33 @@ class Sample(NamedTuple):
     commands: tuple[str, ...] = ()
     reached: tuple[Reached, ...] = ()
     awaited: bool = False       # the warning node-awaited
+    tls: tuple[str, ...] = ()   # the texts of tls-incomplete
+
+
+class Link(NamedTuple):
+    """A replica's connection, or its settings for the next one."""
+    at: float
+    replica: str
+    upstream: str
+    mode: str                   # as PostgreSQL's sslmode
+
+
+class Rejection(NamedTuple):
+    """A client that verifies did not accept a server."""
+    at: float
+    server: str                 # a node, or the virtual IP address
+    why: str
+
+
+@dataclass
+class Spoiled:
+    """Bad certificate files. They are not a step, because they may cost nothing and so must not relax any limit."""
+    nodes: tuple[str, ...]
+    paths: tuple[str, ...]
+    began: float
+    lapsed: float = math.inf    # when the nodes' last good certificate expired
+    fixed: float = math.inf
+    warning_due: list[float] = field(default_factory=list)      # when the test began to wait for the warning
 
 
 class Holders(NamedTuple):
@@ -112,6 +140,9 @@ class History:
 
     samples: list[Sample] = field(default_factory=list)
     holders: list[Holders] = field(default_factory=list)
+    links: list[Link] = field(default_factory=list)
+    rejections: list[Rejection] = field(default_factory=list)
+    spoiled: Spoiled | None = None
     remedies: list[Remedy] = field(default_factory=list)
     records: Sequence[Json] = ()        # of `holdfast history`, also from earlier rounds
     last: Json | None = None            # the field `last` of status, at the end

@@ -5,7 +5,7 @@ Nothing here or in the other judge_*.py touches the lab or reads the clock.
 
 from collections.abc import Iterator
 
-from . import judge_data, judge_limits, judge_reports
+from . import judge_data, judge_limits, judge_reports, judge_tls
 from .commits import between, changes, clock, longest_gap
 from .expectation import Harm, harmed, must_advise, must_keep_primary
 from .history import History
@@ -87,5 +87,6 @@ def address(history: History) -> Iterator[str]:
 def findings(history: History) -> list[str]:
     checks = (judge_data.rows, judge_data.archive, judge_data.set_aside, judge_data.repairs,
               undisturbed, service, advice, address, judge_reports.status, judge_reports.outages,
-              judge_reports.missing_alerts, judge_reports.false_alerts, judge_limits.quarantine, judge_limits.failures)
+              judge_reports.missing_alerts, judge_reports.false_alerts, judge_limits.quarantine, judge_limits.failures,
+              judge_tls.replication, judge_tls.clients, judge_tls.files)
     return [finding for check in checks for finding in check(history)]

@@ -41,7 +41,8 @@ def sample_of(node: str, status: Status) -> Sample:
     return Sample(status["time_ms"] / 1000, node, None if health.get("unknown") else health["available"],
                   health["code"],
                   tuple(warning["command"] for warning in warnings if "command" in warning), tuple(_reached(status)),
-                  any(warning["code"] == "node-awaited" for warning in warnings))
+                  any(warning["code"] == "node-awaited" for warning in warnings),
+                  tuple(warning["text"] for warning in warnings if warning["code"] == "tls-incomplete"))
 
 
 class Observer:

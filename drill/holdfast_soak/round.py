@@ -6,17 +6,19 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from . import data_faults, judge, judge_reports, search
+from . import data_faults, judge, judge_reports, judge_tls, search
+from .certificates import DIRECTORY, FILE, LIFETIME_S, MISTAKES
 from .cluster import Finding, SoakCluster
 from .commits import clock
 from .conditions import ARCHIVE_OUTAGE, HISTORIES, STRAY, WORKLOADS, remove_stray_files, waits_for_stray_file
+from .connections import Connections
 from .expectation import Harm, can_record, intact, must_advise
 from .faults import FAULTS, REACTION_S
-from .history import History, Json, Remedy, Sample, Step
+from .history import History, Json, Remedy, Sample, Spoiled, Step
 from .observer import Observer
 from .plan import AT_ONCE, HURRIED, LONG, UNATTENDED, VERY_LONG, Draw
 from .sessions import SqlError
-from .timings import RECOVERY_S
+from .timings import FILES_S, RECOVERY_S
 from holdfast_lab import NodeGone
 
 ADVICE_S = 3        # status has so long to add a command after it has admitted an outage
@@ -163,10 +165,54 @@ class Round:
 
     # -- The steps
 
+    def _victims(self, role: str) -> list[str]:
+        return {"primary": [self.history.primary], "replica": self.others[:1], "third": self.others[1:],
+                "others": self.others, "all": list(self.nodes)}[role]
+
+    def _await_warning(self, spoiled: Spoiled) -> None:
+        """On a shared disk, only the node that runs the server has to report its files."""
+        if set(spoiled.nodes) & set(self.cluster.servers()):
+            spoiled.warning_due.append(since := time.time())
+            self._watch(lambda: self._sample().at > since and judge_tls.names_files(self._sample(), spoiled), FILES_S)
+
+    def _spoil_files(self, name: str, role: str) -> None:
+        assert self.cluster.company
+        victims, files, began = self._victims(role), MISTAKES[name].files(self.cluster.company), time.time()
+        self._note(f"{name} on {', '.join(victims)}")
+        self.history.spoiled = spoiled = Spoiled(tuple(victims), tuple(f"{DIRECTORY}/{one}" for one in {*files, FILE}),
+                                                 began)
+        self.cluster.company.put(victims, files)
+        if MISTAKES[name].lapses:
+            spoiled.lapsed = began + LIFETIME_S - 2     # A certificate's times are whole seconds.
+            self._watch(lambda: False, LIFETIME_S)
+        if AT_ONCE not in self.draw.words:
+            self._await_warning(spoiled)
+
+    def _fix_files(self, spoiled: Spoiled) -> None:
+        """The files were bad until redundancy returned, so the warning must have outlasted the faults."""
+        assert self.cluster.company
+        self._await_warning(spoiled)
+        self._note("fixing the certificate files")
+        self.cluster.company.put(spoiled.nodes, self.cluster.company.good)
+        spoiled.fixed = time.time()
+
+        def settled() -> bool:
+            recent = [one for one in self.history.samples if one.at > spoiled.fixed][-len(self.nodes):]
+            return len(recent) == len(self.nodes) and not any(one.tls for one in recent) and not any(
+                one.at > time.time() - 2 * len(self.nodes) for one in self.history.rejections[-1:])
+        self._watch(settled, FILES_S + 2 * ADVICE_S)
+        self._wait_redundant()
+
+    def _require_links(self, since: float) -> None:
+        """Without these samples, the judge would accept any replication connection."""
+        def unseen() -> set[str]:
+            return (set(self.cluster.servers()) - {self.cluster.primary()}
+                    - {link.replica for link in self.history.links if link.at > since})
+        if not self._watch(lambda: not unseen(), RECOVERY_S):
+            raise Finding(f"error: the replication connections of {sorted(unseen())} cannot be sampled")
+
     def _inject(self, stack: ExitStack, name: str, role: str) -> None:
-        kind, others, steps = FAULTS[name], self.others, self.history.steps
-        victims = {"primary": [self.history.primary], "replica": others[:1], "third": others[1:], "others": others,
-                   "all": list(self.nodes)}[role]
+        kind, victims, steps = FAULTS[name], self._victims(role), self.history.steps
         hit = self.history.layout.site_of(victims[0]) if "zones" in kind.needs else victims
         steps.append(Step(name, self.nodes if kind.everywhere else tuple(hit), time.time(), kind.dark))
         lasting = False
@@ -289,12 +335,17 @@ class Round:
             history.unverified = self.cluster.unverified()
             history.start = self.clients.commits[-1].acknowledged
             try:
-                with self.observer.running():
+                with self.observer.running(), Connections(self.cluster, history, self._note).running():
+                    for mistake in self.draw.mistakes:
+                        self._spoil_files(*mistake)
                     with ExitStack() as load:
                         for word in filter(WORKLOADS.__contains__, self.draw.words):
                             load.enter_context(WORKLOADS[word].begin(self.cluster))
                         self._break_and_repair()
                     self._wait_redundant()
+                    if history.spoiled:
+                        self._fix_files(history.spoiled)
+                    self._require_links(time.time())
                     self._read_results()
             except Exception:
                 self._close()

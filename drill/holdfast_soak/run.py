@@ -17,7 +17,8 @@ from .regions.round import RegionsRound
 from .round import Round
 from support import evidence
 
-DAMAGE = ("lost-commits", "erased-commits", "two-primaries")      # the next round would find these again
+# The next round would find these again.
+DAMAGE = ("lost-commits", "erased-commits", "two-primaries", "rejected-certificate")
 
 
 @dataclass

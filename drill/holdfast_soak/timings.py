@@ -19,6 +19,7 @@ SLOW_LINK_S = 25        # for a backlog at 1 MB/s; PostgreSQL also sends the cur
 RESTORE_S = 60          # unpacking and replaying a backup of it
 PAUSE_S = 6             # a delay of commits on a server that keeps running
 REPORT_S = 2            # for status to show what a node has detected
+FILES_S = 20            # for a node to notice changed certificate files, and for status to show that
 
 # From the manual
 QUORUM_LOSS_STOP_S = 5

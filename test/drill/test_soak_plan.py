@@ -24,10 +24,11 @@ class Jobs(unittest.TestCase):
             self.assertEqual((job.counted, job.tests), (True, plan.round_names(texts)))
             self.assertNotIn("--seed", job.argv)
             for draw in map(plan.Draw, texts) if "--regions" not in job.argv else ():
-                setup = plan.setup_of(engine, storage, "--zones" in job.argv, "--backups" in job.argv)
+                setup = plan.setup_of(engine, storage, "--zones" in job.argv, "--backups" in job.argv,
+                                      "--certificates" in job.argv)
                 self.assertTrue(draw.fits(setup), draw)
                 drawn |= {word.partition("/")[0] for word in draw.words}
-        self.assertEqual(drawn, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
+        self.assertEqual(drawn, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS, *plan.MISTAKES})
 
     def test_the_runner_reads_each_round_with_all_its_codes(self):
         job, = soak.jobs(False)
@@ -97,7 +98,7 @@ class Plan(unittest.TestCase):
 
     def test_the_seed_determines_rounds_that_fit(self):
         for setup in itertools.product(("postgresql", "mariadb", "mysql"), ("shared", "replicated"), (False, True),
-                                       (False, True)):
+                                       (False, True), (False, True)):
             self.assertEqual(self.draws(1, *setup), self.draws(1, *setup))
             self.assertNotEqual(self.draws(1, *setup), self.draws(2, *setup))
             self.assertTrue(all(draw.fits(plan.setup_of(*setup)) for draw in self.draws(1, *setup)))
@@ -107,12 +108,18 @@ class Plan(unittest.TestCase):
                  for draw in self.draws(1, engine, "replicated", zones, True) for word in draw.words}
         self.assertEqual(words, {*plan.FAULTS, *plan.WORKLOADS, *plan.HISTORIES, *plan.MODIFIERS})
 
+    def test_with_certificates_each_round_has_bad_files(self):
+        draws = self.draws(1, "mariadb", "replicated", False, False, True)
+        self.assertEqual({draw.mistakes[0][0] for draw in draws}, set(plan.MISTAKES))
+        self.assertLess({"none", "kill-holdfastd", "reset", "power-cut"}, {draw.faults[0][0] for draw in draws})
+
     def test_with_zones_each_round_has_a_site_fault(self):
         self.assertTrue(all(draw.text.startswith("site-") for draw in self.draws(1, "mariadb", "replicated", True)))
 
     def test_wrong_draws(self):
         for text in ("site-loss/primary", "storm", "reset", "reset/db1", "reset/primary+strom",
-                     "reset/primary+role-settings", "restore/primary", "reset/primary+archive-outage"):
+                     "reset/primary+role-settings", "restore/primary", "reset/primary+archive-outage",
+                     "wrong-key/primary"):
             self.assertFalse(plan.Draw(text).fits(plan.setup_of("mariadb", "replicated")), text)
         for text in ("drift/replica", "restore/primary+archive-outage"):
             self.assertFalse(plan.Draw(text).fits(plan.setup_of("postgresql", "replicated", backups=True)), text)

@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 
 from test_soak_judge import DEFAULT, REPOSITORY, THREE, Commit  # noqa: E402
 from checking import soak  # noqa: E402
-from holdfast_soak.history import Remedy, SetAside  # noqa: E402
+from holdfast_soak.history import Link, Remedy, SetAside  # noqa: E402
 from holdfast_soak.plan import Draw  # noqa: E402
 from holdfast_soak.regions import administrator, faults, judge, plan  # noqa: E402
 from holdfast_soak.regions.history import Period, RegionsHistory, View  # noqa: E402
@@ -101,6 +101,14 @@ class Writers(Case):
         self.finds(played("db1:0-300 db4:32-42", CUT, PROMOTE), "wrong-region", "no-service")
         self.finds(replaced(42, View(45, "east", {"superseded": "warning"})))
         self.finds(replaced(42, View(45, "west", {"superseded": "warning"})), "wrong-region")
+
+
+class Verification(Case):
+    def test_only_the_link_between_the_regions_may_be_unverified(self):
+        for upstream, mode, *codes in (("db4", "verify-full"), ("db1", "prefer"),
+                                       ("db4", "prefer", "unverified-replication"),
+                                       ("db1", "disable", "unverified-replication")):
+            self.finds(played("db1:0-300", links=[Link(50, "db5", upstream, mode)]), *codes)
 
 
 class Data(Case):

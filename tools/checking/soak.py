@@ -51,6 +51,19 @@ FIXED = {
     "mariadb/replicated/backups": (
         "power-cut/primary+archive-outage", "drift/others+power-cut/primary", "restore-behind/replica",
         "switchover/primary+archive-backlog", "power-cut/primary+slow-link"),
+    "postgresql/replicated/certificates": (
+        "wrong-names/primary", "no-virtual-name/primary+kill-holdfastd/primary",
+        "other-authority/replica+kill-holdfastd/replica", "expired-certificate/replica+reset/replica",
+        "wrong-key/others+power-cut/primary", "missing-files/primary+reset/primary",
+        "empty-files/replica+stop-holdfastd/replica", "empty-ca/others+switchover/primary",
+        "other-authority/others+power-cut/primary+at-once", "lapsed-certificate/replica+reset/replica"),
+    "mariadb/replicated/certificates": (
+        "other-authority/replica+reset/replica", "wrong-names/others+power-cut/primary",
+        "expired-certificate/primary+kill-holdfastd/primary", "missing-files/replica+kill-server/replica",
+        "lapsed-certificate/replica"),
+    "mysql/replicated/certificates": ("other-authority/others+power-cut/primary", "empty-files/replica+reset/replica"),
+    "postgresql/shared/certificates": (
+        "wrong-names/primary+kill-server/primary", "missing-files/primary+reset/primary"),
     "postgresql/replicated/zones": ("site-loss/primary", "site-cut-1s/replica"),
     "mariadb/replicated/zones": ("site-isolation/primary", "site-reset/third"),
     "postgresql/replicated/regions": (
@@ -100,6 +113,7 @@ def fresh(seed: int) -> Iterator[Job]:
             layout = dice.choice(("", "", "/pair", "/zones")) if storage == "replicated" else ""
             backups = dice.choice(("", "/backups")) if storage == "replicated" else ""
             setup = f"{engine}/{storage}{layout}{backups}{dice.choice(('', '', '/default-limits'))}"
+            setup += dice.choice(("", "", "/certificates"))
             yield _job(f"fresh/{engine}/{storage}", setup, "--seed", str(dice.randrange(1, 10**9)),
                        "--minutes", str(FRESH_MINUTES))
     yield _job("fresh/postgresql/regions", "postgresql/replicated/regions", "--seed", str(dice.randrange(1, 10**9)),

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from .. import judge_tls
 from ..commits import between, changes, clock, longest_gap
 from ..expectation import Harm
 from ..history import Remedy
@@ -205,7 +206,13 @@ def set_aside(history: RegionsHistory) -> Iterator[str]:
             yield f"bad-advice: `{one.command}` did not remove {where} from the disk and from status"
 
 
+def verification(history: RegionsHistory) -> Iterator[str]:
+    """The regions do not have each other's CA, so the link between them is only encrypted."""
+    return judge_tls.unverified([link for link in history.links if link.mode == "disable"
+                                 or REGION_OF.get(link.upstream) == REGION_OF[link.replica]])
+
+
 def findings(history: RegionsHistory) -> list[str]:
     checks = (one_writer, yielding, right_region, rows, set_aside, replication, service, undisturbed, commands,
-              warnings, false_warnings)
+              warnings, false_warnings, verification)
     return [finding for check in checks for finding in check(history)]

@@ -10,6 +10,7 @@ from .. import search
 from ..cluster import Finding
 from ..commits import clock
 from ..conditions import bulk
+from ..connections import Connections
 from ..faults import REACTION_S
 from ..history import History, Json
 from ..judge_reports import ALERT_S
@@ -183,7 +184,7 @@ class RegionsRound:
         """Raises a finding after which the round cannot go on. The history is then incomplete, but can be judged."""
         history, self._roles = self.history, self.cluster.roles()
         try:
-            with self.administrator.observing():
+            with self.administrator.observing(), Connections(self.cluster, history, self._note).running():
                 self._break_and_repair()
                 self._await_redundancy()
                 if FAILBACK in self.words and REGION_OF[self.cluster.primary()] != self.active:
