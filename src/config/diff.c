@@ -205,6 +205,21 @@ static void diff_cluster(struct pair *pair)
     diff_keys(pair, hf_cluster_keys, "");
 }
 
+/* A new host name for the same address changes only the node's certificates. */
+static void diff_public_name(struct pair *pair)
+{
+    const struct hf_node_spec *from = pair->from, *to = pair->to;
+    struct hf_config_change change = pair->change;
+    change.verb = HF_CONFIG_CHANGED;
+    change.effect = HF_EFFECT_NONE;
+    change.key = "public";
+    change.from = from->public_name[0] ? from->public_name : from->public_address;
+    change.to = to->public_name[0] ? to->public_name : to->public_address;
+    if (strcmp(from->public_address, to->public_address) == 0 &&
+        strcmp(change.from, change.to) != 0)
+        pair->fn(&change, pair->userdata);
+}
+
 static void diff_nodes(struct pair *pair)
 {
     pair->change.entity = HF_CONFIG_NODE;
@@ -222,6 +237,7 @@ static void diff_nodes(struct pair *pair)
             report_whole(pair, HF_CONFIG_ADDED, to->name, HF_EFFECT_JOIN);
         else if (to->name[0]) {
             pair->from = &pair->from_spec->nodes[slot];
+            diff_public_name(pair);
             diff_keys(pair, hf_node_keys, "");
         }
     }

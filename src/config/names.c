@@ -45,6 +45,8 @@ static void node_take(struct hf_reader *r, unsigned slot, const char *name, bool
     memcpy(node->name, name, strlen(name) + 1);
     if (!known)
         return;
+    /* `export` writes the address, so a file without the host name must not remove that name. */
+    memcpy(node->public_name, r->current->nodes[slot].public_name, sizeof(node->public_name));
     memcpy(node->ext, r->current->nodes[slot].ext, sizeof(node->ext));
     node->ext_len = r->current->nodes[slot].ext_len;
 }

@@ -1,11 +1,13 @@
 /* resolve.c - reads an IP address with an optional prefix length, or a node's host name. */
 #include "config/resolve.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "config/kind.h"
 #include "config/text.h"
+#include "core/format.h"
 
 #define HOST_NAME_BYTES 254U
 #define COMMENT "\n# holdfast resolved: %s %s %s "
@@ -119,6 +121,16 @@ static void resolve(struct hf_reader *r, const struct hf_host_query *query,
                            "  Use `holdfast apply` or the HTTP API, or write the IP address.");
 }
 
+/* A certificate has the name in lower case and without a final dot. */
+static void keep_name(const char *name, struct hf_node_spec *node)
+{
+    _Static_assert(sizeof(node->public_name) > HOST_NAME_BYTES, "every host name fits");
+    size_t length = strlen(name);
+    memset(node->public_name, 0, sizeof(node->public_name));
+    for (size_t k = 0; k < length - (name[length - 1] == '.'); k++)
+        node->public_name[k] = (char)tolower((unsigned char)name[k]);
+}
+
 void hf_read_node_address(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                           void *entity)
 {
@@ -134,8 +146,11 @@ void hf_read_node_address(struct hf_reader *r, const struct hf_key *key, const s
                                         .subnet = private ? cluster->private_subnet
                                                           : cluster->public_subnet,
                                         .name = yaml->text};
-    if (hf_config_is_host_name(yaml->text))
-        resolve(r, &query, yaml, field);
-    else
+    if (!hf_config_is_host_name(yaml->text)) {
         read_ip(r, yaml, ", or a host name", field);
+        return;
+    }
+    resolve(r, &query, yaml, field);
+    if (!private && r->format >= HF_FORMAT_FIFTH)
+        keep_name(yaml->text, node);
 }

@@ -33,15 +33,18 @@ enum hf_ship_way { HF_SHIP_NO, HF_SHIP_FOLDER, HF_SHIP_COMMANDS };
 enum hf_witness_tls { HF_WITNESS_TLS_REQUIRED, HF_WITNESS_TLS_OFF };
 enum hf_fencing { HF_FENCING_RESERVATION, HF_FENCING_AGENT, HF_FENCING_WATCHDOG };
 
+#define HF_HOST_NAME_MAX 256u
+
 struct hf_node_spec {
     char name[HF_NAME_MAX]; /* "" = the slot is free; slot = corosync node id - 1 */
     char public_address[HF_ADDRESS_MAX];
     char private_address[HF_ADDRESS_MAX];
-    char site[HF_NAME_MAX];          /* "" = not stated */
-    uint8_t role;                    /* enum hf_role */
-    uint64_t capacity[HF_RESOURCES]; /* 0 = measured */
-    char former[HF_NAME_MAX];        /* of a free slot: the node that was removed from it */
-    uint8_t ext[HF_EXT_MAX];         /* fields of newer versions, encoded */
+    char site[HF_NAME_MAX];             /* "" = not stated */
+    uint8_t role;                       /* enum hf_role */
+    uint64_t capacity[HF_RESOURCES];    /* 0 = measured */
+    char public_name[HF_HOST_NAME_MAX]; /* for certificates. Since format 5 */
+    char former[HF_NAME_MAX];           /* of a free slot: the node that was removed from it */
+    uint8_t ext[HF_EXT_MAX];            /* fields of newer versions, encoded */
     uint16_t ext_len;
 };
 

@@ -93,6 +93,7 @@ static const struct hf_field node_rows[] = {
     HF_U8(N, 5, role),
     HF_FIXED(N, 6, HF_FIELD_U64, capacity),
     HF_TEXT(N, 7, former),
+    HF_TEXT_SINCE(HF_FORMAT_FIFTH, N, 8, public_name),
 };
 HF_TABLE_EXT(hf_table_node_spec, N, node_rows);
 #undef N

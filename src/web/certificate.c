@@ -163,8 +163,8 @@ void hf_web_find_names(const struct hf_web_settings *settings, struct hf_web_nam
     hf_cut(ret->configured, sizeof(ret->configured), "%s", stated_host(settings->name).text);
     node_value("\npublic: ", public_address, sizeof(public_address));
     node_value("\nprivate: ", private_address, sizeof(private_address));
-    hf_cut(ret->required, sizeof(ret->required), "localhost,%s,%s,%s,%s", ret->host,
-           ret->configured, public_address, private_address);
+    hf_cut(ret->required, sizeof(ret->required), "localhost,%s,%s,%s,%s,%s", ret->host,
+           ret->configured, settings->public_name, public_address, private_address);
     add_addresses(&addresses);
     hf_cut(ret->all, sizeof(ret->all), "%s%s", ret->required,
            addresses.length < sizeof(ret->all) - sizeof(ret->required) ? addresses.data : "");

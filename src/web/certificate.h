@@ -32,7 +32,7 @@ int64_t hf_web_certificate_ends(const SSL_CTX *tls);
 struct hf_web_names {
     char host[HOST_NAME_MAX + 1];
     char configured[256]; /* in web.yaml, or "" */
-    char required[1024];  /* those two, and the node's addresses in the cluster */
+    char required[1024];  /* those two, and the node's host name and addresses in the cluster */
     char all[8192];       /* also the addresses that the node has now */
 };
 

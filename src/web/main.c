@@ -178,7 +178,7 @@ static int run(struct hf_web *web, const struct places *places)
 
 /* Only root can open the authority. The service's files are then read as its own user. */
 static int renew(struct hf_web_settings *settings, const struct places *places,
-                 uint64_t lifetime_ms)
+                 uint64_t lifetime_ms, const char *public_name)
 {
     struct hf_authority authority;
     struct hf_error error;
@@ -186,6 +186,8 @@ static int renew(struct hf_web_settings *settings, const struct places *places,
     bool ready = hf_authority_open(HF_AUTHORITY_KEY, &authority) == 0 &&
                  getpwnam(HF_ROLES_WEB_USER) && leave_root(places) &&
                  hf_web_settings_read(places->settings, settings, &error) >= 0;
+    if (public_name)
+        (void)snprintf(settings->public_name, sizeof(settings->public_name), "%s", public_name);
     json_auto_t *result =
         ready ? hf_web_renew(&authority, settings, places->state, lifetime_ms) : NULL;
     hf_authority_close(&authority);
@@ -225,7 +227,7 @@ int main(int argc, char **argv)
         } else if (option == 'o') {
             return print_openapi();
         } else if (option == 'n') {
-            return renew(&web.settings, &places, strtoull(optarg, NULL, 10));
+            return renew(&web.settings, &places, strtoull(optarg, NULL, 10), argv[optind]);
         } else if (option == 'v') {
             return puts("holdfast-web " HF_VERSION) < 0;
         } else {

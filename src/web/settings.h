@@ -22,6 +22,7 @@ struct hf_web_settings {
     uint16_t port, plain_port;                 /* 0 = off */
     json_t *name;                              /* as in address.h; the caller's */
     char certificate[PATH_MAX], key[PATH_MAX]; /* "" = its own */
+    char public_name[256]; /* only for --renew: the node's host name in cluster.yaml, or "" */
     bool metrics_open;
     unsigned instance_port_count;
     struct {

@@ -70,6 +70,9 @@ static void list_unrelated(const struct hf_config_change *change, void *out)
         strcmp(key, "after") == 0 || strcmp(key, "apart_from") == 0 ||
         strcmp(key, "together_with") == 0)
         return;
+    /* The current configuration comes from `export`, which omits the nodes' host names. */
+    if (strcmp(key, "public") == 0 && change->effect == HF_EFFECT_NONE)
+        return;
     hf_strbuf_add(out, "\n    ");
     hf_config_what_text(change, out);
 }

@@ -9,6 +9,7 @@
 
 #include "config/commit_rule.h"
 #include "config/config.h"
+#include "core/format.h"
 
 #define BACKUP "backup: {folder: /mnt/b}"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -198,6 +199,57 @@ static void host_names_are_not_looked_up(void **unused)
     assert_string_equal(spec.nodes[0].private_address, "fd00::1");
 }
 
+#define BY_NAME(name) "cluster: c\nnodes: {a: " name "}" RESOLVED "public " name " 10.0.0.1"
+
+static void add_change(const struct hf_config_change *change, void *out)
+{
+    assert_int_equal(change->effect, HF_EFFECT_NONE);
+    hf_strbuf_addf(out, "%s %s: %s -> %s;", change->name, change->key, change->from, change->to);
+}
+
+/* Applies a file to `spec`, as the daemon of a cluster with this format does. */
+static void expect_apply(uint16_t format, const char *file, const char *changes, const char *name)
+{
+    static struct hf_spec next;
+    struct hf_strbuf HF_STRBUF_CLEANUP found;
+    hf_strbuf_init(&found);
+    assert_int_equal(hf_config_parse_for(format, "f", file, strlen(file), &spec, &next, &errors),
+                     0);
+    assert_true(hf_config_diff(&spec, &next, add_change, &found) >= 0);
+    assert_string_equal(found.data, changes);
+    assert_string_equal(next.nodes[0].public_name, name);
+    assert_true(hf_spec_format(&next) <= format);
+    assert_int_equal(hf_spec_format(&next) == HF_FORMAT_FIFTH, name[0] != '\0');
+    hf_spec_assign(&spec, &next);
+}
+
+static void the_public_host_name_is_kept_from_format_5(void **unused)
+{
+    (void)unused;
+    struct hf_strbuf HF_STRBUF_CLEANUP before, HF_STRBUF_CLEANUP after;
+    hf_strbuf_init(&before);
+    hf_strbuf_init(&after);
+    assert_int_equal(parse_text(BY_NAME("a.example")), 0);
+    assert_int_equal(hf_config_write(&spec, &before), 0);
+    expect_apply(4, BY_NAME("a.example"), "", "");
+    expect_apply(5, BY_NAME("a.example"), "a public: 10.0.0.1 -> a.example;", "a.example");
+    expect_apply(5, BY_NAME("A.Example."), "", "a.example");
+    assert_int_equal(hf_config_write(&spec, &after), 0);
+    assert_string_equal(after.data, before.data);
+    expect_apply(5, after.data, "", "a.example");
+    expect_apply(5, BY_NAME("a"), "a public: a.example -> a;", "a");
+}
+
+static void a_private_host_name_is_not_kept(void **unused)
+{
+    (void)unused;
+    assert_int_equal(parse_text("cluster: c\nnodes: {a: {public: 10.0.0.1, private: 10.1.0.1}}"),
+                     0);
+    expect_apply(
+        5, "cluster: c\nnodes: {a: {public: 10.0.0.1, private: p}}" RESOLVED "private p 10.1.0.1",
+        "", "");
+}
+
 static void a_patroni_file_gets_one_error(void **unused)
 {
     (void)unused;
@@ -235,6 +287,8 @@ int main(void)
         cmocka_unit_test(lists_in_settings),
         cmocka_unit_test(short_forms),
         cmocka_unit_test(host_names_are_not_looked_up),
+        cmocka_unit_test(the_public_host_name_is_kept_from_format_5),
+        cmocka_unit_test(a_private_host_name_is_not_kept),
         cmocka_unit_test(a_patroni_file_gets_one_error),
         cmocka_unit_test(minimal_wal_is_refused_unless_in_force),
     };

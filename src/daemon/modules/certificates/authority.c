@@ -70,10 +70,11 @@ static void published(void *user, int status, const char *output)
         return;
     }
     hf_host_run(authority->host, &authority->task,
-                &(struct hf_task_options){.argv = HF_ARGV("holdfast-web", "--renew", lifetime),
-                                          .timeout_ms = TASK_MS,
-                                          .done = console_done,
-                                          .user = authority});
+                &(struct hf_task_options){
+                    .argv = HF_ARGV("holdfast-web", "--renew", lifetime, authority->public_name),
+                    .timeout_ms = TASK_MS,
+                    .done = console_done,
+                    .user = authority});
 }
 
 bool hf_node_authority_tick(struct hf_node_authority *authority)
@@ -89,13 +90,15 @@ bool hf_node_authority_tick(struct hf_node_authority *authority)
                                     .lifetime_ms =
                                         hf_core_state(host->core)->spec.cluster.certificate_ms};
     uint64_t now_ms = hf_host_wall_ms(host);
-    bool changed = now.keys != authority->keys;
+    const char *name = hf_core_state(host->core)->spec.nodes[hf_core_self(host->core)].public_name;
+    bool changed = now.keys != authority->keys || strcmp(name, authority->public_name) != 0;
     if (changed || now.console_files != authority->console_files ||
         now.lifetime_ms != authority->lifetime_ms || authority->next_ms > now_ms + CHECK_MS)
         authority->next_ms = 0;
     authority->keys = now.keys;
     authority->console_files = now.console_files;
     authority->lifetime_ms = now.lifetime_ms;
+    memcpy(authority->public_name, name, sizeof(authority->public_name));
     if (!authority->task && now_ms >= authority->next_ms &&
         stat(HF_COROSYNC_KEY_PATH, &(struct stat){0}) == 0) {
         authority->next_ms = now_ms + CHECK_MS;

@@ -9,13 +9,15 @@ struct hf_node_authority {
     struct hf_task *task;
     uint64_t keys, console_files; /* hashes of the files' metadata */
     uint64_t lifetime_ms;
-    uint64_t next_ms; /* wall clock: the next run */
-    json_t *offered;  /* another node's cross-certificates, not stored yet */
-    json_t *console;  /* the report about the administrator's console certificate, or NULL */
-    int error;        /* of the last run */
+    char public_name[HF_HOST_NAME_MAX]; /* this node's host name in cluster.yaml, or "" */
+    uint64_t next_ms;                   /* wall clock: the next run */
+    json_t *offered;                    /* another node's cross-certificates, not stored yet */
+    json_t *console; /* the report about the administrator's console certificate, or NULL */
+    int error;       /* of the last run */
 };
 
-/* Call once a second. Returns whether the authority or its cross-certificates have changed. */
+/* Call once a second. Returns whether the authority, its cross-certificates or the node's host name
+ * have changed. */
 bool hf_node_authority_tick(struct hf_node_authority *authority);
 
 /* Sends this node's cross-certificates, which a node that joins after a key renewal lacks. */
