@@ -1,7 +1,5 @@
 """The administrator's certificate files, and the ways in which a round spoils them."""
 
-import subprocess
-import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -28,16 +26,9 @@ class Company:
         self.authority, self.other = Authority(str(directory / "company")), Authority(str(directory / "other"))
         self.good = self.issue()
 
-    def issue(self, addresses: Sequence[str] = (), authority: Authority | None = None, left_s: float = 0) -> Files:
-        """`left_s` is the time until the expiry, if that is not a year."""
+    def issue(self, addresses: Sequence[str] = (), authority: Authority | None = None, days_left: float = 365) -> Files:
         authority = authority or self.authority
-        authority.install(self.world, "orders", list(addresses or self.addresses), nodes=())
-        if left_s:
-            (authority.directory / "index").write_text("")
-            subprocess.run(["openssl", "ca", "-batch", "-config", "ca.cnf", "-cert", CA, "-keyfile", "company.key",
-                            "-in", "server.csr", "-out", FILE, "-startdate", "20200101000000Z", "-enddate",
-                            time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + left_s))],
-                           cwd=authority.directory, check=True, capture_output=True)
+        authority.install(self.world, "orders", list(addresses or self.addresses), (), days_left)
         return {name: (authority.directory / name).read_text() for name in ALL}
 
     def put(self, nodes: Sequence[str], files: Files) -> None:
@@ -58,7 +49,7 @@ class Mistake(NamedTuple):
 
 
 MISTAKES = {
-    "expired-certificate": Mistake(lambda company: company.issue(left_s=-3600)),
+    "expired-certificate": Mistake(lambda company: company.issue(days_left=-1)),
     "wrong-names": Mistake(lambda company: company.issue(["192.0.2.1"])),
     "no-virtual-name": Mistake(lambda company: company.issue(company.addresses[1:]), needs="certificates one-site"),
     "wrong-key": Mistake(lambda company: {KEY: company.issue()[KEY]}),
@@ -66,6 +57,6 @@ MISTAKES = {
     "missing-files": Mistake(lambda _: dict.fromkeys(ALL)),
     "empty-files": Mistake(lambda _: dict.fromkeys(ALL, "")),
     "empty-ca": Mistake(lambda _: {CA: ""}),
-    "lapsed-certificate": Mistake(lambda company: company.issue(left_s=LIFETIME_S), "replica",
+    "lapsed-certificate": Mistake(lambda company: company.issue(days_left=LIFETIME_S / 86400), "replica",
                                   "certificates replicated", lapses=True),
 }

@@ -177,13 +177,13 @@ class Round:
 
     def _spoil_files(self, name: str, role: str) -> None:
         assert self.cluster.company
-        victims, files, began = self._victims(role), MISTAKES[name].files(self.cluster.company), time.time()
+        victims, began, files = self._victims(role), time.time(), MISTAKES[name].files(self.cluster.company)
         self._note(f"{name} on {', '.join(victims)}")
         self.history.spoiled = spoiled = Spoiled(tuple(victims), tuple(f"{DIRECTORY}/{one}" for one in {*files, FILE}),
                                                  began)
         self.cluster.company.put(victims, files)
         if MISTAKES[name].lapses:
-            spoiled.lapsed = began + LIFETIME_S - 2     # A certificate's times are whole seconds.
+            spoiled.lapsed = began + LIFETIME_S - 1     # A certificate's times are whole seconds.
             self._watch(lambda: False, LIFETIME_S)
         if AT_ONCE not in self.draw.words:
             self._await_warning(spoiled)

@@ -60,7 +60,7 @@ FIXED = {
     "mariadb/replicated/certificates": (
         "other-authority/replica+reset/replica", "wrong-names/others+power-cut/primary",
         "expired-certificate/primary+kill-holdfastd/primary", "missing-files/replica+kill-server/replica",
-        "lapsed-certificate/replica"),
+        "lapsed-certificate/replica+switchover/primary"),
     "mysql/replicated/certificates": ("other-authority/others+power-cut/primary", "empty-files/replica+reset/replica"),
     "postgresql/shared/certificates": (
         "wrong-names/primary+kill-server/primary", "missing-files/primary+reset/primary"),
