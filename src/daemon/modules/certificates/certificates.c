@@ -154,6 +154,7 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
     add_names(tls, root);
     add_names(tls, own);
     add_name(tls, node->public_address);
+    add_name(tls, node->public_name);
     add_name(tls, node->name);
     add_name(tls, "localhost,127.0.0.1,::1");
 }
