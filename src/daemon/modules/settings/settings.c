@@ -36,6 +36,7 @@ struct server {
 struct settings {
     struct hf_host *host;
     json_t *results;
+    unsigned next; /* the first slot to look at, so that every server gets its turn */
     uint64_t asked_ms[HF_INSTANCES_MAX]; /* of the latest dry run, by the asking node's clock */
     struct server servers[HF_INSTANCES_MAX];
 };
@@ -102,12 +103,17 @@ static bool check_if_due(struct settings *settings, uint16_t i)
 
 static void on_tick(struct hf_host *host)
 {
-    unsigned started = 0;
+    struct settings *settings = HF_STATE(host, settings);
+    unsigned started = 0, first = settings->next, end = hf_core_state(host->core)->instance_end;
     if (hf_core_condition(host->core) != HF_CORE_MEMBER)
         return;
-    for (uint16_t i = 0; i < hf_core_state(host->core)->instance_end && started < STARTS_PER_TICK;
-         i++)
-        started += runs_here(host, i) && check_if_due(HF_STATE(host, settings), i);
+    for (unsigned k = 0; k < end && started < STARTS_PER_TICK; k++) {
+        uint16_t i = (uint16_t)((first + k) % end);
+        if (runs_here(host, i) && check_if_due(settings, i)) {
+            started++;
+            settings->next = i + 1U;
+        }
+    }
 }
 
 static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
