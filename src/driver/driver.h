@@ -98,7 +98,13 @@ struct hf_driver_tls {
     char names[2048]; /* for an issued certificate: host names and addresses, each after a comma */
     char verified[HF_DRIVER_ADDRESS_MAX]; /* the address at which replicas reach this server */
     char printed[2 * HF_DRIVER_PATH_MAX]; /* the hosts in connection strings, separated by commas */
-    bool needs_address;                   /* replicas reject a certificate that lacks `verified` */
+    /* Of a server on another node that clients accept: its hf_driver_served.issuer and .trusted. */
+    struct {
+        bool exists;
+        char issuer[10], trusted[128];
+    } accepted;
+    bool clients_use_ca;           /* the connection strings name `ca` */
+    bool needs_address;            /* replicas reject a certificate that lacks `verified` */
     uint32_t config;               /* identifies the TLS configuration; the reply repeats it */
     char kept[HF_DRIVER_PATH_MAX]; /* file for the last good certificate; "" = none is kept */
 };

@@ -234,13 +234,13 @@ bool hf_switch_over(const struct hf_replication *g, uint8_t node, enum hf_reason
 }
 
 /* A member with a bad certificate wins an election if no other has every commit. It keeps the role
- * only if an administrator chose it, or if such a switchover did, which could otherwise repeat. */
+ * only if an administrator chose it. */
 static bool leave_untrusted(const struct hf_replication *g)
 {
     uint16_t cause = g->lead->takeover.cause.code;
     if (!hf_lacks_trust(g->core, g->leader) || g->core->state.format < HF_FORMAT_FIFTH ||
         cause == HF_REASON_REQUESTED_MOVE || cause == HF_REASON_REQUESTED_PROMOTION ||
-        cause == HF_REASON_CERTIFICATE_REJECTED || HF_PLANTED(UNTRUSTED_STAYS))
+        HF_PLANTED(UNTRUSTED_STAYS))
         return false;
     uint8_t node = hf_switchover_target(g->core, g->leader);
     return node != HF_NODE_NONE && !is_paused(g->core, g->leader, node) &&

@@ -185,3 +185,5 @@ def test_release_0_3_without_verification_is_upgraded(world):
     orders.wait_verification("full")
     orders.wait_served()
     expect("db3" in orders.warnings().get("tls-incomplete", ""), f"status names the node: {orders.warnings()}")
+    company.install(world, "good", names)
+    wait_until(lambda: "tls-incomplete" not in orders.warnings(), DEADLINE_S, "that node accepts the right files")

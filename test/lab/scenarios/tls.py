@@ -263,8 +263,15 @@ def _member_without_good_files(world, orders, company):
     _wait_warning(orders, replica, "has expired", "reject this server")
     expect(orders.verification() == {"full"}, "the member with the expired certificate replicates")
     _fail_over_past(world, orders, replica)
+    _repair(world, orders, company)
     if not orders.is_postgresql:            # Two members cannot tell which authority is the right one.
         return
+    primary = orders.primary()
+    company.install(world, "brief", [ADDRESS, *NODES], nodes=(primary,), days_left=30 / 86400)
+    _wait_warning(orders, primary, "has expired")
+    orders.wait_served()
+    expect(orders.primary() != primary, "a primary whose certificate has expired is switched over")
+    replica = primary
     _stranger(world, orders).install(world, "foreign", [ADDRESS, *NODES], nodes=(replica,))
     _wait_warning(orders, f"clients with that file reject {replica}")
     _reboot(world, orders, replica)
@@ -273,6 +280,8 @@ def _member_without_good_files(world, orders, company):
     _fail_over_past(world, orders, replica)
     orders.run("move", "orders", replica, "--yes")
     expect(orders.verification() == {"full"}, "the replicas verify a primary with another authority")
+    _repair(world, orders, company)
+    orders.wait_served()
 
 
 def test_tls_own_certificate_postgresql(world):

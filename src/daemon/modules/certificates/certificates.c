@@ -40,7 +40,8 @@ struct certificates {
     struct hf_host *host;
     struct hf_node_authority authority;
     unsigned offer_in_s;
-    uint16_t used; /* servers above this were never used */
+    bool was_member; /* at the previous tick */
+    uint16_t used;   /* servers above this were never used */
     json_t *results, *minimums;
     struct server servers[HF_INSTANCES_MAX];
 };
@@ -118,6 +119,7 @@ static void set_printed(struct hf_driver_tls *tls, const struct hf_instance_spec
     const char *host = root->network_name[0] ? root->network_name : root->address;
     if (!host[0] && hf_spec_listens_on_node(root))
         host = node->public_address;
+    tls->clients_use_ca = root->tls.ca[0] && (root->tls.certificate[0] || !root->copies.site[0]);
     hf_cut(tls->printed, sizeof(tls->printed), "%s%s%s", host,
            host[0] && root->copies.reader[0] ? "," : "", root->copies.reader);
 }
@@ -145,6 +147,14 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
         struct hf_tls_view view = hf_tls_members_of(host, all->minimums, action->instance).view;
         tls->config = view.config;
         tls->needs_address = view.minimum == HF_STRENGTH_FULL;
+        bool here = state->instances[action->instance].owner == hf_core_self(host->core);
+        const json_t *accepted =
+            hf_tls_find_accepted(&view, here ? hf_tls_report_of(host, action->instance) : NULL);
+        tls->accepted.exists = accepted != NULL;
+        hf_cut(tls->accepted.issuer, sizeof(tls->accepted.issuer), "%s",
+               hf_json_text(accepted, "issuer"));
+        hf_cut(tls->accepted.trusted, sizeof(tls->accepted.trusted), "%s",
+               hf_json_text(accepted, "trusted"));
     }
     if (tls->certificate[0]) {
         hf_cut(tls->kept, sizeof(tls->kept), KEPT_FILE, host->state_dir, own->name);
@@ -271,8 +281,10 @@ static void on_tick(struct hf_host *host)
     uint16_t end = hf_core_state(host->core)->instance_end;
     bool new_authority = hf_node_authority_tick(&all->authority);
     all->used = end > all->used ? end : all->used;
-    if (hf_core_condition(host->core) == HF_CORE_MEMBER)
-        hf_tls_minimums_update(host, all->minimums);
+    bool member = hf_core_condition(host->core) == HF_CORE_MEMBER;
+    if (member)
+        hf_tls_minimums_update(host, all->minimums, all->was_member);
+    all->was_member = member;
     for (uint16_t i = 0; i < all->used; i++)
         tend(all, i, new_authority);
     if (all->offer_in_s && --all->offer_in_s == 0)
@@ -353,12 +365,12 @@ static json_t *warn_problem(const struct hf_state *state, const struct hf_tls_me
     if (!warning)
         return NULL;
     (void)json_object_set_new(warning, "instance", json_string(spec->name));
-    hf_warning_hint(
-        warning, below ? "Give the server a valid certificate and reload it. To replicate without "
-                         "verification instead, apply `tls: off`. See docs/how-to/tls.md."
-                 : spec->tls.certificate[0] ? "Fix the files on that node. Holdfast loads them "
-                                              "without a restart. See docs/how-to/tls.md."
-                                            : "See docs/how-to/tls.md.");
+    hf_warning_hint(warning,
+                    below ? "Give the server a valid certificate, or set certificate.ca to its "
+                            "authority. To lower the requirement instead, see docs/how-to/tls.md."
+                    : spec->tls.certificate[0] ? "Fix the files on that node. Holdfast loads them "
+                                                 "without a restart. See docs/how-to/tls.md."
+                                               : "See docs/how-to/tls.md.");
     return warning;
 }
 

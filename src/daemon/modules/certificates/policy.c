@@ -24,11 +24,13 @@ const json_t *hf_tls_report_of(struct hf_host *host, uint16_t i)
     return hf_core_state(host->core)->instances[i].phase == HF_ONLINE ? last_report(host, i) : NULL;
 }
 
-static enum hf_strength minimum_in(const json_t *minimums, const char *name, uint32_t config)
+static struct hf_tls_record record_in(const json_t *minimums, const char *name)
 {
     const json_t *entry = json_object_get(minimums, name);
-    uint64_t minimum = hf_json_uint(entry, "config") == config ? hf_json_uint(entry, "minimum") : 0;
-    return minimum < HF_STRENGTH_FULL ? (enum hf_strength)minimum : HF_STRENGTH_FULL;
+    uint64_t minimum = hf_json_uint(entry, "minimum");
+    return (struct hf_tls_record){
+        (uint32_t)hf_json_uint(entry, "config"), hf_json_uint(entry, "since"),
+        minimum < HF_STRENGTH_FULL ? (enum hf_strength)minimum : HF_STRENGTH_FULL};
 }
 
 struct hf_tls_members hf_tls_members_of(struct hf_host *host, const json_t *minimums, uint16_t i)
@@ -39,7 +41,9 @@ struct hf_tls_members hf_tls_members_of(struct hf_host *host, const json_t *mini
     uint16_t members[HF_MEMBERS_MAX];
     ret.view.now_ms = hf_host_wall_ms(host);
     ret.view.primary = hf_tls_report_of(host, hf_copy_leader(state, i));
-    ret.view.minimum = minimum_in(minimums, root->name, ret.view.config);
+    ret.view.minimum = hf_tls_merge((struct hf_tls_record){.config = ret.view.config},
+                                    record_in(minimums, root->name))
+                           .minimum;
     for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
         const struct hf_instance_state *one = &state->instances[members[k]];
         const json_t *report = hf_tls_report_of(host, members[k]);
@@ -64,24 +68,27 @@ json_t *hf_tls_minimums_load(const struct hf_host *host)
     return json_is_object(stored) ? json_incref(stored) : json_object();
 }
 
-static void add_minimum(struct hf_host *host, const json_t *before, uint16_t root, json_t *out)
+static void add_minimum(struct hf_host *host, const json_t *before, uint16_t root, bool witnessed,
+                        json_t *out)
 {
     const struct hf_state *state = hf_core_state(host->core);
     const char *name = state->spec.instances[root].name;
     struct hf_tls_view view = hf_tls_members_of(host, before, root).view;
-    for (unsigned n = 0; n < state->node_end; n++) {
-        enum hf_strength known =
-            minimum_in(json_object_get(hf_report_all(host)[n], "tls_minimums"), name, view.config);
-        view.minimum = known > view.minimum ? known : view.minimum;
-    }
-    enum hf_strength minimum = hf_tls_minimum(&view);
-    if (minimum != HF_STRENGTH_PLAIN)
-        (void)json_object_set_new(
-            out, name,
-            json_pack("{s:I, s:i}", "config", (json_int_t)view.config, "minimum", minimum));
+    struct hf_tls_record record = record_in(before, name);
+    if (record.config != view.config)
+        record = (struct hf_tls_record){.config = view.config,
+                                        .since = witnessed ? state->config_version : 0};
+    for (unsigned n = 0; n < state->node_end; n++)
+        record = hf_tls_merge(
+            record, record_in(json_object_get(hf_report_all(host)[n], "tls_minimums"), name));
+    view.minimum = record.minimum;
+    (void)json_object_set_new(out, name,
+                              json_pack("{s:I, s:I, s:i}", "config", (json_int_t)view.config,
+                                        "since", (json_int_t)record.since, "minimum",
+                                        hf_tls_minimum(&view)));
 }
 
-void hf_tls_minimums_update(struct hf_host *host, json_t *minimums)
+void hf_tls_minimums_update(struct hf_host *host, json_t *minimums, bool witnessed)
 {
     const struct hf_state *state = hf_core_state(host->core);
     json_auto_t *now = json_object();
@@ -90,7 +97,7 @@ void hf_tls_minimums_update(struct hf_host *host, json_t *minimums)
         const struct hf_instance_spec *one = &state->spec.instances[i];
         if (one->name[0] && !one->copies.follows && one->tls.mode &&
             state->instances[i].copy.role != HF_COPY_NONE)
-            add_minimum(host, minimums, i, now);
+            add_minimum(host, minimums, i, witnessed, now);
     }
     if (json_equal(now, minimums))
         return;

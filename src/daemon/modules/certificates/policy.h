@@ -11,11 +11,11 @@ struct hf_tls_members {
     uint16_t members[HF_MEMBERS_MAX]; /* in the order of view.reports */
 };
 
-/* Returns {INSTANCE: {"config", "minimum"}} from this node's disk. The node reports that object as
- * "tls_minimums", so that a new node learns it. */
+/* Returns {INSTANCE: {"config", "since", "minimum"}} from this node's disk. The node reports that
+ * object as "tls_minimums", so that a new node learns it. */
 json_t *hf_tls_minimums_load(const struct hf_host *host);
-/* Updates and stores it. */
-void hf_tls_minimums_update(struct hf_host *host, json_t *minimums);
+/* Updates and stores it. witnessed: this node was a member at the previous call. */
+void hf_tls_minimums_update(struct hf_host *host, json_t *minimums, bool witnessed);
 
 /* i is any member of the instance. */
 struct hf_tls_members hf_tls_members_of(struct hf_host *host, const json_t *minimums, uint16_t i);

@@ -1,14 +1,28 @@
 /* verification.c - decides what the replicas of an instance verify. */
 #include "daemon/modules/certificates/verification.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
+#include "base/cut.h"
 #include "base/json.h"
 #include "core/codec.h"
 
 static uint32_t mix(uint32_t hash, const char *text, size_t length)
 {
     return hash * 31U + hf_crc32c(text, length);
+}
+
+static bool selects_certificate(const char *line)
+{
+    static const char *const keys[] = {"ssl", "skip?ssl", "ssl?cert*", "ssl?key*"};
+    char key[64];
+    hf_cut(key, sizeof(key), "%.*s", (int)strcspn(line, " =\n"), line);
+    for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
+        if (fnmatch(keys[k], key, FNM_CASEFOLD) == 0)
+            return true;
+    }
+    return false;
 }
 
 uint32_t hf_tls_config(const struct hf_instance_spec *root)
@@ -20,7 +34,7 @@ uint32_t hf_tls_config(const struct hf_instance_spec *root)
         hash = mix(hash, texts[k], strlen(texts[k]));
     for (const char *line = root->engine.settings; *(line += strspn(line, "\n"));) {
         size_t length = strcspn(line, "\n");
-        if (memmem(line, strcspn(line, "=\n"), "ssl", 3))
+        if (selects_certificate(line))
             hash = mix(hash, line, length);
         line += length;
     }
@@ -68,13 +82,33 @@ enum hf_strength hf_tls_strength(const struct hf_tls_view *view)
     return least > view->minimum ? least : view->minimum;
 }
 
-/* An absent member, or one that is not upgraded yet, may rely on less. */
+/* The server has a certificate from the cluster only until the administrator's files are fixed. */
+static bool is_replaced(const json_t *report)
+{
+    return hf_json_bool(report, "rejected") && !json_object_get(report, "file");
+}
+
+/* An absent member may rely on less, as may one that is not upgraded yet or lacks its own files. */
 enum hf_strength hf_tls_minimum(const struct hf_tls_view *view)
 {
     bool known = view->complete && view->count > 1;
     for (unsigned k = 0; k < view->count; k++)
-        known &= hf_json_uint(view->reports[k], "config") == view->config;
+        known &= hf_json_uint(view->reports[k], "config") == view->config &&
+                 !is_replaced(view->reports[k]);
     return known ? hf_tls_strength(view) : view->minimum;
+}
+
+const json_t *hf_tls_find_accepted(const struct hf_tls_view *view, const json_t *own)
+{
+    const json_t *found = view->primary == own ? NULL : view->primary;
+    for (unsigned k = 0; view->primary == own && k < view->count; k++) {
+        const json_t *other = view->reports[k];
+        if (other != own && found && !hf_json_is(found, "issuer", hf_json_text(other, "issuer")))
+            return NULL;
+        found = other == own ? found : other;
+    }
+    return hf_json_uint(found, "config") == view->config && !hf_json_bool(found, "rejected") ? found
+                                                                                             : NULL;
 }
 
 /* Clients trust the authority that the nodes have in common. */
@@ -91,12 +125,17 @@ static bool is_rejected(const struct hf_tls_view *view, const json_t *report)
 
 bool hf_tls_is_untrusted(const struct hf_tls_view *view, const json_t *report, bool was)
 {
-    bool replaced = hf_json_bool(report, "rejected") && !json_object_get(report, "file");
     bool better = was && !view->complete;
-    if (report == view->primary && !was && !replaced)
+    if (report == view->primary && !was && !is_replaced(report))
         return false;
     for (unsigned k = 0; k < view->count; k++)
         better |=
             json_object_get(view->reports[k], "config") && !is_rejected(view, view->reports[k]);
     return better && (is_rejected(view, report) || (was && view->count == 1));
+}
+
+struct hf_tls_record hf_tls_merge(struct hf_tls_record own, struct hf_tls_record other)
+{
+    bool newer = other.since == own.since ? other.minimum > own.minimum : other.since > own.since;
+    return other.config == own.config && newer ? other : own;
 }

@@ -40,8 +40,23 @@ bool hf_tls_is_outdated(const struct hf_tls_view *view, const json_t *report);
 enum hf_strength hf_tls_strength(const struct hf_tls_view *view);
 enum hf_strength hf_tls_minimum(const struct hf_tls_view *view);
 
+/* A minimum as the nodes store and report it. */
+struct hf_tls_record {
+    uint32_t config;
+    uint64_t since; /* the configuration version that began `config`; 0 = unknown */
+    enum hf_strength minimum;
+};
+
+/* Adds what another node knows. A node that was absent can have a record from an earlier period
+ * with the same configuration. */
+struct hf_tls_record hf_tls_merge(struct hf_tls_record own, struct hf_tls_record other);
+
 /* The index of a report whose node lacks the authority of this server, or view->count. */
 unsigned hf_tls_find_distrust(const struct hf_tls_view *view, const json_t *report);
+
+/* A server other than `own` that shows what clients accept: the primary, or else any of the others
+ * if they agree. NULL if there is none. */
+const json_t *hf_tls_find_accepted(const struct hf_tls_view *view, const json_t *own);
 
 /* Whether clients would reject this server and accept another. `was` is the previous result, which
  * stands while the members that could contradict it are absent. A primary becomes untrusted only by

@@ -18,6 +18,7 @@
 
 #include <openssl/x509v3.h>
 
+#include "base/ca.h"
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
@@ -134,17 +135,23 @@ bool hf_tls_remove(const struct hf_driver_request *request)
     return access(path.text, F_OK) == 0 && hf_theirs_unlink(request->engine.user, path.text) == 0;
 }
 
-struct id {
-    char text[ID_LENGTH + 1];
-};
-
-static struct id id_of(const X509 *authority)
+static struct hf_tls_id id_of(const X509 *authority)
 {
     unsigned char digest[EVP_MAX_MD_SIZE] = {0};
-    struct id id = {""};
+    struct hf_tls_id id = {""};
     (void)X509_pubkey_digest(authority, EVP_sha256(), digest, NULL);
     hf_cut(id.text, sizeof(id.text), "%02x%02x%02x%02x ", digest[0], digest[1], digest[2],
            digest[3]);
+    return id;
+}
+
+struct hf_tls_id hf_tls_root_id(const char *certificates)
+{
+    hf_x509_list *all = hf_pem_certificates(certificates);
+    struct hf_tls_id id = {""};
+    if (sk_X509_num(all) > 0)
+        id = id_of(sk_X509_value(all, sk_X509_num(all) - 1));
+    hf_x509_list_free(all);
     return id;
 }
 
@@ -164,19 +171,36 @@ static void publish_authority(const struct hf_driver_request *request,
                               const struct hf_strbuf *authority, struct hf_driver_served *ret)
 {
     char path[HF_DRIVER_PATH_MAX], temporary[HF_DRIVER_PATH_MAX + 8];
-    hf_x509_list *all = hf_pem_certificates(authority->data);
+    if (!ret->file[0] || !authority->length)
+        return;
     hf_cut(path, sizeof(path), HF_TLS_AUTHORITY_FILE, request->instance);
     hf_cut(temporary, sizeof(temporary), "%s.XXXXXX", path);
-    if (ret->file[0] && sk_X509_num(all) > 0) {
-        hf_cut(ret->issuer, sizeof(ret->issuer), "%s",
-               id_of(sk_X509_value(all, sk_X509_num(all) - 1)).text);
-        (void)hf_durable_file_write_at(AT_FDCWD, path,
-                                       &(struct hf_durable_file){.data = authority->data,
-                                                                 .length = authority->length,
-                                                                 .sync = HF_FSYNC_NONE,
-                                                                 .unique = temporary});
-    }
-    hf_x509_list_free(all);
+    hf_cut(ret->issuer, sizeof(ret->issuer), "%s", hf_tls_root_id(authority->data).text);
+    (void)hf_durable_file_write_at(AT_FDCWD, path,
+                                   &(struct hf_durable_file){.data = authority->data,
+                                                             .length = authority->length,
+                                                             .sync = HF_FSYNC_NONE,
+                                                             .unique = temporary});
+}
+
+/* Replicas trust the cluster's authority and certificate.ca, but the strings name only one. */
+static void check_printed_authority(const struct hf_driver_request *request, const char *text,
+                                    struct hf_driver_served *ret)
+{
+    const struct hf_driver_tls *tls = &request->tls;
+    const char *path = tls->clients_use_ca ? tls->ca : HF_CA_FILE;
+    struct hf_strbuf HF_STRBUF_CLEANUP authorities;
+    hf_strbuf_init(&authorities);
+    bool foreign = ret->file[0];
+    if (ret->problem[0] || foreign == tls->clients_use_ca ||
+        hf_pem_read_file(path, &authorities) < 0 ||
+        !hf_certificate_verify_text(text, authorities.data, NULL))
+        return;
+    hf_cut(ret->problem, sizeof(ret->problem),
+           "the strings of `holdfast databases` name %s, which does not verify the server; %s",
+           path,
+           foreign ? "name its certificate in certificate.file"
+                   : "it has a certificate from the cluster, so remove certificate.ca");
 }
 
 static void judge_served(const struct hf_driver_request *request, const char *text, X509 *first,
@@ -205,6 +229,7 @@ static void judge_served(const struct hf_driver_request *request, const char *te
                "the strings of `holdfast databases` need a certificate for %s; replace %s, or set "
                "network_name to a name that it has",
                request->tls.printed, name);
+    check_printed_authority(request, text, ret);
 }
 
 void hf_tls_describe(const struct hf_driver_request *request, const char *path,

@@ -14,6 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <openssl/x509v3.h>
+
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/durable_file.h"
@@ -22,7 +24,7 @@
 
 #define AUTHORITIES "#certificate.ca\n"
 #define NAME_BYTES 256U
-#define SIGNATURE_BITS 112
+#define SECURITY_BITS 112
 
 struct files {
     struct hf_strbuf server, authorities; /* the server is empty if there are no such files */
@@ -55,16 +57,32 @@ static bool read_configured(const char *key, const char *path, struct hf_strbuf 
     return r == 0;
 }
 
-static const char *judge(X509 *certificate, EVP_PKEY *key)
+/* OpenSSL's security level 2, the default of current distributions, does not load such a chain. */
+static bool is_weak(hf_x509_list *chain)
 {
+    bool weak = false;
+    for (int n = 0; n < sk_X509_num(chain); n++) {
+        X509 *one = sk_X509_value(chain, n);
+        int bits = SECURITY_BITS;
+        if (!(X509_get_extension_flags(one) & EXFLAG_SS))
+            (void)X509_get_signature_info(one, NULL, NULL, &bits, NULL);
+        weak |= (bits > 0 && bits < SECURITY_BITS) ||
+                EVP_PKEY_security_bits(X509_get0_pubkey(one)) < SECURITY_BITS;
+    }
+    return weak;
+}
+
+static const char *judge(hf_x509_list *chain, EVP_PKEY *key)
+{
+    X509 *certificate = sk_X509_value(chain, 0);
     if (!certificate)
         return "contains no PEM certificate";
     if (!key)
         return "has no PEM private key without a passphrase; check certificate.key";
     if (X509_check_private_key(certificate, key) != 1)
         return "does not match the private key; the server's certificate must come first";
-    if (EVP_PKEY_security_bits(key) < 112)
-        return "has a key that is too short";
+    if (is_weak(chain))
+        return "has a key that is too short, or a signature with SHA-1 or MD5";
     if (hf_certificate_expiry_ms(certificate) <= hf_wall_ms())
         return "has expired";
     return X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0 ? "is not valid yet" : NULL;
@@ -83,7 +101,7 @@ static bool render_configured(const struct hf_driver_tls *tls, struct hf_strbuf 
         return false;
     hf_x509_list *chain = hf_pem_certificates(text.data);
     EVP_PKEY *key = hf_pem_key(tls->key[0] ? key_text.data : text.data);
-    const char *wrong = judge(sk_X509_value(chain, 0), key);
+    const char *wrong = judge(chain, key);
     if (wrong)
         hf_error_set(error, "certificate.file %s %s", tls->certificate, wrong);
     hf_strbuf_add(out, HF_TLS_COPIED);
@@ -221,33 +239,32 @@ static bool keeps_names(const struct hf_driver_tls *tls, const struct files *nex
     return true;
 }
 
-static bool is_weakly_signed(const struct files *files)
+static struct hf_tls_id issuer_of(const struct files *files)
 {
-    hf_x509_list *chain = hf_pem_certificates(files->server.data);
-    int bits = 0;
-    bool weak = X509_get_signature_info(sk_X509_value(chain, 0), NULL, NULL, &bits, NULL) &&
-                bits < SIGNATURE_BITS;
-    hf_x509_list_free(chain);
-    return weak;
+    struct hf_strbuf HF_STRBUF_CLEANUP path;
+    hf_strbuf_init(&path);
+    (void)hf_certificate_verify_text(files->server.data, files->authorities.data, &path);
+    return hf_tls_root_id(path.data);
+}
+
+/* A node's first files have nothing to be compared with, and may have been the wrong ones. */
+static bool is_repair(const struct hf_driver_tls *tls, const struct files *next,
+                      const struct files *kept)
+{
+    return tls->accepted.issuer[0] && strcmp(issuer_of(next).text, tls->accepted.issuer) == 0 &&
+           strcmp(issuer_of(kept).text, tls->accepted.issuer) != 0 && covers(next, tls->printed);
 }
 
 static bool may_replace(const struct hf_driver_tls *tls, const struct files *next,
                         const struct files *kept, struct hf_error *error)
 {
-    if (!kept->same_paths)
+    if (!kept->same_paths || is_repair(tls, next, kept))
         return true;
     if (tls->ca[0] && hf_certificate_verify_text(kept->server.data, next->authorities.data, NULL)) {
         hf_error_set(error,
                      "certificate.ca %s lacks the authority of the certificate in use, which "
                      "clients trust; to change the authority, put both into that file",
                      tls->ca);
-        return false;
-    }
-    if (is_weakly_signed(next) && !is_weakly_signed(kept)) {
-        hf_error_set(
-            error,
-            "certificate.file %s is signed with SHA-1 or MD5, which servers and clients reject",
-            tls->certificate);
         return false;
     }
     return keeps_names(tls, next, kept, error);
@@ -290,14 +307,24 @@ void hf_tls_choose_files(const struct hf_driver_request *request, const char *pr
 
 void hf_tls_prepare(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    const struct hf_driver_tls *tls = &request->tls;
+    struct files FILES_CLEANUP chosen;
     struct hf_error error = {""};
-    hf_strbuf_init(&text);
-    if (!request->tls.on || !request->tls.certificate[0])
+    init(&chosen);
+    if (!tls->on || !tls->certificate[0])
         return;
-    hf_tls_choose_files(request, "", &text, &error);
-    if (!text.length)
+    hf_tls_choose_files(request, "", &chosen.server, &error);
+    (void)hf_tls_add_authorities(request, &chosen.authorities);
+    if (!chosen.server.length)
         hf_strbuf_addf(out, "%s\n", error.text);
+    else if (tls->accepted.exists && !covers(&chosen, tls->printed))
+        hf_strbuf_addf(out, "certificate.file %s is not valid for %s\n", tls->certificate,
+                       tls->printed);
+    else if (tls->accepted.trusted[0] && !strstr(tls->accepted.trusted, issuer_of(&chosen).text))
+        hf_strbuf_addf(
+            out,
+            "certificate.file %s is from an authority that certificate.ca on the owner lacks\n",
+            tls->certificate);
 }
 
 bool hf_tls_add_authorities(const struct hf_driver_request *request, struct hf_strbuf *out)

@@ -14,6 +14,13 @@ int hf_tls_write_runtime(const struct hf_driver_request *request, const char *na
 int hf_tls_read_theirs(const struct hf_driver_request *request, const char *path,
                        struct hf_strbuf *out);
 
+/* A short fingerprint followed by a space, as in hf_driver_served. */
+struct hf_tls_id {
+    char text[10];
+};
+/* Of the last certificate in the text; "" if there is none. */
+struct hf_tls_id hf_tls_root_id(const char *certificates);
+
 /* Appends the key and certificates that the server should have: the administrator's files, or else
  * the last good ones. Appends nothing if there are none. `present` is what the server has now.
  * `error` describes any fault in the files. */

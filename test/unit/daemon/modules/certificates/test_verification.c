@@ -88,6 +88,37 @@ static void a_member_that_may_rely_on_less_delays_the_minimum(void **state)
     expect(VIEW(PLAIN, OLD_GOOD, GOOD, OTHER_CA), HF_STRENGTH_ENCRYPTED, HF_STRENGTH_PLAIN);
 }
 
+static void a_substitute_certificate_does_not_raise_the_minimum(void **state)
+{
+    (void)state;
+    expect(VIEW(ISSUER, ISSUED, ISSUED, ISSUED), HF_STRENGTH_FULL, HF_STRENGTH_ISSUER);
+}
+
+static void an_absent_node_does_not_revive_a_minimum(void **state)
+{
+    const struct hf_tls_record earlier = {7, 3, HF_STRENGTH_FULL}, now = {7, 9, HF_STRENGTH_PLAIN},
+                               joined = {.config = 7};
+    (void)state;
+    assert_int_equal(hf_tls_merge(now, earlier).minimum, HF_STRENGTH_PLAIN);
+    assert_int_equal(hf_tls_merge(earlier, now).minimum, HF_STRENGTH_PLAIN);
+    assert_int_equal(hf_tls_merge(joined, earlier).minimum, HF_STRENGTH_FULL);
+    assert_int_equal(hf_tls_merge(earlier, joined).minimum, HF_STRENGTH_FULL);
+    assert_int_equal(hf_tls_merge((struct hf_tls_record){.config = 8}, earlier).minimum,
+                     HF_STRENGTH_PLAIN);
+}
+
+static void the_primary_or_all_others_show_what_clients_accept(void **state)
+{
+    (void)state;
+    struct hf_tls_view view = VIEW(FULL, OTHER_CA, GOOD, GOOD);
+    view.primary = view.reports[1];
+    assert_ptr_equal(hf_tls_find_accepted(&view, view.reports[0]), view.primary);
+    assert_ptr_equal(hf_tls_find_accepted(&view, NULL), view.primary);
+    assert_null(hf_tls_find_accepted(&view, view.primary));
+    view.primary = view.reports[0];
+    assert_ptr_equal(hf_tls_find_accepted(&view, view.primary), view.reports[2]);
+}
+
 static void only_a_member_that_is_worse_than_another_is_untrusted(void **state)
 {
     (void)state;
@@ -128,7 +159,7 @@ static void only_a_change_of_tls_ends_the_minimum(void **state)
     (void)state;
     uint32_t config = hf_tls_config(&spec);
     spec.tls.mode = HF_TLS_REQUIRED;
-    strcpy(spec.engine.settings, "work_mem = 8MB\napplication_name = ssl\n");
+    strcpy(spec.engine.settings, "work_mem = 8MB\napplication_name = ssl\nssl_ciphers = HIGH\n");
     assert_int_equal(hf_tls_config(&spec), config);
     strcpy(spec.engine.settings, "work_mem = 8MB\nssl = off\n");
     assert_int_not_equal(hf_tls_config(&spec), config);
@@ -144,6 +175,9 @@ int main(void)
         cmocka_unit_test(another_authority_does_not_weaken_a_new_instance),
         cmocka_unit_test(the_weakest_member_decides_until_there_is_a_minimum),
         cmocka_unit_test(a_member_that_may_rely_on_less_delays_the_minimum),
+        cmocka_unit_test(a_substitute_certificate_does_not_raise_the_minimum),
+        cmocka_unit_test(an_absent_node_does_not_revive_a_minimum),
+        cmocka_unit_test(the_primary_or_all_others_show_what_clients_accept),
         cmocka_unit_test(only_a_member_that_is_worse_than_another_is_untrusted),
         cmocka_unit_test(a_change_that_reaches_the_primary_first_causes_no_switchover),
         cmocka_unit_test(the_result_survives_the_loss_of_the_primary),

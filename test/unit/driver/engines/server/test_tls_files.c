@@ -177,6 +177,66 @@ static void a_new_member_needs_the_address_that_replicas_verify(void **state)
     assert_non_null(strstr(lacks.data, "which replicas verify"));
 }
 
+static void accept_elsewhere(X509 *root)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_pem_add_certificate(root, &text);
+    request.tls.accepted.exists = true;
+    hf_cut(request.tls.printed, sizeof(request.tls.printed), "10.0.0.100");
+    hf_cut(request.tls.accepted.issuer, sizeof(request.tls.accepted.issuer), "%s",
+           hf_tls_root_id(text.data).text);
+    hf_cut(request.tls.accepted.trusted, sizeof(request.tls.accepted.trusted), "%s",
+           request.tls.accepted.issuer);
+}
+
+static void expect_lack(const char *part)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lacks;
+    hf_strbuf_init(&lacks);
+    hf_tls_prepare(&request, &lacks);
+    if (part ? !strstr(lacks.data, part) : lacks.length > 0)
+        fail_msg("the node lacks '%s'", lacks.data);
+}
+
+static void wrong_first_files_are_reported_and_can_be_repaired(void **state)
+{
+    (void)state;
+    accept_elsewhere(stranger.issuer);
+    expect_lack("on the owner lacks");
+    put("ca.crt", stranger.issuer, NULL, NULL);
+    issue(stranger, "second", NAMES, HF_DAY_MS);
+    assert_string_equal(chosen(), "second");
+    expect_lack(NULL);
+    assert_int_equal(unlink("kept.pem"), 0);
+    issue(stranger, "third", "10.0.0.1", HF_DAY_MS);
+    expect_lack("not valid for 10.0.0.100");
+}
+
+static void a_chain_that_servers_do_not_load_is_refused(void **state)
+{
+    struct hf_certificate_order order = company;
+    (void)state;
+    order.common_name = "intermediate";
+    order.key = hf_key_generate();
+    X509 *intermediate = hf_certificate_create(&order);
+    assert_true(X509_sign(intermediate, company.issuer_key, EVP_sha1()) > 0);
+    struct hf_certificate_order server = {.organization = "Company",
+                                          .common_name = "second",
+                                          .names = NAMES,
+                                          .lifetime_ms = HF_DAY_MS,
+                                          .key = order.key,
+                                          .issuer = intermediate,
+                                          .issuer_key = order.key};
+    X509 *certificate = hf_certificate_create(&server);
+    put("server.crt", certificate, intermediate, NULL);
+    put("server.key", NULL, NULL, order.key);
+    X509_free(certificate);
+    X509_free(intermediate);
+    EVP_PKEY_free(order.key);
+    expect_refused("SHA-1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +246,8 @@ int main(void)
         cmocka_unit_test_setup(another_authority_needs_an_overlap, begin),
         cmocka_unit_test_setup(other_paths_are_the_administrators_choice, begin),
         cmocka_unit_test_setup(a_new_member_needs_the_address_that_replicas_verify, begin),
+        cmocka_unit_test_setup(wrong_first_files_are_reported_and_can_be_repaired, begin),
+        cmocka_unit_test_setup(a_chain_that_servers_do_not_load_is_refused, begin),
     };
     static const char *const files[] = {"server.crt", "server.key", "other.crt", "ca.crt",
                                         "kept.pem"};
