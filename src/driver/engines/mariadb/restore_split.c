@@ -15,7 +15,9 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/shipper.h"
 
+#ifndef PIECE_BYTES /* the fuzz target sets a small size */
 #define PIECE_BYTES (16u << 20)
+#endif
 #define HEAD 19u
 #define FLAGS_AT (HEAD + 6u)
 #define STATEMENT_END 1u
@@ -46,7 +48,7 @@ static bool has_rows(uint8_t type)
 /* Returns the offset of the next event that must end a statement, or 0. log->at follows it. */
 static size_t next_split(struct log *log)
 {
-    for (size_t piece = 0; log->at + HEAD <= log->end;) {
+    for (size_t piece = 0; log->at < log->end && log->end - log->at >= HEAD;) {
         const uint8_t *event = log->bytes + log->at;
         size_t at = log->at, length = number_at(event + 9);
         if (length < HEAD || length > log->end - at)
