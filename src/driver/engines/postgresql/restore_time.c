@@ -48,10 +48,11 @@ static bool find_last(const struct hf_ship *ship, const json_t *names, unsigned 
 }
 
 uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *history,
-                                   uint64_t timeline)
+                                   uint64_t *ret_parent)
 {
     static char text[1 << 18];
     uint64_t position = 0;
+    *ret_parent = 0;
     if (hf_theirs_text(ship->user, history, text, sizeof(text)) < 0)
         return 0;
     for (char *rest = text; rest;) {
@@ -61,18 +62,19 @@ uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *histo
         if (!parent || *row != '/')
             continue;
         position = high << 32 | strtoull(row + 1, &row, 16);
-        if (parent != timeline || strcmp(row, PROMOTION) != 0)
+        *ret_parent = parent;
+        if (strcmp(row, PROMOTION) != 0)
             position = 0;
     }
     return position;
 }
 
 static uint64_t promoted_from(const struct hf_ship *ship, const json_t *point, unsigned line,
-                              unsigned parent)
+                              uint64_t *ret_parent)
 {
     struct hf_ship_path history =
         hf_postgresql_stored_name(ship, point, hf_ship_path("%08X.history", line).text);
-    uint64_t fork = hf_postgresql_archived_promotion(ship, history.text, parent);
+    uint64_t fork = hf_postgresql_archived_promotion(ship, history.text, ret_parent);
     uint64_t position = hf_json_uint(point, "position");
     /* An idle server's position lies behind a page header that it has not written yet. */
     if (fork && fork < position && fork % DEFAULT_PAGE_BYTES == 0 &&
@@ -87,12 +89,11 @@ static json_t *find_forks(const struct hf_ship *ship, const json_t *point, unsig
 {
     json_auto_t *forks = json_object();
     unsigned own = (unsigned)hf_json_int(point, "line");
-    for (unsigned parent = line - 1; line > own && parent >= own && parent; parent--) {
-        uint64_t fork = promoted_from(ship, point, line, parent);
-        if (fork) {
-            hf_ship_set_number(forks, hf_ship_path("%u", parent).text, fork);
-            line = parent;
-        }
+    for (uint64_t parent = 0; line > own; line = (unsigned)parent) {
+        uint64_t fork = promoted_from(ship, point, line, &parent);
+        if (!fork || !parent || parent >= line)
+            return NULL;
+        hf_ship_set_number(forks, hf_ship_path("%u", (unsigned)parent).text, fork);
     }
     return line == own && json_object_size(forks) ? json_incref(forks) : NULL;
 }

@@ -89,28 +89,27 @@ struct hf_archive_summary hf_postgresql_summarize(struct hf_ship *ship, const ch
         hf_cut(summary.note, sizeof(summary.note), "%s", scan_segment(ship, &scan));
         summary.latest_ms = scan.latest_us ? scan.latest_us / 1000 + 1 : 0;
     }
-    for (uint32_t parent = strstr(basename(path), ".history") ? timeline_of(path) : 0; parent > 0;
-         parent--) {
-        uint64_t position = hf_postgresql_promoted_at(ship, path, parent);
-        if (position) {
-            hf_cut(summary.note, sizeof(summary.note), "p%u_%" PRIX64, parent, position);
-            break;
-        }
-    }
+    uint64_t parent = 0;
+    uint64_t position =
+        strstr(basename(path), ".history") ? hf_postgresql_promoted_at(ship, path, &parent) : 0;
+    if (position && parent <= timeline_of(path))
+        hf_cut(summary.note, sizeof(summary.note), "p%u_%" PRIX64, (unsigned)parent, position);
     return summary;
 }
 
 uint64_t hf_postgresql_archived_promotion(const struct hf_ship *ship, const char *name,
-                                          uint64_t timeline)
+                                          uint64_t *ret_parent)
 {
     struct hf_stored stored;
     char *rest = NULL;
-    if (hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored))
-        return stored.note[0] == 'p' && strtoull(stored.note + 1, &rest, 10) == timeline && *rest
-                   ? strtoull(rest + 1, NULL, 16)
-                   : 0;
-    return hf_ship_is_remote(ship->home)
-               ? 0
-               : hf_postgresql_promoted_at(ship, hf_ship_path("%s/log/%s", ship->home, name).text,
-                                           timeline);
+    *ret_parent = 0;
+    if (!hf_archive_find(ship, HF_ARCHIVE_LOG, name, &stored))
+        return hf_ship_is_remote(ship->home)
+                   ? 0
+                   : hf_postgresql_promoted_at(
+                         ship, hf_ship_path("%s/log/%s", ship->home, name).text, ret_parent);
+    if (stored.note[0] != 'p')
+        return 0;
+    *ret_parent = strtoull(stored.note + 1, &rest, 10);
+    return *rest ? strtoull(rest + 1, NULL, 16) : 0;
 }

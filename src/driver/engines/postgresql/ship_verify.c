@@ -52,10 +52,11 @@ static uint64_t find_switch(const struct hf_ship *ship, const char *directory, c
         char containing[HF_WAL_NAME_MAX];
         if (!strstr(name, ".history"))
             continue;
+        uint64_t parent = 0;
         uint64_t at =
-            hf_postgresql_promoted_at(ship, hf_ship_path("%s/%s", directory, name).text, timeline);
+            hf_postgresql_promoted_at(ship, hf_ship_path("%s/%s", directory, name).text, &parent);
         hf_wal_name(timeline, at, segment_bytes, containing);
-        if (at > last && strcmp(containing, segment) == 0)
+        if (parent == timeline && at > last && strcmp(containing, segment) == 0)
             last = at;
     }
     return last;

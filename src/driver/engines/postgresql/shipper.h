@@ -44,7 +44,7 @@ struct hf_archive_summary hf_postgresql_summarize(struct hf_ship *ship, const ch
 
 /* hf_postgresql_promoted_at for an archived history file. */
 uint64_t hf_postgresql_archived_promotion(const struct hf_ship *ship, const char *name,
-                                          uint64_t timeline);
+                                          uint64_t *ret_parent);
 
 /* ---- restore_feed.c ---- */
 
@@ -75,10 +75,11 @@ int hf_postgresql_check_recovery(struct hf_ship *ship, const json_t *cut, const 
 
 /* ---- restore_time.c ---- */
 
-/* The switch point in a history file, if a promotion from `timeline` wrote the file; otherwise 0.
- * A restore does not count, because the WAL after its switch point remains recoverable. */
+/* The switch point in a history file, and the timeline that ends there. Returns 0 unless a
+ * promotion wrote the file. A restore does not count, because the WAL after its switch point
+ * remains recoverable. */
 uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *history,
-                                   uint64_t timeline);
+                                   uint64_t *ret_parent);
 void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *point);
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
